@@ -35,7 +35,7 @@ function cells(path: SettingPath): readonly string[] {
   const { kind, default: fallback, flag, doc, reloadable } = SETTINGS[path]
   return [
     `\`${path}\``,
-    flag === null ? '' : `\`${flag}\``,
+    flag === undefined ? '' : `\`${flag}\``,
     `\`${envName(path)}\``,
     fallback,
     reloadable ? 'yes' : 'restart',

@@ -42,3 +42,8 @@ function split(text: string): { host: string; port: string } {
   if (hostOf(host) === null) throw new Error(`has no valid host (${JSON.stringify(host)})`)
   return { host, port: text.slice(colon + 1) }
 }
+
+/** The addresses in their order, each once. */
+export function uniqueAddresses(addresses: readonly HostPort[]): readonly HostPort[] {
+  return [...new Map(addresses.map((address) => [`${address.host} ${address.port}`, address])).values()]
+}

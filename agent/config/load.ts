@@ -1,8 +1,9 @@
 import { closeSync, openSync, readSync } from 'node:fs'
 import { dirname, resolve } from 'node:path'
 import { decodeText } from '../../providers/files/text/encoding.ts'
-import { assemble, type Surroundings } from './assemble.ts'
-import { ConfigError, type ConfigProblem, fileReason, formatProblem } from './errors.ts'
+import { assemble } from './assemble.ts'
+import { ConfigError, fileReason, formatProblem } from './errors.ts'
+import { Given, type Surroundings } from './given.ts'
 import { envName, SETTING_PATHS, SETTINGS, type SettingPath } from './schema.ts'
 import type { FoundValue } from './setting.ts'
 import { checkVariables, fromTexts } from './texts.ts'
@@ -36,9 +37,9 @@ export interface ConfigSources extends Surroundings {
  * @throws ConfigError with every problem found, one line each.
  */
 export function loadConfig(sources: ConfigSources): Config {
-  const problems: ConfigProblem[] = []
-  const warnings: ConfigProblem[] = []
   const found = new Map<SettingPath, FoundValue>()
+  const given = new Given(found, sources)
+  const { problems, warnings } = given
   if (sources.file !== null) {
     const fromFile = readSettings(sources.file, readText(sources.file))
     problems.push(...fromFile.problems)
@@ -55,7 +56,7 @@ export function loadConfig(sources: ConfigSources): Config {
     const fromFlag = [sources.flags[settingPath] ?? []].flat()
     if (fromFlag.length > 0) take(settingPath, SETTINGS[settingPath].flag ?? settingPath, fromFlag)
   }
-  const config = assemble(found, sources, problems, warnings)
+  const config = assemble(given)
   if (problems.length > 0) throw new ConfigError('CFG_INVALID', problems)
   for (const warning of warnings) sources.onWarning?.(formatProblem(warning))
   return config

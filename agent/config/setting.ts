@@ -1,23 +1,58 @@
 import type { Config } from './types.ts'
-import type { ValueKind } from './values.ts'
+import type { ListKind, MapKind, ScalarKind, ValueKind } from './values.ts'
 
 /** Everything there is to say about one setting. */
-export interface Setting<T> {
-  readonly kind: ValueKind<T>
+export interface Setting<Kind extends ValueKind = ValueKind> {
+  readonly kind: Kind
   /** The default as the documentation shows it. */
   readonly default: string
-  /** Flag of `constellation agent`, or null. */
-  readonly flag: string | null
+  /** Flag of `constellation agent`. */
+  readonly flag?: string
   /** One sentence for the documentation. */
   readonly doc: string
-  /** True if SIGHUP applies a change; otherwise it takes a restart. */
-  readonly reloadable: boolean
+  /** True if a running agent applies a change; otherwise it takes a restart. */
+  readonly reloadable?: boolean
   /** The value in a finished configuration. */
   read(config: Config): unknown
 }
+
+/** Settings that belong together, by their dotted paths in the YAML file. */
+export type Section = Readonly<Record<string, Setting>>
+
+/** What a setting of this kind holds once it has been read. */
+export type ValueOf<Kind> =
+  Kind extends ScalarKind<infer Value>
+    ? Value
+    : Kind extends ListKind<infer Item>
+      ? readonly Item[]
+      : Kind extends MapKind<infer Entry>
+        ? Readonly<Record<string, Entry>>
+        : never
 
 /** A value and the place it came from: `FILE:LINE`, a variable or a flag. */
 export interface FoundValue {
   readonly value: unknown
   readonly where: string
+}
+
+/** A short way to write the settings of one part of the configuration. While that part is off, they read as null. */
+export function settingsOf<Part>(
+  partOf: (config: Config) => Part | null,
+  shared: Pick<Setting, 'reloadable'> = {},
+): <Kind extends ValueKind>(
+  kind: Kind,
+  shown: string,
+  doc: string,
+  read: (part: Part) => unknown,
+) => Setting<Kind> {
+  return (kind, shown, doc, read) => ({
+    ...shared,
+    kind,
+    default: shown,
+    doc,
+    read(config) {
+      const part = partOf(config)
+      return part === null ? null : (read(part) ?? null)
+    },
+  })
 }

@@ -1,7 +1,7 @@
 import { type ConfigProblem, quoteValue } from './errors.ts'
 import { envName, SETTING_PATHS, SETTINGS, type SettingPath } from './schema.ts'
 import { suggest } from './suggest.ts'
-import type { ListKind, MapKind, ScalarKind } from './values.ts'
+import type { ScalarKind } from './values.ts'
 
 /** Other variables of this program, which are not settings of the agent. */
 const OTHER_VARIABLES = ['CONSTELLATION_CONFIG', 'CONSTELLATION_HTTP_ADDR', 'CONSTELLATION_PARENT_PIPE']
@@ -16,7 +16,7 @@ export function fromTexts(
   texts: readonly string[],
   problems: ConfigProblem[],
 ): unknown {
-  const kind: ScalarKind<unknown> | ListKind<unknown> | MapKind<unknown> = SETTINGS[settingPath].kind
+  const { kind } = SETTINGS[settingPath]
   const parse = <T>(scalar: ScalarKind<T>, value: string): T | undefined => {
     try {
       return scalar.fromText(value)

@@ -45,10 +45,7 @@ const SWITCHES: ReadonlyMap<string, boolean> = new Map([
 ])
 
 /** How the value of a setting is written and read. */
-export type ValueKind<T> =
-  | ScalarKind<T>
-  | (T extends readonly (infer Item)[] ? ListKind<Item> : never)
-  | (T extends Readonly<Record<string, infer Value>> ? MapKind<Value> : never)
+export type ValueKind = ScalarKind<unknown> | ListKind<unknown> | MapKind<unknown>
 
 /** Text that `parse` accepts. Numbers and booleans of YAML count as they were typed, so that 010 and 1.10 lose nothing. */
 export function text<T>(allowed: string, parse: (text: string) => T): ScalarKind<T> {

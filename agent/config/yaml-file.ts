@@ -97,7 +97,7 @@ class SettingsReader implements FileSettings {
   }
 
   #readSetting(settingPath: SettingPath, keyNode: ParsedNode, node: ParsedNode | null): void {
-    const kind: ScalarKind<unknown> | ListKind<unknown> | MapKind<unknown> = SETTINGS[settingPath].kind
+    const { kind } = SETTINGS[settingPath]
     const before = this.problems.length
     let value: unknown
     if (kind.shape === 'scalar') value = this.#scalar(settingPath, kind, keyNode, node)

@@ -7,7 +7,7 @@ import { formatHostPort } from '../../../discovery/host-port.ts'
 t.test('every setting is documented, and no variable or flag means two of them', (t) => {
   const variables = SETTING_PATHS.map(envName)
   t.equal(new Set(variables).size, variables.length)
-  const flags = SETTING_PATHS.map((path) => SETTINGS[path].flag).filter((flag) => flag !== null)
+  const flags = SETTING_PATHS.map((path) => SETTINGS[path].flag).filter((flag) => flag !== undefined)
   t.equal(new Set(flags).size, flags.length)
   for (const path of SETTING_PATHS) {
     t.match(SETTINGS[path].doc, /^[A-Z].*\.$/s, path)

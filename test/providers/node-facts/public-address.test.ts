@@ -1,5 +1,6 @@
 import t from 'tap'
-import { factsConfig } from '../../../agent/config/fact-settings.ts'
+import { Given } from '../../../agent/config/given.ts'
+import { factsConfig } from '../../../agent/config/sections/facts.ts'
 import { factSources } from '../../../agent/wiring/node-facts.ts'
 import { NameLookup } from '../../../discovery/health/probes/name-lookup.ts'
 import { askEchoes, readEcho } from '../../../providers/node-facts/echo.ts'
@@ -113,7 +114,7 @@ t.test('an interface comes before the echo, if its address is the own', async (t
 t.test('echo services are asked only for a zone, or on request', async (t) => {
   const [one, other] = [await webServer(t, A), await webServer(t, A)]
   const defaults = {
-    ...factsConfig(new Map(), []),
+    ...factsConfig(new Given(new Map(), { file: null, env: {}, hostname: 'n1' })),
     echoServices: [one.url, other.url],
     hasZone: false,
     floating: [],

@@ -1,45 +1,22 @@
-import type { EngineAddress } from '../../providers/docker/types.ts'
-import { engineAddress, hostAddress, networkName } from './docker-values.ts'
-import type { Setting } from './setting.ts'
-import type { Config, DockerConfig } from './types.ts'
-import { flag, list } from './values.ts'
-
-/** What the settings of the Docker source hold once they have been read. */
-export interface DockerSettingValues {
-  'providers.docker': boolean
-  'providers.docker.socket': EngineAddress
-  'providers.docker.expose_by_default': boolean
-  'providers.docker.address': string
-  'providers.docker.routable_networks': readonly string[]
-  'providers.docker.restart': boolean
-  'providers.docker.run_once': boolean
-}
+import { engineAddress, hostAddress, networkName } from '../docker-values.ts'
+import type { Given } from '../given.ts'
+import { type Section, settingsOf } from '../setting.ts'
+import type { DockerConfig } from '../types.ts'
+import { flag, list } from '../values.ts'
 
 const SOCKET = '/var/run/docker.sock'
 
-function docker<T>(
-  kind: Setting<T>['kind'],
-  shown: string,
-  doc: string,
-  read: (docker: DockerConfig) => T | null,
-): Setting<T> {
-  const of = ({ providers }: Config) => (providers.docker === null ? null : read(providers.docker))
-  return { kind, default: shown, flag: null, doc, reloadable: false, read: of }
-}
+const docker = settingsOf((config) => config.providers.docker)
 
 /** The settings below `providers.docker`. */
-export const DOCKER_SETTINGS: {
-  readonly [Path in keyof DockerSettingValues]: Setting<DockerSettingValues[Path]>
-} = {
+export const DOCKER_SETTINGS = {
   'providers.docker': {
     kind: flag(),
     default: 'false',
-    flag: null,
     doc: 'Whether the containers of this host are registered as services of this node. A mapping with the keys below means true.',
-    reloadable: false,
     read: (config) => config.providers.docker !== null,
   },
-  'providers.docker.socket': docker<EngineAddress>(
+  'providers.docker.socket': docker(
     engineAddress(),
     SOCKET,
     'Socket of Docker or Podman, or the address of a proxy for it.',
@@ -51,13 +28,13 @@ export const DOCKER_SETTINGS: {
     'Whether containers without the label constellation.enable or traefik.enable are services.',
     ({ exposeByDefault }) => exposeByDefault,
   ),
-  'providers.docker.address': docker<string>(
+  'providers.docker.address': docker(
     hostAddress(),
     'the host of mesh.advertise',
     'Address at which other hosts reach the ports that containers publish on all addresses.',
     ({ address }) => address,
   ),
-  'providers.docker.routable_networks': docker<readonly string[]>(
+  'providers.docker.routable_networks': docker(
     list(networkName()),
     '[]',
     'Networks, such as an overlay, whose container addresses other hosts can reach directly. They are used for ports that are not published.',
@@ -75,12 +52,11 @@ export const DOCKER_SETTINGS: {
     'Whether this agent starts and stops containers with the label constellation.run-once, so that one copy runs in the cluster. The engine must allow it.',
     ({ runOnce }) => runOnce,
   ),
-}
+} satisfies Section
 
 /** The configuration made from the settings that were found; null if the source is off. */
-export function dockerConfig(
-  get: <Path extends keyof DockerSettingValues>(path: Path) => DockerSettingValues[Path] | undefined,
-): DockerConfig | null {
+export function dockerConfig(given: Given): DockerConfig | null {
+  const get = given.reader<typeof DOCKER_SETTINGS>()
   if (get('providers.docker') !== true) return null
   return {
     socket: get('providers.docker.socket') ?? { kind: 'unix', path: SOCKET },

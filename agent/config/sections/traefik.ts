@@ -1,44 +1,19 @@
-import { parseGoDuration } from '../../discovery/health/duration.ts'
-import type { Setting } from './setting.ts'
-import type { Config, TraefikConfig } from './types.ts'
-import { domain, duration, flag, integer, list, name, type ScalarKind, text } from './values.ts'
-
-/** What the settings of the Traefik provider hold once they have been read. */
-export interface TraefikSettingValues {
-  'providers.traefik': boolean
-  'providers.traefik.version': string
-  'providers.traefik.domain': string
-  'providers.traefik.node_hosts': boolean
-  'providers.traefik.entry_points': readonly string[]
-  'providers.traefik.cert_resolver': string
-  'providers.traefik.grace': number
-  'providers.traefik.guard': number
-  'providers.traefik.hold': number
-  'providers.traefik.settle': number
-}
+import { parseGoDuration } from '../../../discovery/health/duration.ts'
+import type { Given } from '../given.ts'
+import { type Section, settingsOf } from '../setting.ts'
+import type { TraefikConfig } from '../types.ts'
+import { domain, duration, flag, integer, list, name, type ScalarKind, text } from '../values.ts'
 
 const DEFAULTS = { version: '3.0', grace: '10m', guard: 50, hold: '1m', settle: '1s' }
 
-function traefik<T>(
-  kind: Setting<T>['kind'],
-  shown: string,
-  doc: string,
-  read: (traefik: TraefikConfig) => T | null,
-): Setting<T> {
-  const of = ({ providers }: Config) => (providers.traefik === null ? null : read(providers.traefik))
-  return { kind, default: shown, flag: null, doc, reloadable: true, read: of }
-}
+const traefik = settingsOf((config) => config.providers.traefik, { reloadable: true })
 
 /** The settings below `providers.traefik`. */
-export const TRAEFIK_SETTINGS: {
-  readonly [Path in keyof TraefikSettingValues]: Setting<TraefikSettingValues[Path]>
-} = {
+export const TRAEFIK_SETTINGS = {
   'providers.traefik': {
     kind: flag(),
     default: 'true',
-    flag: null,
     doc: 'Whether this node serves the document that Traefik polls. A mapping with the keys below means true.',
-    reloadable: false,
     read: (config) => config.providers.traefik !== null,
   },
   'providers.traefik.version': traefik(
@@ -47,7 +22,7 @@ export const TRAEFIK_SETTINGS: {
     'The oldest Traefik that polls. Labels it does not know are left out. Must be the same on every node, like all keys here.',
     ({ version }) => version,
   ),
-  'providers.traefik.domain': traefik<string>(
+  'providers.traefik.domain': traefik(
     domain(),
     'none',
     'Domain of the hosts `service.domain`, for services whose labels give no rule, and `service.node.domain`, for the copy on one node.',
@@ -59,13 +34,13 @@ export const TRAEFIK_SETTINGS: {
     'Whether there are routes for `service.node.domain`, if a domain is set.',
     ({ nodeHosts }) => nodeHosts,
   ),
-  'providers.traefik.entry_points': traefik<readonly string[]>(
+  'providers.traefik.entry_points': traefik(
     list(name()),
     '[]: the default entry points of Traefik',
     'Entry points of HTTP routers that name none.',
     ({ entryPoints }) => entryPoints,
   ),
-  'providers.traefik.cert_resolver': traefik<string>(
+  'providers.traefik.cert_resolver': traefik(
     name(),
     'none',
     'Certificate resolver of HTTP routers that name none. Routers that name no entry points either get TLS with it.',
@@ -95,12 +70,11 @@ export const TRAEFIK_SETTINGS: {
     'How long after a change of the document the next change waits, so that changes in quick succession become one. Servers are removed at once.',
     ({ settleMs }) => settleMs,
   ),
-}
+} satisfies Section
 
 /** The configuration made from the settings that were found; null if the provider is off. */
-export function traefikConfig(
-  get: <Path extends keyof TraefikSettingValues>(path: Path) => TraefikSettingValues[Path] | undefined,
-): TraefikConfig | null {
+export function traefikConfig(given: Given): TraefikConfig | null {
+  const get = given.reader<typeof TRAEFIK_SETTINGS>()
   if (get('providers.traefik') === false) return null
   return {
     version: get('providers.traefik.version') ?? DEFAULTS.version,

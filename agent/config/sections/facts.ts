@@ -1,33 +1,10 @@
-import type { TailscaleOptions } from '../../providers/node-facts/tailscale.ts'
-import type { WarpOptions } from '../../providers/node-facts/warp.ts'
-import type { ConfigProblem } from './errors.ts'
-import { addressOrWay, byNetwork, interfaceOrRange, socksProxy, tcpTarget, webUrl } from './fact-values.ts'
-import type { FoundValue, Setting } from './setting.ts'
-import type { FactsConfig, HostPort } from './types.ts'
-import { duration, flag, list, path } from './values.ts'
-
-/** What the settings of the facts about a node hold once they have been read. */
-export interface FactSettingValues {
-  'node.public_ipv4': string
-  'node.public_ipv6': string
-  'node.echo_services': readonly string[]
-  'node.echo_interval': number
-  'node.networks': FactsConfig['networks']
-  'node.network_checks': FactsConfig['networkChecks']
-  'providers.tailscale': boolean
-  'providers.tailscale.socket': string
-  'providers.tailscale.interval': number
-  'providers.warp': boolean
-  'providers.warp.url': string
-  'providers.warp.proxy': HostPort
-  'providers.warp.interval': number
-}
-
-type Below<Section extends string> = {
-  readonly [Path in Extract<keyof FactSettingValues, `${Section}.${string}`>]: Setting<
-    FactSettingValues[Path]
-  >
-}
+import type { TailscaleOptions } from '../../../providers/node-facts/tailscale.ts'
+import type { WarpOptions } from '../../../providers/node-facts/warp.ts'
+import { addressOrWay, byNetwork, interfaceOrRange, socksProxy, tcpTarget, webUrl } from '../fact-values.ts'
+import type { Given } from '../given.ts'
+import { type Section, settingsOf } from '../setting.ts'
+import type { FactsConfig } from '../types.ts'
+import { duration, flag, list, path } from '../values.ts'
 
 const ECHO_SERVICES: readonly string[] = [
   'https://api64.ipify.org/',
@@ -38,24 +15,10 @@ const ECHO_SERVICES_MAX = 8
 const TAILSCALE_SOCKET = '/var/run/tailscale/tailscaled.sock'
 const TRACE_URL = 'https://www.cloudflare.com/cdn-cgi/trace'
 
-function setting<Kind>(
-  kind: Kind,
-  shown: string,
-  doc: string,
-  read: (facts: FactsConfig) => unknown,
-): Omit<Setting<unknown>, 'kind'> & { readonly kind: Kind } {
-  return {
-    kind,
-    default: shown,
-    flag: null,
-    doc,
-    reloadable: false,
-    read: ({ facts }) => read(facts) ?? null,
-  }
-}
+const setting = settingsOf((config) => config.facts)
 
 /** The settings of addresses and networks, below `node`. */
-export const FACT_SETTINGS: Below<'node'> = {
+export const FACT_SETTINGS = {
   'node.public_ipv4': setting(
     addressOrWay(4),
     'auto',
@@ -92,10 +55,10 @@ export const FACT_SETTINGS: Below<'node'> = {
     'What has to accept a TCP connection for a network of node.networks to count as working.',
     (facts) => facts.networkChecks,
   ),
-}
+} satisfies Section
 
 /** The settings below `providers.tailscale` and `providers.warp`. */
-export const TUNNEL_SETTINGS: Below<'providers'> = {
+export const TUNNEL_SETTINGS = {
   'providers.tailscale': setting(
     flag(),
     'false',
@@ -138,32 +101,27 @@ export const TUNNEL_SETTINGS: Below<'providers'> = {
     'How often the trace is fetched.',
     (facts) => facts.warp?.intervalMs,
   ),
-}
+} satisfies Section
 
-/** The configuration made from the settings that were found. Adds to `problems` what is wrong with them taken together. */
-export function factsConfig(found: ReadonlyMap<string, FoundValue>, problems: ConfigProblem[]): FactsConfig {
-  const get = <Path extends keyof FactSettingValues>(key: Path): FactSettingValues[Path] | undefined =>
-    found.get(key)?.value as FactSettingValues[Path] | undefined
-  const refuse = (key: keyof FactSettingValues, what: string): void => {
-    problems.push({ where: found.get(key)?.where ?? null, key, what, allowed: null })
-  }
-  const isRefused = (key: keyof FactSettingValues): boolean =>
-    problems.some((each) => each.key?.startsWith(key))
+/** The configuration made from the settings that were found. Refuses what is wrong with them taken together. */
+export function factsConfig(given: Given): FactsConfig {
+  const get = given.reader<typeof FACT_SETTINGS & typeof TUNNEL_SETTINGS>()
   const echoServices = get('node.echo_services') ?? ECHO_SERVICES
   const servers = new Set(echoServices.map((url) => new URL(url).host)).size
   if (
-    !isRefused('node.echo_services') &&
+    !given.isRefused('node.echo_services') &&
     (servers < Math.max(2, echoServices.length) || servers > ECHO_SERVICES_MAX)
   ) {
-    refuse(
+    given.refuse(
       'node.echo_services',
       `two services have to agree: name 2 to ${ECHO_SERVICES_MAX}, each on another server`,
     )
   }
   const networks = get('node.networks') ?? {}
   const networkChecks = get('node.network_checks') ?? {}
-  for (const name of isRefused('node.networks') ? [] : Object.keys(networkChecks)) {
-    if (!Object.hasOwn(networks, name)) refuse('node.network_checks', `"${name}" is not in node.networks`)
+  for (const name of given.isRefused('node.networks') ? [] : Object.keys(networkChecks)) {
+    if (!Object.hasOwn(networks, name))
+      given.refuse('node.network_checks', `"${name}" is not in node.networks`)
   }
   const tailscale: TailscaleOptions = {
     socket: get('providers.tailscale.socket') ?? TAILSCALE_SOCKET,

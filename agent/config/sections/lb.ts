@@ -1,29 +1,19 @@
 import { isIPv4, isIPv6 } from 'node:net'
-import { formatHostPort } from '../../discovery/host-port.ts'
-import type { ConfigProblem } from './errors.ts'
-import { parseHostPort } from './host-port.ts'
-import type { FoundValue, Setting } from './setting.ts'
-import type { LbConfig } from './types.ts'
-import { duration, list, text } from './values.ts'
-
-/** What the settings below `lb` hold once they have been read. */
-export interface LbSettingValues {
-  'lb.address': readonly string[]
-  'lb.interface': string
-  'lb.check': readonly string[]
-  'lb.min_hold': number
-}
+import { formatHostPort } from '../../../discovery/host-port.ts'
+import type { Given } from '../given.ts'
+import { parseHostPort } from '../host-port.ts'
+import type { Section } from '../setting.ts'
+import type { LbConfig } from '../types.ts'
+import { duration, list, text } from '../values.ts'
 
 const ITEMS_MAX = 8
 
 /** The settings below `lb`. */
-export const LB_SETTINGS: { readonly [Path in keyof LbSettingValues]: Setting<LbSettingValues[Path]> } = {
+export const LB_SETTINGS = {
   'lb.address': {
     kind: list(text('IPv4 addresses such as 192.168.1.250', floatingAddress)),
     default: '[]',
-    flag: null,
     doc: `Up to ${ITEMS_MAX} unused addresses of the local network that follow living nodes. The holder of \`lb_leader\` has the first. Must be the same on every node that has it.`,
-    reloadable: false,
     read: ({ lb }) => lb.addresses,
   },
   'lb.interface': {
@@ -32,38 +22,29 @@ export const LB_SETTINGS: { readonly [Path in keyof LbSettingValues]: Setting<Lb
       return value
     }),
     default: 'the one whose network holds the address',
-    flag: null,
     doc: 'Network interface of this host for the floating addresses.',
-    reloadable: false,
     read: ({ lb }) => lb.interface,
   },
   'lb.check': {
     kind: list(text('HOST:PORT, an http or https URL, or check:ID', entryCheck)),
     default: 'port 80 or 443 of 127.0.0.1',
-    flag: null,
     doc: `Up to ${ITEMS_MAX} checks that all pass while the entry point of this host answers. \`lb_leader\` goes to such a node.`,
-    reloadable: false,
     read: ({ lb }) => lb.checks,
   },
   'lb.min_hold': {
     kind: duration('1s', '8760h'),
     default: '30s',
-    flag: null,
     doc: 'How long a node that is well keeps `lb_leader` or a floating address after a preferred node has become ready for it.',
-    reloadable: false,
     read: ({ lb }) => lb.minHoldMs,
   },
-}
+} satisfies Section
 
-/** The settings below `lb` with their defaults. Adds to `problems` what is wrong with them taken together. */
-export function lbConfig(found: ReadonlyMap<string, FoundValue>, problems: ConfigProblem[]): LbConfig {
-  const get = <Path extends keyof LbSettingValues>(path: Path) =>
-    found.get(path)?.value as LbSettingValues[Path] | undefined
+/** The settings below `lb` with their defaults. Refuses what is wrong with them taken together. */
+export function lbConfig(given: Given): LbConfig {
+  const get = given.reader<typeof LB_SETTINGS>()
   for (const key of ['lb.address', 'lb.check'] as const) {
     const { length } = get(key) ?? []
-    const where = found.get(key)?.where ?? null
-    if (length > ITEMS_MAX)
-      problems.push({ where, key, what: `has ${length} entries`, allowed: `at most ${ITEMS_MAX}` })
+    if (length > ITEMS_MAX) given.refuse(key, `has ${length} entries`, `at most ${ITEMS_MAX}`)
   }
   return {
     addresses: [...new Set(get('lb.address'))],

@@ -1,44 +1,26 @@
-import { isAddress } from '../../discovery/catalog/node-facts.ts'
-import { hostOf } from '../../discovery/host-port.ts'
-import type { ReconcilerOptions } from '../../providers/dns/keeper/reconciler.ts'
-import type { ZonePolicy } from '../../providers/dns/plan/desired.ts'
-import { DNS_LABELS, recordName } from '../../providers/dns/plan/labels.ts'
-import { parseHostPort } from './host-port.ts'
-import type { Setting } from './setting.ts'
-import type { HostPort } from './types.ts'
-import { duration, flag, integer, list, type MapKind, oneOf, path, type ScalarKind, text } from './values.ts'
+import { isAddress } from '../../../discovery/catalog/node-facts.ts'
+import { hostOf } from '../../../discovery/host-port.ts'
+import type { ReconcilerOptions } from '../../../providers/dns/keeper/reconciler.ts'
+import { DNS_LABELS, recordName } from '../../../providers/dns/plan/labels.ts'
+import { parseHostPort } from '../host-port.ts'
+import { type Section, type Setting, settingsOf } from '../setting.ts'
+import type { HostPort } from '../types.ts'
+import {
+  duration,
+  flag,
+  integer,
+  type ListKind,
+  list,
+  type MapKind,
+  oneOf,
+  path,
+  type ScalarKind,
+  text,
+} from '../values.ts'
 
 /** The sections below `providers` that name a DNS service. */
 export const DNS_PROVIDERS = ['cloudflare', 'rfc2136', 'dns_webhook'] as const
 export type DnsProvider = (typeof DNS_PROVIDERS)[number]
-
-interface SharedValues {
-  zone: readonly string[]
-  dry_run: ReconcilerOptions['dryRun']
-  lb_addresses: readonly string[]
-}
-type Shared<Provider extends DnsProvider> = {
-  [Key in keyof SharedValues as `providers.${Provider}.${Key}`]: SharedValues[Key]
-}
-
-/** What the settings of public DNS hold once they have been read. */
-export interface PublicDnsSettingValues extends Shared<DnsProvider> {
-  'providers.cloudflare.zone_id': string
-  'providers.cloudflare.token_file': string
-  'providers.cloudflare.base_url': string
-  'providers.cloudflare.proxied': boolean
-  'providers.cloudflare.proxied_by_name': Readonly<Record<string, boolean>>
-  'providers.rfc2136.server': HostPort
-  'providers.rfc2136.key_file': string
-  'providers.dns_webhook.url': string
-  'providers.dns_webhook.markers': boolean
-  'public_dns.names': ZonePolicy['names']
-  'public_dns.ttl': number
-  'public_dns.ttl_by_name': Readonly<Record<string, number>>
-  'public_dns.interval': number
-  'public_dns.delete_after': number
-  'public_dns.deletions_max': number
-}
 
 /** The defaults that the documentation shows as they are. */
 export const DNS_DEFAULTS = {
@@ -50,14 +32,7 @@ export const DNS_DEFAULTS = {
 const NAMES_MAX = 256
 const ZONE_ID = /^[0-9a-f]{32}$/
 
-function setting<T>(
-  kind: Setting<T>['kind'],
-  shown: string,
-  doc: string,
-  read: Setting<T>['read'],
-): Setting<T> {
-  return { kind, default: shown, flag: null, doc, reloadable: false, read }
-}
+const setting = settingsOf((config) => config.publicDns)
 
 const zoneName = text('zones such as "example.com"', (value) => {
   const name = recordName(value)
@@ -109,57 +84,55 @@ function byName<T>(value: ScalarKind<T>): MapKind<T> {
   }
 }
 
-function zones(provider: DnsProvider, where: string): Setting<readonly string[]> {
-  return setting<readonly string[]>(
+function zones(provider: DnsProvider, where: string): Setting<ListKind<string>> {
+  return setting(
     list(zoneName),
     'none',
     `One zone or several ${where} in which the cluster keeps its names.`,
-    ({ publicDns }) => publicDns?.[provider]?.zones,
+    (dns) => dns[provider]?.zones,
   )
 }
 
-function dryRun(provider: DnsProvider): Setting<SharedValues['dry_run']> {
-  return setting<SharedValues['dry_run']>(
+function dryRun(provider: DnsProvider): Setting<ScalarKind<ReconcilerOptions['dryRun']>> {
+  return setting(
     text('until_confirmed, true, false', (value) =>
       value === 'until_confirmed' ? value : flag().fromText(value),
     ),
     'until_confirmed',
     'Whether plans are only shown. By default `constellation dns apply` ends that for a zone; false writes from the start.',
-    ({ publicDns }) => publicDns?.[provider]?.dryRun,
+    (dns) => dns[provider]?.dryRun,
   )
 }
 
-function lbAddresses(provider: DnsProvider): Setting<readonly string[]> {
-  return setting<readonly string[]>(
+function lbAddresses(provider: DnsProvider): Setting<ListKind<string>> {
+  return setting(
     list(address),
     'those of the holder of lb_leader',
     'Fixed addresses for the names of the load balancer in these zones, such as a floating address.',
-    ({ publicDns }) => publicDns?.[provider]?.lbAddresses,
+    (dns) => dns[provider]?.lbAddresses,
   )
 }
 
 /** The settings of the DNS services, and those below `public_dns`, which hold for all zones. */
-export const PUBLIC_DNS_SETTINGS: {
-  readonly [Path in keyof PublicDnsSettingValues]: Setting<PublicDnsSettingValues[Path]>
-} = {
+export const PUBLIC_DNS_SETTINGS = {
   'providers.cloudflare.zone': zones('cloudflare', 'at Cloudflare'),
-  'providers.cloudflare.zone_id': setting<string>(
+  'providers.cloudflare.zone_id': setting(
     zoneId,
     'found by the name',
     'Id of the only zone, for a token that may not list zones.',
-    ({ publicDns }) => publicDns?.cloudflare?.zoneId,
+    (dns) => dns.cloudflare?.zoneId,
   ),
-  'providers.cloudflare.token_file': setting<string>(
+  'providers.cloudflare.token_file': setting(
     path(),
     '/etc/constellation/cloudflare.token',
     'File with an API token that may edit the DNS records of the zones.',
-    ({ publicDns }) => publicDns?.cloudflare?.tokenFile,
+    (dns) => dns.cloudflare?.tokenFile,
   ),
-  'providers.cloudflare.base_url': setting<string>(
+  'providers.cloudflare.base_url': setting(
     url,
     DNS_DEFAULTS.cloudflareUrl,
     'Where the API of Cloudflare is.',
-    ({ publicDns }) => publicDns?.cloudflare?.baseUrl,
+    (dns) => dns.cloudflare?.baseUrl,
   ),
   'providers.cloudflare.dry_run': dryRun('cloudflare'),
   'providers.cloudflare.lb_addresses': lbAddresses('cloudflare'),
@@ -167,78 +140,78 @@ export const PUBLIC_DNS_SETTINGS: {
     flag(),
     'false',
     "Whether visitors of the apex, the wildcard and services go through Cloudflare's proxy.",
-    ({ publicDns }) => publicDns?.cloudflare?.proxied,
+    (dns) => dns.cloudflare?.proxied,
   ),
-  'providers.cloudflare.proxied_by_name': setting<Readonly<Record<string, boolean>>>(
+  'providers.cloudflare.proxied_by_name': setting(
     byName(flag()),
     '{}',
     'The same for single names. It outweighs labels.',
-    ({ publicDns }) => publicDns?.cloudflare?.proxiedByName,
+    (dns) => dns.cloudflare?.proxiedByName,
   ),
   'providers.rfc2136.zone': zones('rfc2136', 'on a server with dynamic updates'),
-  'providers.rfc2136.server': setting<HostPort>(
+  'providers.rfc2136.server': setting(
     server,
     'none',
     'The primary server of the zones. The port is 53 unless given.',
-    ({ publicDns }) => publicDns?.rfc2136?.server,
+    (dns) => dns.rfc2136?.server,
   ),
-  'providers.rfc2136.key_file': setting<string>(
+  'providers.rfc2136.key_file': setting(
     path(),
     '/etc/constellation/tsig.key',
     'File with the TSIG key, as tsig-keygen writes it.',
-    ({ publicDns }) => publicDns?.rfc2136?.keyFile,
+    (dns) => dns.rfc2136?.keyFile,
   ),
   'providers.rfc2136.dry_run': dryRun('rfc2136'),
   'providers.rfc2136.lb_addresses': lbAddresses('rfc2136'),
   'providers.dns_webhook.zone': zones('dns_webhook', 'behind a webhook plugin of external-dns'),
-  'providers.dns_webhook.url': setting<string>(
+  'providers.dns_webhook.url': setting(
     url,
     DNS_DEFAULTS.webhookUrl,
     'Where the plugin listens.',
-    ({ publicDns }) => publicDns?.dns_webhook?.url,
+    (dns) => dns.dns_webhook?.url,
   ),
   'providers.dns_webhook.markers': setting(
     flag(),
     'true',
     'Whether TXT records mark what the cluster owns. Set false for a plugin without TXT records.',
-    ({ publicDns }) => publicDns?.dns_webhook?.markers,
+    (dns) => dns.dns_webhook?.markers,
   ),
   'providers.dns_webhook.dry_run': dryRun('dns_webhook'),
   'providers.dns_webhook.lb_addresses': lbAddresses('dns_webhook'),
-  'public_dns.names': setting<ZonePolicy['names']>(
+  'public_dns.names': setting(
     list(oneOf(DNS_DEFAULTS.names)),
     'all four',
     'Which names the cluster wants in each zone.',
-    ({ publicDns }) => publicDns?.names,
+    (dns) => dns.names,
   ),
-  'public_dns.ttl': setting<number>(
+  'public_dns.ttl': setting(
     ttl,
     '60s',
     'How long resolvers may keep a record, and so how long visitors may still go to a dead node.',
-    ({ publicDns }) => publicDns?.ttlSeconds,
+    (dns) => dns.ttlSeconds,
   ),
-  'public_dns.ttl_by_name': setting<Readonly<Record<string, number>>>(
+  'public_dns.ttl_by_name': setting(
     byName(ttl),
     '{}',
     'The same for single names. It outweighs labels.',
-    ({ publicDns }) => publicDns?.ttlByName,
+    (dns) => dns.ttlByName,
   ),
-  'public_dns.interval': setting<number>(
+  'public_dns.interval': setting(
     duration('1s', '1h'),
     '30s',
     'How often a zone is read while nothing changes in the cluster.',
-    ({ publicDns }) => publicDns?.intervalMs,
+    (dns) => dns.intervalMs,
   ),
-  'public_dns.delete_after': setting<number>(
+  'public_dns.delete_after': setting(
     duration('0s', '720h'),
     '1h',
     'How long a name stays after the last node or service has stopped asking for it.',
-    ({ publicDns }) => publicDns?.deleteAfterMs,
+    (dns) => dns.deleteAfterMs,
   ),
-  'public_dns.deletions_max': setting<number>(
+  'public_dns.deletions_max': setting(
     integer(0, 10_000),
     '5',
     'If more names of a zone than this are to go, all of them wait for an operator.',
-    ({ publicDns }) => publicDns?.deletionsMax,
+    (dns) => dns.deletionsMax,
   ),
-}
+} satisfies Section

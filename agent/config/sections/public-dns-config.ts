@@ -1,28 +1,14 @@
-import { zoneOf } from '../../providers/dns/plan/names.ts'
-import type { ConfigProblem } from './errors.ts'
-import {
-  DNS_DEFAULTS,
-  DNS_PROVIDERS,
-  type DnsProvider,
-  type PublicDnsSettingValues,
-} from './public-dns-settings.ts'
-import type { FoundValue } from './setting.ts'
-import type { DnsServiceConfig, PublicDnsConfig } from './types.ts'
-
-type Found = ReadonlyMap<string, FoundValue>
+import { zoneOf } from '../../../providers/dns/plan/names.ts'
+import type { Given } from '../given.ts'
+import type { DnsServiceConfig, PublicDnsConfig } from '../types.ts'
+import { DNS_DEFAULTS, DNS_PROVIDERS, type DnsProvider, type PUBLIC_DNS_SETTINGS } from './public-dns.ts'
 
 /**
  * The configuration made from the settings that were found; null without any zone. It reads no secret, because the agent also
  * runs without one.
- * @param absolute resolves the path of a file
  */
-export function publicDnsConfig(
-  found: Found,
-  absolute: (path: string) => string,
-  problems: ConfigProblem[],
-): PublicDnsConfig | null {
-  const get = <Path extends keyof PublicDnsSettingValues>(path: Path) =>
-    found.get(path)?.value as PublicDnsSettingValues[Path] | undefined
+export function publicDnsConfig(given: Given): PublicDnsConfig | null {
+  const get = given.reader<typeof PUBLIC_DNS_SETTINGS>()
   const service = <Own>(provider: DnsProvider, own: Own): (DnsServiceConfig & Own) | null => {
     const zones = [...new Set(get(`providers.${provider}.zone`))]
     const dryRun = get(`providers.${provider}.dry_run`) ?? 'until_confirmed'
@@ -40,7 +26,9 @@ export function publicDnsConfig(
     deletionsMax: get('public_dns.deletions_max') ?? 5,
     cloudflare: service('cloudflare', {
       zoneId: get('providers.cloudflare.zone_id') ?? null,
-      tokenFile: absolute(get('providers.cloudflare.token_file') ?? '/etc/constellation/cloudflare.token'),
+      tokenFile: given.absolute(
+        get('providers.cloudflare.token_file') ?? '/etc/constellation/cloudflare.token',
+      ),
       baseUrl: get('providers.cloudflare.base_url') ?? DNS_DEFAULTS.cloudflareUrl,
       proxied: get('providers.cloudflare.proxied') ?? false,
       proxiedByName: get('providers.cloudflare.proxied_by_name') ?? {},
@@ -50,30 +38,31 @@ export function publicDnsConfig(
         ? null
         : service('rfc2136', {
             server,
-            keyFile: absolute(get('providers.rfc2136.key_file') ?? '/etc/constellation/tsig.key'),
+            keyFile: given.absolute(get('providers.rfc2136.key_file') ?? '/etc/constellation/tsig.key'),
           }),
     dns_webhook: service('dns_webhook', {
       url: get('providers.dns_webhook.url') ?? DNS_DEFAULTS.webhookUrl,
       markers: get('providers.dns_webhook.markers') ?? true,
     }),
   }
-  for (const provider of DNS_PROVIDERS) demand(found, `providers.${provider}.`, 'zone', problems)
-  demand(found, 'providers.rfc2136.', 'server', problems)
+  for (const provider of DNS_PROVIDERS) demand(given, `providers.${provider}.`, 'zone')
+  demand(given, 'providers.rfc2136.', 'server')
   const zones = DNS_PROVIDERS.flatMap((provider) => config[provider]?.zones ?? [])
   if (zones.length === 0) return null
-  const refuse = (key: string, what: string) =>
-    problems.push({ where: found.get(key)?.where ?? null, key, what, allowed: null })
   if (config.cloudflare?.zoneId && config.cloudflare.zones.length > 1)
-    refuse('providers.cloudflare.zone_id', 'fits only one zone; leave it out and let the token list zones')
+    given.refuse(
+      'providers.cloudflare.zone_id',
+      'fits only one zone; leave it out and let the token list zones',
+    )
   for (const key of ['public_dns.ttl_by_name', 'providers.cloudflare.proxied_by_name'] as const) {
     for (const name of Object.keys(get(key) ?? {}).filter((each) => zoneOf(each, zones) === undefined))
-      refuse(key, `"${name}" is in no zone; write a full name in ${zones.join(', ')}`)
+      given.refuse(key, `"${name}" is in no zone; write a full name in ${zones.join(', ')}`)
   }
   return config
 }
 
 /** A section with any setting needs this one. */
-function demand(found: Found, section: string, name: string, problems: ConfigProblem[]): void {
+function demand({ found, problems }: Given, section: string, name: string): void {
   const key = section + name
   const other = [...found].find(([path]) => path.startsWith(section))
   if (other === undefined || found.has(key) || problems.some((problem) => problem.key === key)) return

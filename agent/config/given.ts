@@ -1,0 +1,59 @@
+import { homedir } from 'node:os'
+import { join, resolve } from 'node:path'
+import type { ConfigProblem } from './errors.ts'
+import type { FoundValue, Section, ValueOf } from './setting.ts'
+
+/** What the defaults depend on. */
+export interface Surroundings {
+  /** Path of the YAML file; null = none. */
+  readonly file: string | null
+  readonly env: Readonly<Record<string, string | undefined>>
+  /** The default of `node.name`. */
+  readonly hostname: string
+}
+
+/** The values that were given. The sections make their parts of the configuration from them, and note here what is wrong. */
+export class Given {
+  readonly found: ReadonlyMap<string, FoundValue>
+  readonly surroundings: Surroundings
+  readonly problems: ConfigProblem[] = []
+  /** What is accepted but probably not meant. */
+  readonly warnings: ConfigProblem[] = []
+
+  constructor(found: ReadonlyMap<string, FoundValue>, surroundings: Surroundings) {
+    this.found = found
+    this.surroundings = surroundings
+  }
+
+  /** A function that reads the values of a section with their types, and gives undefined for a setting that was not given. */
+  reader<Own extends Section>(): <Path extends keyof Own & string>(
+    path: Path,
+  ) => ValueOf<Own[Path]['kind']> | undefined {
+    return (path) => this.found.get(path)?.value as never
+  }
+
+  /** The place where a setting was given; null if it has its default. */
+  where(key: string): string | null {
+    return this.found.get(key)?.where ?? null
+  }
+
+  refuse(key: string, what: string, allowed: string | null = null): void {
+    this.problems.push({ where: this.where(key), key, what, allowed })
+  }
+
+  warn(key: string, what: string): void {
+    this.warnings.push({ where: this.where(key), key, what, allowed: null })
+  }
+
+  /** Whether the setting, or an entry of it, has a problem already. A second one would only follow from the first. */
+  isRefused(key: string): boolean {
+    return this.problems.some((problem) => problem.key === key || problem.key?.startsWith(`${key}.`))
+  }
+
+  /** Resolves the path of a file, which may begin with `~/`. */
+  absolute(path: string): string {
+    return path.startsWith('~/')
+      ? join(this.surroundings.env.HOME ?? homedir(), path.slice(2))
+      : resolve(path)
+  }
+}
