@@ -11,6 +11,7 @@ import type { DnsOrders } from '../../providers/dns/keeper/orders.ts'
 import type { DockerReport } from '../../providers/docker/report.ts'
 import type { ServiceFilesReport } from '../../providers/files/service-files.ts'
 import type { PollLog } from '../../providers/traefik/polls.ts'
+import type { Callers } from '../access/caller.ts'
 import type { ClusterEventLog } from '../cluster-events/event-log.ts'
 import type { Config } from '../config/types.ts'
 import type { PeerNames } from '../peer-names/peer-names.ts'
@@ -117,6 +118,7 @@ export interface HttpCollaborators {
 
 /** What the routes of every group get. */
 export interface HttpContext extends HttpCollaborators {
+  readonly access: Callers
   readonly config: Config
   readonly version: string
   /** Where blocking queries wait. */

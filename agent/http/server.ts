@@ -1,6 +1,7 @@
 import { fastifySwagger } from '@fastify/swagger'
 import { type FastifyInstance, fastify, LogController } from 'fastify'
 import { Counter, type Registry } from 'prom-client'
+import { ANYBODY } from '../access/caller.ts'
 import type { Config } from '../config/types.ts'
 import { HTTP_CLIENTS_MAX } from '../process/descriptors.ts'
 import { addApiRoutes } from './api/routes.ts'
@@ -130,7 +131,18 @@ export function buildHttpServer(options: HttpOptions, collaborators: HttpCollabo
   const { config, version } = options
   const quota = new StoreQuota({ keys: config.kv.keysMax, bytes: config.kv.storeBytesMax }, collaborators)
   const listings = new KeyListings()
-  const context: HttpContext = { ...collaborators, config, version, parking, renders, listings, quota }
+  const access = { identify: () => ANYBODY, vouch: () => {} }
+  app.decorate('access', access)
+  const context: HttpContext = {
+    ...collaborators,
+    access,
+    config,
+    version,
+    parking,
+    renders,
+    listings,
+    quota,
+  }
   installFailureReplies(app, collaborators.log)
   keepOutWebPages(app, collaborators.hosts, collaborators.log)
   limitConnections(app, limits, collaborators)

@@ -1,4 +1,5 @@
 import type { FastifyInstance, FastifyRequest } from 'fastify'
+import type { Caller, Callers } from '../../access/caller.ts'
 import { HttpError } from './errors.ts'
 import { firstParam } from './query.ts'
 
@@ -19,12 +20,19 @@ export const PERMISSIONS = [
   'event:write',
   'operator:read',
   'operator:write',
+  'keyring:read',
+  'keyring:write',
+  'acl:read',
+  'acl:write',
 ] as const
 
 /** What a client must be allowed to do to use a route. */
 export type Permission = (typeof PERMISSIONS)[number]
 
 declare module 'fastify' {
+  interface FastifyInstance {
+    readonly access: Callers
+  }
   interface FastifyContextConfig {
     /** Enforced before the body is read. Every route has one. */
     permission?: Permission
@@ -101,6 +109,11 @@ export async function isAllowed(
   if (authorizer === undefined) return true
   const path = request.originalUrl.split('?', 1)[0] ?? ''
   return authorizer.authorize({ permission, token: tokenOf(request), method: request.method, path })
+}
+
+/** Who sent a request, with the rights of this moment. */
+export function callerOf(request: FastifyRequest): Caller {
+  return request.server.access.identify(tokenOf(request), request.raw.socket)
 }
 
 function denied(): HttpError {

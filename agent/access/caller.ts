@@ -1,0 +1,54 @@
+import type { Socket } from 'node:net'
+
+/** The kinds of resources that have names. A rule is about one name, or about all names with a prefix. */
+export const NAMED_KINDS = ['key', 'session', 'agent', 'node', 'service', 'event'] as const
+/** The kinds of which there is only one. */
+export const SINGLE_KINDS = ['operator', 'keyring', 'acl'] as const
+
+/** What a caller may be allowed to do with a resource. Writing includes reading. */
+export type Right = `${(typeof NAMED_KINDS | typeof SINGLE_KINDS)[number]}:${'read' | 'write'}`
+
+/** Who sent a request, with the rights of this moment. Ask for it again after waiting. */
+export interface Caller {
+  /** For people and logs, never a secret: the accessor of a token, the name of a `Peer`, `anonymous` or `unknown`. */
+  readonly name: string
+  /**
+   * `open`: access control is off. `unknown`: the secret belongs to no valid token. `undecided`: this node does not know the
+   * rules yet. The last two may do nothing.
+   */
+  readonly kind: 'open' | 'token' | 'peer' | 'anonymous' | 'unknown' | 'undecided'
+  /** Callers with the same scope have the same rights. */
+  readonly scope: string
+  /** Without `resource`: whether it has the right on everything of that kind. A key is given as its bytes (`ByteKey`). */
+  may(right: Right, resource?: string): boolean
+  /** Whether it has the right on every name that begins with `prefix`. */
+  mayBelow(right: Right, prefix: string): boolean
+  /** Whether it has the right on anything. */
+  maySome(right: Right): boolean
+}
+
+/** Somebody whom the connection itself identifies, by a certificate or a user id. */
+export interface Peer {
+  readonly name: string
+  /** Names of roles. One that does not exist grants nothing. */
+  readonly roles: readonly string[]
+  /** It may do everything, also while this node does not know the rules. */
+  readonly isOperator?: boolean
+}
+
+/** Tells who is calling. */
+export interface Callers {
+  /** Never waits and never throws. A secret counts before the peer of the connection. */
+  identify(secret: string | null, socket: Socket): Caller
+  /** Requests without a secret on this connection come from `peer`. */
+  vouch(socket: Socket, peer: Peer): void
+}
+
+/** A caller who may do everything, or nothing. */
+export function uniformCaller(kind: Caller['kind'], name: string, isAllowed: boolean): Caller {
+  const answer = (): boolean => isAllowed
+  return { kind, name, scope: String(isAllowed), may: answer, mayBelow: answer, maySome: answer }
+}
+
+/** Every caller while access control is off. */
+export const ANYBODY = uniformCaller('open', 'anonymous', true)
