@@ -3,6 +3,8 @@ import type { ApiClient } from './api-client.ts'
 import type { CliIo } from './io.ts'
 
 const DEFAULT_ADDRESS = '127.0.0.1:8500'
+/** The first one that is set names the agent. */
+const ADDRESS_VARIABLES = ['CONSTELLATION_HTTP_ADDR', 'CONSUL_HTTP_ADDR']
 
 /** Options of every command that talks to a running agent. */
 export interface ClientOptions {
@@ -16,7 +18,7 @@ export function clientCommand(name: string, description: string, examples: reado
     .description(description)
     .option(
       '--http-addr <address>',
-      `agent to ask, HOST:PORT or URL (env CONSTELLATION_HTTP_ADDR, default ${DEFAULT_ADDRESS})`,
+      `agent to ask, HOST:PORT or URL (env ${ADDRESS_VARIABLES.join(' or ')}, default ${DEFAULT_ADDRESS})`,
     )
     .addHelpText('after', examplesText(examples))
 }
@@ -30,8 +32,10 @@ export function examplesText(examples: readonly string[]): string {
 export async function connect(options: ClientOptions, io: CliIo): Promise<ApiClient> {
   const { ApiClient } = await import('./api-client.ts')
   if (options.httpAddr !== undefined) return new ApiClient(options.httpAddr, '--http-addr')
-  const fromEnv = io.env.CONSTELLATION_HTTP_ADDR
-  if (fromEnv !== undefined && fromEnv !== '') return new ApiClient(fromEnv, 'CONSTELLATION_HTTP_ADDR')
+  for (const variable of ADDRESS_VARIABLES) {
+    const address = io.env[variable]
+    if (address !== undefined && address !== '') return new ApiClient(address, variable)
+  }
   return new ApiClient(DEFAULT_ADDRESS, '--http-addr')
 }
 

@@ -2,7 +2,9 @@ import { Command, CommanderError } from 'commander'
 import { VERSION } from '../version.ts'
 import { stackLines } from '../visible-text.ts'
 import { examplesText } from './client-command.ts'
+import { childOf, didYouMean } from './command-tree.ts'
 import { agentCommand } from './commands/agent.ts'
+import { completeCommand, completionCommand } from './commands/completion.ts'
 import { composeCommand } from './commands/compose.ts'
 import { cordonCommand, uncordonCommand } from './commands/cordon.ts'
 import { devCommand } from './commands/dev.ts'
@@ -18,6 +20,7 @@ import { leasesCommand } from './commands/leases.ts'
 import { forceLeaveCommand, leaveCommand } from './commands/leave.ts'
 import { lockCommand } from './commands/lock.ts'
 import { maintCommand } from './commands/maint.ts'
+import { manCommand } from './commands/man.ts'
 import { membersCommand } from './commands/members.ts'
 import { raftCommand } from './commands/raft.ts'
 import { resolveCommand } from './commands/resolve.ts'
@@ -93,6 +96,10 @@ function buildProgram(io: CliIo): Command {
     .addCommand(keyringCommand(io))
     .addCommand(dnsCommand(io))
     .addCommand(versionCommand(io))
+  program
+    .addCommand(completionCommand(io))
+    .addCommand(completeCommand(io, program), { hidden: true })
+    .addCommand(manCommand(io, program))
   configure(program, io, [])
   return program
 }
@@ -104,11 +111,24 @@ function withoutHelpCommand(program: Command, args: readonly string[]): readonly
   let command = program
   for (const name of path) {
     if (name.startsWith('-')) continue
-    const child = command.commands.find((each) => each.name() === name || each.aliases().includes(name))
-    if (child === undefined) command.error(`error: unknown command '${name}'`)
+    const child = childOf(command, name)
+    if (child === undefined) command.error(unknownCommand(command, name))
     else command = child
   }
   return [...path, '--help']
+}
+
+function unknownCommand(group: Command, name: string): string {
+  return `error: unknown command '${name}'${didYouMean(group, name)}`
+}
+
+/** Where a group also works without a subcommand, commander takes a misspelt one for an argument. This finds that group. */
+function groupWithUnknownWord(command: Command): Command | null {
+  const group = command.commands.length > 0 ? command : command.parent
+  const word = group?.args[0]
+  if (group === null || word === undefined || word.startsWith('-') || childOf(group, word) !== undefined)
+    return null
+  return command.registeredArguments.length === 0 || didYouMean(group, word) !== '' ? group : null
 }
 
 /** Commander would end the process and print in its own way. This gives every command the behaviour of this program. */
@@ -122,6 +142,10 @@ function configure(command: Command, io: CliIo, parents: readonly string[]): voi
       writeOut: (text) => io.write(text),
       writeErr: (text) => io.note(text.trimEnd().split('\n')),
       outputError: (text) => {
+        const group = /^error: (too many arguments|unknown option)/.test(text)
+          ? groupWithUnknownWord(command)
+          : null
+        group?.error(unknownCommand(group, group.args[0] ?? ''))
         const line = text
           .trim()
           .replace(/^error: /, '')

@@ -96,7 +96,7 @@ function checkCommand(io: CliIo): Command {
     'check',
     'Try the token or key, the clock, and the rights to read and to write. Ends with 1 if one fails.',
   )
-    .option('--node <name>', 'try from this node (default: the one that is asked, if it has DNS settings)')
+    .option('--node <node>', 'try from this node (default: the one that is asked, if it has DNS settings)')
     .action(async (zone: Zone, options: ClientOptions & { readonly node?: string }) => {
       const { zones } = await call<Answers['check']>(
         io,

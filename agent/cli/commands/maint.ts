@@ -64,7 +64,7 @@ function switchCommand(io: CliIo, verb: 'enable' | 'disable'): Command {
       ? ["constellation maint enable --reason 'new disk'", 'constellation maint enable --service web']
       : ['constellation maint disable', 'constellation maint disable --service web'],
   )
-    .option('--service <id>', 'only this service, by its id', nonEmpty)
+    .option('--service <service-id>', 'only this service, by its id', nonEmpty)
     .option('--json', 'print what was done as JSON')
   if (enable) command.option('--reason <text>', 'shown to whoever looks')
   return command.action(async () => {

@@ -1,8 +1,20 @@
 import type { Command } from 'commander'
-import { type ClientOptions, clientCommand, connect, printBody, record, records } from '../client-command.ts'
+import {
+  type ClientOptions,
+  clientCommand,
+  connect,
+  type Fields,
+  printBody,
+  record,
+  records,
+} from '../client-command.ts'
+import { didYouMean } from '../command-tree.ts'
+import { CliError } from '../errors.ts'
 import type { CliIo } from '../io.ts'
 import { deregisterCommand, registerCommand } from '../services/register.ts'
 import { cell, renderTable } from '../table.ts'
+
+const ONE_SERVICE = 'only this service, with what is wrong with each instance'
 
 /** `constellation services`: shows what runs where, and registers services. */
 export function servicesCommand(io: CliIo): Command {
@@ -11,16 +23,18 @@ export function servicesCommand(io: CliIo): Command {
     'List the services of the cluster with every instance, healthy or not. Register and deregister services of one node.',
     [
       'constellation services',
+      'constellation services web',
       "constellation services list --json | jq '.[].name'",
       'constellation services register --name web --port 8080 --check-http http://127.0.0.1:8080/',
       'constellation services deregister web',
     ],
   )
+    .argument('[service]', ONE_SERVICE)
     .option('--json', 'print the answer of the API')
     // Options after a subcommand belong to that subcommand.
     .enablePositionalOptions()
   return command
-    .action(() => list(io, command.opts()))
+    .action((name: string | undefined) => list(io, command, name))
     .addCommand(listCommand(io))
     .addCommand(registerCommand(io))
     .addCommand(deregisterCommand(io))
@@ -30,19 +44,47 @@ function listCommand(io: CliIo): Command {
   const command = clientCommand('list', 'List the services of the cluster. This is the default.', [
     'constellation services list',
     "constellation services list --json | jq '.[].name'",
-  ]).option('--json', 'print the answer of the API')
-  return command.action(() => list(io, command.optsWithGlobals()))
+  ])
+    .argument('[service]', ONE_SERVICE)
+    .option('--json', 'print the answer of the API')
+  return command.action((name: string | undefined) => list(io, command, name))
 }
 
-async function list(io: CliIo, options: ClientOptions): Promise<void> {
+async function list(io: CliIo, command: Command, name: string | undefined): Promise<void> {
+  const options: ClientOptions = command.optsWithGlobals()
   const api = await connect(options, io)
   const body = await api.expect('/api/v1/services')
+  if (name !== undefined) {
+    const service = findService(records(api.parse(body)), name, command)
+    return options.json === true ? io.writeJson(service) : io.print(instanceTable(service))
+  }
   if (options.json === true) return printBody(io, body)
   const rows = records(api.parse(body)).flatMap(serviceRows)
   io.print(renderTable(['SERVICE', 'NODE', 'ID', 'ADDRESS', 'STATUS', 'TAGS'], rows, 'no services'))
 }
 
-function serviceRows(service: Readonly<Record<string, unknown>>): string[][] {
+function findService(services: readonly Fields[], name: string, command: Command): Fields {
+  const service = services.find((each) => each.name === name)
+  if (service !== undefined) return service
+  const hint = didYouMean(
+    command,
+    name,
+    services.map((each) => String(each.name)),
+  )
+  throw new CliError(
+    'CLI_FAILED',
+    `there is no service '${name}'${hint || '; `constellation services` lists all'}`,
+  )
+}
+
+function instanceTable(service: Fields): readonly string[] {
+  const rows = records(service.instances).map(({ node, id, address, port, status, tags, problem }) =>
+    [node, id, addressOf(address, port), status, [tags].flat().join(','), problem].map(cell),
+  )
+  return renderTable(['NODE', 'ID', 'ADDRESS', 'STATUS', 'TAGS', 'PROBLEM'], rows, 'no instances')
+}
+
+function serviceRows(service: Fields): string[][] {
   const tags = Array.isArray(service.tags) ? service.tags.join(',') : ''
   const instances = records(service.instances)
   // A known service without instances gets a line too.

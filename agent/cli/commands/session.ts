@@ -42,7 +42,7 @@ function listCommand(io: CliIo): Command {
     'constellation session list',
     "constellation session list --json --node n1 | jq -r '.[].ID'",
   ])
-    .option('--node <name>', 'only the sessions of this node', nonEmpty)
+    .option('--node <node>', 'only the sessions of this node', nonEmpty)
     .option('--json', 'print the answer of the API')
     .action(async (options: ClientOptions & { node?: string }) => {
       const api = await connect(options, io)
@@ -70,7 +70,7 @@ function createCommand(io: CliIo): Command {
     'constellation session create --check serfHealth --check service:web',
   ])
     .option('--name <text>', 'name to show in lists', nonEmpty)
-    .option('--node <name>', 'node of the session (default: the node of this agent)', nonEmpty)
+    .option('--node <node>', 'node of the session (default: the node of this agent)', nonEmpty)
     .option('--ttl <duration>', 'the session ends if it is not renewed for this long (default: never)', ttl)
     .option(
       '--lock-delay <duration>',

@@ -24,7 +24,7 @@ export function watchCommand(io: CliIo): Command {
     .option('--key <key>', 'key: the entry, or null while there is none', nonEmpty)
     .option('--prefix <prefix>', "keyprefix: the entries that begin so; '' for all")
     .option(
-      '--service <name>',
+      '--service <service>',
       'service: its instances with their checks; checks: those of its instances',
       nonEmpty,
     )

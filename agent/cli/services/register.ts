@@ -60,7 +60,7 @@ export function deregisterCommand(io: CliIo): Command {
       'constellation services deregister web-2 --http-addr 10.0.0.2:8500',
     ],
   )
-    .argument('<id>', 'id of the service; see the column ID of `constellation services`')
+    .argument('<service-id>', 'id of the service; see the column ID of `constellation services`')
     .option('--json', JSON_HELP)
   return command.action(async (id: string) => {
     const options = command.optsWithGlobals() as ClientOptions

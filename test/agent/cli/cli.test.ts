@@ -11,6 +11,8 @@ const COMMANDS = [
   ['dev'],
   ['members'],
   ['rtt'],
+  ['completion'],
+  ['man'],
   ['leave'],
   ['force-leave'],
   ['cordon'],
@@ -88,9 +90,31 @@ t.test('help of a command is its --help', async (t) => {
   t.strictSame(await inProcess('help', 'membres'), {
     code: 64,
     out: '',
-    err: "constellation: unknown command 'membres'\nSee: constellation --help\n",
+    err: "constellation: unknown command 'membres' (Did you mean members?)\nSee: constellation --help\n",
   })
-  t.match(await inProcess('help', 'kv', 'gte'), { code: 64, err: /unknown command 'gte'\nSee: .* kv --help/ })
+  t.match(await inProcess('help', 'kv', 'gte'), {
+    code: 64,
+    err: /unknown command 'gte' \(Did you mean get\?\)\nSee: .* kv --help/,
+  })
+})
+
+t.test('a group that also works without a subcommand suggests one', async (t) => {
+  for (const [line, meant] of [
+    ['maint enabel', 'enable'],
+    ['maint enabel --reason disk', 'enable'],
+    ['leases mvoe lb_leader n2', 'move'],
+    ['traefik explian web', 'explain'],
+    ['services deregster web', 'deregister'],
+    ['services regster --name web', 'register'],
+  ] as const) {
+    const [group, word] = line.split(' ')
+    t.strictSame(await inProcess(...line.split(' ')), {
+      code: 64,
+      out: '',
+      err: `constellation: unknown command '${word}' (Did you mean ${meant}?)\nSee: constellation ${group} --help\n`,
+    })
+  }
+  t.match(await inProcess('services', 'web', 'db'), { code: 64, err: /too many arguments/ })
 })
 
 t.test('wrong usage is 64, one line and a hint', async (t) => {

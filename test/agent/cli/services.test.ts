@@ -148,7 +148,7 @@ t.test('what makes no sense is a mistake in its use', async (t) => {
     [['register', '--name', 'web', '--deregister-after', '5m'], /--deregister-after is about a check/],
     [['register', '--name', 'web', '--check-http', 'x', '--interval', 'often'], /--interval.*duration/],
     [['deregister'], /missing required argument/],
-    [['nonsense'], /nonsense|unknown command|too many arguments/],
+    [['web', 'nonsense'], /nonsense|unknown command|too many arguments/],
   ]
   for (const [words, err] of wrong) {
     t.match(await run(['services', ...words]), { code: 64, out: '', err }, words.join(' '))

@@ -1,0 +1,32 @@
+import { Argument, Command } from 'commander'
+import { examplesText } from '../client-command.ts'
+import { SCRIPTS } from '../completion/scripts.ts'
+import type { CliIo } from '../io.ts'
+
+/** `constellation completion`: the script that makes Tab work in a shell. */
+export function completionCommand(io: CliIo): Command {
+  return new Command('completion')
+    .description(
+      'Print the completion script for a shell. It completes commands, options, and names of nodes, services, leases and keys.',
+    )
+    .addArgument(new Argument('<shell>', 'your shell').choices(Object.keys(SCRIPTS)))
+    .addHelpText(
+      'after',
+      examplesText([
+        'source <(constellation completion bash)    # in ~/.bashrc',
+        'source <(constellation completion zsh)     # in ~/.zshrc, after compinit',
+        'constellation completion fish > ~/.config/fish/completions/constellation.fish',
+      ]),
+    )
+    .action((shell: keyof typeof SCRIPTS) => io.write(SCRIPTS[shell]))
+}
+
+/** The hidden command that the completion scripts run at each Tab. */
+export function completeCommand(io: CliIo, program: Command): Command {
+  return new Command('__complete').action(async () => {
+    const { text } = await import('node:stream/consumers')
+    const { answerShell } = await import('../completion/answer.ts')
+    const lines = await answerShell(program, await text(io.stdin), io)
+    io.write(`${lines.join('\n')}\n`)
+  })
+}

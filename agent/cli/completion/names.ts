@@ -1,0 +1,49 @@
+import { encodeKey } from '../api-client.ts'
+import { type ClientOptions, connect, record, records } from '../client-command.ts'
+import type { CliIo } from '../io.ts'
+
+/** Somebody waits at the keyboard, so a slow or huge answer counts as none. */
+const LIMITS = { timeoutMs: 1000, bodyBytesMax: 4 * 1024 * 1024 }
+
+/** Where the agent lists the names of one kind. */
+interface Source {
+  path(typed: string): string
+  names(answer: unknown): readonly unknown[]
+}
+
+const named = (answer: unknown): readonly unknown[] => records(answer).map(({ name }) => name)
+const fieldNames = (answer: unknown): readonly string[] => Object.keys(record(answer))
+const NODES: Source = { path: () => '/api/v1/nodes', names: named }
+const KEYS: Source = {
+  path: (typed) => `/v1/kv/${encodeKey(typed)}?keys&separator=/&stale`,
+  names: (answer) => (Array.isArray(answer) ? answer : []),
+}
+
+/** The sources by the placeholder that an argument or option has in the help. */
+const SOURCES: Readonly<Record<string, Source>> = {
+  node: NODES,
+  from: NODES,
+  to: NODES,
+  key: KEYS,
+  prefix: KEYS,
+  service: { path: () => '/v1/catalog/services?stale', names: fieldNames },
+  'service-id': { path: () => '/v1/agent/services', names: fieldNames },
+  lease: { path: () => '/api/v1/leases', names: named },
+}
+
+/** Asks the agent for the names that a placeholder stands for. Keys come one level at a time. Any failure gives no names. */
+export async function namesFor(
+  placeholder: string,
+  typed: string,
+  options: ClientOptions,
+  io: CliIo,
+): Promise<readonly string[]> {
+  const source = SOURCES[placeholder]
+  if (source === undefined) return []
+  try {
+    const api = await connect(options, io)
+    return source.names(api.parse(await api.expect(source.path(typed), LIMITS))).map(String)
+  } catch {
+    return []
+  }
+}
