@@ -2,6 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import type { ConsensusClient } from '../consensus/client.ts'
 import { isConsensusError } from '../consensus/errors.ts'
 import type { Catalog } from '../discovery/catalog/types.ts'
+import { obstacles, type Standing } from './findings/rules/standing.ts'
 import type { ForeignCluster } from './lease-eligibility/foreign-cluster.ts'
 
 /** Longest attempt to catch up with the leader. Milliseconds. */
@@ -88,26 +89,20 @@ export class AgentReadiness {
     this.#stopping = true
   }
 
+  standing(): Standing {
+    return {
+      status: this.#consensus.status(),
+      isStopping: this.#stopping,
+      hasCaughtUp: this.#caughtUpIndex !== null,
+      hasCatalogue: this.#catalog.synced,
+      identityInUseAt: this.#mesh.identityInUseAt,
+      refusal: this.#membership.refusal,
+      foreign: this.#foreign.reason,
+    }
+  }
+
   reasons(): readonly string[] {
-    const reasons: string[] = []
-    const status = this.#consensus.status()
-    if (this.#stopping) reasons.push('the agent is stopping')
-    if (status.failure !== null) reasons.push(`consensus has stopped on this node: ${status.failure}`)
-    if (status.diskFull !== null) reasons.push(`no writes are taken here: ${status.diskFull}`)
-    const elsewhere = this.#mesh.identityInUseAt
-    if (elsewhere !== null)
-      reasons.push(`the identity of this node is in use at ${elsewhere}: this node is refused by the others`)
-    if (status.supersededBy !== null)
-      reasons.push(`the cluster of this node was recovered without it as ${status.supersededBy}`)
-    else if (status.clusterId === null) {
-      reasons.push('this node is not part of a cluster yet')
-      if (this.#membership.refusal !== null) reasons.push(this.#membership.refusal)
-    } else if (status.leader === null)
-      reasons.push('no leader is known: a majority of the voters cannot be reached')
-    else if (this.#caughtUpIndex === null) reasons.push('this node has not caught up with the leader yet')
-    if (this.#foreign.reason !== null) reasons.push(this.#foreign.reason)
-    if (!this.#catalog.synced) reasons.push('the catalogue has not been exchanged with another node yet')
-    return reasons
+    return [...obstacles(this.standing()).values()]
   }
 
   /**

@@ -10,6 +10,7 @@ import { cordonCommand, uncordonCommand } from './commands/cordon.ts'
 import { devCommand } from './commands/dev.ts'
 import { dnsCommand } from './commands/dns.ts'
 import { dockerCommand } from './commands/docker.ts'
+import { doctorCommand } from './commands/doctor.ts'
 import { drainCommand } from './commands/drain.ts'
 import { eventCommand } from './commands/event.ts'
 import { eventsCommand } from './commands/events.ts'
@@ -28,6 +29,7 @@ import { rttCommand } from './commands/rtt.ts'
 import { servicesCommand } from './commands/services.ts'
 import { sessionCommand } from './commands/session.ts'
 import { snapshotCommand } from './commands/snapshot.ts'
+import { statusCommand } from './commands/status.ts'
 import { traefikCommand } from './commands/traefik.ts'
 import { txnCommand } from './commands/txn.ts'
 import { validateCommand } from './commands/validate.ts'
@@ -68,6 +70,8 @@ function buildProgram(io: CliIo): Command {
     )
     .addCommand(agentCommand(io))
     .addCommand(devCommand(io))
+    .addCommand(statusCommand(io))
+    .addCommand(doctorCommand(io))
     .addCommand(membersCommand(io))
     .addCommand(rttCommand(io))
     .addCommand(leaveCommand(io))

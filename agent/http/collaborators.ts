@@ -14,6 +14,7 @@ import type { PollLog } from '../../providers/traefik/polls.ts'
 import type { Callers } from '../access/caller.ts'
 import type { ClusterEventLog } from '../cluster-events/event-log.ts'
 import type { Config } from '../config/types.ts'
+import type { Findings } from '../findings/findings.ts'
 import type { PeerNames } from '../peer-names/peer-names.ts'
 import type { Backups } from '../snapshot/backups.ts'
 import type { LogFeed } from '../telemetry/log-feed.ts'
@@ -105,6 +106,7 @@ export interface HttpCollaborators {
   /** Where the DNS server listens, as host:port; null while it does not. */
   readonly dnsAddress?: () => string | null
   readonly readiness: Readiness
+  readonly findings: Pick<Findings, 'examine'>
   readonly log: Logger
   readonly metrics: Registry
   /** The lines of the log as they are written. */

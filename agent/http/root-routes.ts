@@ -7,6 +7,7 @@ import type { RouteTable } from './route-table.ts'
 const INDEX_PAGE = `Constellation agent
 
 /api/v1/status     this node at a glance
+/api/v1/findings   what is wrong, and what to do
 /api/v1/nodes      nodes of the cluster
 /api/v1/services   services and their instances
 /api/v1/leases     leases and who holds them

@@ -10,6 +10,7 @@ import { RingStore } from '../../discovery/keyring/ring-store.ts'
 import { SwimMembership } from '../../discovery/membership/swim-membership.ts'
 import { readClusterKey } from '../../discovery/mesh/handshake/cluster-key.ts'
 import { Libp2pMesh } from '../../discovery/mesh/libp2p-mesh.ts'
+import { NodeReports } from '../../discovery/mesh/reports.ts'
 import { mayResume, resultBeforeFirstLook } from '../../providers/docker/checks.ts'
 import { FactMonitor } from '../../providers/node-facts/monitor.ts'
 import type { Config } from '../config/types.ts'
@@ -22,6 +23,7 @@ export interface Facts {
   readonly self: SelfDescription
   readonly ring: RingStore
   readonly mesh: Libp2pMesh
+  readonly reports: NodeReports
   readonly membership: SwimMembership
   readonly catalog: GossipCatalog
   readonly monitor: FactMonitor
@@ -99,5 +101,15 @@ export async function composeFacts(
     { local, catalog: store, results, mayResume, log: logger('health'), metrics },
   )
   const events = new GossipEvents({ mesh, local, log: logger('events'), metrics })
-  return { self, ring, mesh, membership, catalog, monitor, health, events }
+  return {
+    self,
+    ring,
+    mesh,
+    membership,
+    catalog,
+    monitor,
+    health,
+    events,
+    reports: new NodeReports({ mesh }),
+  }
 }

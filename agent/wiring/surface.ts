@@ -11,6 +11,7 @@ import { ClusterEventLog } from '../cluster-events/event-log.ts'
 import { ClusterEventSource } from '../cluster-events/event-source.ts'
 import type { Config } from '../config/types.ts'
 import { DeclaredNodes } from '../declared/declared-nodes.ts'
+import type { Findings } from '../findings/findings.ts'
 import { KnownHosts } from '../http/base/known-hosts.ts'
 import { buildHttpServer } from '../http/server.ts'
 import { ForeignCluster } from '../lease-eligibility/foreign-cluster.ts'
@@ -26,6 +27,7 @@ import { VERSION } from '../version.ts'
 import type { Decisions } from './decisions.ts'
 import { composeDocker, type DockerParts } from './docker.ts'
 import type { Facts } from './facts.ts'
+import { composeFindings } from './findings.ts'
 import { joinThrough } from './join.ts'
 import { composeKeyring } from './keyring.ts'
 import { composePublicDns, type PublicDnsParts } from './public-dns.ts'
@@ -41,6 +43,7 @@ export interface Surface {
   readonly peerNames: PeerNames
   readonly foreign: ForeignCluster
   readonly readiness: AgentReadiness
+  readonly findings: Findings
   readonly traefik: ReloadableTraefik | null
   readonly backups: Backups
   readonly backupMetrics: BackupMetrics
@@ -92,7 +95,7 @@ export function composeSurface(
     now,
   })
   const clusterEvents = new ClusterEventLog({ wall, log: logger('events') })
-  const parts: Omit<Surface, 'http'> = {
+  const parts: Omit<Surface, 'http' | 'findings'> = {
     keyring: composeKeyring(facts, { client, log: logger('keyring') }),
     declared,
     peerNames: new PeerNames(config, { client, membership, log }),
@@ -126,7 +129,8 @@ export function composeSurface(
       { catalog: store, complete: () => readiness.complete, log: logger('dns'), metrics },
     ),
   }
-  return { ...parts, http: composeHttp(config, facts, decisions, parts, collaborators) }
+  const shown = { ...parts, findings: composeFindings(config, facts, decisions, parts) }
+  return { ...shown, http: composeHttp(config, facts, decisions, shown, collaborators) }
 }
 
 function composeTraefik(
@@ -180,6 +184,7 @@ function composeHttp(
       files,
       dnsAddress: () => (surface.dns.isListening ? formatHostPort(surface.dns.address()) : null),
       readiness,
+      findings: surface.findings,
       log: logger('http'),
       metrics,
       ...(logFeed === undefined ? {} : { logFeed }),

@@ -114,7 +114,11 @@ t.test('lines of the log and reasons not to be ready are those of the program', 
 })
 
 t.test('every reason not to be ready is explained', (t) => {
-  const pushed = [...page('agent/readiness.ts').matchAll(/reasons\.push\((?:'([^']+)'|`([^`$]+))/g)]
+  const pushed = [
+    ...page('agent/findings/rules/standing.ts').matchAll(
+      /reasons\.set\(\s*'[a-z-]+',\s*(?:'([^']+)'|`([^`$]+))/g,
+    ),
+  ]
   const explained = codeInColumn(section(TEXT, '## Is it well?'), 0).flat()
   t.ok(pushed.length > 7, 'the reasons were read')
   for (const [, whole, beginning = ''] of pushed) {

@@ -1,11 +1,11 @@
 import { Type } from 'typebox'
+import { raftProblem } from '../../findings/rules/raft.ts'
 import { knownNode } from '../base/known-node.ts'
 import { nullable } from '../base/schemas.ts'
 import type { HttpContext } from '../collaborators.ts'
 import { nodeName } from './node-names.ts'
 import { peerRole } from './nodes.ts'
 import { ClientsSchema, FeedSchema, feedJson, followersJson } from './raft-clients.ts'
-import { raftProblem } from './raft-problem.ts'
 
 /** Schema of /api/v1/raft. */
 export const RaftSchema = Type.Object({

@@ -9,6 +9,7 @@ import { addClusterEventRoutes } from './cluster-events.ts'
 import { addDnsRoutes } from './dns.ts'
 import { addDockerRoutes } from './docker.ts'
 import { FAILURES } from './failures.ts'
+import { addFindingRoutes } from './findings.ts'
 import { addKeyringRoutes } from './keyring.ts'
 import { addKvWatchRoutes } from './kv-watch.ts'
 import { addLeaseOperations, LeaseSchema } from './lease-operations.ts'
@@ -72,6 +73,7 @@ export function addApiRoutes(routes: RouteTable, context: HttpContext): void {
     },
   ]
   for (const view of views) addView(routes, view)
+  addFindingRoutes(routes, context)
   addNodeOperations(routes, context)
   addLeaseOperations(routes, context)
   addRaftOperations(routes, context)

@@ -9,6 +9,8 @@ const manifest = JSON.parse(readFileSync(new URL('../../../package.json', import
 const COMMANDS = [
   ['agent'],
   ['dev'],
+  ['status'],
+  ['doctor'],
   ['members'],
   ['rtt'],
   ['completion'],

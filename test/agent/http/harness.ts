@@ -121,6 +121,7 @@ export function harness(
         complete: true,
         whenComplete: async () => true,
       },
+      findings: { examine: async () => ({ node: 'n1', findings: [], hidden: [], checks: [] }) },
       hosts,
       log: pino({ level: 'silent' }),
       metrics,

@@ -1,7 +1,7 @@
 import t from 'tap'
-import { raftProblem } from '../../../../agent/http/api/raft-problem.ts'
-import type { ConsensusStatus } from '../../../../consensus/client.ts'
-import { FakeConsensus } from '../fake-consensus.ts'
+import { raftProblem } from '../../../agent/findings/rules/raft.ts'
+import type { ConsensusStatus } from '../../../consensus/client.ts'
+import { FakeConsensus } from '../http/fake-consensus.ts'
 
 /** The problem of a cluster with the voters a, b, c …, of which only the `answering` ones answer. */
 function problem(

@@ -1,0 +1,97 @@
+import { counted, listed } from '../../findings/words.ts'
+import type { ApiClient } from '../api-client.ts'
+import { type Fields, record, records } from '../client-command.ts'
+import type { CliIo } from '../io.ts'
+import { cell, paragraphs, renderTable } from '../table.ts'
+import { askAgent } from './ask-agent.ts'
+import { exitCodeOf, linesOf, rowOf, verdict } from './lines.ts'
+
+/** With these bounds the text has at most 24 lines. */
+const HOSTS_MAX = 7
+const FINDINGS_MAX = 3
+
+/** Prints the cluster on one screen, or all of it as JSON. @throws CliError if the agent does not answer */
+export async function showStatus(client: ApiClient, io: CliIo, isJson: boolean): Promise<void> {
+  const get = async (path: string) => client.parse(await client.expect(`/api/v1/${path}`))
+  const [{ node, findings }, self, hosts, services] = await Promise.all([
+    askAgent(client),
+    get('status').then(record),
+    get('nodes').then(records),
+    // A node that has met nobody refuses this list. The findings say why.
+    get('services').then(
+      (list) => records(list).map(serviceOf),
+      () => null,
+    ),
+  ])
+  io.exitCode = exitCodeOf(findings)
+  const { cluster, leader } = self
+  const status = verdict(findings)
+  if (isJson)
+    return io.writeJson({ status, cluster, node, leader, hosts: hosts.map(hostOf), services, findings })
+  const present = hosts.filter((host) => host.status !== 'left' || host.role !== 'none')
+  io.print(
+    paragraphs([
+      [
+        `cluster   ${cell(cluster)}, seen from ${node}`,
+        `hosts     ${present.filter(isAlive).length} of ${present.length} alive`,
+        `leader    ${cell(leader ?? 'none')}`,
+        `services  ${services === null ? 'not known' : servicesLine(services)}`,
+      ],
+      hostLines(present),
+      [
+        ...findings.slice(0, FINDINGS_MAX).map(rowOf).flatMap(linesOf),
+        ...more(findings.length - FINDINGS_MAX, 'doctor'),
+      ],
+      [`status: ${status}`],
+    ]),
+  )
+}
+
+function hostOf({ name, status, address, role, cordoned, leases }: Fields): Fields {
+  return { name, status, address, role, cordoned, leases }
+}
+
+function serviceOf({ name, instances }: Fields): { name: string; instances: number; usable: number } {
+  const all = records(instances)
+  return {
+    name: cell(name),
+    instances: all.length,
+    usable: all.filter(({ status }) => status !== 'critical').length,
+  }
+}
+
+function servicesLine(services: readonly ReturnType<typeof serviceOf>[]): string {
+  if (services.length === 0) return 'none'
+  const sum = (field: 'instances' | 'usable') => services.reduce((total, each) => total + each[field], 0)
+  const down = services.filter(({ usable }) => usable === 0).map(({ name }) => name)
+  return `${services.length}, with ${sum('usable')} of ${counted(sum('instances'), 'instance')} usable${down.length === 0 ? '' : `; down: ${listed(down)}`}`
+}
+
+function isAlive({ status }: Fields): boolean {
+  return status === 'alive'
+}
+
+/** Hosts that need attention come first, so that a long list does not cut them off. */
+function hostLines(hosts: readonly Fields[]): readonly string[] {
+  const rank = (host: Fields) => (isAlive(host) ? (host.cordoned === true ? 1 : 2) : 0)
+  const rows = hosts
+    .toSorted((a, b) => rank(a) - rank(b))
+    .slice(0, HOSTS_MAX)
+    .map(({ name, status, cordoned, address, role, leases }) =>
+      [
+        name,
+        cordoned === true ? `${cell(status)}, cordoned` : status,
+        address,
+        role,
+        [leases].flat().join(','),
+      ].map(cell),
+    )
+  return [
+    ...renderTable(['HOST', 'STATUS', 'ADDRESS', 'ROLE', 'LEASES'], rows, 'no hosts'),
+    ...more(hosts.length - HOSTS_MAX, 'members'),
+  ]
+}
+
+function more(count: number, command: string): readonly string[] {
+  return count > 0 ? [`and ${count} more: constellation ${command}`] : []
+}

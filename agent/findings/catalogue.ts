@@ -1,0 +1,61 @@
+import { CLUSTER_CODES } from './codes/cluster.ts'
+import { HOST_CODES } from './codes/host.ts'
+import { NETWORK_CODES } from './codes/network.ts'
+import { SERVICE_CODES } from './codes/services.ts'
+
+/** What `doctor` looks at, in the order of its lines. */
+export const CHECKS = [
+  'binary',
+  'unit',
+  'config',
+  'key',
+  'http',
+  'health',
+  'disk',
+  'clock',
+  'mesh',
+  'members',
+  'leader',
+  'ready',
+  'dns',
+  'docker',
+  'services',
+  'traefik',
+  'entry',
+  'zones',
+] as const
+
+export type Check = (typeof CHECKS)[number]
+
+const CODES = {
+  ...HOST_CODES,
+  ...NETWORK_CODES,
+  ...CLUSTER_CODES,
+  ...SERVICE_CODES,
+}
+
+/** Names one thing that can be wrong. A code is never reused for another meaning. */
+export type Code = keyof typeof CODES
+
+/** `fail`: something does not work. `warn`: it works, but is at risk. */
+export type Severity = 'warn' | 'fail'
+
+/** What all findings with one code have in common. */
+export interface Kind {
+  readonly check: Check
+  readonly severity: Severity
+  readonly meaning: string
+  readonly remedy: string
+  /** Its possible causes. While one of them is found for the same node, this one is hidden. */
+  readonly dependsOn?: readonly Code[]
+  /** How long it must last before subscribers hear of it. Default 0. */
+  readonly afterMs?: number
+}
+
+/** Everything that can be wrong. `scripts/docs.ts` writes it into docs/findings.md. */
+export const CATALOGUE: Readonly<Record<Code, Kind>> = CODES
+
+/** Undefined for a code that this release does not know. */
+export function kindOf(code: string): Kind | undefined {
+  return Object.hasOwn(CATALOGUE, code) ? CATALOGUE[code as Code] : undefined
+}

@@ -1,0 +1,126 @@
+import { CUT_OFF } from './network.ts'
+
+const OUTSIDE = [...CUT_OFF, 'nobody-listens', 'join-unreachable'] as const
+const OUT_OF_RAFT = ['storage-failed', 'disk-full', 'superseded', 'own-cluster'] as const
+const SILENCED = [...CUT_OFF, 'nobody-listens', 'no-quorum', 'overloaded', 'superseded'] as const
+
+/** What can be wrong with the members and with Raft. */
+export const CLUSTER_CODES = {
+  'name-taken': {
+    check: 'members',
+    severity: 'fail',
+    meaning: 'Two hosts have the same node name. The later one is not admitted.',
+    remedy: 'Give the later one another `node.name` and restart its agent.',
+  },
+  'cloned-disk': {
+    check: 'members',
+    severity: 'fail',
+    meaning:
+      'Two hosts have the same identity, because a disk or a `data_dir` was copied. The later one is refused.',
+    remedy:
+      'On the copy: stop the agent, empty its `data_dir`, give it a `node.name` of its own and start it again.',
+  },
+  'own-cluster': {
+    check: 'members',
+    severity: 'fail',
+    dependsOn: ['superseded'],
+    meaning:
+      'A node founded a cluster before it met the others. The two clusters gossip, but share no keys or leases.',
+    remedy:
+      'Run `constellation invite` in the cluster that stays, and the `constellation join` that it prints on this host.',
+  },
+  superseded: {
+    check: 'members',
+    severity: 'fail',
+    meaning: 'The cluster was recovered from another node while this one was away.',
+    remedy: 'Stop the agent, move its `data_dir` away and start it as a new node.',
+  },
+  'host-failed': {
+    check: 'members',
+    severity: 'fail',
+    dependsOn: SILENCED,
+    meaning: 'A member answers nobody. Its services get no traffic.',
+    remedy: 'Start the host or its agent. If it is gone for good: `constellation force-leave NAME`.',
+  },
+  'host-suspect': {
+    check: 'members',
+    severity: 'warn',
+    dependsOn: SILENCED,
+    afterMs: 1000,
+    meaning: 'A member has missed its probes. It still counts as alive.',
+    remedy: 'If this comes back, look at the load and the network of that host.',
+  },
+  'two-hosts': {
+    check: 'members',
+    severity: 'warn',
+    afterMs: 60_000,
+    dependsOn: [...OUTSIDE, 'no-quorum', 'no-cluster', 'own-cluster', 'host-failed'],
+    meaning: 'One of two hosts is no majority, so it cannot take over from the other.',
+    remedy: 'Add a third agent anywhere, however small; it needs no Docker: `constellation invite`.',
+  },
+  'no-quorum': {
+    check: 'leader',
+    severity: 'fail',
+    dependsOn: [...CUT_OFF, 'superseded'],
+    afterMs: 500,
+    meaning:
+      'No majority of the voters answers. Nothing is written and no lease is held; services are still found.',
+    remedy: 'Bring the silent hosts back. If they are lost for good: `constellation raft recover --help`.',
+  },
+  'no-leader': {
+    check: 'leader',
+    severity: 'fail',
+    afterMs: 5000,
+    dependsOn: [...OUTSIDE, ...OUT_OF_RAFT, 'no-quorum', 'slow-disk', 'overloaded'],
+    meaning: 'The node knows no leader, although no majority is known to be missing.',
+    remedy:
+      'Wait some seconds for the election. If it stays so, compare `constellation raft status` on the voters.',
+  },
+  'voter-silent': {
+    check: 'leader',
+    severity: 'warn',
+    afterMs: 5000,
+    dependsOn: [...SILENCED, 'host-failed', 'host-suspect'],
+    meaning: 'A voter has stopped or is not connected. The cluster bears one failure less.',
+    remedy: 'Start its agent. If it is gone for good: `constellation raft remove NAME`.',
+  },
+  'not-in-raft': {
+    check: 'leader',
+    severity: 'warn',
+    afterMs: 10_000,
+    dependsOn: [...OUTSIDE, ...OUT_OF_RAFT, 'no-quorum'],
+    meaning: 'The node was removed from the Raft group and asks to be taken in again.',
+    remedy: 'Wait some seconds. If it stays so, read the log of the leader.',
+  },
+  'no-cluster': {
+    check: 'ready',
+    severity: 'fail',
+    afterMs: 10_000,
+    dependsOn: [...OUTSIDE, 'no-quorum'],
+    meaning: 'The node waits for the others that found the cluster with it, or to be taken in.',
+    remedy: 'Start as many agents as `cluster.bootstrap_expect` says, or name a member in `cluster.join`.',
+  },
+  'catching-up': {
+    check: 'ready',
+    severity: 'fail',
+    afterMs: 10_000,
+    dependsOn: [...OUTSIDE, ...OUT_OF_RAFT, 'no-quorum', 'slow-disk'],
+    meaning: 'The node is new or was away, and does not have all decisions yet.',
+    remedy: 'Wait. `constellation raft status` on the leader shows how far behind it is.',
+  },
+  'catalogue-incomplete': {
+    check: 'ready',
+    severity: 'fail',
+    afterMs: 10_000,
+    dependsOn: [...OUTSIDE, 'no-cluster', 'no-quorum', 'no-leader', 'catching-up'],
+    meaning: 'The node has not learnt from another what runs where.',
+    remedy: 'Start another node, or wait: after about a minute this one continues alone.',
+  },
+  stopping: {
+    check: 'ready',
+    severity: 'fail',
+    afterMs: 10_000,
+    meaning: 'The agent hands over what it holds and then ends.',
+    remedy: 'Start it again when it has ended.',
+  },
+} as const

@@ -1,0 +1,115 @@
+/** What can be wrong with one host and its installation. */
+export const HOST_CODES = {
+  'unit-missing': {
+    check: 'unit',
+    severity: 'fail',
+    meaning: 'The unit for systemd is not installed. Only `doctor --installed` asks for it.',
+    remedy: 'Install the package, or run `scripts/install.sh`.',
+  },
+  'unit-inactive': {
+    check: 'unit',
+    severity: 'fail',
+    dependsOn: ['bad-config', 'bad-key-file', 'port-taken', 'agent-down'],
+    meaning: 'The unit is installed and does not run. Only `doctor --installed` asks for it.',
+    remedy: 'See why with `journalctl -u constellation`, then `systemctl start constellation`.',
+  },
+  'unit-disabled': {
+    check: 'unit',
+    severity: 'warn',
+    meaning: 'The agent runs under systemd, but will not start at boot.',
+    remedy: 'Run `systemctl enable constellation`.',
+  },
+  'bad-config': {
+    check: 'config',
+    severity: 'fail',
+    meaning: 'The agent would refuse its configuration at the next start.',
+    remedy: 'Correct it; `constellation validate FILE` checks it again.',
+  },
+  'bad-key-file': {
+    check: 'key',
+    severity: 'fail',
+    meaning: 'The file of the cluster key is missing, holds no key, or is open to other users.',
+    remedy: 'Copy it from another node, with the owner root:constellation and the mode 640.',
+  },
+  'port-taken': {
+    check: 'http',
+    severity: 'fail',
+    meaning: 'Another program listens on a port of the agent.',
+    remedy: 'Stop that program, or give the agent another port.',
+  },
+  'agent-down': {
+    check: 'http',
+    severity: 'fail',
+    dependsOn: ['bad-config', 'bad-key-file', 'port-taken', 'disk-full'],
+    meaning: 'No agent answers, so only the host and its configuration were checked.',
+    remedy:
+      'Run `systemctl start constellation`; `journalctl -u constellation` tells why it ended. On a new host: `constellation init` or `join`.',
+  },
+  'not-examined': {
+    check: 'health',
+    severity: 'warn',
+    meaning: 'A part of the diagnosis could not be made, so something may be wrong unseen.',
+    remedy: 'Run `constellation doctor` again, and read the log of the agent if it stays so.',
+  },
+  'storage-failed': {
+    check: 'health',
+    severity: 'fail',
+    dependsOn: ['disk-full'],
+    meaning: 'The Raft log could not be written or read. The node serves stale reads only.',
+    remedy: 'Look at the disk with `dmesg`, then restart the agent.',
+  },
+  overloaded: {
+    check: 'health',
+    severity: 'warn',
+    afterMs: 10_000,
+    meaning: 'In most of the last 15 seconds the agent had to wait 250 ms or more for the processor.',
+    remedy: 'Find what takes the processor or swaps with `top`, or give the unit a higher `CPUWeight=`.',
+  },
+  'clock-off': {
+    check: 'clock',
+    severity: 'warn',
+    meaning:
+      'A clock differs from that of most nodes by more than a minute, or is not set. Raft does not mind; certificates and logs do.',
+    remedy: 'Run `timedatectl set-ntp true` on that host.',
+  },
+  'disk-full': {
+    check: 'disk',
+    severity: 'fail',
+    meaning:
+      'The disk of `data_dir` has less than 256 MB free, or has refused a write. Below 1 GB this is a warning.',
+    remedy:
+      'Make room, for example with `docker system prune` or `journalctl --vacuum-size=100M`. The agent needs no restart.',
+  },
+  'slow-disk': {
+    check: 'disk',
+    severity: 'warn',
+    dependsOn: ['overloaded'],
+    meaning:
+      'Two synced writes in a row took more than half a second each. A slow voter delays writes and elections.',
+    remedy:
+      'Put `data_dir` on a faster disk. `constellation cordon NAME` takes its vote, and its traffic too.',
+  },
+  'unsafe-data-dir': {
+    check: 'disk',
+    severity: 'warn',
+    dependsOn: ['disk-full'],
+    meaning:
+      '`data_dir` is in memory or on a network file system. A trial on loopback in the folder for temporary files is exempt.',
+    remedy: 'Stop the agent, move the folder to a local disk and set `data_dir`.',
+  },
+  'dns-loop': {
+    check: 'dns',
+    severity: 'fail',
+    meaning: 'A question that the agent sent to one of `dns.recursors` came back to the agent.',
+    remedy:
+      'Take it out of `dns.recursors`, and let that resolver send only the domain of the cluster to the agent.',
+  },
+  'dns-not-forwarded': {
+    check: 'dns',
+    severity: 'warn',
+    dependsOn: ['dns-loop', 'catalogue-incomplete', 'no-cluster'],
+    meaning:
+      'The settings of the resolver of the host name the domain of the cluster, but it does not find a name that the agent knows.',
+    remedy: 'Forward the domain to `dns.listen` and restart the resolver.',
+  },
+} as const

@@ -1,0 +1,45 @@
+import { kindOf } from './catalogue.ts'
+import type { Finding } from './finding.ts'
+
+/** What is wrong, with the causes apart from their effects. */
+export interface Diagnosis {
+  /** Failures first, then by id. */
+  readonly findings: readonly Finding[]
+  /** Still wrong, but explained by the finding with the id `cause`. */
+  readonly hidden: readonly (Finding & { readonly cause: string })[]
+}
+
+/**
+ * Sorts findings into causes and effects. Of several with one id the first counts. A warning never hides a failure, so hiding
+ * cannot make a broken cluster pass.
+ */
+export function diagnose(found: readonly Finding[]): Diagnosis {
+  const all = [...new Map(found.toReversed().map((each) => [each.id, each])).values()].sort(worstFirst)
+  const causes = new Map<string, Finding>()
+  for (const cause of all.toReversed()) {
+    for (const node of [null, cause.node, ...cause.affects])
+      causes.set(place(cause.code, node, cause.service), cause)
+  }
+  const findings: Finding[] = []
+  const hidden: Diagnosis['hidden'][number][] = []
+  for (const effect of all) {
+    const cause = (kindOf(effect.code)?.dependsOn ?? [])
+      .flatMap((code) =>
+        [null, effect.service].flatMap((service) => causes.get(place(code, effect.node, service)) ?? []),
+      )
+      .find(({ severity }) => severity === 'fail' || effect.severity === 'warn')
+    if (cause === undefined) findings.push(effect)
+    else hidden.push({ ...effect, cause: cause.id })
+  }
+  return { findings, hidden }
+}
+
+/** A cause explains effects on its nodes and on the cluster. One that is about a service explains only effects on that service. */
+function place(code: string, node: string | null, service: string | null): string {
+  return JSON.stringify([code, node, service])
+}
+
+function worstFirst(a: Finding, b: Finding): number {
+  if (a.severity !== b.severity) return a.severity === 'fail' ? -1 : 1
+  return a.id < b.id ? -1 : 1
+}

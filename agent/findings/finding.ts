@@ -1,0 +1,60 @@
+import { CATALOGUE, type Code, type Severity } from './catalogue.ts'
+
+const SEEN_CHARS_MAX = 600
+
+/** One thing that is wrong. Its texts may hold what users wrote: show them as text. */
+export interface Finding {
+  /** Made of code, node and subject. It is the same on every node and for as long as the thing is wrong. */
+  readonly id: string
+  /** A `Code`, unless a node of a later release found it. */
+  readonly code: string
+  readonly check: string
+  readonly severity: Severity
+  /** Name of the node that it is about; null for the cluster. */
+  readonly node: string | null
+  readonly service: string | null
+  /** Further nodes whose findings it may explain. */
+  readonly affects: readonly string[]
+  /** What was seen, without a full stop. */
+  readonly seen: string
+  /** What to do, in whole sentences. */
+  readonly remedy: string
+  /** Set if another node found it: the one that "this node" means in its texts. */
+  readonly toldBy?: string
+}
+
+interface Details
+  extends Pick<Finding, 'node' | 'seen'>,
+    Partial<Pick<Finding, 'service' | 'affects' | 'remedy' | 'severity' | 'check'>> {
+  /** Tells apart findings with the same code and node, such as the name of a setting. It holds no figure that changes. */
+  readonly subject?: string
+}
+
+/** Makes a finding. Check, severity and remedy come from the catalogue unless they are given. */
+export function finding(code: Code, { subject, seen, ...details }: Details): Finding {
+  const { check, severity, remedy } = CATALOGUE[code]
+  const id = [code, details.node ?? '', ...(subject === undefined ? [] : [subject])]
+    .join(':')
+    .replace(/:$/, '')
+  const cut = seen.length > SEEN_CHARS_MAX ? `${seen.slice(0, SEEN_CHARS_MAX)}…` : seen
+  return { id, code, check, severity, service: null, affects: [], seen: cut, remedy, ...details }
+}
+
+/** Whether a value that came over the network is a finding. */
+export function isFinding(value: unknown): value is Finding {
+  const { id, code, check, severity, node, service, affects, seen, remedy } = Object(value)
+  return (
+    ['warn', 'fail'].includes(severity) &&
+    Array.isArray(affects) &&
+    [id, code, check, node ?? '', service ?? '', seen, remedy, ...affects].every(
+      (each) => typeof each === 'string',
+    )
+  )
+}
+
+/** What `doctor` says about a check without findings. `skip`: the feature is off, or could not be looked at. */
+export interface Summary {
+  readonly check: string
+  readonly status: 'ok' | 'skip'
+  readonly message: string
+}

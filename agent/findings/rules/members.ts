@@ -1,0 +1,21 @@
+import type { Member } from '../../../discovery/membership/types.ts'
+import { type Finding, finding } from '../finding.ts'
+import { listed } from '../words.ts'
+
+/** Members that do not answer, and a cluster that is too small to lose one. `raftPeers`: how many nodes Raft has, stopped ones too. */
+export function memberFindings(
+  members: readonly Pick<Member, 'name' | 'address' | 'status'>[],
+  raftPeers: number,
+): readonly Finding[] {
+  const found = members.flatMap(({ name: node, address, status }) => {
+    if (status === 'suspect')
+      return finding('host-suspect', { node, seen: `${node} (${address}) has missed its probes` })
+    if (status !== 'failed') return []
+    const remedy = `Start the host or its agent. If it is gone for good: \`constellation force-leave ${node}\`.`
+    return finding('host-failed', { node, seen: `${node} (${address}) does not answer`, remedy })
+  })
+  const hosts = members.filter(({ status }) => status !== 'left').map(({ name }) => name)
+  if (hosts.length !== 2 || raftPeers > 2) return found
+  const seen = `${listed(hosts)} are the only hosts, so neither may die: one of two is no majority and cannot take over writes and leases`
+  return [...found, finding('two-hosts', { node: null, seen })]
+}

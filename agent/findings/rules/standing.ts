@@ -1,0 +1,65 @@
+import type { ConsensusStatus } from '../../../consensus/client.ts'
+import type { Code } from '../catalogue.ts'
+import { type Finding, finding } from '../finding.ts'
+
+/** How a node stands in its cluster. */
+export interface Standing {
+  readonly status: Pick<ConsensusStatus, 'failure' | 'diskFull' | 'supersededBy' | 'clusterId' | 'leader'>
+  readonly isStopping: boolean
+  readonly hasCaughtUp: boolean
+  readonly hasCatalogue: boolean
+  readonly identityInUseAt: string | null
+  /** Why a member did not admit this node. */
+  readonly refusal: string | null
+  /** Why this node stands back from a second cluster. */
+  readonly foreign: string | null
+}
+
+/** What keeps a node from being ready, each with its line of /readyz. Programs match on these lines. */
+export function obstacles(standing: Standing): ReadonlyMap<Code, string> {
+  const { status, identityInUseAt: elsewhere, refusal, foreign } = standing
+  const reasons = new Map<Code, string>()
+  if (standing.isStopping) reasons.set('stopping', 'the agent is stopping')
+  if (status.failure !== null)
+    reasons.set('storage-failed', `consensus has stopped on this node: ${status.failure}`)
+  if (status.diskFull !== null) reasons.set('disk-full', `no writes are taken here: ${status.diskFull}`)
+  if (elsewhere !== null)
+    reasons.set(
+      'cloned-disk',
+      `the identity of this node is in use at ${elsewhere}: this node is refused by the others`,
+    )
+  if (status.supersededBy !== null)
+    reasons.set('superseded', `the cluster of this node was recovered without it as ${status.supersededBy}`)
+  else if (status.clusterId === null) {
+    reasons.set('no-cluster', 'this node is not part of a cluster yet')
+    if (refusal !== null) reasons.set('name-taken', refusal)
+  } else if (status.leader === null)
+    reasons.set('no-leader', 'no leader is known: a majority of the voters cannot be reached')
+  else if (!standing.hasCaughtUp)
+    reasons.set('catching-up', 'this node has not caught up with the leader yet')
+  if (foreign !== null) reasons.set('own-cluster', foreign)
+  if (!standing.hasCatalogue)
+    reasons.set('catalogue-incomplete', 'the catalogue has not been exchanged with another node yet')
+  return reasons
+}
+
+/** The obstacles as findings. */
+export function standingFindings(node: string, standing: Standing): readonly Finding[] {
+  return [...obstacles(standing)].map(([code, reason]) => finding(code, { node, seen: seenIn(code, reason) }))
+}
+
+/** Some lines of /readyz also hold ids, a guess or advice. A finding has its remedy apart. */
+function seenIn(code: Code, reason: string): string {
+  if (code === 'no-leader') return 'this node knows no leader'
+  if (code === 'own-cluster')
+    return reason
+      .replace(/;.*/, '')
+      .replace(/ \(\S+\)/g, '')
+      .replace(' and key: ', ' and key: one of ')
+      .replace(/(: .*) and /, '$1, and one of ')
+  if (code !== 'name-taken') return reason
+  return reason.replace(
+    /^.*its name (".*") belongs to \S+ at (\S+)\. .* at (\S+)\).*$/,
+    'two hosts are called $1: $2 and, later, this one at $3',
+  )
+}

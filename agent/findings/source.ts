@@ -1,0 +1,15 @@
+import type { Finding, Summary } from './finding.ts'
+
+/** How a part of the agent adds findings: it hands its state to a pure rule. It is called only when somebody asks. */
+export interface FindingSource {
+  /** What is wrong, from what the part knows. It must be quick and send nothing. */
+  find?(): readonly Finding[] | Promise<readonly Finding[]>
+  /** What only a trial shows, for `doctor` and `status`. It takes at most three seconds. */
+  probe?(): Promise<readonly Finding[]>
+  /** The lines of `doctor` for checks without findings. */
+  summaries?(): readonly Summary[] | Promise<readonly Summary[]>
+  /** Calls `listener` when `find` may answer otherwise, and returns the way to stop. Without it, subscribers hear within 15 s. */
+  onChange?(listener: () => void): () => void
+  /** Set if every node finds the same by itself, so that the nodes need not tell each other. */
+  readonly isShared?: true
+}
