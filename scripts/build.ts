@@ -12,7 +12,7 @@ import {
 } from 'node:fs'
 import { createRequire } from 'node:module'
 import { dirname, join, resolve } from 'node:path'
-import { build, type Plugin } from 'esbuild'
+import { type BuildOptions as BundleOptions, build, type Plugin } from 'esbuild'
 import { dropLibatomic } from './bundled-node/libatomic.ts'
 import { cacheName, PROGRAM_ASSET } from './program/assets.ts'
 import { recorderOf, rehearseAgents, rehearseCommand } from './program/rehearsal.ts'
@@ -35,6 +35,18 @@ interface BuildOptions {
    * Default true; false for a program without that command.
    */
   readonly rehearseAgents?: boolean
+  /** Build for another processor. That executable carries no compiled code, because V8 makes it for the one it runs on. */
+  readonly foreign?: ForeignTarget
+}
+
+/** The parts of an executable that differ between processors. */
+export interface ForeignTarget {
+  /** Path of Node, in the version of the running one. */
+  readonly node: string
+  /** Path of the native library of classic-level. */
+  readonly addon: string
+  /** The `strip` program for that processor. Where it is missing, the symbols stay. */
+  readonly strip: string
 }
 
 /** The result of a build. */
@@ -61,15 +73,19 @@ export async function buildExecutable(options: BuildOptions): Promise<BuildResul
   try {
     const bundle = join(work, 'constellation.cjs')
     await bundleProgram(resolve(options.entry), bundle)
-    const caches = await compileAhead(bundle, join(work, 'rehearsal'), options.rehearseAgents !== false)
+    const { foreign } = options
+    const caches = foreign
+      ? emptyCaches(work)
+      : await compileAhead(bundle, join(work, 'rehearsal'), options.rehearseAgents !== false)
     const main = join(work, 'start.cjs')
     await bundleStart(main)
     const node = join(work, 'node')
-    copyFileSync(process.execPath, node)
-    const stripped = options.strip !== false && stripSymbols(node)
+    copyFileSync(foreign?.node ?? process.execPath, node)
+    const stripped = options.strip !== false && stripSymbols(node, foreign)
     dropLibatomic(node)
     const sealed = join(work, 'constellation')
-    seal({ main, bundle, caches, node, output: sealed, config: join(work, 'sea.json') })
+    const addon = foreign?.addon ?? addonPath()
+    seal({ main, bundle, caches, node, addon, output: sealed, config: join(work, 'sea.json') })
     chmodSync(sealed, 0o755)
     renameSync(sealed, output)
     return {
@@ -92,10 +108,10 @@ export function assertNodeVersion(version: string): void {
   )
 }
 
-async function bundleProgram(entry: string, outfile: string): Promise<void> {
-  await build({
+/** How esbuild makes one file of the program. `plugins` say where the native library of classic-level comes from. */
+export function bundleOptions(entry: string, plugins: readonly Plugin[]): BundleOptions {
+  return {
     entryPoints: [entry],
-    outfile,
     bundle: true,
     platform: 'node',
     // CommonJS starts in half the time of ESM, because an ES module loads every built-in module it names at once. In return
@@ -108,7 +124,14 @@ async function bundleProgram(entry: string, outfile: string): Promise<void> {
     minifyWhitespace: true,
     legalComments: 'inline',
     logLevel: 'warning',
-    plugins: [embedAddon(), leaveOut(), shakeCloudflare()],
+    plugins: [...plugins, leaveOut(), shakeCloudflare()],
+  }
+}
+
+async function bundleProgram(entry: string, outfile: string): Promise<void> {
+  await build({
+    ...bundleOptions(entry, [embedAddon()]),
+    outfile,
     banner: { js: '(function (exports, require, module, __filename, __dirname) {' },
     footer: { js: '})' },
   })
@@ -147,6 +170,12 @@ async function compileAhead(program: string, folder: string, agents: boolean): P
   const recorder = recorderOf({ program, addon: addonPath() })
   const command = await rehearseCommand(recorder, folder)
   return { command, agent: agents ? await rehearseAgents(recorder, folder) : command }
+}
+
+function emptyCaches(folder: string): Caches {
+  const file = join(folder, 'empty.cache')
+  writeFileSync(file, '')
+  return { command: file, agent: file }
 }
 
 /** Replaces the file search of node-gyp-build by the library inside the executable. */
@@ -190,14 +219,14 @@ function addonPath(): string {
  * Removes the symbols, and answers whether that worked. This must happen before sealing: `strip` breaks a sealed
  * executable.
  */
-function stripSymbols(node: string): boolean {
+function stripSymbols(node: string, foreign: ForeignTarget | undefined): boolean {
   if (process.platform !== 'linux') return false
   try {
-    execFileSync('strip', ['--strip-all', node], { stdio: 'ignore' })
-    execFileSync(node, ['--version'], { stdio: 'ignore' })
+    execFileSync(foreign?.strip ?? 'strip', ['--strip-all', node], { stdio: 'ignore' })
+    if (!foreign) execFileSync(node, ['--version'], { stdio: 'ignore' })
     return true
   } catch {
-    copyFileSync(process.execPath, node)
+    copyFileSync(foreign?.node ?? process.execPath, node)
     return false
   }
 }
@@ -207,6 +236,7 @@ function seal(paths: {
   readonly bundle: string
   readonly caches: Caches
   readonly node: string
+  readonly addon: string
   readonly output: string
   readonly config: string
 }): void {
@@ -222,7 +252,7 @@ function seal(paths: {
     // NODE_OPTIONS still works, so that an operator can set a heap limit or ask for a heap snapshot.
     execArgvExtension: 'env',
     assets: {
-      [ADDON_ASSET]: addonPath(),
+      [ADDON_ASSET]: paths.addon,
       [PROGRAM_ASSET]: paths.bundle,
       [cacheName('agent')]: paths.caches.agent,
       [cacheName('')]: paths.caches.command,
