@@ -1,6 +1,5 @@
 import { fastifySwagger } from '@fastify/swagger'
 import { type FastifyInstance, fastify, LogController } from 'fastify'
-import { Counter, type Registry } from 'prom-client'
 import { ANYBODY } from '../access/caller.ts'
 import type { Config } from '../config/types.ts'
 import { HTTP_CLIENTS_MAX } from '../process/descriptors.ts'
@@ -15,6 +14,7 @@ import { closeLingering } from './base/lingering-close.ts'
 import { enforcePermissions } from './base/permissions.ts'
 import { routableUrl } from './base/raw-path.ts'
 import { joinSmallAnswers } from './base/replies.ts'
+import { RequestCounts } from './base/request-counts.ts'
 import { SCHEMA_COMPILERS } from './base/schema-compilers.ts'
 import { limitTransfers } from './base/transfer-limits.ts'
 import { closeToOthers, hostRefusal, keepOutWebPages } from './base/web-pages.ts'
@@ -22,6 +22,7 @@ import type { HttpCollaborators, HttpContext } from './collaborators.ts'
 import { installConsulParams } from './consul/params.ts'
 import { addConsulRoutes } from './consul/routes.ts'
 import { StoreQuota } from './consul/store/quota.ts'
+import { installLeanPath } from './lean/server.ts'
 import { ParkingLot } from './reads/blocking.ts'
 import { KeyListings } from './reads/key-listings.ts'
 import { SHARED_RENDERS, SharedRenders } from './reads/shared-renders.ts'
@@ -78,7 +79,9 @@ const PARAM_LENGTH_MAX = 64 * 1024
 /**
  * Builds the HTTP interface; the caller listens and closes. Closing makes every blocking query answer.
  *
- * What happens to a request: `Connections` answers it if it is not valid HTTP. Otherwise the hooks below check, in the order in
+ * `lean/` answers plain reads and writes of one key before any hook runs. A check for all requests belongs there too.
+ *
+ * What happens to any other request: `Connections` answers it if it is not valid HTTP. Otherwise the hooks below check, in the order in
  * which they are installed, its host and whether a web page sent it (`base/web-pages.ts`), whether there is room for its connection
  * (`base/connection-limit.ts`) and its body (`base/transfer-limits.ts`), the permission of its route, and the parameters that all of
  * /v1 has. Then the body is read into a Buffer. The handler of the route parses parameters and body, reads (`reads/`) or proposes
@@ -145,11 +148,13 @@ export function buildHttpServer(options: HttpOptions, collaborators: HttpCollabo
   }
   installFailureReplies(app, collaborators.log)
   keepOutWebPages(app, collaborators.hosts, collaborators.log)
-  limitConnections(app, limits, collaborators)
+  const open = limitConnections(app, limits, collaborators)
   limitTransfers(app, limits, collaborators)
   installClosing(app, parking)
   joinSmallAnswers(app)
-  installMetrics(app, collaborators.metrics)
+  const counts = new RequestCounts(collaborators.metrics)
+  countRequests(app, counts)
+  installLeanPath(app, limits, { context, connections: open, counts })
   installBodyReader(app)
   enforcePermissions(app, collaborators.authorizer)
   installConsulParams(app)
@@ -174,17 +179,9 @@ function installClosing(app: FastifyInstance, parking: ParkingLot): void {
   })
 }
 
-function installMetrics(app: FastifyInstance, metrics: Registry): void {
-  const requests = new Counter({
-    name: 'constellation_http_requests_total',
-    help: 'Answered HTTP requests by route, method and status.',
-    labelNames: ['route', 'method', 'status'],
-    registers: [metrics],
-  })
+function countRequests(app: FastifyInstance, counts: RequestCounts): void {
   app.addHook('onResponse', (request, reply, done) => {
-    // The pattern of the route, never the path: every key would make a series of its own.
-    const route = request.routeOptions.url ?? 'unknown'
-    requests.inc({ route, method: request.method, status: String(reply.statusCode) })
+    counts.add(request.routeOptions.url ?? 'unknown', request.method, reply.statusCode)
     done()
   })
 }

@@ -31,7 +31,7 @@ export function limitConnections(
   app: FastifyInstance,
   options: ConnectionLimitOptions,
   collaborators: ConnectionLimitCollaborators,
-): void {
+): OpenConnections {
   const connections = new OpenConnections(options, collaborators)
   app.server.on('connection', (socket) => connections.add(socket))
   onEveryRequest(app, ({ raw }, reply) => {
@@ -39,9 +39,11 @@ export function limitConnections(
     reply.header('connection', 'close').header('retry-after', '1')
     throw new HttpError('HTTP_UNAVAILABLE', 503, 'Too many HTTP connections to this node are busy')
   })
+  return connections
 }
 
-class OpenConnections {
+/** Knows which connections are busy, and for how long the others have been idle. */
+export class OpenConnections {
   readonly #options: ConnectionLimitOptions
   readonly #log: Logger
   readonly #closed: Counter<'reason'>
@@ -102,16 +104,27 @@ class OpenConnections {
   admits(socket: Socket, response: ServerResponse): boolean {
     // Without a connection it comes from a test.
     if (!this.#open.has(socket)) return true
-    this.#idle.delete(socket)
-    this.#requests.set(socket, (this.#requests.get(socket) ?? 0) + 1)
-    response.on('close', () => this.#answered(socket))
+    this.began(socket)
+    response.on('close', () => this.answered(socket))
     if (!this.#surplus.has(socket)) return true
     if (this.#hasRoom()) return this.#surplus.delete(socket)
     this.#refused()
     return false
   }
 
-  #answered(socket: Socket): void {
+  /** Whether this connection found no room when it was opened. */
+  isSurplus(socket: Socket): boolean {
+    return this.#surplus.has(socket)
+  }
+
+  /** The connection is busy with one more request. */
+  began(socket: Socket): void {
+    this.#idle.delete(socket)
+    this.#requests.set(socket, (this.#requests.get(socket) ?? 0) + 1)
+  }
+
+  /** The connection is busy with one request less. */
+  answered(socket: Socket): void {
     const left = (this.#requests.get(socket) ?? 1) - 1
     this.#requests.set(socket, left)
     if (left === 0 && this.#open.has(socket)) this.#idle.set(socket, performance.now())

@@ -11,7 +11,7 @@ export interface Pass<T> {
    * If it equals that of the pass before, the result did not change although its index rose, and the query goes on waiting.
    * It is constant for a missing object, so that a client wakes when the object appears or disappears, and not in between.
    */
-  readonly fingerprint?: string
+  readonly fingerprint?: string | undefined
   /** Rendered when `after` was null or less than `index`. */
   readonly answer: T | undefined
 }

@@ -16,7 +16,7 @@ import { type ReadOptions, type ReadState, readOptions, setReadHeaders } from '.
 type Body = Buffer | null | ((client: AbortSignal) => Promise<Buffer>)
 
 /** A read of the replicated state. Its functions must not await, because the view is valid only until then. */
-export interface DecisionQuery {
+export interface DecisionQuery<B = Body> {
   /** Which changes wake it. */
   readonly selector: WatchSelector
   /** The index of its result. `?index=` blocks until it is greater. */
@@ -26,11 +26,11 @@ export interface DecisionQuery {
    * missing, so that a client wakes when that appears or disappears, and not in between.
    */
   fingerprint?(view: StateView): string | undefined
-  body(view: StateView): Body
+  body(view: StateView): B
 }
 
-interface Answer extends ReadState {
-  readonly body: Body
+interface Answer<B> extends ReadState {
+  readonly body: B
 }
 
 /**
@@ -45,66 +45,75 @@ export async function readDecisions(
   query: DecisionQuery,
 ): Promise<Buffer | null> {
   const options = readOptions(request)
-  if (options.index === 0) return readOnce(context, reply, options, query)
-  const signal = clientSignal(reply)
-  const answer = await context.parking.answer<Answer>(
+  const signal = options.index === 0 ? leaderCall(reply).signal : clientSignal(reply)
+  const answer = await queryDecisions(context, options, query, signal)
+  setReadHeaders(reply, answer)
+  return typeof answer.body === 'function' ? answer.body(signal) : answer.body
+}
+
+/** The reading and waiting of `readDecisions`. `signal` aborts when the client is gone. */
+export function queryDecisions<B>(
+  context: HttpContext,
+  options: ReadOptions,
+  query: DecisionQuery<B>,
+  signal: AbortSignal,
+): Promise<Answer<B>> {
+  if (options.index === 0) return readOnce(context, options, query, signal)
+  return context.parking.answer<Answer<B>>(
     options,
     {
-      async read(after, final): Promise<Pass<Answer>> {
+      async read(after, final): Promise<Pass<Answer<B>>> {
+        const { consistency } = options
         // The last read needs no confirmation by the leader: had the leader been lost meanwhile, that would have woken the query.
-        const { view, ...state } = await freshEnough(
+        const { view, knownLeader, lastContactMs } = await freshEnough(
           context,
           options,
-          final ? 'stale' : options.consistency,
+          final ? 'stale' : consistency,
           signal,
         )
         const index = query.index(view)
-        const fingerprint = query.fingerprint?.(view)
+        const isNews = after === null || index > after
         return {
           index,
           storeIndex: view.appliedIndex,
-          ...(fingerprint === undefined ? {} : { fingerprint }),
-          answer:
-            after !== null && index <= after
-              ? undefined
-              : { ...state, body: query.body(view), index, consistency: options.consistency },
+          fingerprint: query.fingerprint?.(view),
+          answer: isNews
+            ? { body: query.body(view), index, consistency, knownLeader, lastContactMs }
+            : undefined,
         }
       },
       watch: (listener) => watch(context, query.selector, options.consistency, listener),
     },
     signal,
   )
-  setReadHeaders(reply, answer)
-  return typeof answer.body === 'function' ? answer.body(signal) : answer.body
 }
 
-async function readOnce(
+async function readOnce<B>(
   context: HttpContext,
-  reply: FastifyReply,
   options: ReadOptions,
-  query: DecisionQuery,
-): Promise<Buffer | null> {
+  query: DecisionQuery<B>,
+  signal: AbortSignal,
+): Promise<Answer<B>> {
   const { consistency } = options
-  const { signal } = leaderCall(reply)
   // Taking all requests first and then answering all costs less than alternating.
   if (consistency === 'stale') await turnEnd()
   const { view, knownLeader, lastContactMs } = await freshEnough(context, options, consistency, signal)
-  const body = query.body(view)
-  setReadHeaders(reply, { index: query.index(view), consistency, knownLeader, lastContactMs })
-  return typeof body === 'function' ? body(signal) : body
+  return { body: query.body(view), index: query.index(view), consistency, knownLeader, lastContactMs }
 }
 
 /** Reads, and reads again through the leader if the result is staler than `max_stale` allows. */
-async function freshEnough(
+function freshEnough(
   { consensus }: HttpContext,
-  options: ReadOptions,
+  { maxStaleMs }: ReadOptions,
   consistency: Consistency,
   signal: AbortSignal,
 ): Promise<ReadResult> {
   const call = { signal, timeoutMs: LEADER_WAIT_MS }
-  const result = await consensus.read(consistency, call)
-  if (options.maxStaleMs === null || result.lastContactMs <= options.maxStaleMs) return result
-  return consensus.read('default', call)
+  const first = consensus.read(consistency, call)
+  if (maxStaleMs === null) return first
+  return first.then((result) =>
+    result.lastContactMs <= maxStaleMs ? result : consensus.read('default', call),
+  )
 }
 
 function watch(

@@ -32,8 +32,7 @@ interface ContactState {
 }
 
 /** Decodes `index`, `wait`, `stale`, `max_stale`, `cached` and `consistent`. @throws HttpError 400 with Consul's texts. */
-export function readOptions(request: FastifyRequest): ReadOptions {
-  const { query } = request
+export function readOptions({ query }: Pick<FastifyRequest, 'query'>): ReadOptions {
   const maxStale = firstParam(query, 'max_stale') ?? ''
   const cached = hasParam(query, 'cached')
   const stale = hasParam(query, 'stale') || maxStale !== ''
@@ -82,23 +81,37 @@ export function parseWait(text: string): number {
 
 /** Sets Consul's four headers. They always go together, because Go's client stops reading them at the first that is missing. */
 export function setReadHeaders(reply: FastifyReply, state: ReadState): void {
-  reply.header('x-consul-index', String(state.index < 1 ? 1 : state.index))
+  reply.header('x-consul-index', shownIndex(state))
   setContactHeaders(reply, state)
   // The node's own copy is the cache: it has every answer, and changes are pushed to it.
   if (hasParam(reply.request.query, 'cached')) reply.header('x-cache', 'HIT').header('age', '0')
-  reply.header(
-    'x-consul-effective-consistency',
-    state.consistency === 'default' ? 'leader' : state.consistency,
+  reply.header('x-consul-effective-consistency', shownConsistency(state))
+}
+
+/** The same four headers as lines of text. */
+export function readHeaderLines(state: ReadState): string {
+  return (
+    `x-consul-index: ${shownIndex(state)}\r\nx-consul-knownleader: ${state.knownLeader}\r\n` +
+    `x-consul-lastcontact: ${shownContact(state)}\r\nx-consul-effective-consistency: ${shownConsistency(state)}\r\n`
   )
+}
+
+function shownIndex({ index }: ReadState): string {
+  return String(index < 1 ? 1 : index)
+}
+
+function shownConsistency({ consistency }: ReadState): string {
+  return consistency === 'default' ? 'leader' : consistency
+}
+
+function shownContact({ lastContactMs }: ContactState): string {
+  return String(Math.round(Math.min(Math.max(0, lastContactMs), LAST_CONTACT_MAX_MS)))
 }
 
 /** The headers of a read that has no index. */
 export function setContactHeaders(reply: FastifyReply, state: ContactState): void {
   reply.header('x-consul-knownleader', String(state.knownLeader))
-  reply.header(
-    'x-consul-lastcontact',
-    String(Math.round(Math.min(Math.max(0, state.lastContactMs), LAST_CONTACT_MAX_MS))),
-  )
+  reply.header('x-consul-lastcontact', shownContact(state))
 }
 
 /** Sets the headers of an answer out of what this node knows itself, with no leader asked. */

@@ -41,15 +41,20 @@ function queryOf(context: HttpContext, request: FastifyRequest, key: ByteKey, is
 }
 
 function singleQuery(request: FastifyRequest, key: ByteKey, raw: boolean): DecisionQuery {
+  return keyQuery(key, (view) => {
+    const entry = view.kvGet(key)
+    if (entry === undefined) return null
+    return raw ? Buffer.from(entry.value) : Buffer.from(renderJson(request, [kvJson(entry)]))
+  })
+}
+
+/** The query for one key. */
+export function keyQuery<B>(key: ByteKey, body: DecisionQuery<B>['body']): DecisionQuery<B> {
   return {
     selector: { kind: 'key', key },
     index: (view) => view.kvGet(key)?.modifyIndex ?? view.kvPrefixIndex(key),
     fingerprint: (view) => (view.kvGet(key) === undefined ? MISSING : undefined),
-    body(view) {
-      const entry = view.kvGet(key)
-      if (entry === undefined) return null
-      return raw ? Buffer.from(entry.value) : Buffer.from(renderJson(request, [kvJson(entry)]))
-    },
+    body,
   }
 }
 

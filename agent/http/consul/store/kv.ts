@@ -5,7 +5,7 @@ import { parseGoDuration } from '../../../../discovery/health/duration.ts'
 import { bodyBytes } from '../../base/body.ts'
 import { badRequest, HttpError, refused } from '../../base/errors.ts'
 import { leaderCall } from '../../base/leader-call.ts'
-import { firstParam, hasParam, sortedQuery } from '../../base/query.ts'
+import { firstParam, hasParam, isEmpty, sortedQuery } from '../../base/query.ts'
 import { pathTail } from '../../base/raw-path.ts'
 import { sendJson } from '../../base/replies.ts'
 import { query } from '../../base/schemas.ts'
@@ -16,6 +16,8 @@ import { DONE, ERRORS, KvEntrySchema, KvKeysSchema, READ_QUERY, WRITE_ERRORS } f
 import { whyNotDeleted, whyNotWritten } from './cluster-keys.ts'
 import { readKv } from './kv-reads.ts'
 import { deleteUserTree } from './user-trees.ts'
+
+type Target = Pick<FastifyRequest, 'query' | 'originalUrl'>
 
 const TTL_MIN_MS = 1_000
 const TTL_MAX_MS = 365 * 24 * 60 * 60_000
@@ -63,7 +65,8 @@ export function addKvRoutes(routes: RouteTable, context: HttpContext): void {
     }),
     responses: { 200: DONE, 413: { description: 'Value too large', media: 'text/plain' }, ...WRITE_ERRORS },
     bodyLimit: context.config.kv.valueBytesMax,
-    handler: (request, reply) => write(context, request, reply, putCommand(request)),
+    handler: (request, reply) =>
+      write(context, request, reply, putCommand(request, pathTail(request), bodyBytes(request))),
   })
   routes.add({
     method: 'DELETE',
@@ -92,14 +95,14 @@ async function write(
   return sendJson(request, reply, result.ok)
 }
 
-function putCommand(request: FastifyRequest): Command {
-  const key = pathTail(request)
+/** The command for a PUT with these parameters. @throws HttpError */
+export function putCommand(request: Target, key: ByteKey, value: Uint8Array): Command {
   if (key === '') throw badRequest('Missing key name')
   allow(whyNotWritten(key))
+  if (isEmpty(request.query)) return { type: 'kv.set', key, value, flags: 0n }
   refuseConflict(request, ['cas', 'acquire', 'release'])
   refuseConflict(request, ['ttl', 'acquire', 'release'])
   const flags = parseFlags(firstParam(request.query, 'flags') ?? '')
-  const value = bodyBytes(request)
   for (const type of ['acquire', 'release'] as const) {
     if (!hasParam(request.query, type)) continue
     const session = firstParam(request.query, type) ?? ''
@@ -161,21 +164,21 @@ function allow(reason: string | null): void {
   if (reason !== null) throw new HttpError('HTTP_FORBIDDEN', 403, reason)
 }
 
-function refuseConflict(request: FastifyRequest, names: readonly string[]): void {
+function refuseConflict(request: Target, names: readonly string[]): void {
   if (names.filter((name) => hasParam(request.query, name)).length > 1) {
     throw badRequest(`Conflicting flags: ${sortedQuery(request.originalUrl)}\n`)
   }
 }
 
 /** The ModifyIndex that `?cas` asks for; undefined without it. @throws HttpError 400 */
-export function parseCas(request: FastifyRequest): number | undefined {
+export function parseCas(request: Target): number | undefined {
   if (!hasParam(request.query, 'cas')) return undefined
   const value = parseUint64('cas', firstParam(request.query, 'cas') ?? '')
   // A larger index is not exact as a number. None exists either, so the comparison fails all the same.
   return Number(value > BigInt(Number.MAX_SAFE_INTEGER) ? BigInt(Number.MAX_SAFE_INTEGER) : value)
 }
 
-function parseTtl(request: FastifyRequest): number | undefined {
+function parseTtl(request: Target): number | undefined {
   if (!hasParam(request.query, 'ttl')) return undefined
   const text = firstParam(request.query, 'ttl') ?? ''
   let ms = Number.NaN
