@@ -7,6 +7,7 @@ import type { Logger } from 'pino'
 import { resolveHost, toMultiaddr } from './address.ts'
 import { fewerWindowUpdates } from './channels/window-updates.ts'
 import { gossipsubOptions } from './gossip.ts'
+import { GuestDoor, type GuestHandler } from './guests/guest-door.ts'
 import type { Keyring } from './handshake/cluster-key.ts'
 import { HandshakeTurns } from './handshake/handshake-turns.ts'
 import { InboundGate } from './handshake/inbound-gate.ts'
@@ -26,6 +27,7 @@ interface HostOptions {
   /** Whether there is room for an inbound connection of this peer. */
   readonly admit: (peer: string, connection: MessageStream) => boolean
   readonly runs: ProofRuns
+  readonly guests: ReadonlyMap<string, GuestHandler>
 }
 
 const ENCRYPTION_TIMEOUT_MS = 1_000
@@ -79,6 +81,11 @@ export async function createHost(
           },
           { components, refusals, turns },
         ),
+      (components) =>
+        new GuestDoor(
+          { handlers: options.guests, timeoutMs: options.limits.handshakeTimeoutMs },
+          { components, refusals, turns },
+        ),
     ],
     streamMuxers: [
       fewerWindowUpdates(yamux({ streamOptions: { maxStreamWindowSize: STREAM_WINDOW_BYTES } })),
@@ -101,4 +108,21 @@ export async function createHost(
       gossip: gossipsub(gossipsubOptions({ bytesMax: options.limits.gossipBytesMax })),
     },
   })
+}
+
+/** The TCP port of a host that has started. */
+export function listeningPort(host: MeshHost): number | undefined {
+  for (const address of host.getMultiaddrs()) {
+    const port = address.getComponents().find((component) => component.name === 'tcp')?.value
+    if (port !== undefined) return Number(port)
+  }
+  return undefined
+}
+
+/** Says why a host cannot listen, given the message of libp2p. */
+export function explainListen(text: string): string {
+  if (text.includes('EADDRINUSE')) return 'the port is used by another program'
+  if (text.includes('EADDRNOTAVAIL')) return 'the address belongs to no network interface of this machine'
+  if (text.includes('EACCES')) return 'permission denied'
+  return text
 }

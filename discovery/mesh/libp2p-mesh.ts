@@ -10,12 +10,14 @@ import { DuplicateConnections } from './connections/duplicate-connections.ts'
 import { MeshError } from './errors.ts'
 import { Gossip } from './gossip.ts'
 import { GossipMove } from './gossip-move.ts'
+import type { GuestHandler } from './guests/guest-door.ts'
+import { answerProbe, PROBE, type ProbeResult, type ProbeTarget, probe } from './guests/probe.ts'
 import { Keyring } from './handshake/cluster-key.ts'
 import { IdentityGuard } from './handshake/identity-guard.ts'
 import { drawRun } from './handshake/run-note.ts'
 import { loadIdentity } from './identity.ts'
 import { IdleConnections } from './idle-connections.ts'
-import { createHost, type MeshHost } from './libp2p-host.ts'
+import { createHost, explainListen, listeningPort, type MeshHost } from './libp2p-host.ts'
 import { DEFAULT_LIMITS, type MeshLimits } from './limits.ts'
 import { MeshMetrics } from './metrics.ts'
 import { Refusals } from './refusals.ts'
@@ -68,6 +70,8 @@ const RUN_PROBE_MS_MAX = 2_000
  */
 export class Libp2pMesh implements Mesh {
   readonly id: PeerId
+  /** Who talks with a guest of the mesh port, by the purpose that the guest names. */
+  readonly guests = new Map<string, GuestHandler>()
   readonly #options: Libp2pMeshOptions
   readonly #privateKey: Ed25519PrivateKey
   readonly #keys: Keyring
@@ -122,6 +126,7 @@ export class Libp2pMesh implements Mesh {
     this.#metrics.connectionsMax.set({ kind: 'kept' }, this.#limits.connectionsMax)
     this.#metrics.connectionsMax.set({ kind: 'on_demand' }, this.#limits.onDemandMax)
     this.#channels.setHandler(PARTING_CHANNEL, 'request', async (from) => this.#partFrom(from))
+    this.guests.set(PROBE, (visit) => answerProbe(visit, { ...options, keys: this.#keys }))
     this.#gossip = new Gossip({ self: this.id, bytesMax: this.#limits.gossipBytesMax }, shared)
   }
 
@@ -219,6 +224,11 @@ export class Libp2pMesh implements Mesh {
     }
     if (this.#running === undefined) throw new MeshError('MSH_STOPPED', 'the mesh is not running')
     return await this.#running.connections.dial(address, signal)
+  }
+
+  /** Tries the way to an address over a new connection, with the keys of this node. */
+  probe(target: ProbeTarget): Promise<ProbeResult> {
+    return probe(target, { clusterName: this.#options.clusterName, keys: this.#keys })
   }
 
   setAddress(peer: PeerId, address: string): void {
@@ -322,6 +332,7 @@ export class Libp2pMesh implements Mesh {
         listen: this.#options.listen,
         limits: this.#limits,
         admit: (peer, raw) => this.#connections?.admit(peer, raw) === true,
+        guests: this.guests,
         runs: {
           note: () => ({ run: this.#identityGuard.own, address: this.advertise }),
           admit: (candidate) => this.#identityGuard.admit(candidate),
@@ -385,19 +396,4 @@ export class Libp2pMesh implements Mesh {
     this.#running?.idle.tick()
     for (const peer of this.connected()) this.#announcePeer(peer)
   }
-}
-
-function listeningPort(host: MeshHost): number | undefined {
-  for (const address of host.getMultiaddrs()) {
-    const port = address.getComponents().find((component) => component.name === 'tcp')?.value
-    if (port !== undefined) return Number(port)
-  }
-  return undefined
-}
-
-function explainListen(text: string): string {
-  if (text.includes('EADDRINUSE')) return 'the port is used by another program'
-  if (text.includes('EADDRNOTAVAIL')) return 'the address belongs to no network interface of this machine'
-  if (text.includes('EACCES')) return 'permission denied'
-  return text
 }

@@ -72,6 +72,11 @@ export class Refusals {
     return error
   }
 
+  /** The end of this connection is no refusal: a guest has got what it came for. */
+  excuse(connection: object): void {
+    this.#judged.add(connection)
+  }
+
   /** Counts a connection that ended before its proof, for example a port scan, a health probe or a lost packet. */
   unfinished(connection: object, address: string): void {
     if (this.#judged.has(connection)) return
