@@ -5,7 +5,7 @@ import { yamux } from '@libp2p/yamux'
 import { createLibp2p } from 'libp2p'
 import type { Logger } from 'pino'
 import { resolveHost, toMultiaddr } from './address.ts'
-import { fewerWindowUpdates } from './channels/window-updates.ts'
+import { leanMuxer } from './channels/lean-muxer.ts'
 import { gossipsubOptions } from './gossip.ts'
 import { GuestDoor, type GuestHandler } from './guests/guest-door.ts'
 import type { Keyring } from './handshake/cluster-key.ts'
@@ -87,9 +87,7 @@ export async function createHost(
           { components, refusals, turns },
         ),
     ],
-    streamMuxers: [
-      fewerWindowUpdates(yamux({ streamOptions: { maxStreamWindowSize: STREAM_WINDOW_BYTES } })),
-    ],
+    streamMuxers: [leanMuxer(yamux({ streamOptions: { maxStreamWindowSize: STREAM_WINDOW_BYTES } }))],
     connectionGater: gate.gater(),
     // It would end connections that it finds too slow. Only the membership decides who is dead.
     connectionMonitor: { enabled: false },

@@ -1,4 +1,5 @@
-import type { StreamMuxer, StreamMuxerFactory } from '@libp2p/interface'
+import type { MessageStream, StreamMuxer, StreamMuxerFactory } from '@libp2p/interface'
+import { Shortcut } from './shortcut.ts'
 
 /** The parts of a yamux stream used here. */
 interface WindowedStream {
@@ -21,34 +22,37 @@ const OPENING = [0, 2]
 /**
  * A muxer whose streams send a window update only when half of the window is used up, as the yamux specification suggests.
  * @libp2p/yamux sends one after every frame of data, which costs one more encrypted frame for each small message.
+ * The streams also take the {@link Shortcut}.
  */
-export function fewerWindowUpdates(make: () => StreamMuxerFactory): () => StreamMuxerFactory {
+export function leanMuxer(make: () => StreamMuxerFactory): () => StreamMuxerFactory {
   return () => {
     const factory = make()
     const createStreamMuxer = factory.createStreamMuxer.bind(factory)
-    factory.createStreamMuxer = (connection) => thin(createStreamMuxer(connection))
+    factory.createStreamMuxer = (connection) => thin(createStreamMuxer(connection), connection)
     return factory
   }
 }
 
-function thin(muxer: StreamMuxer): StreamMuxer {
+function thin(muxer: StreamMuxer, connection: MessageStream): StreamMuxer {
   const maker: unknown = muxer
   if (!makesStreams(maker)) return muxer
+  const shortcut = Shortcut.of(connection, muxer)
   const create = maker.onCreateStream.bind(maker)
   maker.onCreateStream = (...args) => {
     const stream = create(...args)
-    if (isWindowed(stream)) thinStream(stream)
+    if (isWindowed(stream)) thinStream(stream, shortcut)
     return stream
   }
   const announce = maker.onRemoteStream.bind(maker)
   maker.onRemoteStream = (stream) => {
-    if (isWindowed(stream)) thinStream(stream)
+    if (isWindowed(stream)) thinStream(stream, shortcut)
     announce(stream)
   }
   return muxer
 }
 
-function thinStream(stream: WindowedStream): void {
+function thinStream(stream: WindowedStream, shortcut: Shortcut | undefined): void {
+  shortcut?.add(stream)
   const send = stream.sendWindowUpdate.bind(stream)
   stream.sendWindowUpdate = () => {
     const isOpen = !OPENING.includes(stream.state)
