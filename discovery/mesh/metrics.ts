@@ -21,9 +21,9 @@ export class MeshMetrics {
   readonly parted: Counter
   readonly surplus: Gauge
   readonly settled: Counter
-  readonly queuedFrames: Gauge
-  readonly queuedBytes: Gauge
-  readonly frames: Counter<'direction'>
+  // Every frame changes these, so they are plain numbers that a scrape reads.
+  readonly queued = { frames: 0, bytes: 0 }
+  readonly frames = { in: 0, out: 0 }
   readonly dropped: Counter<'reason'>
   readonly refused: Counter<'reason'>
   readonly dials: Counter<'result'>
@@ -36,14 +36,7 @@ export class MeshMetrics {
     const counter = (name: string, help: string) => new Counter({ name, help, registers })
     const labelled = <T extends string>(label: T, name: string, help: string) =>
       new Counter({ name, help, labelNames: [label], registers })
-    new Gauge({
-      name: 'constellation_mesh_streams',
-      help: 'Open streams on all connections to members',
-      registers,
-      collect() {
-        this.set(streams())
-      },
-    })
+    registerReadings(registry, this, streams)
     this.connections = gauge('constellation_mesh_connections', 'Open connections to members')
     this.peers = gauge('constellation_mesh_peers', 'Members with at least one connection')
     this.onDemand = gauge(
@@ -68,9 +61,6 @@ export class MeshMetrics {
       'constellation_mesh_settled_total',
       'Surplus connections this node closed after the other end had agreed which one is kept',
     )
-    this.queuedFrames = gauge('constellation_mesh_queued_frames', 'Frames waiting to be written to a stream')
-    this.queuedBytes = gauge('constellation_mesh_queued_bytes', 'Bytes of the frames waiting to be written')
-    this.frames = labelled('direction', 'constellation_mesh_frames_total', 'Frames written and read')
     this.dropped = labelled(
       'reason',
       'constellation_mesh_dropped_frames_total',
@@ -84,4 +74,31 @@ export class MeshMetrics {
     this.dials = labelled('result', 'constellation_mesh_dials_total', 'Connection attempts, by result')
     this.requests = labelled('result', 'constellation_mesh_requests_total', 'Requests sent, by result')
   }
+}
+
+/** Registers the metrics that are read at each scrape. */
+function registerReadings(registry: Registry, { queued, frames }: MeshMetrics, streams: () => number): void {
+  const registers = [registry]
+  const gauge = (name: string, help: string, read: () => number) =>
+    new Gauge({
+      name,
+      help,
+      registers,
+      collect() {
+        this.set(read())
+      },
+    })
+  gauge('constellation_mesh_streams', 'Open streams on all connections to members', streams)
+  gauge('constellation_mesh_queued_frames', 'Frames waiting to be written to a stream', () => queued.frames)
+  gauge('constellation_mesh_queued_bytes', 'Bytes of the frames waiting to be written', () => queued.bytes)
+  new Counter({
+    name: 'constellation_mesh_frames_total',
+    help: 'Frames written and read',
+    labelNames: ['direction'],
+    registers,
+    collect() {
+      this.reset()
+      for (const [direction, count] of Object.entries(frames)) this.inc({ direction }, count)
+    },
+  })
 }

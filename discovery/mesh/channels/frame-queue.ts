@@ -76,7 +76,7 @@ export class FrameQueue {
 
   #count(frames: number, bytes: number): void {
     this.#bytes += bytes
-    this.#metrics.queuedFrames.inc(frames)
-    this.#metrics.queuedBytes.inc(bytes)
+    this.#metrics.queued.frames += frames
+    this.#metrics.queued.bytes += bytes
   }
 }

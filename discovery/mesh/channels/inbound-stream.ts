@@ -70,7 +70,7 @@ export class InboundStream {
   }
 
   #receive(frame: Frame): void {
-    this.#metrics.frames.inc({ direction: 'in' })
+    this.#metrics.frames.in += 1
     switch (frame.kind) {
       case FRAME.ping:
         this.#answer(FRAME.pong, frame.id)

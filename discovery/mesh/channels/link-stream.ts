@@ -73,7 +73,7 @@ export class LinkStream {
   /** Writes a frame at once, past the queue. */
   write(bytes: Uint8Array): void {
     if (this.#stream.writeStatus !== 'writable') return
-    this.#metrics.frames.inc({ direction: 'out' })
+    this.#metrics.frames.out += 1
     try {
       this.#stream.send(bytes)
     } catch {
@@ -107,7 +107,7 @@ export class LinkStream {
   }
 
   #receive(frame: Frame, onFrame: (frame: Frame) => void): void {
-    this.#metrics.frames.inc({ direction: 'in' })
+    this.#metrics.frames.in += 1
     if (frame.kind !== FRAME.pong) {
       onFrame(frame)
       return

@@ -35,7 +35,8 @@ export class StreamWriter {
   schedule(): void {
     if (this.#stopped || this.#scheduled || this.#blocked || this.#queue.size === 0) return
     this.#scheduled = true
-    queueMicrotask(() => {
+    // `queueMicrotask` would make an async resource each time.
+    void Promise.resolve().then(() => {
       this.#scheduled = false
       this.#write()
     })
@@ -56,7 +57,7 @@ export class StreamWriter {
       const first = frames[0]
       if (first === undefined) return
       for (const frame of frames) frame.onSent?.()
-      this.#metrics.frames.inc({ direction: 'out' }, frames.length)
+      this.#metrics.frames.out += frames.length
       try {
         this.#stream.send(
           frames.length === 1 ? first.bytes : Buffer.concat(frames.map((frame) => frame.bytes)),
