@@ -49,6 +49,8 @@ export type MeshHost = Awaited<ReturnType<typeof createHost>>
  * wait behind so much of a snapshot.
  */
 const STREAM_WINDOW_BYTES = 256 * 1024
+/** Channels have pings of their own. These only keep a connection without channels from libp2p's timeout of two minutes. */
+const MUXER_PING_MS = 90_000
 
 /** Creates the libp2p host without starting it: TCP, noise with the proof of membership, yamux, gossipsub, nothing else. */
 export async function createHost(
@@ -87,7 +89,14 @@ export async function createHost(
           { components, refusals, turns },
         ),
     ],
-    streamMuxers: [leanMuxer(yamux({ streamOptions: { maxStreamWindowSize: STREAM_WINDOW_BYTES } }))],
+    streamMuxers: [
+      leanMuxer(
+        yamux({
+          keepAliveInterval: MUXER_PING_MS,
+          streamOptions: { maxStreamWindowSize: STREAM_WINDOW_BYTES },
+        }),
+      ),
+    ],
     connectionGater: gate.gater(),
     // It would end connections that it finds too slow. Only the membership decides who is dead.
     connectionMonitor: { enabled: false },

@@ -14,7 +14,7 @@ export interface MeshLimits {
   readonly dialTimeoutMs: number
   /** Time after that, on both sides, for encryption and the proof of membership. Inbound connections get one second more in all. */
   readonly handshakeTimeoutMs: number
-  /** Silence on a stream before its other end is pinged. Three unanswered pings end the connection. */
+  /** Silence on a connection before its other end is pinged. Three unanswered pings end the connection. */
   readonly keepAliveMs: number
   /** Most connections that are kept. With more members than this, the mesh is a partial one. */
   readonly connectionsMax: number

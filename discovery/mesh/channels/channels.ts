@@ -7,6 +7,7 @@ import { LineLimiter } from '../line-limiter.ts'
 import type { MeshMetrics } from '../metrics.ts'
 import type { PeerId, RequestOptions } from '../types.ts'
 import { type ChannelHandlers, InboundStream } from './inbound-stream.ts'
+import { KeepAlives } from './keep-alive.ts'
 import { OutboundLink } from './outbound-link.ts'
 
 /** What the mesh gives the channels when it starts. */
@@ -27,6 +28,7 @@ export class Channels {
   readonly #log: Logger
   readonly #metrics: MeshMetrics
   readonly #now: () => number
+  readonly #keepAlives: KeepAlives
   readonly #lines: LineLimiter
   readonly #handlers = new Map<string, ChannelHandlers>()
   readonly #links = new Map<PeerId, Map<string, OutboundLink>>()
@@ -40,6 +42,7 @@ export class Channels {
     this.#log = collaborators.log
     this.#metrics = collaborators.metrics
     this.#now = collaborators.now
+    this.#keepAlives = new KeepAlives(options.limits.keepAliveMs, collaborators.now)
     this.#lines = new LineLimiter({ intervalMs: 60_000, keysMax: 1_000 }, collaborators)
   }
 
@@ -147,7 +150,12 @@ export class Channels {
     if (link === undefined) {
       link = new OutboundLink(
         { peer, protocol: protocolOf(channel), limits: this.#limits },
-        { connections: this.#running.connections, metrics: this.#metrics, now: this.#now },
+        {
+          connections: this.#running.connections,
+          keepAlives: this.#keepAlives,
+          metrics: this.#metrics,
+          now: this.#now,
+        },
       )
       links.set(channel, link)
     }
@@ -158,7 +166,9 @@ export class Channels {
     const onStream = (stream: Stream, connection: { remotePeer: { toString(): string } }) => {
       const peer = connection.remotePeer.toString()
       const used = channel === PARTING_CHANNEL ? () => {} : () => running.connections.used(peer)
-      const collaborators = { stream, handlers, log: this.#log, metrics: this.#metrics, used }
+      const keepAlive = this.#keepAlives.of(connection)
+      const heard = () => keepAlive.heard(this.#now())
+      const collaborators = { stream, handlers, log: this.#log, metrics: this.#metrics, used, heard }
       new InboundStream({ channel, peer, limits: this.#limits }, collaborators)
     }
     const limits = {

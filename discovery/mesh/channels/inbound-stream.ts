@@ -43,6 +43,8 @@ export class InboundStream {
       readonly metrics: MeshMetrics
       /** Called when a message or request arrives, and when a request has been answered. */
       readonly used: () => void
+      /** Called when anything arrives. */
+      readonly heard: () => void
     },
   ) {
     const { queueFramesMax, queueBytesMax, frameBytesMax } = options.limits
@@ -56,6 +58,7 @@ export class InboundStream {
     this.#writer = new StreamWriter({ stream: this.#stream, queue: this.#queue, metrics: this.#metrics })
     const decoder = new FrameDecoder({ payloadBytesMax: frameBytesMax })
     this.#stream.addEventListener('message', ({ data }) => {
+      collaborators.heard()
       try {
         for (const chunk of data instanceof Uint8Array ? [data] : data) {
           for (const frame of decoder.push(chunk)) this.#receive(frame)

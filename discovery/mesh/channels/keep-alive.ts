@@ -1,13 +1,13 @@
-/** When a silent stream is probed and given up. */
+/** When a silent connection is probed and given up. */
 interface KeepAliveOptions {
-  /** A stream that has been silent this long is pinged. */
+  /** A connection that has been silent this long is pinged. */
   readonly intervalMs: number
   /** After this many unanswered pings in a row the connection is dead. */
   readonly unansweredMax: number
 }
 
 /**
- * Decides when to ping the other end of a stream and when to give the connection up. It counts unanswered pings, not
+ * Decides when to ping the other end of a connection and when to give it up. It counts unanswered pings, not
  * milliseconds: a process that was stopped for an hour must not take all its connections for dead.
  */
 export class KeepAlive {
@@ -33,5 +33,25 @@ export class KeepAlive {
     this.#lastMs = nowMs
     this.#unanswered += 1
     return 'ping'
+  }
+}
+
+const UNANSWERED_MAX = 3
+
+/** One {@link KeepAlive} for each connection. Its streams share it, because a frame on any of them shows that the peer lives. */
+export class KeepAlives {
+  readonly #options: KeepAliveOptions
+  readonly #now: () => number
+  readonly #byConnection = new WeakMap<object, KeepAlive>()
+
+  constructor(intervalMs: number, now: () => number) {
+    this.#options = { intervalMs, unansweredMax: UNANSWERED_MAX }
+    this.#now = now
+  }
+
+  of(connection: object): KeepAlive {
+    const keepAlive = this.#byConnection.get(connection) ?? new KeepAlive(this.#options, this.#now())
+    this.#byConnection.set(connection, keepAlive)
+    return keepAlive
   }
 }

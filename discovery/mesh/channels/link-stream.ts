@@ -3,12 +3,13 @@ import type { MeshLimits } from '../limits.ts'
 import type { MeshMetrics } from '../metrics.ts'
 import type { FrameQueue } from './frame-queue.ts'
 import { encodeFrame, FRAME, type Frame, FrameDecoder } from './frames.ts'
-import { KeepAlive } from './keep-alive.ts'
+import type { KeepAlive } from './keep-alive.ts'
 import { StreamWriter } from './stream-writer.ts'
 
 interface LinkStreamCollaborators {
   readonly stream: Stream
   readonly connection: Connection
+  readonly keepAlive: KeepAlive
   /** Holds the frames to write. */
   readonly queue: FrameQueue
   readonly metrics: MeshMetrics
@@ -17,7 +18,6 @@ interface LinkStreamCollaborators {
   readonly onClose: () => void
 }
 
-const UNANSWERED_MAX = 3
 const PINGS = 0xffff_ffff
 
 /**
@@ -38,13 +38,15 @@ export class LinkStream {
 
   constructor(options: { readonly limits: MeshLimits }, collaborators: LinkStreamCollaborators) {
     const { stream, queue, metrics, now, onFrame, onClose } = collaborators
-    const { keepAliveMs, frameBytesMax } = options.limits
+    const { frameBytesMax } = options.limits
     this.connection = collaborators.connection
     this.#stream = stream
     this.#metrics = metrics
     this.#now = now
     this.#writer = new StreamWriter({ stream, queue, metrics })
-    this.#keepAlive = new KeepAlive({ intervalMs: keepAliveMs, unansweredMax: UNANSWERED_MAX }, now())
+    this.#keepAlive = collaborators.keepAlive
+    // The peer has just agreed to open the stream.
+    this.#keepAlive.heard(now())
     const decoder = new FrameDecoder({ payloadBytesMax: frameBytesMax })
     stream.addEventListener('message', ({ data }) => {
       this.#keepAlive.heard(now())

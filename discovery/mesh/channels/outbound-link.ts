@@ -7,6 +7,7 @@ import type { MeshMetrics } from '../metrics.ts'
 import type { PeerId, RequestOptions } from '../types.ts'
 import { FrameQueue, type QueuedFrame } from './frame-queue.ts'
 import { encodeFrame, FRAME, type Frame } from './frames.ts'
+import type { KeepAlives } from './keep-alive.ts'
 import { LinkStream } from './link-stream.ts'
 
 interface OutboundLinkOptions {
@@ -17,6 +18,7 @@ interface OutboundLinkOptions {
 
 interface OutboundLinkCollaborators {
   readonly connections: Pick<Connections, 'connect' | 'current' | 'isSurplus' | 'reachable'>
+  readonly keepAlives: KeepAlives
   readonly metrics: MeshMetrics
   readonly now: () => number
 }
@@ -42,6 +44,7 @@ const ID_MAX = 0xffff_ffff
 export class OutboundLink {
   readonly #options: OutboundLinkOptions
   readonly #connections: OutboundLinkCollaborators['connections']
+  readonly #keepAlives: KeepAlives
   readonly #metrics: MeshMetrics
   readonly #now: () => number
   readonly #queue: FrameQueue
@@ -58,6 +61,7 @@ export class OutboundLink {
     const { queueFramesMax, queueBytesMax } = options.limits
     this.#options = options
     this.#connections = collaborators.connections
+    this.#keepAlives = collaborators.keepAlives
     this.#metrics = collaborators.metrics
     this.#now = collaborators.now
     this.#queue = new FrameQueue({ framesMax: queueFramesMax, bytesMax: queueBytesMax }, collaborators)
@@ -273,6 +277,7 @@ export class OutboundLink {
     const open = new LinkStream(this.#options, {
       stream,
       connection,
+      keepAlive: this.#keepAlives.of(connection),
       queue: this.#queue,
       metrics: this.#metrics,
       now: this.#now,

@@ -1,6 +1,7 @@
 import type { Connection } from '@libp2p/interface'
 import t from 'tap'
 import { encodeFrame, FRAME, type Frame, FrameDecoder } from '../../../../discovery/mesh/channels/frames.ts'
+import { KeepAlives } from '../../../../discovery/mesh/channels/keep-alive.ts'
 import { OutboundLink } from '../../../../discovery/mesh/channels/outbound-link.ts'
 import { DEFAULT_LIMITS } from '../../../../discovery/mesh/limits.ts'
 import { MeshMetrics } from '../../../../discovery/mesh/metrics.ts'
@@ -64,8 +65,13 @@ function link() {
     reachable: () => true,
   }
   const made = new OutboundLink(
-    { peer: 'p', protocol: '/x', limits: { ...DEFAULT_LIMITS, keepAliveMs: 1_000 } },
-    { connections, metrics: new MeshMetrics(), now: () => clock.now },
+    { peer: 'p', protocol: '/x', limits: DEFAULT_LIMITS },
+    {
+      connections,
+      keepAlives: new KeepAlives(1_000, () => clock.now),
+      metrics: new MeshMetrics(),
+      now: () => clock.now,
+    },
   )
   const switchOver = () => {
     current = make()

@@ -41,3 +41,18 @@ t.test('one stream per channel and direction, however much is sent at once', asy
   t.equal(await streams(), 2 + CHANNELS.length * 2)
   t.equal(await metric(a.metrics, 'constellation_mesh_connections'), 1)
 })
+
+t.test('a silent connection gets one ping, however many channels it has', async (t) => {
+  const base = t.testdir()
+  let now = 0
+  const a = await makeNode(t, base, { limits: { keepAliveMs: 10 } }, 'info', () => now)
+  const b = await makeNode(t, base)
+  for (const channel of CHANNELS) b.mesh.onRequest(channel, async (_from, payload) => payload)
+  await Promise.all([a.mesh.start(), b.mesh.start()])
+  await a.mesh.dial(b.mesh.advertise)
+  for (const channel of CHANNELS) await a.mesh.request(b.mesh.id, channel, bytes('x'), { timeoutMs: 5_000 })
+  const frames = (direction: string) => metric(a.metrics, 'constellation_mesh_frames_total', { direction })
+  now += 10
+  await until(async () => (await frames('in')) > CHANNELS.length)
+  t.equal(await frames('out'), CHANNELS.length + 1)
+})
