@@ -5,8 +5,8 @@ import type { Raft } from '../raft/raft.ts'
 import type { Message } from '../raft/types.ts'
 import type { SnapshotPart, SnapshotSubject } from '../snapshots/snapshot-transfer.ts'
 import { type Snapshots, snapshotMessage } from '../snapshots/snapshots.ts'
+import type { PeerWire } from '../transport/peer-wire.ts'
 import type { SnapshotProgress } from '../transport/rpc.ts'
-import { decodeMessage } from '../transport/wire.ts'
 import type { LogWriter } from './log-writer.ts'
 import type { Participation } from './participation.ts'
 import type { SuccessionNotices } from './succession.ts'
@@ -20,6 +20,7 @@ interface InboxCollaborators {
   readonly snapshots: Pick<Snapshots, 'progress' | 'receive' | 'offer'>
   readonly writer: Pick<LogWriter, 'isOverloaded'>
   readonly notices: SuccessionNotices
+  readonly wire: PeerWire
   readonly metrics: ReplicaMetrics | null
   readonly log: Logger
   /** Hands a message to the protocol. */
@@ -61,9 +62,9 @@ export class Inbox {
     step(raft, message)
   }
 
-  #decode(from: string, payload: Uint8Array): ReturnType<typeof decodeMessage> | null {
+  #decode(from: string, payload: Uint8Array): ReturnType<PeerWire['decode']> | null {
     try {
-      return decodeMessage(payload)
+      return this.#with.wire.decode(this.#with.clusterId() ?? '', from, payload)
     } catch (error) {
       this.#with.log.warn({ from, err: error }, 'dropped a malformed consensus message')
       return null

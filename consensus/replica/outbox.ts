@@ -2,8 +2,8 @@ import type { ReplicaMetrics } from '../metrics/metrics.ts'
 import type { Raft } from '../raft/raft.ts'
 import type { Message } from '../raft/types.ts'
 import type { Snapshots } from '../snapshots/snapshots.ts'
+import type { PeerWire } from '../transport/peer-wire.ts'
 import type { Transport } from '../transport/transport.ts'
-import { encodeMessage } from '../transport/wire.ts'
 import type { CommitNews } from './commit-news.ts'
 import type { Participation } from './participation.ts'
 
@@ -14,6 +14,7 @@ interface OutboxCollaborators {
   readonly snapshots: Pick<Snapshots, 'send'>
   readonly participation: Pick<Participation, 'hasEnded'>
   readonly news: Pick<CommitNews, 'pass'>
+  readonly wire: PeerWire
   readonly metrics: ReplicaMetrics | null
   /** The protocol has learned how the delivery of a snapshot ended, and may have something to do. */
   readonly onReported: () => void
@@ -40,13 +41,13 @@ export class Outbox {
   }
 
   #transmit(raft: Raft, message: Message): void {
-    const { metrics, transport } = this.#with
+    const { metrics, transport, wire } = this.#with
     metrics?.message('out', message.type)
     if (message.type === 'snapshot') {
       void this.#sendSnapshot(raft, message)
       return
     }
-    const sent = transport.send(message.to, encodeMessage(this.#clusterId, message))
+    const sent = transport.send(message.to, wire.encode(this.#clusterId, message))
     if (!sent && message.type === 'append') raft.reportUnreachable(message.to)
   }
 

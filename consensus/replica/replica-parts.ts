@@ -13,6 +13,7 @@ import type { LogRecord } from '../state/codec.ts'
 import type { StateMachine } from '../state/state-machine.ts'
 import type { StoredState } from '../storage/log-store.ts'
 import { PatientStore } from '../storage/patient-store.ts'
+import { PeerWire } from '../transport/peer-wire.ts'
 import { Applier } from './applier.ts'
 import { Belonging } from './belonging.ts'
 import { CommitNews } from './commit-news.ts'
@@ -110,7 +111,9 @@ export function composeReplica(
   const orders = new MemberOrders({ members, participation, applier, isLeader, onStatus, pump })
 
   // What comes in, the loop that drives the protocol, and what goes out.
+  const wire = new PeerWire(nodeId)
   const inbox = new Inbox(nodeId, {
+    wire,
     raft,
     clusterId,
     appliedIndex: () => state().appliedIndex,
@@ -124,6 +127,7 @@ export function composeReplica(
   })
   const news = new CommitNews(clock)
   const outbox = new Outbox({
+    wire,
     clusterId,
     transport,
     snapshots,

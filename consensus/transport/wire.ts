@@ -20,7 +20,10 @@ export const MESSAGE_TYPES: readonly MessageType[] = [
 
 const VERSION = 1
 const FIXED_BYTES = 56
-const ENTRIES_MAX = 65_536
+/** This byte is 1 if the sender reads the short form. Older releases leave it 0 and do not look at it. */
+const OFFER_AT = 3
+/** Most entries in one message. */
+export const ENTRIES_MAX = 65_536
 
 const slab = new Slab()
 const decoder = new TextDecoder()
@@ -54,7 +57,8 @@ export function encodeMessage(clusterId: string, message: Message): Uint8Array {
   const buffer = Buffer.from(bytes.buffer, bytes.byteOffset, size)
   view.setUint8(0, VERSION)
   view.setUint8(1, MESSAGE_TYPES.indexOf(message.type))
-  view.setUint8(2, (message.reject ? 1 : 0) | (message.transfer ? 2 : 0) | (message.lease ? 4 : 0))
+  view.setUint8(2, flagsOf(message))
+  view.setUint8(OFFER_AT, 1)
   view.setUint32(4, entries.length)
   const numbers = [
     message.term,
@@ -79,6 +83,16 @@ export function encodeMessage(clusterId: string, message: Message): Uint8Array {
     offset += 4 + entrySize(entry)
   }
   return bytes
+}
+
+/** The flags of a message as one byte. */
+export function flagsOf({ reject, transfer, lease }: Message): number {
+  return (reject ? 1 : 0) | (transfer ? 2 : 0) | (lease ? 4 : 0)
+}
+
+/** Whether the sender of this full frame also reads the form of `short-form.ts`. */
+export function offersShortForm(bytes: Uint8Array): boolean {
+  return bytes[OFFER_AT] === 1
 }
 
 /** Decodes a frame. @throws WireError, DamagedEntryError for anything that `encodeMessage` did not write */

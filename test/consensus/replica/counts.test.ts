@@ -2,8 +2,8 @@ import { mock } from 'node:test'
 import { setImmediate as turn } from 'node:timers/promises'
 import t from 'tap'
 import type { Message } from '../../../consensus/raft/types.ts'
-import { decodeMessage } from '../../../consensus/transport/wire.ts'
 import { get, set, TestCluster } from '../cluster.ts'
+import { overheard } from '../transport/overheard.ts'
 
 // Time stands still once there is a leader, so the counts do not depend on the speed of the machine.
 let stoppedAt: number | null = null
@@ -21,7 +21,7 @@ t.teardown(() => cluster.close())
 async function count(work: () => Promise<unknown>): Promise<{ sent: Message[]; syncs: number }> {
   const sent: Message[] = []
   cluster.network.drops = ({ kind, to, payload }) => {
-    if (kind === 'message' && to === follower) sent.push(decodeMessage(payload).message)
+    if (kind === 'message' && to === follower) sent.push(overheard(payload))
     return false
   }
   stoppedAt = performance.now()

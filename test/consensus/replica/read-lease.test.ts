@@ -1,10 +1,10 @@
 import t from 'tap'
 import { systemClock } from '../../../consensus/clock.ts'
 import { ReadLease } from '../../../consensus/replica/read-lease.ts'
-import { decodeMessage } from '../../../consensus/transport/wire.ts'
 import { until } from '../../until.ts'
 import { get, set, TestCluster } from '../cluster.ts'
 import type { Passing } from '../network.ts'
+import { overheard } from '../transport/overheard.ts'
 
 const PROMISED_MS = 1000
 
@@ -54,7 +54,7 @@ t.test('B25: a machine that was suspended has no lease, whatever its monotonic c
 })
 
 function isHeartbeat({ kind, payload }: Passing): boolean {
-  return kind === 'message' && decodeMessage(payload).message.type === 'heartbeat'
+  return kind === 'message' && overheard(payload).type === 'heartbeat'
 }
 
 /**
@@ -63,7 +63,7 @@ function isHeartbeat({ kind, payload }: Passing): boolean {
 function questions(cluster: TestCluster): { count: number } {
   const seen = { count: 0 }
   cluster.network.drops = (passing) => {
-    if (isHeartbeat(passing) && decodeMessage(passing.payload).message.lease) seen.count++
+    if (isHeartbeat(passing) && overheard(passing.payload).lease) seen.count++
     return false
   }
   return seen
@@ -157,7 +157,7 @@ t.test('B25: after a hand-over was asked for there are no leases in that term', 
   const { term } = client.status()
   // The request to take over is lost, so the leader stays.
   cluster.network.drops = ({ kind, payload }) =>
-    kind === 'message' && decodeMessage(payload).message.type === 'timeoutNow'
+    kind === 'message' && overheard(payload).type === 'timeoutNow'
   const heir = ids.find((id) => id !== leader) ?? ''
   await t.rejects(client.transferLeadership(heir, { timeoutMs: 300 }), { code: 'CST_OUTCOME_UNKNOWN' })
   const seen = questions(cluster)
