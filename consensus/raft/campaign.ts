@@ -23,7 +23,14 @@ export function askForVotes(
   const { id: self, term, log, configuration } = candidate
   const pre = kind === 'preVote'
   const type: MessageType = pre ? 'preVote' : 'vote'
-  const request = { term, index: log.lastIndex, logTerm: log.lastTerm, transfer: kind === 'transfer' }
+  const committed = { commit: log.committedIndex, context: log.termAt(log.committedIndex) ?? 0 }
+  const request = {
+    term,
+    index: log.lastIndex,
+    logTerm: log.lastTerm,
+    ...committed,
+    transfer: kind === 'transfer',
+  }
   for (const id of allNodes(configuration)) {
     if (!isVoter(configuration, id)) continue
     // This node's own vote counts only once it is durable (catalogue B5).

@@ -356,6 +356,7 @@ export class Raft {
         this.vote = message.from
       }
     } else {
+      if (this.role !== 'leader') this.#learnCommit({ commit: message.commit, logTerm: message.context })
       const commit = this.log.committedIndex
       const logTerm = this.log.termAt(commit) ?? 0
       this.#outgoing.sendAfterPersist(type, message.from, { reject: true, commit, logTerm })
@@ -366,9 +367,10 @@ export class Raft {
    * A refusal says how far the refusing node knows the log to be committed. Without it two nodes can wait for each
    * other for ever. Example: n1 and n2 vote. n2 leads, commits its own removal, steps down and no longer campaigns. n1
    * has that entry but does not know that it is committed, so it needs the vote of n2, whose log is longer. If both
-   * have the entry, it is committed for both (log matching, paper §5.3).
+   * have the entry, it is committed for both (log matching, paper §5.3). A request for votes says the same, because
+   * the node with the shorter log may be the only one that knows.
    */
-  #learnCommit({ commit, logTerm }: Message): void {
+  #learnCommit({ commit, logTerm }: Pick<Message, 'commit' | 'logTerm'>): void {
     if (logTerm > 0 && this.log.matches(commit, logTerm)) this.log.commitTo(commit)
   }
 

@@ -87,7 +87,10 @@ export interface Message {
   readonly reject: boolean
   /** Index at which a refused leader should try next. */
   readonly rejectHint: number
-  /** heartbeat and its response: position of the newest read that waits for confirmation. */
+  /**
+   * heartbeat and its response: position of the newest read that waits for confirmation. preVote, vote: term of the
+   * entry at `commit`; older releases send 0.
+   */
   readonly context: number
   /** vote: sent because the leader hands over, so receivers do not protect that leader. */
   readonly transfer: boolean
