@@ -204,6 +204,15 @@ export interface CallOptions {
   readonly timeoutMs?: number
 }
 
+/** Options of a renewal. */
+export interface RenewOptions extends CallOptions {
+  /**
+   * The leader need not ask a quorum. It may have been deposed, so the answer promises no time: this is only for a
+   * session on which nothing relies yet. Default false.
+   */
+  readonly unconfirmed?: boolean
+}
+
 /**
  * The door into consensus/ for the rest of the program. Only where the agent is put together does anybody use more of
  * it. A caller writes with `propose`, reads a view at a stated consistency with `read`, and learns of changes with
@@ -229,7 +238,7 @@ export interface ConsensusClient {
    * entry. Answers null if there is no such session.
    * @throws ConsensusError as `read`.
    */
-  renewSession(id: string, options?: CallOptions): Promise<Session | null>
+  renewSession(id: string, options?: RenewOptions): Promise<Session | null>
   /**
    * The Raft group as its leader sees it, after a quorum has confirmed that it leads.
    * @throws ConsensusError as `read`.

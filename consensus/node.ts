@@ -162,6 +162,7 @@ export class ConsensusNode {
           index: await this.#afterCommitNews(from, this.#replica.confirmRead(request.mayUseLease === true)),
         }
       case 'renew':
+        if (request.unconfirmed === true && this.#raftClient.prolongHere(request.session)) return null
         return {
           session: await this.#raftClient.renewHere(request.session),
           index: this.#replica.state.appliedIndex,

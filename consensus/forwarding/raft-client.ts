@@ -9,6 +9,7 @@ import type {
   Consistency,
   LeaderReport,
   ReadResult,
+  RenewOptions,
   Session,
   WatchSelector,
 } from '../client.ts'
@@ -151,13 +152,18 @@ export class RaftClient implements ConsensusClient {
     return index
   }
 
-  async renewSession(id: string, options?: CallOptions): Promise<Session | null> {
+  async renewSession(id: string, options?: RenewOptions): Promise<Session | null> {
     const deadline = new Deadline(this.#clock, options)
     for (;;) {
       const leader = await this.#leader.find(deadline, false)
       try {
+        const known = this.#replica.state.session(id) ?? null
+        const unconfirmed = options?.unconfirmed === true && known !== null
+        if (unconfirmed && this.prolongHere(id)) return known
         if (leader === this.#replica.id) return await deadline.race(this.renewHere(id), noLeader)
-        const { session, index } = await this.#leader.call(leader, { op: 'renew', session: id }, deadline)
+        const answer = await this.#leader.call(leader, { op: 'renew', session: id, unconfirmed }, deadline)
+        if (answer === null) return known
+        const { session, index } = answer
         // Only a state at least as new as the leader's may say "no such session".
         if (session === null) await this.#applied(index, deadline)
         return session
@@ -175,6 +181,11 @@ export class RaftClient implements ConsensusClient {
     const index = await this.#replica.confirmRead(false)
     await this.#replica.waitApplied(index).promise
     return this.#replica.renew(id)
+  }
+
+  /** Renews a session without asking a quorum. False if this node does not lead or does not know it. @throws ConsensusError */
+  prolongHere(id: string): boolean {
+    return this.#replica.isLeader && this.#replica.renew(id) !== null
   }
 
   async report(options?: CallOptions): Promise<LeaderReport> {

@@ -48,6 +48,8 @@ export class LeaseSession {
   #validUntilWall = Number.NEGATIVE_INFINITY
   #renewAt = 0
   #adopts: boolean
+  /** The last renewal asked no quorum, so it did not add to `validForMs`. */
+  #unconfirmed = false
 
   constructor(
     options: LeaseSessionOptions,
@@ -83,12 +85,22 @@ export class LeaseSession {
     return { signal, timeoutMs: this.#options.ttlMs / RENEWALS_PER_TTL }
   }
 
-  /** Creates the session, or renews it if that is due. False if it turned out to have ended. @throws ConsensusError */
-  async keep(signal: AbortSignal): Promise<boolean> {
+  /**
+   * Creates the session, or renews it if that is due. False if it turned out to have ended. `isSpare`: the session holds
+   * nothing, so the leader need not ask a quorum. It then stays alive, but is valid here again only after `confirm`.
+   * @throws ConsensusError
+   */
+  async keep(signal: AbortSignal, isSpare = false): Promise<boolean> {
     if (this.#adopts) await this.#adopt(signal)
     if (this.#id === null) await this.#create(signal)
-    else if (this.renewInMs === 0) return this.#renew(this.#id, signal)
-    return true
+    else if (this.renewInMs === 0) return this.#renew(this.#id, signal, isSpare)
+    return isSpare || this.confirm(signal)
+  }
+
+  /** Makes a spare session valid here. False if there is none, or it turned out to have ended. @throws ConsensusError */
+  async confirm(signal: AbortSignal): Promise<boolean> {
+    if (this.#id === null) return false
+    return !this.#unconfirmed || this.#renew(this.#id, signal, false)
   }
 
   /** Stops using the session. In the log it ends when its TTL is over. */
@@ -152,11 +164,11 @@ export class LeaseSession {
     this.#renewed(sentAt)
   }
 
-  async #renew(id: string, signal: AbortSignal): Promise<boolean> {
+  async #renew(id: string, signal: AbortSignal, unconfirmed: boolean): Promise<boolean> {
     const sentAt = this.#now()
-    const session = await this.#client.renewSession(id, this.callOptions(signal))
+    const session = await this.#client.renewSession(id, { ...this.callOptions(signal), unconfirmed })
     if (session !== null) {
-      this.#renewed(sentAt)
+      this.#renewed(sentAt, unconfirmed)
       return true
     }
     this.#log.warn('the lease session of this node expired; starting a new one')
@@ -168,11 +180,13 @@ export class LeaseSession {
     return { now: this.#clock.now(), wall: this.#clock.wall() }
   }
 
-  #renewed(sentAt: { readonly now: number; readonly wall: number }): void {
+  #renewed(sentAt: { readonly now: number; readonly wall: number }, unconfirmed = false): void {
     const { ttlMs, safetyMs = ttlMs * SAFETY_FRACTION, renewMs = ttlMs / RENEWALS_PER_TTL } = this.#options
+    this.#renewAt = sentAt.now + renewMs
+    this.#unconfirmed = unconfirmed
+    if (unconfirmed) return
     const validMs = ttlMs - safetyMs
     this.#validUntil = sentAt.now + validMs
     this.#validUntilWall = sentAt.wall + validMs
-    this.#renewAt = sentAt.now + renewMs
   }
 }

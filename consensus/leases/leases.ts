@@ -175,7 +175,7 @@ export class LeaseKeeper {
   /** One round: looks after the session and the locks. Answers after how many milliseconds the next one is due. */
   async #step(signal: AbortSignal): Promise<number> {
     await this.#refresh()
-    if (!(await this.#session.keep(signal))) {
+    if (!(await this.#session.keep(signal, this.#held.size === 0))) {
       this.#held.clear()
       this.#rounds.ask()
     }
@@ -199,6 +199,7 @@ export class LeaseKeeper {
     const waitMs = to === node ? 0 : byRankMs + (comesLast ? HEAD_START_MS_MAX : 0)
     const leftMs = (this.#freeSince.get(name) ?? 0) + waitMs - this.#clock.now()
     if (leftMs > 0) return leftMs
+    if (!(await this.#session.confirm(signal))) return 0
     if (to === node) this.#chosen.add(name)
     else this.#chosen.delete(name)
     await this.#moves.take(name, this.#clock.wall(), signal)

@@ -64,7 +64,8 @@ export class Rounds {
 
   #sleep(ms: number): Promise<void> {
     return new Promise((resolve) => {
-      const timer = setTimeout(resolve, ms)
+      // Timers count whole milliseconds and may fire early, which would cost a round in which nothing is due yet.
+      const timer = setTimeout(resolve, Math.ceil(ms) + 1)
       this.#wakeUp = () => {
         clearTimeout(timer)
         resolve()

@@ -274,7 +274,7 @@ export class Replica {
     return this.#parts.applier.waitApplied(index, this.ended)
   }
 
-  /** `SessionExpiry.renew`. Call only on a leader that has just confirmed its leadership. @throws ConsensusError */
+  /** `SessionExpiry.renew`. It promises time only on a leader that has just confirmed its leadership. @throws ConsensusError */
   renew(id: string): Session | null {
     return this.#parts.sessions.renew(id)
   }

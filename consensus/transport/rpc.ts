@@ -11,7 +11,8 @@ import { type Transport, TransportError } from './transport.ts'
 export type RpcRequest =
   | { readonly op: 'propose'; readonly record: Omit<LogRecord, 'at'> }
   | { readonly op: 'readIndex'; readonly mayUseLease: boolean }
-  | { readonly op: 'renew'; readonly session: string }
+  /** `unconfirmed`: see `RenewOptions`. An older leader ignores it. */
+  | { readonly op: 'renew'; readonly session: string; readonly unconfirmed?: boolean }
   /** Asks the leader for its report on the servers. */
   | { readonly op: 'report' }
   /** `to`: the new leader; null = the voter whose log is furthest. */
@@ -65,7 +66,8 @@ export interface SnapshotProgress {
 export interface RpcResponses {
   propose: CommandResult
   readIndex: { readonly index: number }
-  renew: { readonly session: Session | null; readonly index: number }
+  /** Null: the session was prolonged without a quorum. */
+  renew: { readonly session: Session | null; readonly index: number } | null
   report: { readonly report: LeaderReport }
   transfer: { readonly to: string }
   remove: Record<string, never>

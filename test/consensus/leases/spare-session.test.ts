@@ -1,0 +1,41 @@
+import t from 'tap'
+import { systemClock } from '../../../consensus/clock.ts'
+import { LeaseSession } from '../../../consensus/leases/lease-session.ts'
+import { silent, TestCluster } from '../cluster.ts'
+import { overheard } from '../transport/overheard.ts'
+
+const TTL_MS = 60_000
+
+t.test(
+  'a spare session is renewed without a quorum, and is valid only after one has confirmed it',
+  async (t) => {
+    const cluster = new TestCluster()
+    t.teardown(() => cluster.close())
+    const { signal } = new AbortController()
+    let now = 0
+    let position = 0
+    cluster.network.drops = ({ kind, payload }) => {
+      const message = kind === 'message' ? overheard(payload) : undefined
+      if (message?.type === 'heartbeat') position = message.context
+      return false
+    }
+    for (const node of await cluster.found(3)) {
+      const client = cluster.client(node)
+      const session = new LeaseSession(
+        { node, name: 'spare', ttlMs: TTL_MS, behavior: 'release', lockDelayMs: 0 },
+        { client, clock: { ...systemClock, now: () => now }, log: silent },
+      )
+      await session.keep(signal, true)
+      await client.read('consistent')
+      const before = position
+      now += TTL_MS
+      t.ok(await session.keep(signal, true))
+      t.same([position, session.validForMs, session.renewInMs], [before, 0, TTL_MS / 3])
+      t.ok(await session.confirm(signal))
+      t.ok(position > before && session.validForMs > 0)
+      await client.propose({ type: 'session.destroy', id: session.id ?? '' })
+      now += TTL_MS
+      t.notOk(await session.keep(signal, true), 'it still learns that the session has ended')
+    }
+  },
+)
