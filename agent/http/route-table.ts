@@ -1,7 +1,7 @@
-import type { FastifyInstance, FastifyReply, FastifyRequest, HTTPMethods } from 'fastify'
+import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify'
 import type { TSchema } from 'typebox'
 import { dialectOf } from './base/dialect.ts'
-import { HttpError } from './base/errors.ts'
+import { refuseOtherMethods } from './base/other-methods.ts'
 import type { Permission } from './base/permissions.ts'
 
 /** An answer in the API description: with a JSON body, with a body of another type, or with none. */
@@ -35,7 +35,6 @@ interface RouteSpec {
   readonly handler: (request: FastifyRequest, reply: FastifyReply) => unknown
 }
 
-const METHODS = ['GET', 'PUT', 'DELETE', 'POST', 'PATCH', 'HEAD', 'OPTIONS'] as const
 const DEFAULT_BODY_LIMIT_BYTES = 64 * 1024
 
 /**
@@ -87,30 +86,8 @@ export class RouteTable {
 
   /** Adds the answers for the methods that no route took. */
   close(): void {
-    for (const [url, known] of this.#methods) {
-      const allow = [
-        'OPTIONS',
-        ...METHODS.filter((method) => method !== 'OPTIONS' && known.has(method)),
-      ].join()
-      const missing: HTTPMethods[] = METHODS.filter((method) => !known.has(method))
-      this.#app.route({
-        method: missing,
-        url,
-        config: { permission: 'public' },
-        schema: { hide: true },
-        // This refuses before the body is read.
-        onRequest: async (request, reply) => refuseMethod(request, reply, allow),
-        handler: (request, reply) => refuseMethod(request, reply, allow),
-      })
-    }
+    refuseOtherMethods(this.#app, this.#methods)
   }
-}
-
-/** @throws HttpError 405 for all but OPTIONS. */
-function refuseMethod(request: FastifyRequest, reply: FastifyReply, allow: string): FastifyReply {
-  reply.header('allow', allow)
-  if (request.method === 'OPTIONS') return reply.code(200).send()
-  throw new HttpError('HTTP_METHOD_NOT_ALLOWED', 405, `method ${request.method} not allowed`)
 }
 
 function describeResponses(responses: RouteSpec['responses']): Record<string, unknown> {
