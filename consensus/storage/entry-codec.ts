@@ -3,7 +3,7 @@ import type { Entry, EntryType } from '../raft/types.ts'
 import { Slab } from '../state/slab.ts'
 import { getUint64, setUint64 } from './uint64.ts'
 
-const HEADER_BYTES = 21
+export const HEADER_BYTES = 21
 const TYPES: readonly EntryType[] = ['normal', 'config']
 /** Decoded entries live until the log is compacted, encoded ones only until they are written. */
 const slabs = { decoded: new Slab(), encoded: new Slab() }

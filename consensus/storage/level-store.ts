@@ -3,11 +3,14 @@ import { ClassicLevel } from 'classic-level'
 import { ConsensusError } from '../errors.ts'
 import type { Entry, HardState, SnapshotMeta } from '../raft/types.ts'
 import { databaseDamage } from './database-check.ts'
-import { decodeEntry, encodeEntry } from './entry-codec.ts'
 import { cannotOpen, cannotWrite, levelError } from './level-errors.ts'
+import { checksum, json, KEY, logKey, snapshotKey, text } from './level-keys.ts'
+import { encodeRecords, entriesOfRecord } from './log-records.ts'
 import type { LogStore, LogWrite, Pledge, StoredState, StoreIdentity } from './log-store.ts'
 
-const FORMAT = 2
+const FORMAT = '3'
+/** It had no runs of entries, and is otherwise the same. */
+const EARLIER_FORMAT = '2'
 /** Approximate size of a batch of snapshot records, so that appends do not wait for one large write. */
 const SNAPSHOT_BATCH_BYTES = 1 << 20
 /** The most records that one change writes for a snapshot or removes after it, for the same reason. */
@@ -23,51 +26,6 @@ interface StoredSnapshot {
   readonly generation: number
   readonly records: number
   readonly crc: number
-}
-
-const KEY = {
-  format: text('format'),
-  identity: text('identity'),
-  pledge: text('pledge'),
-  hardState: text('hardState'),
-  logStart: text('logStart'),
-  lastIndex: text('lastIndex'),
-  snapshot: text('snapshot'),
-}
-
-function text(value: string): Uint8Array {
-  return Buffer.from(value)
-}
-
-function json(value: unknown): Uint8Array {
-  const body = JSON.stringify(value)
-  return text(`${checksum(body)} ${body}`)
-}
-
-function checksum(body: string): string {
-  return crc32(body).toString(16).padStart(8, '0')
-}
-
-/**
- * 'L' + big-endian index, so that LevelDB's bytewise order is the order of the log. No named key starts with an
- * upper-case letter.
- */
-function logKey(index: number): Uint8Array {
-  const key = Buffer.allocUnsafe(9)
-  key[0] = 0x4c
-  key.writeUInt32BE(Math.floor(index / 2 ** 32), 1)
-  key.writeUInt32BE(index >>> 0, 5)
-  return key
-}
-
-/** 'S' + generation + number of the record. */
-function snapshotKey(generation: number, record: number): Uint8Array {
-  const key = new Uint8Array(17)
-  key[0] = 0x53
-  const view = new DataView(key.buffer)
-  view.setBigUint64(1, BigInt(generation))
-  view.setBigUint64(9, BigInt(record))
-  return key
 }
 
 /**
@@ -150,9 +108,9 @@ export class LevelStore implements LogStore {
   async #checkFormat(): Promise<void> {
     const stored = await this.#db.get(KEY.format)
     const format = stored === undefined ? '' : new TextDecoder().decode(stored)
-    if (format === '') await this.#commit([{ type: 'put', key: KEY.format, value: text(`${FORMAT}`) }], true)
-    else if (format !== `${FORMAT}`)
-      throw this.#damaged(`it has format ${format}, this program knows ${FORMAT}`)
+    if (format === '' || format === EARLIER_FORMAT)
+      await this.#commit([{ type: 'put', key: KEY.format, value: text(FORMAT) }], true)
+    else if (format !== FORMAT) throw this.#damaged(`it has format ${format}, this program knows ${FORMAT}`)
   }
 
   #damaged(what: string, cause?: unknown): ConsensusError {
@@ -182,20 +140,39 @@ export class LevelStore implements LogStore {
     const range = { gte: logKey(this.#firstIndex), lte: logKey(this.#lastIndex) }
     if (this.#lastIndex < this.#firstIndex) return entries
     for await (const value of this.#db.values(range)) {
-      const expected = this.#firstIndex + entries.length
-      let entry: Entry
-      try {
-        entry = decodeEntry(value)
-      } catch (error) {
-        throw this.#damaged(`entry ${expected}: ${(error as Error).message}`, error)
+      for (const entry of this.#decode(value, this.#firstIndex + entries.length)) {
+        // The first record may begin before the log does.
+        if (entry.index < this.#firstIndex) continue
+        const expected = this.#firstIndex + entries.length
+        if (entry.index !== expected)
+          throw this.#damaged(`entry ${expected} is missing (found ${entry.index})`)
+        entries.push(entry)
       }
-      if (entry.index !== expected) throw this.#damaged(`entry ${expected} is missing (found ${entry.index})`)
-      entries.push(entry)
     }
     const found = this.#firstIndex + entries.length - 1
     if (found !== this.#lastIndex)
       throw this.#damaged(`entries ${found + 1} to ${this.#lastIndex} are missing`)
     return entries
+  }
+
+  #decode(record: Uint8Array, index: number): Entry[] {
+    try {
+      return entriesOfRecord(record)
+    } catch (error) {
+      throw this.#damaged(`entry ${index}: ${(error as Error).message}`, error)
+    }
+  }
+
+  /** The entries of the record that holds `index`; none if the log ends before it. */
+  async #entriesAround(index: number): Promise<Entry[]> {
+    const [record] = await this.#db.values({ gte: logKey(index), lt: text('M'), limit: 1 }).all()
+    return record === undefined ? [] : this.#decode(record, index)
+  }
+
+  /** Adds the removal of all records with entries from `index` on. */
+  async #removeFrom(index: number, operations: BatchOperation[]): Promise<void> {
+    const keys = await this.#db.keys({ gte: logKey(index), lt: text('M') }).all()
+    for (const key of keys) operations.push({ type: 'del', key })
   }
 
   /** Removes the records of interrupted snapshots, whose generation is not the current one. */
@@ -253,13 +230,18 @@ export class LevelStore implements LogStore {
     const operations: BatchOperation[] = []
     if (hardState !== null) operations.push({ type: 'put', key: KEY.hardState, value: json(hardState) })
     let lastIndex = this.#lastIndex
-    const last = entries.at(-1)
-    if (last !== undefined) {
-      for (const entry of entries)
-        operations.push({ type: 'put', key: logKey(entry.index), value: encodeEntry(entry) })
-      for (let index = last.index + 1; index <= lastIndex; index++)
-        operations.push({ type: 'del', key: logKey(index) })
-      lastIndex = last.index
+    const [first] = entries
+    if (first !== undefined) {
+      let kept: Entry[] = []
+      if (first.index <= lastIndex) {
+        // A conflict may cut a record in two. Its first part is written again in the same batch.
+        kept = (await this.#entriesAround(first.index)).filter(({ index }) => index < first.index)
+        await this.#removeFrom(first.index, operations)
+      }
+      for (const record of encodeRecords(kept.concat(entries))) {
+        lastIndex = record.lastIndex
+        operations.push({ type: 'put', key: logKey(lastIndex), value: record.bytes })
+      }
       operations.push({ type: 'put', key: KEY.lastIndex, value: json(lastIndex) })
     }
     if (operations.length === 0) return
@@ -292,13 +274,14 @@ export class LevelStore implements LogStore {
   async saveSnapshot(meta: SnapshotMeta, records: Iterable<Uint8Array>, compactTo: number): Promise<void> {
     const snapshot = await this.#writeRecords(meta, records)
     const operations: BatchOperation[] = [{ type: 'put', key: KEY.snapshot, value: json(snapshot) }]
-    const bytes = compactTo >= this.#firstIndex ? await this.#db.get(logKey(compactTo)) : undefined
-    if (bytes !== undefined) {
-      const { index, term } = decodeEntry(bytes)
+    const around = compactTo >= this.#firstIndex ? await this.#entriesAround(compactTo) : []
+    const start = around.find(({ index }) => index === compactTo)
+    if (start !== undefined) {
+      const { index, term } = start
       operations.push({ type: 'put', key: KEY.logStart, value: json({ index, term }) })
     }
     await this.#commit(operations, true)
-    if (bytes !== undefined) {
+    if (start !== undefined) {
       await this.#clearInSteps(logKey, this.#firstIndex, compactTo + 1)
       this.#firstIndex = compactTo + 1
     }
@@ -336,7 +319,7 @@ export class LevelStore implements LogStore {
       { type: 'put', key: KEY.logStart, value: json({ index, term }) },
       { type: 'put', key: KEY.lastIndex, value: json(index) },
     )
-    for (let i = this.#firstIndex; i <= this.#lastIndex; i++) operations.push({ type: 'del', key: logKey(i) })
+    await this.#removeFrom(0, operations)
     this.#lastIndexMin = Math.min(this.#lastIndex, index)
     await this.#commit(operations, true)
     this.#snapshot = snapshot

@@ -6,7 +6,7 @@ import type { Entry } from '../../consensus/raft/types.ts'
 import { encodeEntry } from '../../consensus/storage/entry-codec.ts'
 
 /**
- * Compares two layouts of the log in LevelDB: one record for each entry, as in LevelStore, and one record for each batch.
+ * Compares two layouts of the log in LevelDB: one record for each entry, and one record for each batch.
  * Both write the same entries with the same sync. They take turns, so that a busy disk affects both.
  * `node scripts/bench/log-layout.ts [--json]`
  */

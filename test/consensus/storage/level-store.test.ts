@@ -2,7 +2,11 @@ import { cp, mkdir, mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { ClassicLevel } from 'classic-level'
+import fc from 'fast-check'
 import t from 'tap'
+import type { Entry } from '../../../consensus/raft/types.ts'
+import { encodeEntry } from '../../../consensus/storage/entry-codec.ts'
+import { json } from '../../../consensus/storage/level-keys.ts'
 import { LevelStore } from '../../../consensus/storage/level-store.ts'
 import type { LogStore } from '../../../consensus/storage/log-store.ts'
 import { bytes, entriesOf } from '../raft/harness.ts'
@@ -51,15 +55,16 @@ const META = {
   configuration: { voters: ['a'], votersOutgoing: [], learners: [], learnersNext: [], autoLeave: false },
 }
 
-/** A closed store with entries 2 to 5 whose database was changed by `damage`. */
+/** A closed store with `count` entries from 2 on, whose database was changed by `damage`. */
 async function damaged(
   damage: (db: ClassicLevel<Uint8Array, Uint8Array>) => Promise<void>,
+  count = 4,
 ): Promise<LogStore> {
   const store = storeAt(fresh())
   await store.open()
   const hardState = { term: 1, vote: '', commit: 1 }
   await store.initialise({ nodeId: 'a', clusterId: 'home' }, META, [bytes('one'), bytes('two')], hardState)
-  await store.write({ hardState: null, entries: entriesOf([1, 1, 1, 1], 2), sync: true })
+  await store.write({ hardState: null, entries: entriesOf(Array(count).fill(1), 2), sync: true })
   await store.close()
   const db = new ClassicLevel<Uint8Array, Uint8Array>(directoryOf(store), {
     keyEncoding: 'view',
@@ -91,6 +96,73 @@ t.test('B23: a missing entry is refused, in the middle and at the end', async (t
   await t.rejects(middle.open(), { code: 'CST_LOG_DAMAGED', message: /entry 3 is missing/ })
   const end = await damaged((db) => db.del(logKey(5)))
   await t.rejects(end.open(), { code: 'CST_LOG_DAMAGED', message: /entries 5 to 5 are missing/ })
+})
+
+t.test('a damaged or missing run of entries is refused', async (t) => {
+  const flipped = await damaged(async (db) => {
+    const value = Uint8Array.from((await db.get(logKey(21))) ?? [])
+    value[40] = (value[40] ?? 0) ^ 1
+    await db.put(logKey(21), value)
+  }, 20)
+  await t.rejects(flipped.open(), {
+    code: 'CST_LOG_DAMAGED',
+    message: /entry 2: its run has a wrong checksum/,
+  })
+  const missing = await damaged((db) => db.del(logKey(21)), 20)
+  await t.rejects(missing.open(), { code: 'CST_LOG_DAMAGED', message: /entries 2 to 21 are missing/ })
+})
+
+t.test(
+  'a log of format 2 opens whole, goes on, and is marked so that its old reader refuses it',
+  async (t) => {
+    const [old, more] = [entriesOf(Array(20).fill(1), 2), entriesOf(Array(20).fill(2), 12)]
+    const store = await damaged(async (db) => {
+      await db.put(bytes('format'), bytes('2'))
+      for (const entry of old) await db.put(logKey(entry.index), encodeEntry(entry))
+      await db.put(bytes('lastIndex'), json(21))
+    }, 0)
+    t.same((await store.open()).entries, old)
+    await store.write({ hardState: null, entries: more, sync: true })
+    await store.close()
+    const db = new ClassicLevel(directoryOf(store))
+    t.equal(await db.get('format'), '3')
+    await db.close()
+    t.same((await storeAt(directoryOf(store)).open()).entries, [...old.slice(0, 10), ...more])
+  },
+)
+
+t.test('conflicts and compactions may cut runs anywhere', async (t) => {
+  let store = await damaged(async () => {}, 0)
+  await store.open()
+  let log: Entry[] = []
+  let logStart = { index: 1, term: 1 }
+  let term = 1
+  const step = fc.record({
+    back: fc.nat(12),
+    count: fc.integer({ min: 1, max: 30 }),
+    config: fc.nat(60),
+    drop: fc.nat(40),
+  })
+  for (const { back, count, config, drop } of fc.sample(step, { seed: 3, numRuns: 80, unbiased: true })) {
+    log = log.slice(0, Math.max(0, log.length - back))
+    const terms = Array.from({ length: count }, (_, i) => (i % 17 === 0 ? ++term : term))
+    const entries = entriesOf(terms, logStart.index + log.length + 1).map(
+      (entry, i): Entry => (i === config ? { ...entry, type: 'config' } : entry),
+    )
+    await store.write({ hardState: null, entries, sync: true })
+    log.push(...entries)
+    const last = log[drop]
+    if (last !== undefined) {
+      logStart = { index: last.index, term: last.term }
+      await store.saveSnapshot({ ...META, ...logStart }, [bytes('state')], last.index)
+      log = log.slice(drop + 1)
+    }
+    if (count % 2 === 0) continue
+    await store.close()
+    store = storeAt(directoryOf(store))
+    const stored = await store.open()
+    t.same([stored.logStart, stored.entries], [logStart, log])
+  }
 })
 
 t.test('an unreadable hard state is refused', async (t) => {
