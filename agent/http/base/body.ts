@@ -77,7 +77,10 @@ export function bodyBytes(request: FastifyRequest): Buffer {
  * @throws HttpError 400 `Request decode failed: …`.
  */
 export function bodyJson(request: FastifyRequest): unknown {
-  const text = bodyBytes(request).toString('utf8')
+  return parseJson(request, bodyBytes(request).toString('utf8'))
+}
+
+function parseJson(request: FastifyRequest, text: string): unknown {
   if (text.trim() === '') throw badRequest('Request decode failed: the body is empty')
   let decoded: unknown
   let failure: Error | null = null
@@ -103,8 +106,8 @@ export function bodyObject(request: FastifyRequest): Readonly<Record<string, unk
  * @throws HttpError 400 `Request decode failed: …`.
  */
 export function bodyJsonExact(request: FastifyRequest): unknown {
-  const decoded = bodyJson(request)
   const text = bodyBytes(request).toString('utf8')
+  const decoded = parseJson(request, text)
   if (!LONG_NUMBER.test(text)) return decoded
   try {
     return JSON.parse(text, exactNumber)

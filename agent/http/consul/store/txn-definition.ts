@@ -13,6 +13,8 @@ const OPERATIONS_MAX = 128
 const UINT64_MAX = 2n ** 64n - 1n
 const WRITES = ['set', 'cas', 'lock', 'unlock']
 const OF_PREFIXES = ['get-tree', 'delete-tree']
+/** Go's client sends these with every operation. */
+const UNSET: ReadonlyMap<string, unknown> = new Map(Object.entries({ Flags: 0, Index: 0, Session: '' }))
 
 /** One operation as the client sent it, or `what` makes it impossible whatever the keys hold. */
 type ParsedOperation = KvOperation | CatalogOperation | { readonly what: string }
@@ -33,7 +35,9 @@ export function parseTransaction(
       const text = `Transaction contains too many operations (${body.length} > ${OPERATIONS_MAX})`
       throw new HttpError('HTTP_TOO_LARGE', 413, text)
     }
-    const operations = body.map((item, at) => parseOperation(new Fields(item, `operation ${at}`), at))
+    const operations = body.map(
+      (item, at) => plainSet(item) ?? parseOperation(new Fields(item, `operation ${at}`), at),
+    )
     for (const operation of operations) requireSize(operation, valueBytesMax)
     return operations
   } catch (error) {
@@ -53,6 +57,21 @@ function requireSize(operation: ParsedOperation, valueBytesMax: number): void {
 /** True if none of the operations can change anything, so that no log entry is needed. */
 export function isReadOnly(operations: readonly { readonly verb: string }[]): boolean {
   return operations.every(({ verb }) => verb.startsWith('get') || verb.startsWith('check'))
+}
+
+/** Reads a `set` as clients usually spell it, without searching for the other spellings. Null for anything else. */
+function plainSet(item: { readonly KV?: Readonly<Record<string, unknown>> } | null): KvOperation | null {
+  const fields = item?.KV
+  if (fields?.Verb !== 'set') return null
+  const { Key, Value } = fields
+  if (typeof Key !== 'string' || typeof Value !== 'string' || Key === '' || !Key.isWellFormed()) return null
+  const all: Readonly<Record<string, unknown>> = item ?? {}
+  for (const name in all) if (name !== 'KV' && all[name] !== null) return null
+  for (const name in fields) {
+    if (name !== 'Verb' && name !== 'Key' && name !== 'Value' && fields[name] !== UNSET.get(name)) return null
+  }
+  const key = textKey(Key)
+  return whyNotWritten(key) === null ? { verb: 'set', key, value: base64(Value), flags: 0n } : null
 }
 
 function parseOperation(item: Fields, at: number): ParsedOperation {

@@ -167,3 +167,26 @@ t.test('what only reads', (t) => {
   t.equal(isReadOnly([operation('get'), operation('delete')]), false)
   t.end()
 })
+
+t.test('a set in its usual spelling is read like one in any other', async (t) => {
+  const [usual, other] = [client(t), client(t)]
+  const extras = [
+    {},
+    { Flags: 0, Index: 0, Session: '' },
+    { Flags: 7 },
+    { flags: 8 },
+    { Index: -1 },
+    { Value: '*' },
+  ]
+  for (const key of ['a', 'ä', '', '\ud800', 'constellation/lease/x']) {
+    for (const extra of extras) {
+      for (const beside of [{ Node: null }, { node: { Verb: 'none' } }]) {
+        const spelt = (verb: string) => [
+          { ...kv(verb, key, { Value: 'MQ==', ...extra }), ...beside },
+          kv('get', key),
+        ]
+        t.equal((await usual.txn(spelt('set'))).body, (await other.txn(spelt('SET'))).body)
+      }
+    }
+  }
+})
