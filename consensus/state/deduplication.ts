@@ -39,6 +39,7 @@ function forget(entry: Origin, acknowledged: number): void {
  */
 export class Deduplication {
   readonly #origins = new Map<string, Origin>()
+  #newest: Origin | undefined
 
   /** The result if the proposal was applied before, or undefined. */
   find(origin: string, sequence: number): CommandResult | undefined {
@@ -55,8 +56,11 @@ export class Deduplication {
   record(origin: string, sequence: number, acknowledged: number, result: CommandResult): void {
     const entry = this.#origins.get(origin) ?? { acknowledged: 0, lastIndex: 0, results: new Map() }
     // Deleted first, so that the map stays ordered by last use.
-    this.#origins.delete(origin)
-    this.#origins.set(origin, entry)
+    if (entry !== this.#newest) {
+      this.#origins.delete(origin)
+      this.#origins.set(origin, entry)
+      this.#newest = entry
+    }
     entry.lastIndex = result.index
     entry.results.set(sequence, result)
     if (acknowledged > entry.acknowledged) forget(entry, acknowledged)

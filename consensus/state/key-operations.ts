@@ -37,7 +37,7 @@ export function setKey(
   const before = store.get(key)
   if (cas === 0 && before !== undefined) return false
   if (cas !== undefined && cas !== 0 && before?.modifyIndex !== cas) return false
-  store.put({
+  const entry = {
     key,
     value,
     flags,
@@ -45,8 +45,8 @@ export function setKey(
     session: before?.session ?? null,
     createIndex: before?.createIndex ?? index,
     modifyIndex: index,
-    ...(ttlMs === undefined ? {} : { ttl: { ms: ttlMs, renewIndex: index } }),
-  })
+  }
+  store.put(ttlMs === undefined ? entry : { ...entry, ttl: { ms: ttlMs, renewIndex: index } })
   return true
 }
 

@@ -23,7 +23,7 @@ export interface Marks {
 }
 
 function compare(a: ByteKey, b: ByteKey): number {
-  return a < b ? -1 : a > b ? 1 : 0
+  return a < b ? -1 : a === b ? 0 : 1
 }
 
 /** Calls `each` for all values below a prefix, in order. It is several times as fast as an iterator. */
@@ -48,6 +48,9 @@ export class KeyValueTable {
   /** Cached indexes of the prefixes that were read since the last change. */
   readonly #newest = new Map<ByteKey, number>()
   #bytes = 0
+  /** The last lookup. One write asks for its key several times. */
+  #lastKey: ByteKey | null = null
+  #lastEntry: KvEntry | undefined
 
   constructor() {
     this.#entries = new sortedBTree.default<ByteKey, KvEntry>(undefined, compare)
@@ -61,7 +64,11 @@ export class KeyValueTable {
   }
 
   get(key: ByteKey): KvEntry | undefined {
-    return this.#entries.get(key)
+    if (key !== this.#lastKey) {
+      this.#lastKey = key
+      this.#lastEntry = this.#entries.get(key)
+    }
+    return this.#lastEntry
   }
 
   list(prefix: ByteKey): KvEntry[] {
@@ -71,17 +78,19 @@ export class KeyValueTable {
   }
 
   put(entry: KvEntry): void {
-    const before = this.#entries.get(entry.key)
+    const before = this.get(entry.key)
     this.#bytes += recordBytes(entry) - (before === undefined ? 0 : recordBytes(before))
-    this.#newest.clear()
-    this.#entries.set(entry.key, entry)
-    this.#tombstones.delete(entry.key)
+    if (this.#newest.size > 0) this.#newest.clear()
+    this.touch(entry)
+    if (before === undefined) this.#tombstones.delete(entry.key)
     this.tableIndex = entry.modifyIndex
   }
 
   /** Replaces an entry by one that looks the same to a reader. */
   touch(entry: KvEntry): void {
     this.#entries.set(entry.key, entry)
+    this.#lastKey = entry.key
+    this.#lastEntry = entry
   }
 
   /** Removes entries of this table, which must be in order of their keys, and leaves tombstones. */
@@ -89,6 +98,7 @@ export class KeyValueTable {
     const first = entries[0]
     const last = entries.at(-1)
     if (first === undefined || last === undefined) return
+    this.#lastKey = null
     let next = 0
     this.#entries.editRange(first.key, last.key, true, (_key, entry) => {
       if (entry !== entries[next]) return undefined
