@@ -1,4 +1,3 @@
-import { turnEnd } from './forwarding/turn-end.ts'
 import { isAgentSession } from './leases/session-names.ts'
 import type { AutopilotConfig, AutopilotEntry } from './members/autopilot.ts'
 import { supersedes } from './members/cluster-id.ts'
@@ -15,7 +14,7 @@ import {
   ROUTES_PREFIX,
   textToKey,
 } from './state/keys.ts'
-import { growthBy } from './state/size.ts'
+import { growthAtWorst, growthBy } from './state/size.ts'
 import type { ByteKey, Command, CommandResult, KeyRecord, Session, StateView } from './state/types.ts'
 
 export type { Clock } from './clock.ts'
@@ -41,6 +40,7 @@ export {
   CLUSTER_KEYS,
   clusterKeyOf,
   DNS_PREFIX,
+  growthAtWorst,
   growthBy,
   isAgentSession,
   keyToText,
@@ -49,7 +49,6 @@ export {
   ROUTES_PREFIX,
   supersedes,
   textToKey,
-  turnEnd,
 }
 
 /**

@@ -157,6 +157,8 @@ export class ConsensusNode {
     switch (request.op) {
       case 'propose':
         return this.#afterCommitNews(from, this.#replica.proposeLocal(request.record))
+      case 'proposeAll':
+        return this.#afterCommitNews(from, this.#proposeAll(request))
       case 'readIndex':
         return {
           index: await this.#afterCommitNews(from, this.#replica.confirmRead(request.mayUseLease === true)),
@@ -201,6 +203,21 @@ export class ConsensusNode {
       default:
         throw new ConsensusError('CST_PROPOSAL_DROPPED', `unknown request ${(request as { op: string }).op}`)
     }
+  }
+
+  #proposeAll(request: Extract<RpcRequest, { op: 'proposeAll' }>): Promise<RpcResponses['proposeAll']> {
+    const { origin, acknowledged, sequences, commands } = request
+    const failed = (error: unknown): RpcResponses['proposeAll'][number] => {
+      if (!isConsensusError(error)) throw error
+      return { code: error.code, message: error.message }
+    }
+    return Promise.all(
+      commands.map((command, at) =>
+        this.#replica
+          .proposeLocal({ origin, sequence: sequences[at] ?? Number.NaN, acknowledged, command })
+          .catch(failed),
+      ),
+    )
   }
 
   /** Lets the commit index reach a peer before the answer does, so that its copy shows what the answer speaks of. */

@@ -4,7 +4,6 @@ import { callRpc, mayHaveHappened, type RpcRequest, type RpcResponses } from '..
 import { type Transport, TransportError } from '../transport/transport.ts'
 import type { Deadline } from './deadline.ts'
 import type { LocalReplica } from './local-copy.ts'
-import { turnEnd } from './turn-end.ts'
 
 /** Pause between two attempts, so that a cluster without a leader is not asked in a tight loop. */
 const RETRY_MS = 25
@@ -60,6 +59,7 @@ export class LeaderCalls {
     request: R,
     deadline: Deadline,
   ): Promise<RpcResponses[R['op']]> {
+    if (this.#replica.leader !== leader) throw new TransportError('not-sent', `${leader} leads no more`)
     const timeoutMs = Math.max(1, deadline.leftMs)
     const giveUp = new AbortController()
     const stop = this.#replica.onStatus(() => {
@@ -77,17 +77,6 @@ export class LeaderCalls {
       signal?.removeEventListener('abort', abort)
       stop()
     }
-  }
-
-  /** As `call`, at the end of this turn of the event loop, so that the requests of many clients share one packet. */
-  async callTogether<R extends RpcRequest>(
-    leader: string,
-    request: R,
-    deadline: Deadline,
-  ): Promise<RpcResponses[R['op']]> {
-    await turnEnd()
-    if (this.#replica.leader !== leader) throw new TransportError('not-sent', `${leader} leads no more`)
-    return this.call(leader, request, deadline)
   }
 
   /**

@@ -25,7 +25,8 @@ import { cordonCommand, uncordonCommand } from '../members/cordon.ts'
 import type { LogRecord } from '../state/codec.ts'
 import { mayHaveHappened } from '../transport/rpc.ts'
 import type { Transport } from '../transport/transport.ts'
-import { Deadline } from './deadline.ts'
+import { type Deadline, Deadlines } from './deadline.ts'
+import { ForwardedWrites } from './forwarded-writes.ts'
 import { LeaderCalls } from './leader-calls.ts'
 import type { LocalReplica } from './local-copy.ts'
 import { SharedRounds } from './shared-rounds.ts'
@@ -47,20 +48,23 @@ interface RaftClientCollaborators {
  */
 export class RaftClient implements ConsensusClient {
   readonly #replica: LocalReplica
-  readonly #clock: Clock
+  readonly #deadlines: Deadlines
+  readonly #forwarded: ForwardedWrites
   readonly #leader: LeaderCalls
   readonly #addVoter: RaftClientCollaborators['addVoter']
   readonly #origin: string
   #sequence = 0
-  /** Sequences without a result yet, oldest first. */
+  /** Sequences without a result yet. None is below `#oldest`. */
   readonly #outstanding = new Set<number>()
+  #oldest = 1
   readonly #confirmed = new SharedRounds(() => this.#readIndexRound(false))
   readonly #leased = new SharedRounds(() => this.#readIndexRound(true))
 
   constructor(collaborators: RaftClientCollaborators) {
     this.#replica = collaborators.replica
-    this.#clock = collaborators.clock
+    this.#deadlines = new Deadlines(collaborators.clock)
     this.#leader = new LeaderCalls(collaborators)
+    this.#forwarded = new ForwardedWrites(this.#leader, this.#deadlines)
     this.#addVoter = collaborators.addVoter
     this.#origin = `${this.#replica.id}/${randomUUID()}`
   }
@@ -83,15 +87,15 @@ export class RaftClient implements ConsensusClient {
         retryable: true,
       })
     }
-    const deadline = new Deadline(this.#clock, options)
+    const deadline = this.#deadlines.begin(options)
     const sequence = ++this.#sequence
     this.#outstanding.add(sequence)
     let uncertain = false
     try {
       for (;;) {
         const leader = await this.#leader.find(deadline, uncertain, this.#replica.diskFull)
-        const [oldest = sequence] = this.#outstanding
-        const record = { origin: this.#origin, sequence, acknowledged: oldest, command }
+        while (!this.#outstanding.has(this.#oldest)) this.#oldest++
+        const record = { origin: this.#origin, sequence, acknowledged: this.#oldest, command }
         try {
           return await this.#proposeAt(leader, record, deadline)
         } catch (error) {
@@ -108,7 +112,7 @@ export class RaftClient implements ConsensusClient {
 
   #proposeAt(leader: string, record: Omit<LogRecord, 'at'>, deadline: Deadline): Promise<CommandResult> {
     if (leader === this.#replica.id) return deadline.race(this.#replica.proposeLocal(record), outcomeUnknown)
-    return this.#leader.callTogether(leader, { op: 'propose', record }, deadline)
+    return this.#forwarded.send(leader, record, deadline)
   }
 
   async read(consistency: Consistency, options?: CallOptions): Promise<ReadResult> {
@@ -117,12 +121,12 @@ export class RaftClient implements ConsensusClient {
       return { view: this.#replica.state, knownLeader: known, lastContactMs: this.#replica.lastContactMs }
     }
     const mayUseLease = consistency === 'default' && this.#replica.leaseReads
-    const deadline = new Deadline(this.#clock, options)
+    const deadline = this.#deadlines.begin(options)
     for (;;) {
       await this.#leader.find(deadline, false)
       try {
         const index = await deadline.race(this.#readIndex(mayUseLease), noLeader)
-        await this.#applied(index, deadline)
+        if (this.#replica.state.appliedIndex < index) await this.#applied(index, deadline)
         return { view: this.#replica.state, knownLeader: true, lastContactMs: 0 }
       } catch (error) {
         await this.#leader.pause(deadline, error)
@@ -131,7 +135,6 @@ export class RaftClient implements ConsensusClient {
   }
 
   async #applied(index: number, deadline: Deadline): Promise<void> {
-    if (this.#replica.state.appliedIndex >= index) return
     const { promise, cancel } = this.#replica.waitApplied(index)
     await deadline.race(promise, noLeader).finally(cancel)
   }
@@ -143,7 +146,7 @@ export class RaftClient implements ConsensusClient {
 
   async #readIndexRound(mayUseLease: boolean): Promise<number> {
     if (this.#replica.isLeader) return this.#replica.confirmRead(mayUseLease)
-    const deadline = new Deadline(this.#clock, undefined)
+    const deadline = this.#deadlines.begin()
     const { index } = await this.#leader.call(
       this.#replica.leader,
       { op: 'readIndex', mayUseLease },
@@ -153,7 +156,7 @@ export class RaftClient implements ConsensusClient {
   }
 
   async renewSession(id: string, options?: RenewOptions): Promise<Session | null> {
-    const deadline = new Deadline(this.#clock, options)
+    const deadline = this.#deadlines.begin(options)
     for (;;) {
       const leader = await this.#leader.find(deadline, false)
       try {
@@ -189,7 +192,7 @@ export class RaftClient implements ConsensusClient {
   }
 
   async report(options?: CallOptions): Promise<LeaderReport> {
-    const deadline = new Deadline(this.#clock, options)
+    const deadline = this.#deadlines.begin(options)
     for (;;) {
       const leader = await this.#leader.find(deadline, false)
       try {
@@ -208,7 +211,7 @@ export class RaftClient implements ConsensusClient {
   }
 
   async transferLeadership(to?: string, options?: CallOptions): Promise<string> {
-    const deadline = new Deadline(this.#clock, options)
+    const deadline = this.#deadlines.begin(options)
     const { to: heir } = await this.#leader.order({ op: 'transfer', to: to ?? null }, deadline, async () => ({
       to: this.#replica.orders.transfer(to),
     }))
@@ -217,7 +220,7 @@ export class RaftClient implements ConsensusClient {
   }
 
   async removePeer(id: string, options?: CallOptions): Promise<void> {
-    const deadline = new Deadline(this.#clock, options)
+    const deadline = this.#deadlines.begin(options)
     await this.#leader.order({ op: 'remove', node: id }, deadline, async () => {
       await this.#replica.orders.remove(id)
       return {}
@@ -225,7 +228,7 @@ export class RaftClient implements ConsensusClient {
   }
 
   async addVoter(id: string, options?: CallOptions): Promise<'voter' | 'learner'> {
-    const deadline = new Deadline(this.#clock, options)
+    const deadline = this.#deadlines.begin(options)
     const { role } = await this.#leader.order({ op: 'add', node: id }, deadline, async () => ({
       role: await this.#addVoter(id),
     }))

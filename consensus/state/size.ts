@@ -33,3 +33,15 @@ export function growthBy(command: Command, view: Pick<StateView, 'kvGet'>): Stor
   }
   return { keys, bytes: Math.max(0, bytes) }
 }
+
+/** As `growthBy` if every key is new. It looks nothing up. */
+export function growthAtWorst(command: Command): StoreSize {
+  if (command.type === 'session.create') return { keys: 0, bytes: sessionBytes(command.session) }
+  const growth = { keys: 0, bytes: 0 }
+  for (const step of command.type === 'kv.txn' ? command.operations : [command]) {
+    if (!('value' in step)) continue
+    growth.keys += 1
+    growth.bytes += recordBytes(step)
+  }
+  return growth
+}

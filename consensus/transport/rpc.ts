@@ -3,13 +3,21 @@ import type { FeedMembers, FollowAnswer, FollowRequest } from '../feed/feed-mess
 import type { LeaderReport } from '../members/server-health.ts'
 import type { SnapshotMeta } from '../raft/types.ts'
 import { CodecError, decodeRecord, encodeRecord, type LogRecord } from '../state/codec.ts'
-import type { CommandResult, Session } from '../state/types.ts'
+import type { Command, CommandResult, Session } from '../state/types.ts'
 import type { Pledge } from '../storage/log-store.ts'
 import { type Transport, TransportError } from './transport.ts'
 
 /** Requests between the nodes of a cluster, and from nodes that want to join one. */
 export type RpcRequest =
   | { readonly op: 'propose'; readonly record: Omit<LogRecord, 'at'> }
+  /** Several proposals of one origin. Each succeeds or fails by itself. */
+  | {
+      readonly op: 'proposeAll'
+      readonly origin: string
+      readonly acknowledged: number
+      readonly sequences: readonly number[]
+      readonly commands: readonly Command[]
+    }
   | { readonly op: 'readIndex'; readonly mayUseLease: boolean }
   /** `unconfirmed`: see `RenewOptions`. An older leader ignores it. */
   | { readonly op: 'renew'; readonly session: string; readonly unconfirmed?: boolean }
@@ -65,6 +73,7 @@ export interface SnapshotProgress {
 /** The answer to each request. */
 export interface RpcResponses {
   propose: CommandResult
+  proposeAll: readonly (CommandResult | Pick<ConsensusError, 'code' | 'message'>)[]
   readIndex: { readonly index: number }
   /** Null: the session was prolonged without a quorum. */
   renew: { readonly session: Session | null; readonly index: number } | null

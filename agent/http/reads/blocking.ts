@@ -53,6 +53,7 @@ export class ParkingLot {
   /** They do not listen to `#closing`, because each new listener of a signal walks past all the others. */
   readonly #waiters = new Set<Waiter>()
   #parked = 0
+  #turnEnd: Promise<void> | null = null
 
   constructor(options: ParkingOptions, collaborators: { readonly metrics: Registry }) {
     this.#options = options
@@ -71,6 +72,17 @@ export class ParkingLot {
   /** Queries that wait now. */
   get parked(): number {
     return this.#parked
+  }
+
+  /** Resolves when the event loop has read all sockets that are ready. All who wait go on together. */
+  turnEnd(): Promise<void> {
+    this.#turnEnd ??= new Promise((resolve) => {
+      setImmediate(() => {
+        this.#turnEnd = null
+        resolve()
+      })
+    })
+    return this.#turnEnd
   }
 
   /** Makes every waiting query answer with what there is. Later queries do not wait. */

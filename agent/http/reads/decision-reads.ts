@@ -1,11 +1,5 @@
 import type { FastifyReply, FastifyRequest } from 'fastify'
-import {
-  type Consistency,
-  type ReadResult,
-  type StateView,
-  turnEnd,
-  type WatchSelector,
-} from '../../../consensus/client.ts'
+import type { Consistency, ReadResult, StateView, WatchSelector } from '../../../consensus/client.ts'
 import { LEADER_WAIT_MS, leaderCall } from '../base/leader-call.ts'
 import { clientSignal } from '../base/replies.ts'
 import type { HttpContext } from '../collaborators.ts'
@@ -96,7 +90,7 @@ async function readOnce<B>(
 ): Promise<Answer<B>> {
   const { consistency } = options
   // Taking all requests first and then answering all costs less than alternating.
-  if (consistency === 'stale') await turnEnd()
+  if (consistency === 'stale') await context.parking.turnEnd()
   const { view, knownLeader, lastContactMs } = await freshEnough(context, options, consistency, signal)
   return { body: query.body(view), index: query.index(view), consistency, knownLeader, lastContactMs }
 }

@@ -1,4 +1,5 @@
 import t from 'tap'
+import { decodeRecord, encodeRecord } from '../../../consensus/state/codec.ts'
 import { until } from '../../until.ts'
 import { get, set, TestCluster } from '../cluster.ts'
 import { operationOf, type Passing } from '../network.ts'
@@ -40,6 +41,68 @@ t.test(
     t.equal(view.kvGet('k')?.modifyIndex, view.kvGet('k')?.createIndex)
   },
 )
+
+t.test('small writes of one turn share a request, and each has its own outcome', async (t) => {
+  const { cluster: c, follower } = await cluster(t)
+  await get(c.client(follower), 'k')
+  const sent: string[] = []
+  c.network.drops = (passing) => {
+    if (passing.kind === 'request' && operationOf(passing).startsWith('propose'))
+      sent.push(operationOf(passing))
+    return false
+  }
+  const commands = [
+    set('k', '1', 0),
+    set('k', '2', 0),
+    set('k', 'bad', Number.NaN),
+    set('large', 'x'.repeat(5000)),
+  ]
+  const many = Array.from({ length: 200 }, (_, i) => set(`k${i}`, 'v'))
+  const outcomes = await Promise.all(
+    [...commands, ...many].map((command) =>
+      c
+        .client(follower)
+        .propose(command)
+        .then(
+          ({ ok }) => ok,
+          ({ code }) => code,
+        ),
+    ),
+  )
+  t.same(outcomes, [true, false, 'CST_PROPOSAL_DROPPED', true, ...many.map(() => true)])
+  t.same(sent, ['propose', 'proposeAll', 'proposeAll'])
+})
+
+t.test('shared writes whose answer was lost with their leader are applied once', async (t) => {
+  const { cluster: c, leader, follower } = await cluster(t)
+  let lost = 0
+  c.network.drops = (passing) => isAnswerTo('proposeAll')(passing) && passing.to === leader && ++lost > 0
+  const writes = ['a', 'b'].map((key) =>
+    c.client(follower).propose(set(key, 'once', 0), { timeoutMs: 20_000 }),
+  )
+  await until(() => lost > 0, { why: 'the answer is lost' })
+  c.kill(leader)
+  t.match(await Promise.all(writes), [{ ok: true }, { ok: true }])
+})
+
+t.test('a leader that does not know shared writes gets them one by one', async (t) => {
+  const { cluster: c, follower } = await cluster(t)
+  let refused = 0
+  c.network.drops = (passing) => {
+    if (passing.kind !== 'request' || operationOf(passing) !== 'proposeAll') return false
+    passing.payload.set(encodeRecord({ ...(decodeRecord(passing.payload) as object), op: 'notYetHere' }))
+    refused++
+    return false
+  }
+  for (const keys of [
+    ['a', 'b'],
+    ['c', 'd'],
+  ]) {
+    const writes = keys.map((key) => c.client(follower).propose(set(key, 'once', 0)))
+    t.match(await Promise.all(writes), [{ ok: true }, { ok: true }])
+  }
+  t.equal(refused, 1)
+})
 
 t.test('a request to a leader that hangs is given up when another one leads', async (t) => {
   const { cluster: c, leader, follower, third } = await cluster(t)

@@ -5,6 +5,7 @@ import {
   type Command,
   type CommandResult,
   type ConsensusClient,
+  growthAtWorst,
   growthBy,
   type StoreSize,
 } from '../../../../consensus/client.ts'
@@ -14,6 +15,8 @@ import { HttpError } from '../../base/errors.ts'
 const LOCKS_SHARE = 1.1
 /** From this share on, the log warns. */
 const WARN_SHARE = 0.8
+/** Up to this share, every write counts as a new key while it is under way. */
+const ROUGH_SHARE = 0.5
 const WARN_AGAIN_MS = 600_000
 const MEASURES = ['keys', 'bytes'] as const
 const SETTINGS = { keys: 'kv.keys_max', bytes: 'kv.store_bytes_max' } as const
@@ -58,12 +61,28 @@ export class StoreQuota {
    * @throws HttpError 507 (nothing written); ConsensusError as `ConsensusClient.propose`
    */
   async propose(command: Command, options: CallOptions): Promise<CommandResult> {
-    const growth = await this.#reserve(command, 'stale', options)
+    const { view } = await this.#with.consensus.read('stale', options)
+    const growth =
+      this.#reserveRoughly(command, view.size) ?? (await this.#reserve(command, 'stale', options))
     try {
       return await this.#with.consensus.propose(command, options)
     } finally {
-      for (const measure of MEASURES) this.#underWay[measure] -= growth[measure]
+      this.#count(growth, -1)
     }
+  }
+
+  #count({ keys, bytes }: StoreSize, sign: 1 | -1): void {
+    this.#underWay.keys += sign * keys
+    this.#underWay.bytes += sign * bytes
+  }
+
+  /** Far from the bounds, looking up what the write replaces is not worth its time. Null near them. */
+  #reserveRoughly(command: Command, size: StoreSize): StoreSize | null {
+    const growth = growthAtWorst(command)
+    if (size.keys + this.#underWay.keys + growth.keys > this.#max.keys * ROUGH_SHARE) return null
+    if (size.bytes + this.#underWay.bytes + growth.bytes > this.#max.bytes * ROUGH_SHARE) return null
+    this.#count(growth, 1)
+    return growth
   }
 
   async #reserve(
@@ -80,7 +99,7 @@ export class StoreQuota {
     if (tight !== undefined) this.#warn(size, tight)
     const full = beyond(isAboutLocks(command) ? LOCKS_SHARE : 1)
     if (full === undefined) {
-      for (const measure of MEASURES) this.#underWay[measure] += growth[measure]
+      this.#count(growth, 1)
       return growth
     }
     // The client may just have made room, and this copy does not show it yet.
