@@ -1,10 +1,10 @@
-import { hostname } from 'node:os'
 import type { Logger } from 'pino'
 import type { Registry } from 'prom-client'
 import type { ConsensusClient } from '../../consensus/client.ts'
 import { systemClock } from '../../consensus/clock.ts'
 import { systemTimers } from '../../discovery/health/timers.ts'
 import { DockerEngine } from '../../providers/docker/docker-engine.ts'
+import { ownContainerId } from '../../providers/docker/own-container.ts'
 import { type DockerReport, dockerReport } from '../../providers/docker/report.ts'
 import { ClusterRestartBrake } from '../../providers/docker/restart-brake.ts'
 import { DockerRestarter } from '../../providers/docker/restarter.ts'
@@ -79,15 +79,16 @@ export function composeDocker(
     metrics: source.metrics,
     onEvent: (event: ClusterEventType, data: Record<string, unknown>) => events.add(event, { node, ...data }),
   }
+  const ownContainer = ownContainerId()
   const restarter = new DockerRestarter(
-    { hostname: hostname() },
+    { ownContainer },
     { ...means, brake: new ClusterRestartBrake({ node }, { client }) },
   )
   const leases = new ClusterRunOnceLeases(
     { node, nodeId: mesh.id },
     { membership, status: () => client.status(), client, clock: systemClock, log },
   )
-  const runner = new DockerRunOnce({ hostname: hostname() }, { ...means, leases })
+  const runner = new DockerRunOnce({ ownContainer }, { ...means, leases })
   return {
     source,
     restarter: settings.restart ? restarter : null,

@@ -3,6 +3,7 @@ import { reason } from '../../discovery/health/probes/probe.ts'
 import { type Container, readContainer } from './container.ts'
 import { DockerError } from './errors.ts'
 import { type EngineEvent, LineSplitter, readEvent } from './events.ts'
+import { ownContainerId } from './own-container.ts'
 import type { Engine, EngineAddress, EngineInfo, EventStream } from './types.ts'
 
 /** Settings of the client of an engine. */
@@ -19,6 +20,7 @@ const TIMEOUT_MS = 10_000
 /** A stop or a restart may take as long as this many answers, on top of the time that its container asks for. */
 const STOP_TIMEOUTS = 12
 const START_TIMEOUT_MS = 60_000
+const GROUP_ADD = 'start the container with --group-add $(stat -c %g /var/run/docker.sock)'
 
 /**
  * Talks to Docker, and to Podman over its compatible socket. Negotiates the version of the API, because Docker 29 refuses
@@ -177,7 +179,9 @@ export class DockerEngine implements Engine {
     const code = cause instanceof Error && 'code' in cause ? cause.code : undefined
     if (code === 'EACCES') {
       const what = `${this.#name} may not be opened by this user: the group of the socket must be one of its groups`
-      return new DockerError('DKR_DENIED', what, { cause })
+      return new DockerError('DKR_DENIED', ownContainerId() === '' ? what : `${what}; ${GROUP_ADD}`, {
+        cause,
+      })
     }
     return new DockerError('DKR_UNREACHABLE', `${this.#name} does not answer: ${reason(cause)}`, { cause })
   }

@@ -107,9 +107,9 @@ export class DockerRunOnce {
   #timer: Timer | null = null
   #unsubscribe: (() => void)[] = []
 
-  /** @param options.hostname of this process; in a container it is the beginning of the container's id */
-  constructor(options: { readonly hostname: string }, collaborators: RunOnceCollaborators) {
-    this.#ownContainer = /^[0-9a-f]{12}$/.test(options.hostname) ? options.hostname : ''
+  /** @param options.ownContainer id of the agent's container, or its beginning; empty if it runs in none */
+  constructor(options: { readonly ownContainer: string }, collaborators: RunOnceCollaborators) {
+    this.#ownContainer = options.ownContainer
     this.#with = collaborators
   }
 

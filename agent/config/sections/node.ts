@@ -1,3 +1,4 @@
+import { isContainerId } from '../../../providers/docker/own-container.ts'
 import { quoteValue } from '../errors.ts'
 import type { Given } from '../given.ts'
 import type { Section } from '../setting.ts'
@@ -39,7 +40,12 @@ export function nodeConfig(given: Given): Config['node'] {
 }
 
 function nameFromHost(given: Given): string {
-  const { hostname } = given.surroundings
+  const { hostname, env } = given.surroundings
+  // Outside of our image such a name stays valid, because earlier releases took it.
+  if (env.IN_CONSTELLATION_IMAGE !== undefined && isContainerId(hostname)) {
+    const what = `the host name ${quoteValue(hostname)} is the id of this container, and the next container has another`
+    given.refuse('node.name', `${what}; start it with --network host, or set node.name or --node`)
+  }
   try {
     return name().fromText(hostname)
   } catch (error) {

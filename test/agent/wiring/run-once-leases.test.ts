@@ -33,7 +33,7 @@ async function hosts(t: Test, priorities: Readonly<Record<string, string>> = {},
       { membership, status: () => client.status(), client, clock: systemClock, log: silent },
     )
     const runner = new DockerRunOnce(
-      { hostname: 'host' },
+      { ownContainer: '' },
       {
         source: host.source,
         engine: host,

@@ -19,7 +19,7 @@ function fate(parts: InspectionParts, stopping = false): ContainerFate {
   return { translation, instance: `${translation.service?.name}@n1`, problems: [], stopping }
 }
 
-async function restarter(t: Test, options: { hostname?: string } = {}) {
+async function restarter(t: Test, options: { ownContainer?: string } = {}) {
   const timers = new FakeTimers()
   const engine = new FakeEngine()
   const state = {
@@ -32,7 +32,7 @@ async function restarter(t: Test, options: { hostname?: string } = {}) {
   const events: string[] = []
   const asked: string[] = []
   const made = new DockerRestarter(
-    { hostname: options.hostname ?? 'host' },
+    { ownContainer: options.ownContainer ?? '' },
     {
       source: {
         fates: () => state.fates,
@@ -88,7 +88,7 @@ t.test('an unhealthy container that asks for it is restarted', async (t) => {
 })
 
 t.test('what is not to be touched is not', async (t) => {
-  const { show, engine, state, asked } = await restarter(t, { hostname: '0123456789ab' })
+  const { show, engine, state, asked } = await restarter(t, { ownContainer: '0123456789ab' })
   await show(
     fate({ ...SICK, id: 'starting', health: 'starting' }),
     fate({ ...SICK, id: 'healthy', health: 'healthy' }),

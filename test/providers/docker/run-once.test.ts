@@ -59,7 +59,7 @@ class Leases implements RunOnceLeases {
 async function runner(
   t: Test,
   prepare: (host: RunOnceHost, leases: Leases) => void = () => {},
-  hostname = 'host',
+  ownContainer = '',
 ) {
   const host = new RunOnceHost()
   const leases = new Leases()
@@ -67,7 +67,7 @@ async function runner(
   const events: string[] = []
   prepare(host, leases)
   const made = new DockerRunOnce(
-    { hostname },
+    { ownContainer },
     {
       source: host.source,
       engine: host,
