@@ -1,0 +1,26 @@
+import { globSync } from 'node:fs'
+import { join } from 'node:path'
+import { build } from 'esbuild'
+import { bundleOptions } from '../build.ts'
+import { ROOT, source } from './files.ts'
+
+/** Licence files of a package. Below `deps` are those of the C++ libraries in classic-level. */
+const LICENCES = '{.,deps/*/*}/{LICEN[CS]E,Licen[cs]e,licen[cs]e,NOTICE,COPYING}*'
+
+/** Name, version and licence text of each library in the program. Most of these licences ask that copies carry them. */
+export async function libraryNotices(): Promise<string> {
+  const options = bundleOptions(join(ROOT, 'agent/main.ts'), [])
+  const { metafile } = await build({ ...options, absWorkingDir: ROOT, write: false, metafile: true })
+  const folders = Object.keys(metafile.inputs).flatMap(
+    (file) => /^.*node_modules\/(?:@[^/]+\/)?[^/]+/.exec(file) ?? [],
+  )
+  return [...new Set([...new Set(folders)].map(noticeOf))].sort().join('\n')
+}
+
+function noticeOf(folder: string): string {
+  const { name, version, license } = JSON.parse(source(join(folder, 'package.json')))
+  const texts = globSync(LICENCES, { cwd: join(ROOT, folder) })
+    .sort()
+    .map((file) => source(join(folder, file)))
+  return [`== ${name} ${version} (${license})\n`, ...texts].join('\n')
+}
