@@ -23,6 +23,7 @@ import { collectRuntimeMetrics } from './telemetry/runtime-metrics.ts'
 import { composeDecisions, type Decisions } from './wiring/decisions.ts'
 import { composeFacts, type Facts } from './wiring/facts.ts'
 import { Parts } from './wiring/parts.ts'
+import { openReception } from './wiring/reception.ts'
 import { composeSurface, type Surface } from './wiring/surface.ts'
 
 const BEAT_MS = 1000
@@ -172,6 +173,8 @@ export class Agent {
     facts.self.http = await listenHttp(surface.http, config.http.listen)
     this.#announce()
     await parts.start('dns', surface.dns)
+    const reception = { ...facts, client, peerNames: surface.peerNames, log: this.#logger('joining') }
+    parts.add('reception', openReception(config, reception))
     await parts.start('consensus', consensus)
     // Writes under way need consensus to end. A client that is slow to send or read must not keep it from stopping.
     parts.add('requests', () => Promise.race([closeHttp(), sleep(LEADER_WAIT_MS, undefined, { ref: false })]))

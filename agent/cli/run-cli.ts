@@ -14,6 +14,9 @@ import { doctorCommand } from './commands/doctor.ts'
 import { drainCommand } from './commands/drain.ts'
 import { eventCommand } from './commands/event.ts'
 import { eventsCommand } from './commands/events.ts'
+import { initCommand } from './commands/init.ts'
+import { inviteCommand } from './commands/invite.ts'
+import { joinCommand } from './commands/join.ts'
 import { keygenCommand } from './commands/keygen.ts'
 import { keyringCommand } from './commands/keyring.ts'
 import { kvCommand } from './commands/kv.ts'
@@ -68,6 +71,9 @@ function buildProgram(io: CliIo): Command {
         'constellation kv put greeting hello',
       ]),
     )
+    .addCommand(initCommand(io))
+    .addCommand(joinCommand(io))
+    .addCommand(inviteCommand(io))
     .addCommand(agentCommand(io))
     .addCommand(devCommand(io))
     .addCommand(statusCommand(io))

@@ -10,6 +10,8 @@ export interface Surroundings {
   readonly env: Readonly<Record<string, string | undefined>>
   /** The default of `node.name`. */
   readonly hostname: string
+  /** The cluster key is not checked, because the caller is about to write it or reads it itself. */
+  readonly isKeyOptional?: boolean
 }
 
 /** The values that were given. The sections make their parts of the configuration from them, and note here what is wrong. */

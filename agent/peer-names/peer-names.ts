@@ -22,6 +22,7 @@ interface PeerNamesCollaborators {
 }
 
 const FORMAT = 1
+const FILE = 'peer-names.json'
 
 /**
  * Remembers the names of nodes while they are in the Raft group or cordoned, in `<dataDir>/peer-names.json`. Raft knows only
@@ -36,10 +37,7 @@ export class PeerNames {
 
   constructor(options: { readonly dataDir: string }, collaborators: PeerNamesCollaborators) {
     this.#with = collaborators
-    this.#file = new KeptFile(
-      { path: join(options.dataDir, 'peer-names.json'), throttleMs: 1000 },
-      collaborators,
-    )
+    this.#file = new KeptFile({ path: join(options.dataDir, FILE), throttleMs: 1000 }, collaborators)
   }
 
   /** Never rejects: without its file the agent only lacks the names of absent nodes. */
@@ -84,6 +82,11 @@ export class PeerNames {
     this.#peers = next
     this.#file.save(() => `${JSON.stringify({ format: FORMAT, peers: [...next.values()] })}\n`)
   }
+}
+
+/** The names that an agent keeps in its data directory, by id. Rejects if there are none. */
+export async function readPeerNames(dataDir: string): Promise<ReadonlyMap<string, NamedPeer>> {
+  return decode(await readFile(join(dataDir, FILE), 'utf8'))
 }
 
 function named({ id, name, address, status }: Member | NamedPeer): NamedPeer {

@@ -1,6 +1,8 @@
 import { join } from 'node:path'
 import {
   examine,
+  type Holdings,
+  holdings,
   lostNodes,
   type Recovered,
   recover,
@@ -18,6 +20,11 @@ export interface StoredCluster extends Survivor {
 export async function readStoredCluster(dataDir: string): Promise<StoredCluster> {
   const survivor = await withStore(dataDir, examine)
   return { ...survivor, lost: lostNodes(survivor) }
+}
+
+/** Sums up the log in the data folder of a stopped agent, as `holdings` does. */
+export function readHoldings(dataDir: string): Promise<Holdings | null> {
+  return withStore(dataDir, holdings)
 }
 
 /** Makes a new cluster of the log in the data folder of a stopped agent. Arguments and errors are those of `recover`. */

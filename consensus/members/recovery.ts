@@ -2,6 +2,7 @@ import { ConsensusError } from '../errors.ts'
 import { allNodes, changeConfiguration, decodeChange, initialConfiguration } from '../raft/configuration.ts'
 import type { Configuration, HardState, SnapshotMeta } from '../raft/types.ts'
 import { decodeLogRecord } from '../state/codec.ts'
+import { CATALOG_PREFIX, clusterKeyOf } from '../state/keys.ts'
 import { StateMachine } from '../state/state-machine.ts'
 import type { LogStore, StoredState, StoreIdentity } from '../storage/log-store.ts'
 import { recoveredClusterId } from './cluster-id.ts'
@@ -54,6 +55,25 @@ function refuse(why: string): ConsensusError {
  */
 export async function examine(store: LogStore): Promise<Survivor> {
   return (await examineAll(store)).survivor
+}
+
+/** What a node would leave behind if it went to another cluster. */
+export interface Holdings extends StoreIdentity {
+  /** Ids of the Raft group. Empty on a node that keeps no log. */
+  readonly nodes: readonly string[]
+  /** How many keys users wrote or declared. */
+  readonly userKeys: number
+}
+
+/** Opens a store and sums it up; null if it belongs to no cluster. The caller closes it. @throws if it is damaged or in use */
+export async function holdings(store: LogStore): Promise<Holdings | null> {
+  const stored = await store.open()
+  if (stored.identity === null) return null
+  const { state, configuration } = await replay(store, stored)
+  const ofUsers = state
+    .kvList('')
+    .filter(({ key }) => [undefined, CATALOG_PREFIX].includes(clusterKeyOf(key)))
+  return { ...stored.identity, nodes: allNodes(configuration), userKeys: ofUsers.length }
 }
 
 async function examineAll(store: LogStore): Promise<Examined> {

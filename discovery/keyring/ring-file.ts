@@ -1,6 +1,6 @@
 import { readFile, stat } from 'node:fs/promises'
 import { join } from 'node:path'
-import { replaceFile } from '../kept-file.ts'
+import { type Ownership, replaceFile } from '../kept-file.ts'
 import { KeyringError } from './errors.ts'
 import { type Ring, ringDigest } from './ring.ts'
 import { parseRing, ringJson } from './ring-codec.ts'
@@ -43,10 +43,10 @@ export class RingFile {
   }
 
   /** Replaces the file atomically. @throws KeyringError `KRG_FILE` */
-  async save(ring: Ring): Promise<void> {
+  async save(ring: Ring, ownership?: Ownership): Promise<void> {
     const text = JSON.stringify({ format: FORMAT, digest: ringDigest(ring), ...ringJson(ring) }, null, 2)
     try {
-      await replaceFile(this.path, `${text}\n`)
+      await replaceFile(this.path, `${text}\n`, ownership)
     } catch (cause) {
       throw this.#error(`cannot be written: ${(cause as Error).message}`, cause)
     }

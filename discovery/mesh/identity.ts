@@ -36,7 +36,13 @@ export async function loadIdentity(dataDir: string): Promise<Ed25519PrivateKey> 
   return await parseIdentity(text, path)
 }
 
-async function parseIdentity(text: string, path: string): Promise<Ed25519PrivateKey> {
+/** The text of an identity file. */
+export function formatIdentity(key: Ed25519PrivateKey): string {
+  return `${Buffer.from(privateKeyToProtobuf(key)).toString('base64')}\n`
+}
+
+/** Reads the text of an identity file. @throws MeshError `MSH_IDENTITY` naming `path` */
+export async function parseIdentity(text: string, path: string): Promise<Ed25519PrivateKey> {
   const damaged = (cause?: unknown) =>
     new MeshError(
       'MSH_IDENTITY',
@@ -67,7 +73,7 @@ async function createIdentity(dataDir: string, path: string): Promise<Ed25519Pri
     await rm(temporary, { force: true })
     const file = await open(temporary, 'wx', 0o600)
     try {
-      await file.writeFile(`${Buffer.from(privateKeyToProtobuf(key)).toString('base64')}\n`)
+      await file.writeFile(formatIdentity(key))
       await file.sync()
     } finally {
       await file.close()

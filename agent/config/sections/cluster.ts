@@ -101,7 +101,7 @@ function clusterKey(given: Given, named: string | undefined): string | null {
   const file =
     named === undefined ? credential(given.surroundings.env.CREDENTIALS_DIRECTORY) : given.absolute(named)
   try {
-    if (file !== null) checkKeyFile(file)
+    if (file !== null && !given.surroundings.isKeyOptional) checkKeyFile(file)
   } catch (error) {
     const where = given.where('cluster.key_file') ?? 'CREDENTIALS_DIRECTORY'
     const what = (error as Error).message
@@ -118,7 +118,7 @@ function credential(folder: string | undefined): string | null {
 
 /** A cluster of more than one node needs a key. */
 function requireKey(given: Given): void {
-  if (given.isRefused('cluster.key_file')) return
+  if (given.isRefused('cluster.key_file') || given.surroundings.isKeyOptional) return
   given.problems.push({
     where: given.where('cluster.join') ?? given.where('cluster.bootstrap_expect'),
     key: 'cluster.key_file',

@@ -146,7 +146,7 @@ export class NamespaceFabric implements Fabric {
 }
 
 /** A process that keeps a new network namespace until this one closes its pipe or ends. */
-async function hold(): Promise<ChildProcess> {
+export async function hold(): Promise<ChildProcess> {
   const holder = spawn('unshare', ['--net', 'cat'], {
     stdio: ['pipe', 'ignore', 'ignore'],
     env: environment(),

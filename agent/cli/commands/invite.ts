@@ -1,0 +1,74 @@
+import { Command } from 'commander'
+import type { Places } from '../../joining/host/installation.ts'
+import { nonEmpty } from '../argument-values.ts'
+import { examplesText } from '../client-command.ts'
+import { CliError } from '../errors.ts'
+import type { CliIo } from '../io.ts'
+import { order, printInvitation, timeText } from '../joining/invitation.ts'
+import { addPlaceOptions, addTermOptions, type TermOptions } from '../joining/options.ts'
+import { cell, renderTable } from '../table.ts'
+
+type InviteOptions = Places & TermOptions & { readonly json?: boolean }
+
+/** `constellation invite`: makes, lists and ends invitations. */
+export function inviteCommand(io: CliIo): Command {
+  const command = agentCommand(
+    'invite',
+    'Print a line with which another host joins. Run it on a member, as root.',
+  )
+  return addTermOptions(command, 1)
+    .option('--name <name>', 'the name that the new host gets', nonEmpty)
+    .addHelpText(
+      'after',
+      examplesText(['constellation invite --name n4', 'constellation invite --uses 5 --ttl 24h']),
+    )
+    .addCommand(listCommand(io))
+    .addCommand(revokeCommand(io))
+    .action(async (options: InviteOptions) => {
+      if (options.name !== undefined && options.uses > 1)
+        throw new CliError('CLI_USAGE', 'only one host can have the name of --name: leave --uses out')
+      await printInvitation(options, io)
+    })
+}
+
+function listCommand(io: CliIo): Command {
+  return agentCommand('list', 'List the invitations that have not expired, and who used them.')
+    .addHelpText('after', examplesText(['constellation invite list']))
+    .action(async (_options: unknown, command: Command) => {
+      const options = command.optsWithGlobals<InviteOptions>()
+      const invitations = await order({ order: 'list' }, options, io)
+      if (options.json === true) return io.writeJson(invitations, 2)
+      const rows = invitations.map(({ id, state, uses, usedBy, expires, name, by }) => {
+        const users = usedBy.map((use) => use.name).join(', ')
+        return [id, state, `${usedBy.length}/${uses}`, timeText(expires), name, by, users].map(cell)
+      })
+      io.print(
+        renderTable(['ID', 'STATE', 'USES', 'EXPIRES', 'FOR', 'MADE ON', 'USED BY'], rows, 'no invitations'),
+      )
+    })
+}
+
+function revokeCommand(io: CliIo): Command {
+  return agentCommand('revoke', 'End an invitation. Hosts that have joined with it stay.')
+    .argument('<id>', 'its id, or its token')
+    .addHelpText('after', examplesText(['constellation invite revoke 3f9c01d27ab4']))
+    .action(async (text: string, _options: unknown, command: Command) => {
+      const options = command.optsWithGlobals<InviteOptions>()
+      const { looksLikeToken, parseToken } = await import('../../joining/token.ts')
+      const revoked = await order(
+        { order: 'revoke', id: looksLikeToken(text) ? parseToken(text).id : text },
+        options,
+        io,
+      )
+      if (options.json === true) io.writeJson(revoked, 2)
+      else io.print(`revoked ${revoked.id}`)
+    })
+}
+
+/** A command that finds the agent of this host and its key by the flags of that agent. */
+function agentCommand(name: string, description: string): Command {
+  return addPlaceOptions(new Command(name).description(description))
+    .option('--mesh <host:port>', 'mesh address of the agent (default: as configured)')
+    .option('--cluster-key-file <file>', 'file with the cluster key (default: as configured)')
+    .option('--json', 'print JSON')
+}

@@ -1,0 +1,44 @@
+import type { Places } from '../../joining/host/installation.ts'
+import type { Order, OrderResults } from '../../joining/messages.ts'
+import type { CliIo } from '../io.ts'
+import type { TermOptions } from './options.ts'
+
+/** Gives an order to the agent of this host. @throws ConfigError, JoinError */
+export async function order<Given extends Order>(
+  given: Given,
+  places: Places,
+  io: CliIo,
+): Promise<OrderResults[Given['order']]> {
+  const { Installation } = await import('../../joining/host/installation.ts')
+  const { askOwnAgent } = await import('../../joining/host/own-agent.ts')
+  return await askOwnAgent(new Installation(places, io.env), given)
+}
+
+/** Makes an invitation and prints the line for the other hosts. @throws ConfigError, JoinError */
+export async function printInvitation(
+  options: Places & TermOptions & { readonly json?: boolean },
+  io: CliIo,
+): Promise<void> {
+  const { uses, ttl, name = null } = options
+  const made = await order({ order: 'invite', uses, ttlMs: Math.round(ttl), name }, options, io)
+  const { parseToken } = await import('../../joining/token.ts')
+  const { isLoopback, parseHostPort } = await import('../../config/host-port.ts')
+  if (parseToken(made.token).addresses.every((address) => isLoopback(parseHostPort(address).host))) {
+    io.note(
+      'warning: only this machine reaches the agent; "constellation init --advertise IP" opens it to other hosts',
+    )
+  }
+  if (options.json === true) return io.writeJson(made, 2)
+  io.print([
+    `Run this on ${uses === 1 ? 'the new host' : 'each other host'}:`,
+    '',
+    `  sudo constellation join ${made.token}`,
+    '',
+    `It admits ${name ?? (uses === 1 ? 'one host' : `up to ${uses} hosts`)} until ${timeText(made.expires)}. Keep it secret; "constellation invite revoke ${made.id}" ends it sooner.`,
+  ])
+}
+
+/** A time in ISO 8601 for people. */
+export function timeText(iso: string): string {
+  return `${iso.slice(0, 10)} ${iso.slice(11, 16)} UTC`
+}

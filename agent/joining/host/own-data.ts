@@ -1,0 +1,93 @@
+import { existsSync } from 'node:fs'
+import { cp, mkdtemp, readFile, rm, stat } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { pino } from 'pino'
+import { ServicesFile } from '../../../discovery/catalog/services-file.ts'
+import { readPeerNames } from '../../peer-names/peer-names.ts'
+import { readHoldings } from '../../wiring/stored-log.ts'
+import { refusal } from '../errors.ts'
+import { clusterTag } from '../token.ts'
+
+const COPY_ATTEMPTS = 3
+const NAMED_MAX = 10
+
+/** What a data directory holds. */
+interface OwnData {
+  /** The tag of its cluster; null without one. */
+  readonly cluster: string | null
+  /** Names of the other members. */
+  readonly others: readonly string[]
+  /** Keys and declarations that users wrote. */
+  readonly keys: number
+  /** Services registered through the API. Those of Docker and of files come back by themselves. */
+  readonly services: number
+}
+
+/** Looks into a data directory, whether its agent runs or not, and changes nothing there. @throws JoinError, CatalogError */
+export async function inspect(dataDir: string): Promise<OwnData> {
+  const stored = await readLog(dataDir)
+  const { services } = await new ServicesFile({ dataDir }, { log: pino({ enabled: false }) }).load()
+  const names = await readPeerNames(dataDir).catch(() => null)
+  // A client keeps no log, but it remembers the names of the Raft group.
+  const ids = stored?.nodes.length === 0 ? [...(names?.keys() ?? ['unknown members'])] : (stored?.nodes ?? [])
+  return {
+    cluster: stored === null ? null : clusterTag(stored.clusterId),
+    others: ids
+      .filter((id) => id !== stored?.nodeId)
+      .map((id) => names?.get(id)?.name ?? id)
+      .sort(),
+    keys: stored?.userKeys ?? 0,
+    services: services.filter(({ source }) => source === undefined).length,
+  }
+}
+
+/** @throws JoinError if joining another cluster would leave members or data behind */
+export function checkDispensable(
+  { others, keys, services }: OwnData,
+  dataDir: string,
+  discardOwn: boolean,
+): void {
+  if (others.length > 0) {
+    const more = others.length > NAMED_MAX ? ` and ${others.length - NAMED_MAX} more` : ''
+    throw refusal(
+      `this host belongs to another cluster, with ${others.slice(0, NAMED_MAX).join(', ')}${more}. To take it out, stop its agent, run "constellation raft remove NODE" on one of them, and move ${dataDir} away`,
+    )
+  }
+  if (discardOwn || keys + services === 0) return
+  throw refusal(
+    `this host is a cluster of its own with ${counted(keys, 'key')} and ${counted(services, 'registered service')}, which would stay behind. Save the keys with "constellation kv export > keys.json", then repeat this with --discard-own`,
+  )
+}
+
+/** Whether an agent has the data directory open. Linux lists the lock of its store; elsewhere only its mesh port tells. */
+export async function isInUse(dataDir: string): Promise<boolean> {
+  const lock = await stat(join(dataDir, 'raft', 'LOCK'), { bigint: true }).catch(() => null)
+  if (lock === null) return false
+  const locks = await readFile('/proc/locks', 'utf8').catch(() => '')
+  return new RegExp(`POSIX +ADVISORY +WRITE .*:${lock.ino} 0 EOF`).test(locks)
+}
+
+/** Reads a copy, because a running agent locks its store, and opening a store as root leaves files that the agent cannot read. */
+async function readLog(dataDir: string): Promise<Awaited<ReturnType<typeof readHoldings>>> {
+  if (!existsSync(join(dataDir, 'raft', 'CURRENT'))) return null
+  for (let attempt = 1; ; attempt++) {
+    const copy = await mkdtemp(join(tmpdir(), 'constellation-'))
+    try {
+      await cp(join(dataDir, 'raft'), join(copy, 'raft'), { recursive: true, dereference: true })
+      return await readHoldings(copy)
+    } catch (error) {
+      // A running agent may have compacted its store during the copy.
+      if (attempt < COPY_ATTEMPTS) continue
+      throw refusal(
+        `cannot tell what ${dataDir} holds (${(error as Error).message}). Stop the agent and repeat this, or move that folder away`,
+      )
+    } finally {
+      await rm(copy, { recursive: true, force: true })
+    }
+  }
+}
+
+function counted(count: number, thing: string): string {
+  return `${count} ${thing}${count === 1 ? '' : 's'}`
+}

@@ -1,0 +1,65 @@
+import type { ConsensusClient } from '../../../consensus/client.ts'
+import type { Membership } from '../../../discovery/membership/types.ts'
+import type { PeerNames } from '../../peer-names/peer-names.ts'
+import { refusal } from '../errors.ts'
+import type { Use } from '../messages.ts'
+
+/** A node that belongs to the cluster. */
+export interface Host {
+  readonly id: string
+  readonly name: string
+  readonly address: string
+  readonly isAlive: boolean
+  readonly isVoter: boolean
+}
+
+/** Who knows of nodes. */
+export interface RosterSources {
+  readonly client: ConsensusClient
+  readonly membership: Membership
+  readonly peerNames: Pick<PeerNames, 'get'>
+}
+
+/** The members, and the nodes of the Raft group that the membership has forgotten. This node comes first, then the voters. */
+export function roster({ client, membership, peerNames }: RosterSources): readonly Host[] {
+  const peers = new Map(client.status().peers.map((peer) => [peer.id, peer]))
+  const voters = [...peers.values()].filter(({ voter }) => voter)
+  const members = membership.members().filter(({ status }) => status !== 'left')
+  const ids = new Set([membership.local(), ...voters, ...peers.values(), ...members].map(({ id }) => id))
+  return [...ids].map((id) => {
+    const { name = id, address = '', status } = membership.get(id) ?? peerNames.get(id) ?? {}
+    const isAlive = status === 'alive' || status === 'suspect'
+    return { id, name, address, isAlive, isVoter: peers.get(id)?.voter === true }
+  })
+}
+
+/**
+ * Checks that a newcomer may have its name, and returns the dead nodes that it replaces. `invited` may not have started yet.
+ * @throws JoinError that proposes a free name
+ */
+export function claimName(
+  newcomer: { readonly peer: string; readonly name: string; readonly replace: boolean },
+  hosts: readonly Host[],
+  invited: readonly Use[],
+): readonly Host[] {
+  const others = hosts.filter(({ id }) => id !== newcomer.peer)
+  const expected = invited.filter(({ peer }) => peer !== newcomer.peer)
+  // DNS ignores case.
+  const taken = new Set([...others, ...expected].map(({ name }) => name.toLowerCase()))
+  const wanted = newcomer.name.toLowerCase()
+  if (!taken.has(wanted)) return []
+  const holders = others.filter(({ name }) => name.toLowerCase() === wanted)
+  const living = holders.find(({ isAlive }) => isAlive)
+  if (living === undefined && newcomer.replace) return holders
+  const stem = wanted.replace(/\d+$/, '').slice(0, 56)
+  let number = 2
+  while (taken.has(`${stem}${number}`)) number++
+  const rename = `give this host another name with --node ${stem}${number}`
+  const holder = `the name ${newcomer.name} belongs to`
+  if (living !== undefined) throw refusal(`${holder} the living node at ${living.address}: ${rename}`)
+  const who =
+    holders[0] === undefined
+      ? 'another host that used this invitation'
+      : `a node at ${holders[0].address} that does not answer`
+  throw refusal(`${holder} ${who}. If that one is gone for good, repeat this with --replace; else ${rename}`)
+}
