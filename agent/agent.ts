@@ -11,7 +11,6 @@ import { LEADER_WAIT_MS } from './http/base/leader-call.ts'
 import { StandBack } from './lease-eligibility/stand-back.ts'
 import { prepareDataDir } from './process/data-dir.ts'
 import { openFilesMax, shareDescriptors } from './process/descriptors.ts'
-import { listenHttp } from './process/listen.ts'
 import type { AgentReadiness } from './readiness.ts'
 import { dropBackupOnceLeading } from './recovery/recovery-backup.ts'
 import { parseFileService } from './service-files/definition.ts'
@@ -126,6 +125,8 @@ export class Agent {
     for (const logger of [this.#log, ...this.#loggers]) setLevel(logger, next.log.level)
     if (this.#facts !== null) this.#facts.self.priority = next.node.priority
     this.#surface?.dns.configure(next.dns)
+    this.#surface?.protection.https.configure(next)
+    this.#surface?.protection.requestLimits.configure(next.limits)
     this.#surface?.hosts.configure(next.http)
     this.#announce()
     if (next.providers.traefik !== null) this.#surface?.traefik?.configure(next.providers.traefik)
@@ -158,6 +159,8 @@ export class Agent {
     )
     this.#announce()
     await parts.start('names of peers', surface.peerNames)
+    const { https, record } = surface.protection
+    await parts.start('https', https)
     await parts.start('keyring', surface.keyring)
     // Before the catalogue, so that the first record of this run has the facts.
     await parts.start('facts about this node', facts.monitor)
@@ -167,10 +170,10 @@ export class Agent {
     await this.#startServiceFiles(facts)
     await parts.start('events', facts.events)
     await parts.start('cluster events', surface.eventSource)
-    let httpClosed: Promise<void> | undefined
-    const closeHttp = () => (httpClosed ??= surface.http.close())
+    parts.add('the audit record', () => record.close())
+    const closeHttp = () => surface.http.close()
     parts.add('http', closeHttp)
-    facts.self.http = await listenHttp(surface.http, config.http.listen)
+    facts.self.http = await surface.http.open()
     this.#announce()
     await parts.start('dns', surface.dns)
     const reception = { ...facts, client, peerNames: surface.peerNames, log: this.#logger('joining') }
@@ -178,6 +181,7 @@ export class Agent {
     await parts.start('consensus', consensus)
     // Writes under way need consensus to end. A client that is slow to send or read must not keep it from stopping.
     parts.add('requests', () => Promise.race([closeHttp(), sleep(LEADER_WAIT_MS, undefined, { ref: false })]))
+    if (https.authority !== null) await parts.start('the certificate authority', https.authority)
     const showCordons = () => store.setCordoned(new Set(client.status().cordoned))
     parts.add('cordons', client.watch(CORDONS, showCordons))
     showCordons()

@@ -3,6 +3,7 @@ import type { AutopilotConfig, AutopilotEntry } from './members/autopilot.ts'
 import { supersedes } from './members/cluster-id.ts'
 import type { LeaderReport } from './members/server-health.ts'
 import {
+  AUTHORITY_KEY,
   CATALOG_PREFIX,
   CLUSTER_KEYS,
   CORDON_PREFIX,
@@ -37,6 +38,7 @@ export type {
   TransactionOutcome,
 } from './state/types.ts'
 export {
+  AUTHORITY_KEY,
   CATALOG_PREFIX,
   CLUSTER_KEYS,
   clusterKeyOf,
@@ -203,6 +205,8 @@ export interface LeaseTenure {
 export interface CallOptions {
   readonly signal?: AbortSignal
   readonly timeoutMs?: number
+  /** Hears of each command that the call has proposed, before the call resolves. */
+  readonly onApplied?: ((command: Command, result: CommandResult) => void) | undefined
 }
 
 /** Options of a renewal. */

@@ -30,6 +30,8 @@ mesh:
 # Whoever reaches these two can read and change the cluster: keep them on loopback or on a private network.
 http:
   listen: "127.0.0.1:8500"
+# HTTPS beside it, with certificates that the cluster makes. `constellation tls ca` prints their root.
+# tls: { auto: true, listen: "127.0.0.1:8501" }
 dns:
   listen: "127.0.0.1:8600"
   domain: constellation

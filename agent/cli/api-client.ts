@@ -2,6 +2,7 @@ import { type IncomingMessage, type RequestOptions, request as requestHttp } fro
 import { request as requestHttps } from 'node:https'
 import { formatHostPort } from '../../discovery/host-port.ts'
 import { parseHostPort } from '../config/host-port.ts'
+import { type ClientTls, tlsAdvice } from './client-tls.ts'
 import { CliError } from './errors.ts'
 
 const BODY_BYTES_MAX = 64 * 1024 * 1024
@@ -37,16 +38,22 @@ interface ApiRequest {
 /** Speaks HTTP with one running agent. */
 export class ApiClient {
   readonly #base: URL
+  readonly #transport: ReturnType<ClientTls['options']> | { readonly socketPath: string } | undefined
   /** The address as the operator wrote it. */
   readonly address: string
 
   /**
    * @param source the option or variable that gave the address, for messages
-   * @throws CliError `CLI_USAGE` unless `address` is `HOST:PORT` or an http or https URL
+   * @throws CliError `CLI_USAGE` unless `address` is `HOST:PORT` or an http, https or unix URL
    */
-  constructor(address: string, source: string) {
+  constructor(address: string, source: string, tls?: ClientTls) {
     this.address = address
-    this.#base = parseAddress(address, source)
+    const socketPath = /^unix:\/\/(.+)$/.exec(address)?.[1]
+    this.#base = socketPath
+      ? new URL('http://127.0.0.1')
+      : parseAddress(address, source, tls?.isDefault ? 'https' : 'http')
+    if (socketPath) this.#transport = { socketPath }
+    else if (this.#base.protocol === 'https:') this.#transport = tls?.options()
   }
 
   /** Name or IP address of the agent's host. */
@@ -109,6 +116,7 @@ export class ApiClient {
         ...headers,
       },
       agent: false,
+      ...this.#transport,
       signal,
     }
     return new Promise((resolve, reject) => {
@@ -150,7 +158,14 @@ export class ApiClient {
     const { code, name, message } = error as NodeJS.ErrnoException
     const options = { cause: error }
     if (signal?.aborted === true) return new CliError('CLI_ABORTED', 'stopped', options)
-    if (code === 'ECONNREFUSED') {
+    if (code === 'EACCES' && this.address.startsWith('unix:')) {
+      return new CliError(
+        'CLI_FAILED',
+        `only root and the user of the agent may open ${this.address}`,
+        options,
+      )
+    }
+    if (code === 'ECONNREFUSED' || code === 'ENOENT') {
       return new CliError(
         'CLI_FAILED',
         `no agent answers at ${this.address}; start one with \`constellation agent\` or name it with --http-addr`,
@@ -167,7 +182,11 @@ export class ApiClient {
         options,
       )
     }
-    return new CliError('CLI_FAILED', `talking to the agent at ${this.address} failed: ${message}`, options)
+    return new CliError(
+      'CLI_FAILED',
+      `talking to the agent at ${this.address} failed: ${tlsAdvice(code) ?? message}`,
+      options,
+    )
   }
 }
 
@@ -191,11 +210,11 @@ export function encodeKey(key: string): string {
   return key.split('/').map(encodeURIComponent).join('/')
 }
 
-function parseAddress(address: string, source: string): URL {
+function parseAddress(address: string, source: string, scheme: string): URL {
   const refuse = (why: string): CliError =>
     new CliError(
       'CLI_USAGE',
-      `${source}: ${JSON.stringify(address)} ${why}; allowed: HOST:PORT or http(s)://HOST:PORT`,
+      `${source}: ${JSON.stringify(address)} ${why}; allowed: HOST:PORT or http(s)://HOST:PORT or unix://PATH`,
     )
   if (/^https?:\/\//.test(address)) {
     if (!URL.canParse(address)) throw refuse('is not a URL')
@@ -204,7 +223,7 @@ function parseAddress(address: string, source: string): URL {
   try {
     const hostPort = parseHostPort(address)
     if (hostPort.port === 0) throw new Error('has port 0')
-    return new URL(`http://${formatHostPort(hostPort)}`)
+    return new URL(`${scheme}://${formatHostPort(hostPort)}`)
   } catch (error) {
     throw refuse((error as Error).message)
   }

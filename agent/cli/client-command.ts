@@ -1,5 +1,7 @@
 import { Command } from 'commander'
+import { canOpenServiceSocket, SERVICE_SOCKET } from '../process/service-socket.ts'
 import type { ApiClient } from './api-client.ts'
+import type { TlsFlags } from './client-tls.ts'
 import type { CliIo } from './io.ts'
 
 const DEFAULT_ADDRESS = '127.0.0.1:8500'
@@ -7,7 +9,7 @@ const DEFAULT_ADDRESS = '127.0.0.1:8500'
 const ADDRESS_VARIABLES = ['CONSTELLATION_HTTP_ADDR', 'CONSUL_HTTP_ADDR']
 
 /** Options of every command that talks to a running agent. */
-export interface ClientOptions {
+export interface ClientOptions extends TlsFlags {
   readonly httpAddr?: string
   readonly json?: boolean
 }
@@ -20,6 +22,9 @@ export function clientCommand(name: string, description: string, examples: reado
       '--http-addr <address>',
       `agent to ask, HOST:PORT or URL (env ${ADDRESS_VARIABLES.join(' or ')}, default ${DEFAULT_ADDRESS})`,
     )
+    .option('--ca-file <file>', 'speak HTTPS and trust this root certificate')
+    .option('--client-cert <file>', 'certificate to show to the agent')
+    .option('--client-key <file>', 'key of that certificate')
     .addHelpText('after', examplesText(examples))
 }
 
@@ -28,15 +33,16 @@ export function examplesText(examples: readonly string[]): string {
   return `\nExamples:\n${examples.map((example) => `  $ ${example}`).join('\n')}`
 }
 
-/** The client for the agent that the operator named. @throws CliError `CLI_USAGE` for an invalid address */
+/** The client for the agent that the operator named, or else that of this host. @throws CliError `CLI_USAGE` for an invalid address */
 export async function connect(options: ClientOptions, io: CliIo): Promise<ApiClient> {
   const { ApiClient } = await import('./api-client.ts')
-  if (options.httpAddr !== undefined) return new ApiClient(options.httpAddr, '--http-addr')
-  for (const variable of ADDRESS_VARIABLES) {
-    const address = io.env[variable]
-    if (address !== undefined && address !== '') return new ApiClient(address, variable)
-  }
-  return new ApiClient(DEFAULT_ADDRESS, '--http-addr')
+  const { clientTls } = await import('./client-tls.ts')
+  const variable = options.httpAddr === undefined ? ADDRESS_VARIABLES.find((name) => io.env[name]) : undefined
+  const named = variable === undefined ? options.httpAddr : io.env[variable]
+  const tls = clientTls(options, io.env, named !== undefined && variable !== 'CONSUL_HTTP_ADDR')
+  const address =
+    named ?? (!tls.isDefault && canOpenServiceSocket() ? `unix://${SERVICE_SOCKET}` : DEFAULT_ADDRESS)
+  return new ApiClient(address, variable ?? '--http-addr', tls)
 }
 
 /** Prints an answer unchanged, with a newline at its end. */

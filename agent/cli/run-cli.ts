@@ -4,6 +4,7 @@ import { stackLines } from '../visible-text.ts'
 import { examplesText } from './client-command.ts'
 import { childOf, didYouMean } from './command-tree.ts'
 import { agentCommand } from './commands/agent.ts'
+import { auditCommand } from './commands/audit.ts'
 import { completeCommand, completionCommand } from './commands/completion.ts'
 import { composeCommand } from './commands/compose.ts'
 import { cordonCommand, uncordonCommand } from './commands/cordon.ts'
@@ -33,6 +34,7 @@ import { servicesCommand } from './commands/services.ts'
 import { sessionCommand } from './commands/session.ts'
 import { snapshotCommand } from './commands/snapshot.ts'
 import { statusCommand } from './commands/status.ts'
+import { tlsCommand } from './commands/tls.ts'
 import { traefikCommand } from './commands/traefik.ts'
 import { txnCommand } from './commands/txn.ts'
 import { validateCommand } from './commands/validate.ts'
@@ -104,6 +106,8 @@ function buildProgram(io: CliIo): Command {
     .addCommand(validateCommand(io))
     .addCommand(keygenCommand(io))
     .addCommand(keyringCommand(io))
+    .addCommand(tlsCommand(io))
+    .addCommand(auditCommand(io))
     .addCommand(dnsCommand(io))
     .addCommand(versionCommand(io))
   program

@@ -13,7 +13,9 @@ import { logConfig } from './sections/log.ts'
 import { meshConfig } from './sections/mesh.ts'
 import { nodeConfig } from './sections/node.ts'
 import { publicDnsConfig } from './sections/public-dns-config.ts'
+import { requestConfig } from './sections/requests.ts'
 import { kvConfig, sessionsConfig } from './sections/store.ts'
+import { tlsConfig } from './sections/tls.ts'
 import { traefikConfig } from './sections/traefik.ts'
 import type { Config } from './types.ts'
 
@@ -32,6 +34,8 @@ export function assemble(given: Given): Config {
     dataDir,
     mesh: meshConfig(given, cluster.join),
     http: httpConfig(given),
+    tls: tlsConfig(given, cluster.keyFile !== null),
+    ...requestConfig(given, dataDir),
     dns: dnsConfig(given),
     kv: kvConfig(given),
     sessions: sessionsConfig(given),

@@ -11,7 +11,9 @@ import { LOG_SETTINGS } from './sections/log.ts'
 import { MESH_SETTINGS } from './sections/mesh.ts'
 import { NODE_SETTINGS } from './sections/node.ts'
 import { PUBLIC_DNS_SETTINGS } from './sections/public-dns.ts'
+import { REQUEST_SETTINGS } from './sections/requests.ts'
 import { KV_SETTINGS, SESSIONS_SETTINGS } from './sections/store.ts'
+import { TLS_SETTINGS } from './sections/tls.ts'
 import { TRAEFIK_SETTINGS } from './sections/traefik.ts'
 import type { Setting } from './setting.ts'
 
@@ -22,6 +24,8 @@ const ALL = {
   ...DATA_SETTINGS,
   ...MESH_SETTINGS,
   ...HTTP_SETTINGS,
+  ...REQUEST_SETTINGS,
+  ...TLS_SETTINGS,
   ...DNS_SETTINGS,
   ...KV_SETTINGS,
   ...SESSIONS_SETTINGS,

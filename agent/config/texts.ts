@@ -5,6 +5,8 @@ import type { ScalarKind } from './values.ts'
 
 /** Other variables of this program, which are not settings of the agent. */
 const OTHER_VARIABLES = ['CONSTELLATION_CONFIG', 'CONSTELLATION_HTTP_ADDR', 'CONSTELLATION_PARENT_PIPE']
+const CLIENT_TLS_VARIABLES =
+  /^CONSTELLATION_(HTTP_SSL(_VERIFY)?|CACERT|CAPATH|CLIENT_(CERT|KEY)|TLS_SERVER_NAME)$/
 
 /**
  * Reads a setting from one or several texts of the environment or the command line; `where` names the variable or flag.
@@ -58,6 +60,7 @@ export function checkVariables(
   const known = [...SETTING_PATHS.map(envName), ...OTHER_VARIABLES]
   for (const variable of Object.keys(env).sort()) {
     if (!variable.startsWith('CONSTELLATION_') || known.includes(variable)) continue
+    if (CLIENT_TLS_VARIABLES.test(variable)) continue
     const rest = variable.slice('CONSTELLATION_'.length)
     const flag = SETTING_PATHS.find(
       (settingPath) => SETTINGS[settingPath].flag === `--${rest.toLowerCase().replaceAll('_', '-')}`,

@@ -134,6 +134,13 @@ export interface Config {
     /** Further names under which clients reach this agent; `*.` and a domain for all names below it. Default none. */
     readonly hosts: readonly string[]
   }
+  /** Null without TLS. */
+  readonly tls: TlsConfig | null
+  /** Path of the unix socket with the HTTP API; null for none. */
+  readonly socket: string | null
+  readonly audit: AuditConfig
+  /** Null stands for the default, which depends on the caller. */
+  readonly limits: { readonly requestsPerSecond: number | null; readonly burst: number | null }
   readonly dns: {
     readonly listen: HostPort
     readonly domain: string
@@ -202,4 +209,28 @@ export interface Config {
   readonly publicDns: PublicDnsConfig | null
   /** The file the settings came from, for a reload; null = none. */
   readonly file: string | null
+}
+
+/** How the HTTP API is served over TLS. */
+export interface TlsConfig {
+  /** Paths of the certificate and its key; null if the cluster makes them. */
+  readonly files: { readonly cert: string; readonly key: string } | null
+  readonly names: readonly string[]
+  readonly lifetimeMs: number
+  /** Null if `http.listen` speaks HTTPS. */
+  readonly listen: HostPort | null
+  readonly clientCaFile: string | null
+  readonly clientAuth: 'required' | 'optional'
+  /** The role for each name in the certificate of a client. */
+  readonly clientRoles: Readonly<Record<string, string>>
+}
+
+/** Where the audit record goes. */
+export interface AuditConfig {
+  /** `auto`: to the file while access control is on. */
+  readonly to: 'auto' | 'file' | 'journal' | 'off'
+  readonly file: string
+  readonly fileBytesMax: number
+  readonly files: number
+  readonly whenFull: 'stop_record' | 'stop_writes'
 }

@@ -1,6 +1,7 @@
 import { CLUSTER_CODES } from './codes/cluster.ts'
 import { HOST_CODES } from './codes/host.ts'
 import { NETWORK_CODES } from './codes/network.ts'
+import { PROTECTION_CODES } from './codes/protection.ts'
 import { SERVICE_CODES } from './codes/services.ts'
 
 /** What `doctor` looks at, in the order of its lines. */
@@ -11,6 +12,8 @@ export const CHECKS = [
   'key',
   'http',
   'health',
+  'tls',
+  'audit',
   'disk',
   'clock',
   'mesh',
@@ -29,6 +32,7 @@ export type Check = (typeof CHECKS)[number]
 
 const CODES = {
   ...HOST_CODES,
+  ...PROTECTION_CODES,
   ...NETWORK_CODES,
   ...CLUSTER_CODES,
   ...SERVICE_CODES,

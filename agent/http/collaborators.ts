@@ -12,12 +12,16 @@ import type { DockerReport } from '../../providers/docker/report.ts'
 import type { ServiceFilesReport } from '../../providers/files/service-files.ts'
 import type { PollLog } from '../../providers/traefik/polls.ts'
 import type { Callers } from '../access/caller.ts'
+import type { AuditRecord } from '../audit/audit-record.ts'
+import type { ClusterAudit } from '../audit/cluster-audit.ts'
 import type { ClusterEventLog } from '../cluster-events/event-log.ts'
 import type { Config } from '../config/types.ts'
 import type { Findings } from '../findings/findings.ts'
+import type { RequestLimits } from '../limits/request-limits.ts'
 import type { PeerNames } from '../peer-names/peer-names.ts'
 import type { Backups } from '../snapshot/backups.ts'
 import type { LogFeed } from '../telemetry/log-feed.ts'
+import type { Https } from '../tls/https.ts'
 import type { KnownHosts } from './base/known-hosts.ts'
 import type { Authorizer } from './base/permissions.ts'
 import type { StoreQuota } from './consul/store/quota.ts'
@@ -88,6 +92,12 @@ export interface HttpCollaborators {
   readonly health: HealthRunner
   readonly events: UserEvents
   readonly keyring: Keys
+  readonly https: Pick<Https, 'report' | 'authority'>
+  /** The audit record of this node. */
+  readonly record: AuditRecord
+  /** Reads the records of all nodes. */
+  readonly audit: Pick<ClusterAudit, 'search'>
+  readonly requestLimits: RequestLimits
   readonly publicDns: Pick<DnsOrders, 'ask'>
   /** What happened in the cluster, as this node saw it. */
   readonly clusterEvents: Pick<ClusterEventLog, 'sequence' | 'after' | 'latest' | 'onEvent'>

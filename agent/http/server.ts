@@ -23,6 +23,7 @@ import { installConsulParams } from './consul/params.ts'
 import { addConsulRoutes } from './consul/routes.ts'
 import { StoreQuota } from './consul/store/quota.ts'
 import { installLeanPath } from './lean/server.ts'
+import { limitRequests, recordRequests } from './oversight/oversee.ts'
 import { ParkingLot } from './reads/blocking.ts'
 import { KeyListings } from './reads/key-listings.ts'
 import { SHARED_RENDERS, SharedRenders } from './reads/shared-renders.ts'
@@ -147,8 +148,10 @@ export function buildHttpServer(options: HttpOptions, collaborators: HttpCollabo
     quota,
   }
   installFailureReplies(app, collaborators.log)
+  recordRequests(app, collaborators.record)
   keepOutWebPages(app, collaborators.hosts, collaborators.log)
   const open = limitConnections(app, limits, collaborators)
+  limitRequests(app, collaborators.requestLimits)
   limitTransfers(app, limits, collaborators)
   installClosing(app, parking)
   joinSmallAnswers(app)

@@ -5,7 +5,7 @@ import { formatHostPort } from '../../discovery/host-port.ts'
 import type { HostPort } from '../config/types.ts'
 
 /** A listener could not be opened. The message names the address and the setting. */
-class ListenError extends Error {
+export class ListenError extends Error {
   readonly code = 'CST_LISTEN'
 
   constructor(what: string, setting: string, cause: NodeJS.ErrnoException) {

@@ -14,7 +14,11 @@ export interface SavedArchive {
 /** Reads and replaces all keys at once: the `KeyBackup` of consensus/. */
 interface Keys {
   read(consistency: Consistency, options: CallOptions): Promise<SavedKeys>
-  restore(records: Iterable<KeyRecord>, signal?: AbortSignal): Promise<void>
+  restore(
+    records: Iterable<KeyRecord>,
+    signal?: AbortSignal,
+    onApplied?: CallOptions['onApplied'],
+  ): Promise<void>
 }
 
 /**
@@ -61,10 +65,14 @@ export class Backups {
    * An archive stays in memory meanwhile, so the next is not read before that has ended.
    * @throws ArchiveError (nothing changed), ConsensusError as `KeyBackup.restore`
    */
-  restore(chunks: AsyncIterable<Uint8Array>, signal?: AbortSignal): Promise<ArchiveMeta> {
+  restore(
+    chunks: AsyncIterable<Uint8Array>,
+    signal?: AbortSignal,
+    onApplied?: CallOptions['onApplied'],
+  ): Promise<ArchiveMeta> {
     const restored = this.#restored.then(async () => {
       const { meta, records } = await readArchive(chunks)
-      await this.#keys.restore(records, signal)
+      await this.#keys.restore(records, signal, onApplied)
       return meta
     })
     this.#restored = restored.catch(() => {})

@@ -1,4 +1,3 @@
-import type { FastifyInstance } from 'fastify'
 import type { Logger } from 'pino'
 import type { Registry } from 'prom-client'
 import { systemClock } from '../../consensus/clock.ts'
@@ -17,6 +16,7 @@ import { buildHttpServer } from '../http/server.ts'
 import { ForeignCluster } from '../lease-eligibility/foreign-cluster.ts'
 import { PeerNames } from '../peer-names/peer-names.ts'
 import type { DescriptorShares } from '../process/descriptors.ts'
+import { Entrances } from '../process/entrances.ts'
 import { isMachineName } from '../process/machine-names.ts'
 import { AgentReadiness } from '../readiness.ts'
 import { Backups } from '../snapshot/backups.ts'
@@ -30,6 +30,7 @@ import type { Facts } from './facts.ts'
 import { composeFindings } from './findings.ts'
 import { joinThrough } from './join.ts'
 import { composeKeyring } from './keyring.ts'
+import { composeProtection, type Protection, protectionFindings } from './protection.ts'
 import { composePublicDns, type PublicDnsParts } from './public-dns.ts'
 import { allLeases } from './run-once-leases.ts'
 
@@ -49,11 +50,12 @@ export interface Surface {
   readonly backupMetrics: BackupMetrics
   readonly clusterEvents: ClusterEventLog
   readonly eventSource: ClusterEventSource
+  readonly protection: Protection
   readonly docker: DockerParts
   readonly publicDns: PublicDnsParts
   /** Under which names `http` answers. */
   readonly hosts: KnownHosts
-  readonly http: FastifyInstance
+  readonly http: Entrances
   readonly dns: DnsServer
 }
 
@@ -118,6 +120,7 @@ export function composeSurface(
       caughtUpIndex: () => readiness.caughtUpIndex,
     }),
     hosts: new KnownHosts(config, isMachineName),
+    protection: composeProtection(config, facts, decisions, collaborators),
     docker: composeDocker(config, facts, { logger, metrics, client, events: clusterEvents }),
     publicDns: composePublicDns(config, facts, decisions, {
       isComplete: () => readiness.complete,
@@ -130,6 +133,7 @@ export function composeSurface(
     ),
   }
   const shown = { ...parts, findings: composeFindings(config, facts, decisions, parts) }
+  shown.findings.add(protectionFindings(config, parts.protection))
   return { ...shown, http: composeHttp(config, facts, decisions, shown, collaborators) }
 }
 
@@ -157,9 +161,9 @@ function composeHttp(
   { consensus, leases, moveLease, loadBalancer }: Decisions,
   surface: Omit<Surface, 'http'>,
   { logger, metrics, descriptors, logFeed, files, onLeave, onReload }: SurfaceCollaborators,
-): FastifyInstance {
+): Entrances {
   const { backups, declared, keyring, clusterEvents, traefik, docker, readiness, hosts } = surface
-  return buildHttpServer(
+  const http = buildHttpServer(
     { config, version: VERSION, limits: { connectionsMax: descriptors.httpClients } },
     {
       consensus: consensus.client,
@@ -172,6 +176,7 @@ function composeHttp(
       health,
       events,
       keyring,
+      ...surface.protection,
       clusterEvents,
       leases: {
         list: () =>
@@ -195,5 +200,9 @@ function composeHttp(
         join: (address) => joinThrough(address, { mesh, membership }),
       },
     },
+  )
+  return new Entrances(
+    { ...config, connectionsMax: descriptors.httpClients },
+    { ...surface.protection, http },
   )
 }

@@ -1,5 +1,12 @@
 import { randomUUID } from 'node:crypto'
-import type { CommandResult, ConsensusClient, Consistency, KeyRecord, SavedKeys } from '../client.ts'
+import type {
+  CallOptions,
+  CommandResult,
+  ConsensusClient,
+  Consistency,
+  KeyRecord,
+  SavedKeys,
+} from '../client.ts'
 import { ConsensusError, isConsensusError, restoreFailed } from '../errors.ts'
 import { isLeftOutOfBackup } from '../state/keys.ts'
 import { RESTORE_BYTES_MAX, restoreCrc } from '../state/restore.ts'
@@ -42,7 +49,11 @@ export class KeyBackup {
    * @throws ConsensusError `CST_RESTORE_FAILED`, `CST_TOO_LARGE`, `CST_NO_LEADER` (nothing changed),
    *   `CST_OUTCOME_UNKNOWN` (only for the last entry: the keys may have been replaced).
    */
-  async restore(records: Iterable<KeyRecord>, signal?: AbortSignal): Promise<void> {
+  async restore(
+    records: Iterable<KeyRecord>,
+    signal?: AbortSignal,
+    onApplied?: CallOptions['onApplied'],
+  ): Promise<void> {
     checkSize(records)
     const id = randomUUID()
     let parts = 0
@@ -54,7 +65,12 @@ export class KeyBackup {
       parts++
     }
     if (signal?.aborted) throw restoreFailed('it was given up')
-    accepted(await this.#client.propose({ type: 'restore.commit', id, parts, crc }, callOptions(signal)))
+    accepted(
+      await this.#client.propose(
+        { type: 'restore.commit', id, parts, crc },
+        { ...callOptions(signal), onApplied },
+      ),
+    )
   }
 
   /** Proposes a command that only stages: whatever happens to it, no key has changed yet. */

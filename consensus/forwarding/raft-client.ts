@@ -97,7 +97,9 @@ export class RaftClient implements ConsensusClient {
         while (!this.#outstanding.has(this.#oldest)) this.#oldest++
         const record = { origin: this.#origin, sequence, acknowledged: this.#oldest, command }
         try {
-          return await this.#proposeAt(leader, record, deadline)
+          const result = await this.#proposeAt(leader, record, deadline)
+          options?.onApplied?.(command, result)
+          return result
         } catch (error) {
           if (isConsensusError(error, 'CST_DISK_FULL')) throw uncertain ? outcomeUnknown(error) : error
           if (isConsensusError(error, 'CST_PROPOSAL_DROPPED') && !uncertain) throw error

@@ -22,6 +22,9 @@ export const CORDON_PREFIX = 'constellation/cordon/'
 /** Key of the autopilot configuration. It is a key for the same reasons. */
 export const AUTOPILOT_KEY = 'constellation/autopilot'
 
+/** Key of the encrypted certificate authority (`agent/tls/cluster-authority.ts`). */
+export const AUTHORITY_KEY = 'constellation/tls-authority'
+
 /** Prefix of the declared nodes, services and checks (`agent/declared`). */
 export const CATALOG_PREFIX = 'constellation/catalog/'
 
@@ -46,6 +49,7 @@ export const CLUSTER_KEYS = [
   LEASE_PREFIX,
   DNS_PREFIX,
   RESTART_PREFIX,
+  AUTHORITY_KEY,
   ROUTES_PREFIX,
 ] as const
 

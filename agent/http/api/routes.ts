@@ -5,6 +5,7 @@ import { sendJson } from '../base/replies.ts'
 import type { HttpContext } from '../collaborators.ts'
 import { catalogKnown } from '../reads/catalog-reads.ts'
 import type { RouteTable } from '../route-table.ts'
+import { addAuditRoutes } from './audit.ts'
 import { addClusterEventRoutes } from './cluster-events.ts'
 import { addDnsRoutes } from './dns.ts'
 import { addDockerRoutes } from './docker.ts'
@@ -19,6 +20,7 @@ import { RaftSchema, raftJson } from './raft.ts'
 import { addRaftOperations } from './raft-operations.ts'
 import { ServicesSchema, servicesJson } from './services.ts'
 import { StatusSchema, statusJson } from './status.ts'
+import { addTlsRoutes } from './tls.ts'
 import { addTraefikRoutes } from './traefik.ts'
 
 /** A GET that shows one thing as this node knows it. */
@@ -79,6 +81,8 @@ export function addApiRoutes(routes: RouteTable, context: HttpContext): void {
   addRaftOperations(routes, context)
   addTraefikRoutes(routes, context)
   addKeyringRoutes(routes, context)
+  addTlsRoutes(routes, context)
+  addAuditRoutes(routes, context)
   addDockerRoutes(routes, context)
   addDnsRoutes(routes, context)
   addKvWatchRoutes(routes, context)

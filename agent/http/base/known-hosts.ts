@@ -16,6 +16,7 @@ export class KnownHosts {
     const hosts = [node.name, providers.docker?.address, ...addresses.map((address) => address?.host)]
     this.#own = [
       ...['*.consul', dns.domain, `*.${dns.domain}`],
+      ...(config.tls?.names ?? []),
       ...hosts.flatMap((host) => (host ? [domainToASCII(host).replace(/\.$/, '')] : [])),
     ]
     this.#isMachine = isMachine

@@ -1,5 +1,6 @@
 import type { Socket } from 'node:net'
 import type { FastifyReply } from 'fastify'
+import type { CallOptions } from '../../../consensus/client.ts'
 import { clientSignal } from './replies.ts'
 
 /**
@@ -11,7 +12,7 @@ export const LEADER_WAIT_MS = 2_000
 /** An operation on the Raft group ends within an election or a commit. One that takes longer has gone wrong. */
 const OPERATION_MS = 5_000
 
-interface CallOptions {
+interface RequestCall extends CallOptions {
   readonly signal: AbortSignal
   readonly timeoutMs: number
 }
@@ -38,11 +39,15 @@ function connectionSignal(reply: FastifyReply): AbortSignal {
 }
 
 /** Options for a read or a proposal that needs the leader. It is given up when its client disconnects. */
-export function leaderCall(reply: FastifyReply): CallOptions {
-  return { signal: connectionSignal(reply), timeoutMs: LEADER_WAIT_MS }
+export function leaderCall(reply: FastifyReply): RequestCall {
+  return {
+    signal: connectionSignal(reply),
+    timeoutMs: LEADER_WAIT_MS,
+    onApplied: reply.request.trail?.applied,
+  }
 }
 
 /** Options for an operation on the Raft group. It is given up when its client disconnects. */
-export function operationCall(reply: FastifyReply): CallOptions {
-  return { signal: clientSignal(reply), timeoutMs: OPERATION_MS }
+export function operationCall(reply: FastifyReply): RequestCall {
+  return { signal: clientSignal(reply), timeoutMs: OPERATION_MS, onApplied: reply.request.trail?.applied }
 }

@@ -10,6 +10,7 @@ import { queryDecisions } from '../reads/decision-reads.ts'
 import { kvJson } from '../reads/kv-entry.ts'
 import { type ReadOptions, readHeaderLines, readOptions } from '../reads/read-options.ts'
 import { LEAN_BYTES_MAX, type LeanClient } from './connection.ts'
+import { recordWrite, type Sender } from './recorded.ts'
 import type { PlainRequest } from './request.ts'
 
 /** An answer without the headers that all have. `headers`: whole lines. `body`: one character for each byte. */
@@ -32,6 +33,7 @@ export function answerKey(
   request: PlainRequest,
   body: Buffer,
   client: LeanClient,
+  sender: Sender,
 ): Promise<KeyAnswer | null> | null {
   if (!context.hosts.has(request.host) || body.length > context.config.kv.valueBytesMax) return null
   try {
@@ -39,16 +41,18 @@ export function answerKey(
     const key = percentDecode(request.tail)
     const right = request.method === 'GET' ? 'key:read' : 'key:write'
     const may = (): boolean => context.access.identify(request.secret, client.socket).may(right, key)
-    if (!may()) return null
+    if (!sender.caller.may(right, key)) return null
     if (request.method === 'GET')
       return read(context, key, readOptions(request), 'raw' in request.query, client, may)
     const command = putCommand({ query: request.query, originalUrl: '' }, key, body)
-    return context.quota
-      .propose(command, { signal: client.gone, timeoutMs: LEADER_WAIT_MS })
-      .then((result) => {
-        if (result.error !== undefined) throw refused(result.error)
-        return { status: 200, headers: JSON_TYPE, body: String(result.ok) }
-      })
+    const isRecorded = context.record.covers(sender.caller)
+    if (isRecorded && context.record.whyNoWrites() !== null) return null
+    const proposal = context.quota.propose(command, { signal: client.gone, timeoutMs: LEADER_WAIT_MS })
+    if (isRecorded) recordWrite(context.record, sender, key, command, proposal)
+    return proposal.then((result) => {
+      if (result.error !== undefined) throw refused(result.error)
+      return { status: 200, headers: JSON_TYPE, body: String(result.ok) }
+    })
   } catch {
     return null
   }

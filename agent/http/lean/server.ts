@@ -1,6 +1,7 @@
 import { STATUS_CODES } from 'node:http'
 import type { Socket } from 'node:net'
 import type { FastifyInstance } from 'fastify'
+import { clientAddress } from '../../process/client-address.ts'
 import type { OpenConnections } from '../base/connection-limit.ts'
 import { answerFor } from '../base/error-answers.ts'
 import { ClientGoneError } from '../base/errors.ts'
@@ -85,18 +86,25 @@ class LeanServer implements LeanHost {
     const { context, connections, counts } = this.#with
     const { socket } = client
     if (connections.isSurplus(socket)) return null
+    const caller = context.access.identify(request.secret, socket)
+    const from = clientAddress(socket)
+    if (context.requestLimits.take(caller, from) > 0) return null
     connections.began(socket)
     let answer: KeyAnswer | null
     try {
-      answer = await answerKey(context, request, body, client)
+      answer = await answerKey(context, request, body, client, { caller, from })
     } catch (error) {
       answer = error instanceof ClientGoneError ? null : this.#failure(request, error)
     }
     connections.answered(socket)
-    if (answer === null) return null
+    if (answer === null) {
+      // The general server counts it again.
+      if (socket.writable) context.requestLimits.giveBack(caller, from)
+      return null
+    }
     const { status, headers, body: text } = answer
     counts.add(ROUTE, request.method, status)
-    const policy = context.access.identify(null, socket).kind === 'open' ? 'allow' : 'deny'
+    const policy = caller.kind === 'open' ? 'allow' : 'deny'
     const own = `x-consul-default-acl-policy: ${policy}\r\n${headers}content-length: ${text.length}\r\n`
     return `HTTP/1.1 ${status} ${STATUS_CODES[status]}\r\n${own}${this.#sharedLines()}${text}`
   }

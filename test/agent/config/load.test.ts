@@ -52,7 +52,7 @@ const CURLY = 'curly quotes (“ ”) are not quotes here; write "'
 const DIAL = 'HOST:PORT or [IPV6]:PORT, port 1-65535'
 const NAME = '1-63 of [A-Za-z0-9._-], starting with a letter or digit'
 const SECTIONS =
-  'node, cluster, data_dir, mesh, http, dns, kv, sessions, checks, log, snapshots, lb, providers, public_dns'
+  'node, cluster, data_dir, mesh, http, audit, limits, tls, dns, kv, sessions, checks, log, snapshots, lb, providers, public_dns'
 const KEY_FILE = 'a file made with `constellation keygen` that only this user or group can read'
 const FACTS: Config['facts'] = {
   publicIpv4: 'auto',
@@ -70,7 +70,10 @@ const NEEDS_KEY =
 /** Bad files and what is said about each. */
 const BAD: readonly (readonly [yaml: string, ...lines: string[]])[] = [
   // Unknown and duplicate keys.
-  ['http:\n  lisen: x', 'F:2: http.lisen: unknown key; did you mean "listen"? allowed: listen, hosts'],
+  [
+    'http:\n  lisen: x',
+    'F:2: http.lisen: unknown key; did you mean "listen"? allowed: listen, hosts, socket',
+  ],
   ['htpp: {}', `F:1: htpp: unknown key; did you mean "http"? allowed: ${SECTIONS}`],
   ['dataDir: /x', `F:1: dataDir: unknown key; did you mean "data_dir"? allowed: ${SECTIONS}`],
   ['data-dir: /x', `F:1: data-dir: unknown key; did you mean "data_dir"? allowed: ${SECTIONS}`],
@@ -102,9 +105,9 @@ const BAD: readonly (readonly [yaml: string, ...lines: string[]])[] = [
   ['- a\n- b', `F:1: a list is not a mapping of settings; allowed: ${SECTIONS}`],
   [
     'http: "127.0.0.1:8500"',
-    'F:1: http: "127.0.0.1:8500" is not a mapping of settings; allowed: listen, hosts',
+    'F:1: http: "127.0.0.1:8500" is not a mapping of settings; allowed: listen, hosts, socket',
   ],
-  ['http: []', 'F:1: http: a list is not a mapping of settings; allowed: listen, hosts'],
+  ['http: []', 'F:1: http: a list is not a mapping of settings; allowed: listen, hosts, socket'],
   [
     'http:\n  listen:\n    host: x',
     `F:3: http.listen: a mapping is not a single value; allowed: ${HOST_PORT}`,
@@ -291,7 +294,7 @@ const BAD: readonly (readonly [yaml: string, ...lines: string[]])[] = [
     'node: { name: "", priority: x }\nhttp: { listn: 1 }',
     `F:1: node.name: "" is empty; allowed: ${NAME}`,
     'F:1: node.priority: "x" is not a whole number; allowed: a whole number 0–1000',
-    'F:2: http.listn: unknown key; did you mean "listen"? allowed: listen, hosts',
+    'F:2: http.listn: unknown key; did you mean "listen"? allowed: listen, hosts, socket',
   ],
   // Not YAML.
   [
@@ -446,6 +449,16 @@ t.test('an empty configuration is one node on loopback', (t) => {
       onDemandMax: 512,
     },
     http: { listen: { host: '127.0.0.1', port: 8500 }, hosts: [] },
+    tls: null,
+    socket: null,
+    audit: {
+      to: 'auto',
+      file: '/srv/state/audit/audit.jsonl',
+      fileBytesMax: 16_777_216,
+      files: 8,
+      whenFull: 'stop_record',
+    },
+    limits: { requestsPerSecond: null, burst: null },
     dns: {
       listen: { host: '127.0.0.1', port: 8600 },
       domain: 'constellation',
@@ -552,6 +565,16 @@ providers: { docker: { socket: "tcp://127.0.0.1:2375", expose_by_default: true, 
       deadLearnerGraceMs: 43_200_000,
     },
     dataDir: join(dir, 'data'),
+    tls: null,
+    socket: null,
+    audit: {
+      to: 'auto',
+      file: join(dir, 'data/audit/audit.jsonl'),
+      fileBytesMax: 16_777_216,
+      files: 8,
+      whenFull: 'stop_record',
+    },
+    limits: { requestsPerSecond: null, burst: null },
     mesh: {
       listen: { host: '0.0.0.0', port: 7946 },
       advertise: { host: 'n1.example.com', port: 7946 },

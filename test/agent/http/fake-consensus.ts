@@ -83,7 +83,9 @@ export class FakeConsensus implements ConsensusClient {
       throw error
     }
     if (this.leader === null) throw noLeader()
-    return this.#apply(command)
+    const result = this.#apply(command)
+    options?.onApplied?.(command, result)
+    return result
   }
 
   async read(consistency: Consistency, options?: CallOptions): Promise<ReadResult> {

@@ -3,11 +3,13 @@ import { connect, type Socket } from 'node:net'
 import type { FastifyInstance } from 'fastify'
 import { pino } from 'pino'
 import { Registry } from 'prom-client'
+import { AuditRecord } from '../../../agent/audit/audit-record.ts'
 import { ClusterEventLog } from '../../../agent/cluster-events/event-log.ts'
 import type { Config } from '../../../agent/config/types.ts'
 import { KnownHosts } from '../../../agent/http/base/known-hosts.ts'
 import type { HttpCollaborators } from '../../../agent/http/collaborators.ts'
 import { buildHttpServer, type HttpLimits } from '../../../agent/http/server.ts'
+import { RequestLimits } from '../../../agent/limits/request-limits.ts'
 import { Backups } from '../../../agent/snapshot/backups.ts'
 import { KeyBackup } from '../../../consensus/forwarding/key-backup.ts'
 import { GossipEvents } from '../../../discovery/events/gossip-events.ts'
@@ -33,6 +35,10 @@ export const CONFIG: Config = {
   dataDir: '/nonexistent',
   mesh: { listen: { host: '127.0.0.1', port: 7946 }, advertise: null, connectionsMax: 128, onDemandMax: 512 },
   http: { listen: { host: '127.0.0.1', port: 0 }, hosts: [] },
+  tls: null,
+  socket: null,
+  audit: { to: 'off', file: '/nowhere/audit.jsonl', fileBytesMax: 4096, files: 2, whenFull: 'stop_record' },
+  limits: { requestsPerSecond: null, burst: null },
   dns: {
     listen: { host: '127.0.0.1', port: 8600 },
     domain: 'constellation',
@@ -109,6 +115,7 @@ export function harness(
       health,
       events,
       keyring: new FakeKeyring(),
+      ...unprotected(metrics),
       publicDns: { ask: async () => ({ node: 'n1', writer: null, zones: [] }) },
       clusterEvents: new ClusterEventLog({ wall: () => 0, log: pino({ level: 'silent' }) }),
       leases: { list: () => [] },
@@ -157,4 +164,25 @@ export async function readAll(socket: Socket): Promise<string> {
   socket.on('data', (chunk: Buffer) => chunks.push(chunk))
   if (!socket.closed) await once(socket, 'close')
   return Buffer.concat(chunks).toString('latin1')
+}
+
+/** No TLS and no record. The clock of the limits runs so fast that nobody reaches them. */
+function unprotected(
+  metrics: Registry,
+): Pick<HttpCollaborators, 'https' | 'record' | 'audit' | 'requestLimits'> {
+  const shared = {
+    now: () => performance.now() * 1e6,
+    wall: Date.now,
+    log: pino({ level: 'silent' }),
+    metrics,
+  }
+  return {
+    https: {
+      authority: null,
+      report: () => ({ source: 'off', address: null, certificate: null, problem: null }),
+    },
+    record: new AuditRecord({ ...CONFIG.audit, node: 'n1' }, { ...shared, stdout: process.stdout }),
+    audit: { search: async () => ({ entries: [], more: false, missing: [] }) },
+    requestLimits: new RequestLimits(CONFIG.limits, shared),
+  }
 }

@@ -18,6 +18,7 @@ const PURPOSES: Readonly<Record<(typeof CLUSTER_KEYS)[number], string>> = {
   'constellation/lease/': 'leases; `constellation drain` gives those of a node to others',
   'constellation/public-dns/': 'what the cluster wrote into DNS zones; `constellation dns` changes it',
   'constellation/restart/': 'the latest restarts of containers; each is forgotten by itself',
+  'constellation/tls-authority': 'the certificate authority; `constellation tls rotate` replaces it',
   'constellation/traefik/service/':
     'the routes of services that are gone; `constellation kv delete` forgets one at a time',
 }

@@ -51,7 +51,7 @@ export function addSnapshotRoutes(routes: RouteTable, context: HttpContext): voi
     handler: async (request, reply) => {
       try {
         const signal = clientSignal(reply)
-        await streamBody(request, (body) => backups.restore(body, signal))
+        await streamBody(request, (body) => backups.restore(body, signal, request.trail?.applied))
       } catch (error) {
         throw error instanceof ArchiveError ? refused(error.message) : error
       }

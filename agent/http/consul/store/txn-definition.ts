@@ -1,5 +1,6 @@
 import type { FastifyRequest } from 'fastify'
 import type { ByteKey, KvOperation } from '../../../../consensus/client.ts'
+import { keyToText } from '../../../../consensus/client.ts'
 import { bodyJsonExact } from '../../base/body.ts'
 import { badRequest, HttpError } from '../../base/errors.ts'
 import { Fields } from '../../base/fields.ts'
@@ -72,6 +73,14 @@ function plainSet(item: { readonly KV?: Readonly<Record<string, unknown>> } | nu
   }
   const key = textKey(Key)
   return whyNotWritten(key) === null ? { verb: 'set', key, value: base64(Value), flags: 0n } : null
+}
+
+/** An operation for the audit record, without its value; nothing for one that is impossible. */
+export function describeOperation(operation: ParsedOperation): readonly string[] {
+  if ('what' in operation) return []
+  return [
+    `${operation.verb} ${'kind' in operation ? `${operation.kind} ${operation.node}` : keyToText(operation.key)}`,
+  ]
 }
 
 function parseOperation(item: Fields, at: number): ParsedOperation {

@@ -14,7 +14,7 @@ import { neededForOperation } from '../catalog/declaration-permissions.ts'
 import { settle } from '../catalog/declarations.ts'
 import { TransactionRequestSchema, TransactionSchema, WRITE_ERRORS } from '../schemas.ts'
 import { type CatalogOperation, CatalogPlan, describeFailure } from './txn-catalog.ts'
-import { isReadOnly, parseTransaction } from './txn-definition.ts'
+import { describeOperation, isReadOnly, parseTransaction } from './txn-definition.ts'
 import { sparing } from './user-trees.ts'
 
 type AskedOperation = KvOperation | CatalogOperation
@@ -49,6 +49,10 @@ async function transact(
   reply: FastifyReply,
 ): Promise<FastifyReply> {
   const parsed = parseTransaction(request, context.config.kv)
+  request.trail?.transact(
+    parsed.flatMap(describeOperation),
+    !isReadOnly(parsed.filter((each) => 'verb' in each)),
+  )
   const mistakes = parsed.flatMap((operation, at) =>
     'what' in operation ? [{ operation: at, what: operation.what }] : [],
   )
@@ -163,6 +167,7 @@ function send(
       Errors: null,
     })
   }
+  if (errors.some(({ what }) => what.startsWith('Permission denied'))) request.trail?.deny()
   const Errors = errors.map(({ operation, what }) => ({ OpIndex: operation, What: what }))
   return sendJson(request, reply.code(409), { Results: null, Errors })
 }

@@ -1,0 +1,58 @@
+import { Command } from 'commander'
+import {
+  type ClientOptions,
+  clientCommand,
+  connect,
+  examplesText,
+  printBody,
+  record,
+} from '../client-command.ts'
+import { CliError } from '../errors.ts'
+import type { CliIo } from '../io.ts'
+import { cell } from '../table.ts'
+
+const SAVE_ROOT = 'constellation tls ca > /etc/traefik/constellation-ca.pem'
+
+/** `constellation tls`: the certificate of a node, and the authority of the cluster. */
+export function tlsCommand(io: CliIo): Command {
+  const status = clientCommand('status', 'Show the certificate that the agent serves.', [
+    'constellation tls status',
+  ])
+    .option('--json', 'print the answer of the API')
+    .action((options: ClientOptions) => showStatus(io, options))
+  const ca = clientCommand('ca', 'Print the root certificate of the cluster, for clients to trust.', [
+    SAVE_ROOT,
+  ]).action(async (options: ClientOptions) =>
+    printBody(io, await (await connect(options, io)).expect('/api/v1/tls/ca')),
+  )
+  const rotate = clientCommand('rotate', 'Replace the authority of the cluster, and print the new root.', [
+    'constellation tls rotate --force > ca.pem',
+  ])
+    .option('--force', 'accept that clients cannot connect until they have the new root')
+    .action(async (options: ClientOptions & { readonly force?: boolean }) => {
+      if (options.force !== true) {
+        throw new CliError(
+          'CLI_USAGE',
+          'clients cannot connect until they have the new root; add --force to go on',
+        )
+      }
+      printBody(io, await (await connect(options, io)).expect('/api/v1/tls/rotate', { method: 'PUT' }))
+    })
+  return new Command('tls')
+    .description('Certificates of the HTTP API.')
+    .addHelpText('after', examplesText(['constellation tls status', SAVE_ROOT]))
+    .addCommand(status)
+    .addCommand(ca)
+    .addCommand(rotate)
+}
+
+async function showStatus(io: CliIo, options: ClientOptions): Promise<void> {
+  const api = await connect(options, io)
+  const body = await api.expect('/api/v1/tls')
+  if (options.json === true) return printBody(io, body)
+  const { source, address, certificate, problem } = record(api.parse(body))
+  if (source === 'off') return io.print('TLS is off on this node; tls.auto or tls.cert_file switches it on')
+  const { subject, issuer, names, notAfter: expires, fingerprint } = record(certificate)
+  const rows = Object.entries({ address, source, subject, issuer, names, expires, fingerprint, problem })
+  io.print(rows.filter(([, value]) => value).map(([name, value]) => `${name.padEnd(13)}${cell(value)}`))
+}

@@ -1,0 +1,38 @@
+/** What can be wrong with HTTPS and the audit record. */
+export const PROTECTION_CODES = {
+  'certificate-expiring': {
+    check: 'tls',
+    severity: 'warn',
+    meaning:
+      'The certificate of the HTTP API has less than 14 days and less than a quarter of its lifetime left.',
+    remedy: 'Renew the files of `tls.cert_file` and `tls.key_file`. The agent reads them without a restart.',
+  },
+  'certificate-invalid': {
+    check: 'tls',
+    severity: 'fail',
+    meaning: 'The certificate of the HTTP API has expired or is not valid yet, so clients refuse it.',
+    remedy: 'Check the clock, and renew the files of `tls.cert_file` and `tls.key_file`.',
+  },
+  'certificate-unreadable': {
+    check: 'tls',
+    severity: 'warn',
+    meaning:
+      'A file of the settings below `tls` has changed and cannot be used. The agent goes on with the old content.',
+    remedy: 'Repair the file now, because the agent would not start with it.',
+  },
+  'certificate-missing': {
+    check: 'tls',
+    severity: 'fail',
+    meaning: 'The node has no certificate, so its HTTPS port closes every connection.',
+    remedy: '`constellation tls status` on that host says why.',
+    dependsOn: ['no-quorum'],
+  },
+  'audit-stopped': {
+    check: 'audit',
+    severity: 'fail',
+    meaning:
+      'The audit record cannot be written. The node refuses writes or drops lines, as `audit.when_full` says.',
+    remedy:
+      'Make room on the disk of `audit.file`, and check that the agent may write there. The record resumes by itself.',
+  },
+} as const

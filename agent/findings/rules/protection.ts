@@ -1,0 +1,49 @@
+import type { AuditConfig } from '../../config/types.ts'
+import type { HttpsReport } from '../../tls/https.ts'
+import { type Finding, finding } from '../finding.ts'
+
+const WARNING_MS = 14 * 24 * 3_600_000
+
+/** What is wrong with the certificate of a node. `now` is in milliseconds since 1970. */
+export function certificateFindings(
+  node: string,
+  { source, certificate, problem }: HttpsReport,
+  now: number,
+): readonly Finding[] {
+  if (source === 'off') return []
+  if (certificate === null)
+    return [finding('certificate-missing', { node, seen: `${node} has no certificate: ${problem}` })]
+  const found =
+    problem === null ? [] : [finding('certificate-unreadable', { node, seen: `on ${node}, ${problem}` })]
+  const { notBefore, notAfter } = certificate
+  const [from, to] = [Date.parse(notBefore), Date.parse(notAfter)]
+  if (now < from || now > to) {
+    found.push(
+      finding('certificate-invalid', {
+        node,
+        seen: `the certificate of ${node} is valid only from ${notBefore} to ${notAfter}`,
+      }),
+    )
+  } else if (source === 'files' && to - now < Math.min(WARNING_MS, (to - from) / 4)) {
+    found.push(
+      finding('certificate-expiring', { node, seen: `the certificate of ${node} expires at ${notAfter}` }),
+    )
+  }
+  return found
+}
+
+/** What is wrong with the audit record of a node, which cannot be written because of `problem`. */
+export function auditFindings(
+  node: string,
+  { file, whenFull }: AuditConfig,
+  problem: string | null,
+): readonly Finding[] {
+  if (problem === null) return []
+  const effect = whenFull === 'stop_writes' ? 'refuses writes' : 'takes writes without a record'
+  return [
+    finding('audit-stopped', {
+      node,
+      seen: `${node} ${effect}, because ${file} cannot be written: ${problem}`,
+    }),
+  ]
+}

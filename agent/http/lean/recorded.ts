@@ -1,0 +1,38 @@
+import { type ByteKey, type Command, type CommandResult, keyToText } from '../../../consensus/client.ts'
+import type { Caller } from '../../access/caller.ts'
+import type { AuditRecord } from '../../audit/audit-record.ts'
+import { outcomeOf } from '../../audit/outcome.ts'
+import { answerFor } from '../base/error-answers.ts'
+
+/** Who sent a request, and from which address. */
+export interface Sender {
+  readonly caller: Caller
+  readonly from: string
+}
+
+/** Adds the write of one key to the record when its proposal ends, before anybody who waits for it later. */
+export function recordWrite(
+  record: AuditRecord,
+  { caller, from }: Sender,
+  key: ByteKey,
+  { type }: Command,
+  proposal: Promise<CommandResult>,
+): void {
+  const add = (status: number, result?: CommandResult, code?: string): void =>
+    record.add(caller, from, {
+      kind: 'write',
+      method: 'PUT',
+      path: `/v1/kv/${keyToText(key)}`,
+      command: result && type,
+      status,
+      outcome: outcomeOf(status, result, code),
+      index: result?.index ?? null,
+    })
+  proposal.then(
+    (result) => add(result.error === undefined ? 200 : 500, result),
+    (error) => {
+      const { status, code } = answerFor(error)
+      add(status, undefined, code)
+    },
+  )
+}

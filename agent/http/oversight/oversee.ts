@@ -1,0 +1,65 @@
+import type { FastifyInstance, FastifyReply } from 'fastify'
+import type { AuditRecord } from '../../audit/audit-record.ts'
+import { LOGIN_DELAY_MS_MAX, type RequestLimits } from '../../limits/request-limits.ts'
+import { clientAddress } from '../../process/client-address.ts'
+import { HttpError } from '../base/errors.ts'
+import { callerOf } from '../base/permissions.ts'
+import { Trail } from './trail.ts'
+
+/** Load balancers would take a refusal of these for a dead node. */
+const UNLIMITED: readonly (string | undefined)[] = ['/healthz', '/readyz']
+const SWITCHES_ON: readonly (string | undefined)[] = ['/v1/acl/bootstrap', '/api/v1/access/enable']
+
+/** Records requests, and refuses writes that must not go unrecorded. Call it before any other hook that refuses. */
+export function recordRequests(app: FastifyInstance, record: AuditRecord): void {
+  app.decorateRequest('trail', null)
+  app.addHook('onRequest', (request, _reply, done) => {
+    // The caller is noted now, because a request may delete its own token or switch access control off.
+    const caller = callerOf(request)
+    if (record.covers(caller, request.method === 'PUT' && SWITCHES_ON.includes(request.routeOptions.url)))
+      request.trail = new Trail(request, caller, record)
+    done()
+  })
+  app.addHook('preHandler', (request, _reply, done) => {
+    request.trail?.begin()
+    done()
+  })
+  app.addHook('onError', (request, _reply, error, done) => {
+    request.trail?.failed(error)
+    done()
+  })
+  app.addHook('onSend', (request, reply, _payload, done) => {
+    request.trail?.end(reply.statusCode)
+    request.trail = null
+    done()
+  })
+}
+
+/** Answers 429 to callers that send too much, and holds failed logins back. Call it before permissions are enforced. */
+export function limitRequests(app: FastifyInstance, limits: RequestLimits): void {
+  app.addHook('onRequest', (request, reply, done) => {
+    const caller = request.trail?.caller ?? callerOf(request)
+    const from = clientAddress(request.raw.socket)
+    const isFailedLogin = caller.kind === 'unknown'
+    const waitMs = isFailedLogin ? limits.failLogin(from) : limits.take(caller, from)
+    if (waitMs === 0 || UNLIMITED.includes(request.routeOptions.url)) return done()
+    if (isFailedLogin && waitMs <= LOGIN_DELAY_MS_MAX) {
+      // Later hooks would wait for the end of a connection that has already ended.
+      const goOn = () =>
+        done(reply.raw.destroyed ? new HttpError('HTTP_FORBIDDEN', 403, 'ACL not found') : undefined)
+      return void setTimeout(goOn, waitMs)
+    }
+    if (!limits.refuse(caller, from)) request.trail = null
+    done(tooMany(reply, isFailedLogin ? 'failed logins' : 'requests', waitMs))
+  })
+}
+
+function tooMany(reply: FastifyReply, what: string, waitMs: number): HttpError {
+  const seconds = Math.ceil(waitMs / 1000)
+  reply.header('retry-after', String(seconds))
+  return new HttpError(
+    'HTTP_RATE_LIMITED',
+    429,
+    `rate limit exceeded: too many ${what}, try again in ${seconds} s`,
+  )
+}

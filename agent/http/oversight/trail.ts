@@ -1,0 +1,111 @@
+import type { FastifyRequest } from 'fastify'
+import type { Command, CommandResult } from '../../../consensus/client.ts'
+import type { Caller } from '../../access/caller.ts'
+import type { AuditRecord } from '../../audit/audit-record.ts'
+import type { Deed } from '../../audit/entry.ts'
+import { outcomeOf } from '../../audit/outcome.ts'
+import { clientAddress } from '../../process/client-address.ts'
+import { answerFor, type ErrorAnswer } from '../base/error-answers.ts'
+import { HttpError } from '../base/errors.ts'
+import { namesInBody, namesInCommand, recordedPath } from './names.ts'
+
+declare module 'fastify' {
+  interface FastifyRequest {
+    /** Null unless the record covers this request. */
+    trail: Trail | null
+  }
+}
+
+const RIGHTS = /^\/(v1\/(acl|agent\/token|operator\/keyring)|api\/v1\/(access|keyring|tls|invit))/
+/** A renewal changes nothing that is stored. A transaction tells by itself whether it writes. */
+const NO_WRITE = /^\/v1\/(session\/renew\/|txn$)/
+const HANDS_OUT_SECRETS: readonly string[] = ['/v1/snapshot', '/v1/operator/keyring']
+
+/** Collects what the audit record says about one request, and adds the line when it is answered. */
+export class Trail {
+  readonly caller: Caller
+  readonly #request: FastifyRequest
+  readonly #record: AuditRecord
+  readonly #from: string
+  #isWrite: boolean
+  #isDenied = false
+  #names: readonly string[] | undefined
+  #applied: { readonly command: Command; readonly result: CommandResult } | undefined
+  #failure: ErrorAnswer | undefined
+
+  constructor(request: FastifyRequest, caller: Caller, record: AuditRecord) {
+    this.caller = caller
+    this.#request = request
+    this.#record = record
+    this.#from = clientAddress(request.raw.socket)
+    this.#isWrite = isWrite(request)
+  }
+
+  /** The handler is about to act. @throws HttpError 503 for a write that could not be recorded */
+  begin(): void {
+    const why = this.#isWrite ? this.#record.whyNoWrites() : null
+    if (why === null) return
+    // These refusals would use up the room that is kept for the writes under way.
+    this.#request.trail = null
+    throw new HttpError(
+      'HTTP_UNAVAILABLE',
+      503,
+      `This node takes no writes while its audit record cannot be written: ${why}`,
+    )
+  }
+
+  /** A transaction with these operations is about to be carried out. @throws as `begin` */
+  transact(operations: readonly string[], isWrite: boolean): void {
+    this.#names = operations
+    this.#isWrite = isWrite
+    this.begin()
+  }
+
+  /** The request is denied, with another status than 403. */
+  deny(): void {
+    this.#isDenied = true
+  }
+
+  /** A command of this request has been applied. */
+  readonly applied = (command: Command, result: CommandResult): void => {
+    this.#applied = { command, result }
+    this.#isWrite = true
+  }
+
+  failed(error: unknown): void {
+    this.#failure = answerFor(error)
+  }
+
+  /** Adds the line, unless this was an ordinary read. */
+  end(sentStatus: number): void {
+    const request = this.#request
+    const { command, result } = this.#applied ?? {}
+    // The reply to a client that has gone does not get the status of its failure.
+    const status = this.#failure?.status ?? sentStatus
+    const outcome = this.#isDenied ? 'denied' : outcomeOf(status, result, this.#failure?.code)
+    const isRefused = outcome === 'denied' || outcome === 'limited'
+    if (!this.#isWrite && !isRefused && !HANDS_OUT_SECRETS.includes(request.routeOptions.url ?? '')) return
+    this.#record.add(this.caller, this.#from, {
+      kind: this.#kind(),
+      method: request.method,
+      path: recordedPath(request, outcome === 'ok'),
+      command: command?.type,
+      names: this.#names ?? namesInBody(request) ?? namesInCommand(request, command),
+      status,
+      outcome,
+      index: result?.index ?? null,
+    })
+  }
+
+  #kind(): Deed['kind'] {
+    if (!this.#isWrite) return 'read'
+    return RIGHTS.test(this.#request.routeOptions.url ?? '') ? 'rights' : 'write'
+  }
+}
+
+function isWrite({ method, routeOptions: { url, config, schema } }: FastifyRequest): boolean {
+  if (url === undefined || schema?.hide === true || NO_WRITE.test(url)) return false
+  if (method !== 'GET' && method !== 'HEAD') return config.permission?.endsWith(':read') !== true
+  // Old clients change services and checks with GET.
+  return url.startsWith('/v1/agent/') && config.permission?.endsWith(':write') === true
+}

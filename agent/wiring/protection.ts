@@ -1,0 +1,56 @@
+import type { Logger } from 'pino'
+import type { Registry } from 'prom-client'
+import { systemClock } from '../../consensus/clock.ts'
+import { AuditRecord } from '../audit/audit-record.ts'
+import { ClusterAudit } from '../audit/cluster-audit.ts'
+import type { Config } from '../config/types.ts'
+import { auditFindings, certificateFindings } from '../findings/rules/protection.ts'
+import type { FindingSource } from '../findings/source.ts'
+import { RequestLimits } from '../limits/request-limits.ts'
+import { Https } from '../tls/https.ts'
+import type { Decisions } from './decisions.ts'
+import type { Facts } from './facts.ts'
+
+/** What protects the HTTP API beside access control. */
+export interface Protection {
+  readonly https: Https
+  readonly record: AuditRecord
+  readonly audit: ClusterAudit
+  readonly requestLimits: RequestLimits
+}
+
+/** Builds HTTPS, the audit record and the limits. */
+export function composeProtection(
+  config: Config,
+  { ring, reports, membership }: Facts,
+  { consensus: { client } }: Decisions,
+  { logger, metrics }: { readonly logger: (part: string) => Logger; readonly metrics: Registry },
+): Protection {
+  const shared = { now: systemClock.now, wall: systemClock.wall, metrics }
+  const record = new AuditRecord(
+    { ...config.audit, node: config.node.name },
+    { ...shared, stdout: process.stdout, log: logger('audit') },
+  )
+  return {
+    https: new Https(config, { ...shared, client, ring, log: logger('tls') }),
+    record,
+    audit: new ClusterAudit({ record, reports, membership }),
+    requestLimits: new RequestLimits(config.limits, shared),
+  }
+}
+
+/** The findings about them. */
+export function protectionFindings({ node, audit }: Config, { https, record }: Protection): FindingSource {
+  return {
+    find: () => [
+      ...certificateFindings(node.name, https.report(), systemClock.wall()),
+      ...auditFindings(node.name, audit, record.problem()),
+    ],
+    summaries() {
+      const { certificate } = https.report()
+      return certificate === null
+        ? []
+        : [{ check: 'tls', status: 'ok', message: `the certificate is valid until ${certificate.notAfter}` }]
+    },
+  }
+}
