@@ -208,6 +208,7 @@ export class Agent {
       },
     )
     await parts.start('session checks', invalidation)
+    await parts.start('turns to reboot', surface.turns)
     await this.#startSnapshots(surface)
     this.#watchReadiness(decisions, surface)
   }

@@ -1,6 +1,7 @@
 import { isAgentSession } from './leases/session-names.ts'
 import type { AutopilotConfig, AutopilotEntry } from './members/autopilot.ts'
 import { supersedes } from './members/cluster-id.ts'
+import { cordonCommand, uncordonCommand } from './members/cordon.ts'
 import type { LeaderReport } from './members/server-health.ts'
 import {
   AUTHORITY_KEY,
@@ -12,6 +13,7 @@ import {
   INVITATION_PREFIX,
   keyToText,
   LEASE_PREFIX,
+  REBOOT_PREFIX,
   RESTART_PREFIX,
   ROUTES_PREFIX,
   textToKey,
@@ -42,6 +44,7 @@ export {
   CATALOG_PREFIX,
   CLUSTER_KEYS,
   clusterKeyOf,
+  cordonCommand,
   DNS_PREFIX,
   growthAtWorst,
   growthBy,
@@ -49,10 +52,12 @@ export {
   isAgentSession,
   keyToText,
   LEASE_PREFIX,
+  REBOOT_PREFIX,
   RESTART_PREFIX,
   ROUTES_PREFIX,
   supersedes,
   textToKey,
+  uncordonCommand,
 }
 
 /**

@@ -66,6 +66,7 @@ program=$prefix/bin/constellation
 target=$root$program
 etc=$root/etc/constellation
 unit=$root/etc/systemd/system/constellation.service
+reboot_unit=$root/etc/systemd/system/constellation-reboot
 dropin=$unit.d/floating-address.conf
 sysusers=$root/etc/sysusers.d/constellation.conf
 tmpfiles=$root/etc/tmpfiles.d/constellation.conf
@@ -86,9 +87,12 @@ exists() { [[ -e $1 || -L $1 ]]; }
 install_files() {
   put 0755 "$binary" "$target"
   mkdir -p "$(dirname "$unit")"
-  sed "s#^ExecStart=/usr/local/bin/constellation #ExecStart=$program #" "$here/systemd/constellation.service" >"$unit.new"
-  chmod 0644 "$unit.new"
-  mv -f "$unit.new" "$unit"
+  local each
+  for each in "$unit" "$reboot_unit".{service,timer}; do
+    sed "s#^ExecStart=/usr/local/bin/constellation #ExecStart=$program #" "$here/systemd/${each##*/}" >"$each.new"
+    chmod 0644 "$each.new"
+    mv -f "$each.new" "$each"
+  done
   if [[ $floating == yes ]]; then put 0644 "$here/systemd/floating-address.conf" "$dropin"; fi
   put 0644 "$here/systemd/constellation.sysusers" "$sysusers"
   put 0644 "$here/systemd/constellation.tmpfiles" "$tmpfiles"
@@ -158,10 +162,13 @@ start_service() {
 }
 
 uninstall() {
+  if systemd_runs && [[ -e $reboot_unit.timer ]]; then
+    systemctl disable --quiet --now constellation-reboot.{timer,service} || fail 'the timer could not be stopped'
+  fi
   if systemd_runs && [[ -e $unit ]]; then
     systemctl disable --quiet --now constellation.service || fail 'the service could not be stopped'
   fi
-  rm -f "$unit" "$dropin" "$sysusers" "$tmpfiles" "$target"
+  rm -f "$unit" "$reboot_unit".{service,timer} "$dropin" "$sysusers" "$tmpfiles" "$target"
   if systemd_runs; then systemctl daemon-reload; fi
   say "removed; kept are $etc, $root/var/lib/constellation and the user constellation"
 }

@@ -28,6 +28,7 @@ import { maintCommand } from './commands/maint.ts'
 import { manCommand } from './commands/man.ts'
 import { membersCommand } from './commands/members.ts'
 import { raftCommand } from './commands/raft.ts'
+import { rebootCommand } from './commands/reboot.ts'
 import { resolveCommand } from './commands/resolve.ts'
 import { rttCommand } from './commands/rtt.ts'
 import { servicesCommand } from './commands/services.ts'
@@ -87,6 +88,7 @@ function buildProgram(io: CliIo): Command {
     .addCommand(cordonCommand(io))
     .addCommand(uncordonCommand(io))
     .addCommand(drainCommand(io))
+    .addCommand(rebootCommand(io))
     .addCommand(eventsCommand(io))
     .addCommand(eventCommand(io))
     .addCommand(watchCommand(io))

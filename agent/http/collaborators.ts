@@ -19,6 +19,7 @@ import type { Config } from '../config/types.ts'
 import type { Findings } from '../findings/findings.ts'
 import type { RequestLimits } from '../limits/request-limits.ts'
 import type { PeerNames } from '../peer-names/peer-names.ts'
+import type { RebootTurns } from '../reboot/turns.ts'
 import type { Backups } from '../snapshot/backups.ts'
 import type { LogFeed } from '../telemetry/log-feed.ts'
 import type { Https } from '../tls/https.ts'
@@ -102,6 +103,7 @@ export interface HttpCollaborators {
   /** What happened in the cluster, as this node saw it. */
   readonly clusterEvents: Pick<ClusterEventLog, 'sequence' | 'after' | 'latest' | 'onEvent'>
   readonly leases: { list(): readonly LeaseInfo[] }
+  readonly turns: Pick<RebootTurns, 'state' | 'order'>
   readonly leaseMoves: {
     /** Passes a lease to the node of this name, or with null to any other. @throws ConsensusError */
     move(name: string, to: string | null, options: CallOptions): Promise<LeaseInfo>

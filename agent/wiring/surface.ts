@@ -19,6 +19,7 @@ import type { DescriptorShares } from '../process/descriptors.ts'
 import { Entrances } from '../process/entrances.ts'
 import { isMachineName } from '../process/machine-names.ts'
 import { AgentReadiness } from '../readiness.ts'
+import type { RebootTurns } from '../reboot/turns.ts'
 import { Backups } from '../snapshot/backups.ts'
 import { BackupMetrics } from '../snapshot/metrics.ts'
 import type { LogFeed } from '../telemetry/log-feed.ts'
@@ -32,6 +33,7 @@ import { joinThrough } from './join.ts'
 import { composeKeyring } from './keyring.ts'
 import { composeProtection, type Protection, protectionFindings } from './protection.ts'
 import { composePublicDns, type PublicDnsParts } from './public-dns.ts'
+import { composeTurns } from './reboot.ts'
 import { allLeases } from './run-once-leases.ts'
 
 /**
@@ -51,6 +53,7 @@ export interface Surface {
   readonly clusterEvents: ClusterEventLog
   readonly eventSource: ClusterEventSource
   readonly protection: Protection
+  readonly turns: RebootTurns
   readonly docker: DockerParts
   readonly publicDns: PublicDnsParts
   /** Under which names `http` answers. */
@@ -97,7 +100,7 @@ export function composeSurface(
     now,
   })
   const clusterEvents = new ClusterEventLog({ wall, log: logger('events') })
-  const parts: Omit<Surface, 'http' | 'findings'> = {
+  const parts: Omit<Surface, 'http' | 'findings' | 'turns'> = {
     keyring: composeKeyring(facts, { client, log: logger('keyring') }),
     declared,
     peerNames: new PeerNames(config, { client, membership, log }),
@@ -132,7 +135,8 @@ export function composeSurface(
       { catalog: store, complete: () => readiness.complete, log: logger('dns'), metrics },
     ),
   }
-  const shown = { ...parts, findings: composeFindings(config, facts, decisions, parts) }
+  const turns = composeTurns(config, facts, decisions, parts, logger('reboot'))
+  const shown = { ...parts, turns, findings: composeFindings(config, facts, decisions, parts) }
   shown.findings.add(protectionFindings(config, parts.protection))
   return { ...shown, http: composeHttp(config, facts, decisions, shown, collaborators) }
 }
@@ -185,6 +189,7 @@ function composeHttp(
       leaseMoves: { move: moveLease, history: () => leases.history() },
       traefik,
       docker: docker.report,
+      turns: surface.turns,
       publicDns: surface.publicDns.orders,
       files,
       dnsAddress: () => (surface.dns.isListening ? formatHostPort(surface.dns.address()) : null),

@@ -2,13 +2,17 @@ import { CORDON_PREFIX, keyToText, textToKey } from '../state/keys.ts'
 import type { Command, StateView } from '../state/types.ts'
 
 /** The command that cordons or drains a node. The name is stored for people who read the key. */
-export function cordonCommand(id: string, name: string, drain: boolean): Command {
+export function cordonCommand(
+  id: string,
+  name: string,
+  drain: boolean,
+): Extract<Command, { type: 'kv.set' }> {
   const value = new TextEncoder().encode(JSON.stringify(drain ? { name, drain } : { name }))
   return { type: 'kv.set', key: textToKey(CORDON_PREFIX + id), value, flags: 0n }
 }
 
 /** The command that lifts the cordon of a node and ends its drain. */
-export function uncordonCommand(id: string): Command {
+export function uncordonCommand(id: string): Extract<Command, { type: 'kv.delete' }> {
   return { type: 'kv.delete', key: textToKey(CORDON_PREFIX + id) }
 }
 

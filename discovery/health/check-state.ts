@@ -26,6 +26,7 @@ export class CheckState {
   #status: CheckStatus
   #output: string
   #live = false
+  #hasResult = false
   #writtenAtMs = Number.NEGATIVE_INFINITY
   /** Timer to write an output that changed without the status. */
   #outputTimer: Timer | null = null
@@ -40,6 +41,11 @@ export class CheckState {
 
   get status(): CheckStatus {
     return this.#status
+  }
+
+  /** False while the status is the initial one, or comes from an earlier definition or an earlier run of the agent. */
+  get hasResult(): boolean {
+    return this.#hasResult
   }
 
   /** The newest output. The catalogue may show an older one for up to a minute. */
@@ -66,6 +72,7 @@ export class CheckState {
 
   /** Takes a result: writes a new status at once, a new output when the last write is a minute old. */
   apply(result: ProbeResult): void {
+    this.#hasResult = true
     const output = cutOutput(result.output, this.definition.outputMax)
     const changed = result.status !== this.#status
     if (!changed && output === this.#output) return

@@ -147,6 +147,11 @@ export class CheckRunner implements HealthRunner {
     return [...this.#entries.values()].map(({ state }) => state.definition)
   }
 
+  /** The checks that have had no result since they were put, or since the agent started. */
+  withoutResult(): readonly CheckDefinition[] {
+    return [...this.#entries.values()].flatMap(({ state }) => (state.hasResult ? [] : [state.definition]))
+  }
+
   report(id: string, status: CheckStatus, output: string): 'ok' | 'unknown' | 'not-ttl' {
     const entry = this.#entries.get(id)
     if (entry === undefined) return 'unknown'

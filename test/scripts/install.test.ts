@@ -61,6 +61,18 @@ t.test('the right for a floating address is given on request, and lasts until th
   t.strictSame(granted, [false, true, true, false])
 })
 
+t.test('the timer for reboots is installed for the same executable, and removed again', async (t) => {
+  const { install, read, path } = host(t)
+  install('--prefix', '/opt/c')
+  t.match(
+    read('etc/systemd/system/constellation-reboot.service'),
+    /^ExecStart=\/opt\/c\/bin\/constellation reboot /m,
+  )
+  t.match(read('etc/systemd/system/constellation-reboot.timer'), /^OnCalendar=/m)
+  install('--prefix', '/opt/c', '--uninstall')
+  t.strictSame(readdirSync(path('etc/systemd/system')), [])
+})
+
 t.test('installs everything, closed to other users', async (t) => {
   const { install, read, mode, path } = host(t)
   const done = install()

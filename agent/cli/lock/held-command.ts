@@ -23,6 +23,19 @@ export function signalExitCode(signal: NodeJS.Signals): number {
   return EXIT_SIGNAL_BASE + constants.signals[signal]
 }
 
+/** Resolves when a child that was just spawned has ended, or could not be started. */
+export function endOf(child: ChildProcess): Promise<CommandEnd> {
+  return new Promise((resolve) => {
+    child.once('error', (error: NodeJS.ErrnoException) => {
+      const exitCode = error.code === 'ENOENT' ? EXIT_NOT_FOUND : EXIT_NOT_EXECUTABLE
+      resolve({ exitCode, failure: `cannot run ${child.spawnfile}: ${error.message}` })
+    })
+    child.once('exit', (code, signal) => {
+      resolve({ exitCode: signal === null ? (code ?? 1) : signalExitCode(signal), failure: null })
+    })
+  })
+}
+
 /**
  * A command in its own process group, so that everything it has started can be ended with it. It shares the input and output
  * of this process.
@@ -37,15 +50,7 @@ export class HeldCommand {
     const [program = '', ...args] = command
     this.#clock = clock
     this.#child = spawn(program, args, { stdio: 'inherit', env: { ...env }, detached: true })
-    this.ended = new Promise((resolve) => {
-      this.#child.once('error', (error: NodeJS.ErrnoException) => {
-        const exitCode = error.code === 'ENOENT' ? EXIT_NOT_FOUND : EXIT_NOT_EXECUTABLE
-        resolve({ exitCode, failure: `cannot run ${program}: ${error.message}` })
-      })
-      this.#child.once('exit', (code, signal) => {
-        resolve({ exitCode: signal === null ? (code ?? 1) : signalExitCode(signal), failure: null })
-      })
-    })
+    this.ended = endOf(this.#child)
   }
 
   /** The process group; null if the command could not be started. */

@@ -18,6 +18,7 @@ import { addNodeOperations } from './node-operations.ts'
 import { NodesSchema, nodesJson } from './nodes.ts'
 import { RaftSchema, raftJson } from './raft.ts'
 import { addRaftOperations } from './raft-operations.ts'
+import { addRebootRoutes } from './reboot.ts'
 import { ServicesSchema, servicesJson } from './services.ts'
 import { StatusSchema, statusJson } from './status.ts'
 import { addTlsRoutes } from './tls.ts'
@@ -77,6 +78,7 @@ export function addApiRoutes(routes: RouteTable, context: HttpContext): void {
   for (const view of views) addView(routes, view)
   addFindingRoutes(routes, context)
   addNodeOperations(routes, context)
+  addRebootRoutes(routes, context)
   addLeaseOperations(routes, context)
   addRaftOperations(routes, context)
   addTraefikRoutes(routes, context)

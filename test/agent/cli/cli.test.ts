@@ -19,6 +19,7 @@ const COMMANDS = [
   ['force-leave'],
   ['cordon'],
   ['uncordon'],
+  ['reboot'],
   ['kv'],
   ['kv', 'get'],
   ['kv', 'put'],

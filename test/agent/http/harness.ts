@@ -73,6 +73,17 @@ export const CONFIG: Config = {
   file: null,
 }
 
+const NO_TURN = {
+  node: 'n1',
+  holder: null,
+  phase: null,
+  waitingFor: [],
+  cordoned: false,
+  neededForWrites: false,
+  bootId: null,
+  pauseMs: 0,
+}
+
 /** A server over fakes, and the fakes. */
 export interface Harness {
   readonly app: FastifyInstance
@@ -119,6 +130,7 @@ export function harness(
       publicDns: { ask: async () => ({ node: 'n1', writer: null, zones: [] }) },
       clusterEvents: new ClusterEventLog({ wall: () => 0, log: pino({ level: 'silent' }) }),
       leases: { list: () => [] },
+      turns: { state: async () => NO_TURN, order: async () => NO_TURN },
       leaseMoves: { move: () => Promise.reject(new Error('there is no lease')), history: async () => [] },
       traefik: null,
       readiness: {

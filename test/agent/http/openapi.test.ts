@@ -168,6 +168,8 @@ t.test('every route is described, with its permission', async (t) => {
     'PUT /api/v1/nodes/*/cordon',
     'PUT /api/v1/nodes/*/drain',
     'PUT /api/v1/nodes/*/uncordon',
+    'GET /api/v1/reboot',
+    'PUT /api/v1/reboot',
     'PUT /api/v1/raft/transfer',
     'PUT /api/v1/raft/peers/*',
     'DELETE /api/v1/raft/peers/*',

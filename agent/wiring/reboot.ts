@@ -1,0 +1,39 @@
+import type { Logger } from 'pino'
+import type { Config } from '../config/types.ts'
+import type { PeerNames } from '../peer-names/peer-names.ts'
+import type { AgentReadiness } from '../readiness.ts'
+import { bootIdOf } from '../reboot/boot-id.ts'
+import { TurnConditions } from '../reboot/conditions.ts'
+import { RebootTurns } from '../reboot/turns.ts'
+import type { Decisions } from './decisions.ts'
+import type { DockerParts } from './docker.ts'
+import type { Facts } from './facts.ts'
+
+/** Two polls of a Traefik with its default interval. */
+const PROXY_PAUSE_MS = 10_000
+
+/** Builds what lets this node take its turn to reboot. */
+export function composeTurns(
+  config: Config,
+  { membership, catalog, health }: Facts,
+  { consensus: { client }, leases }: Decisions,
+  {
+    peerNames,
+    readiness,
+    docker,
+  }: { readonly peerNames: PeerNames; readonly readiness: AgentReadiness; readonly docker: DockerParts },
+  log: Logger,
+): RebootTurns {
+  const conditions = new TurnConditions({
+    client,
+    membership,
+    peerNames,
+    catalog: catalog.store,
+    health,
+    leases,
+    readiness,
+    knowsContainers: () => docker.report?.().engine.connected === true,
+  })
+  const pauseMs = PROXY_PAUSE_MS + (config.publicDns?.ttlSeconds ?? 0) * 1000
+  return new RebootTurns({ bootId: bootIdOf(process.env), pauseMs }, { client, membership, conditions, log })
+}
