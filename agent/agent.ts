@@ -15,6 +15,9 @@ import type { AgentReadiness } from './readiness.ts'
 import { dropBackupOnceLeading } from './recovery/recovery-backup.ts'
 import { parseFileService } from './service-files/definition.ts'
 import { SessionInvalidation } from './session-invalidation/session-invalidation.ts'
+import { type Applied, NodeSettings } from './settings/node-settings.ts'
+import { readSeen, type SeenRecord } from './settings/record.ts'
+import { RecordFollower } from './settings/record-follower.ts'
 import { SnapshotSchedule } from './snapshot/schedule.ts'
 import { setLevel } from './telemetry/log.ts'
 import type { LogFeed } from './telemetry/log-feed.ts'
@@ -39,7 +42,7 @@ interface AgentCollaborators {
   /** Called when a client asks over HTTP that the agent leaves. */
   readonly onLeave: () => void
   /** Called when a client asks over HTTP for a reload. */
-  readonly onReload: () => Promise<void>
+  readonly onReload: () => Promise<Applied>
 }
 
 /**
@@ -47,7 +50,10 @@ interface AgentCollaborators {
  * `wiring/parts.ts` describes that order.
  */
 export class Agent {
+  /** The configuration at the start. `#settings` has the one in force. */
   readonly #config: Config
+  readonly #seen: SeenRecord
+  readonly #settings: NodeSettings
   readonly #log: Logger
   readonly #collaborators: AgentCollaborators
   readonly #loggers: Logger[] = []
@@ -63,9 +69,12 @@ export class Agent {
   #stopping: Promise<void> | null = null
 
   constructor(config: Config, collaborators: AgentCollaborators) {
-    this.#config = config
     this.#collaborators = collaborators
     this.#log = collaborators.log
+    this.#seen = readSeen(config.dataDir, (line) => this.#log.warn(line))
+    this.#settings = new NodeSettings(config, this.#seen.settings, collaborators)
+    this.#settings.onChange((running) => this.#apply(running))
+    this.#config = this.#settings.running
     this.#parts = new Parts({ log: this.#log })
     this.#metrics.setDefaultLabels({ node: config.node.name })
   }
@@ -93,7 +102,7 @@ export class Agent {
     const facts = await composeFacts(config, { logger, metrics, descriptors })
     this.#facts = facts
     const { onFatal } = this.#collaborators
-    const decisions = composeDecisions(config, facts, { logger, metrics, onFatal })
+    const decisions = composeDecisions(config, facts, { logger, metrics, onFatal, settings: this.#settings })
     this.#decisions = decisions
     facts.ring.onChange(() => {
       facts.mesh.setKeys(facts.ring.keys())
@@ -101,6 +110,7 @@ export class Agent {
     })
     const surface = composeSurface(config, facts, decisions, {
       ...this.#collaborators,
+      settings: this.#settings,
       logger,
       metrics,
       descriptors,
@@ -120,17 +130,23 @@ export class Agent {
   }
 
   /** Applies the settings that can change while the agent runs. Resolves when the service files have been read. */
-  async reload(next: Config): Promise<void> {
+  async reload(own: Config): Promise<Applied> {
+    const applied = this.#settings.reload(own)
+    await this.#files?.reload()
+    return applied
+  }
+
+  #apply(next: Config): void {
     // A child logger does not take over the level of its parent.
     for (const logger of [this.#log, ...this.#loggers]) setLevel(logger, next.log.level)
-    if (this.#facts !== null) this.#facts.self.priority = next.node.priority
+    this.#facts?.self.configure(this.#settings.effective.config)
     this.#surface?.dns.configure(next.dns)
     this.#surface?.protection.https.configure(next)
     this.#surface?.protection.requestLimits.configure(next.limits)
     this.#surface?.hosts.configure(next.http)
     this.#announce()
     if (next.providers.traefik !== null) this.#surface?.traefik?.configure(next.providers.traefik)
-    await this.#files?.reload()
+    this.#surface?.publicDns.configure(next)
   }
 
   /**
@@ -158,6 +174,10 @@ export class Agent {
       client.onStatus(() => this.#announce()),
     )
     this.#announce()
+    await parts.start(
+      'settings',
+      new RecordFollower(this.#seen, { client, settings: this.#settings, log: this.#log }),
+    )
     await parts.start('names of peers', surface.peerNames)
     const { https, record } = surface.protection
     await parts.start('https', https)
@@ -234,12 +254,12 @@ export class Agent {
   }
 
   async #startServiceFiles({ catalog, health }: Facts): Promise<void> {
-    const { providers, checks } = this.#config
+    const { providers } = this.#config
     const registry = { local: catalog.local, health }
     if (providers.files === null) return dropFileServices(registry)
     const files = new ServiceFiles(providers.files, {
       registry,
-      parse: (definition, source) => parseFileService(definition, source, checks),
+      parse: (definition, source) => parseFileService(definition, source, this.#settings.running.checks),
       log: this.#logger('files'),
       metrics: this.#metrics,
     })

@@ -1,6 +1,4 @@
-import type { Logger } from 'pino'
 import { Agent } from './agent.ts'
-import { diffReloadable } from './config/reload.ts'
 import type { Config } from './config/types.ts'
 import { SystemdNotifier, takeSystemdEnvironment } from './process/systemd-notify.ts'
 import { createLogger } from './telemetry/log.ts'
@@ -16,7 +14,6 @@ export async function runAgent(config: Config, options: { reload: () => Config }
   const logFeed = new LogFeed()
   const log = createLogger({ level: config.log.level, format: config.log.format, feed: logFeed })
   const notifier = new SystemdNotifier(takeSystemdEnvironment(), { logger: log })
-  let current = config
   let exitCode = 0
   let finish = () => {}
   const finished = new Promise<void>((resolve) => {
@@ -25,12 +22,12 @@ export async function runAgent(config: Config, options: { reload: () => Config }
   const reload = async () => {
     await notifier.reloading()
     try {
-      current = await applyReload(agent, log, current, options.reload())
+      return await agent.reload(options.reload())
     } finally {
       await notifier.ready(agent.statusLine())
     }
   }
-  const agent = new Agent(config, {
+  const agent: Agent = new Agent(config, {
     log,
     logFeed,
     onFatal: () => {
@@ -82,25 +79,4 @@ export async function runAgent(config: Config, options: { reload: () => Config }
     .off('SIGTERM', onSignal)
     .off('SIGINT', onSignal)
   return exitCode
-}
-
-/**
- * Applies the settings that can change without a restart, and logs those that cannot. Answers the configuration in force.
- */
-async function applyReload(agent: Agent, log: Logger, old: Config, next: Config): Promise<Config> {
-  const { changed, needsRestart } = diffReloadable(old, next)
-  await agent.reload(next)
-  if (needsRestart.length > 0)
-    log.warn({ settings: needsRestart }, 'these settings change only with a restart')
-  log.info(
-    { changed },
-    changed.length === 0 ? 'nothing in the configuration changed' : 'configuration reloaded',
-  )
-  const { traefik } = old.providers
-  return {
-    ...old,
-    node: { ...old.node, priority: next.node.priority },
-    log: { ...old.log, level: next.log.level },
-    providers: { ...old.providers, traefik: traefik === null ? null : (next.providers.traefik ?? traefik) },
-  }
 }

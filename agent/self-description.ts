@@ -6,13 +6,15 @@ import type { RingStore } from '../discovery/keyring/ring-store.ts'
 import type { MemberMeta, Membership } from '../discovery/membership/types.ts'
 import type { Config } from './config/types.ts'
 import type { Fitness } from './lease-eligibility/entry-placement.ts'
+import { announce } from './settings/announcement.ts'
 import { VERSION } from './version.ts'
 
 /** What this agent tells the others about itself, as part of its membership. */
 export class SelfDescription {
   /** Address of the HTTP interface: the setting, with the actual port in place of 0. */
   http: string
-  priority: number
+  #priority = 0
+  #settings = ''
   /** How fit this node is as the entrance of the cluster; null if it does not check that. */
   fitness: Fitness | null = null
   readonly #bootstrapExpect: number
@@ -22,9 +24,15 @@ export class SelfDescription {
 
   constructor(config: Config, { ring }: { readonly ring: RingStore }) {
     this.http = formatHostPort(config.http.listen)
-    this.priority = config.node.priority
+    this.configure(config)
     this.#bootstrapExpect = config.cluster.bootstrapExpect
     this.#ring = ring
+  }
+
+  /** Takes a new configuration. `announce` tells the others. */
+  configure(config: Config): void {
+    this.#priority = config.node.priority
+    this.#settings = announce(config)
   }
 
   /** Everything that the agent tells, in the few bytes that gossip carries. */
@@ -33,7 +41,8 @@ export class SelfDescription {
     return {
       version: VERSION,
       http: this.http,
-      priority: String(this.priority),
+      priority: String(this.#priority),
+      settings: this.#settings,
       ...(this.fitness === null ? {} : { lb: this.fitness }),
       // With how many nodes it founds the cluster; 0 = it only joins.
       expect: String(this.#bootstrapExpect),

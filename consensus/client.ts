@@ -16,6 +16,7 @@ import {
   REBOOT_PREFIX,
   RESTART_PREFIX,
   ROUTES_PREFIX,
+  SETTINGS_KEY,
   textToKey,
 } from './state/keys.ts'
 import { growthAtWorst, growthBy } from './state/size.ts'
@@ -55,6 +56,7 @@ export {
   REBOOT_PREFIX,
   RESTART_PREFIX,
   ROUTES_PREFIX,
+  SETTINGS_KEY,
   supersedes,
   textToKey,
   uncordonCommand,

@@ -12,8 +12,8 @@ const CONFIGURATION_FILE = join(import.meta.dirname, '../docs/configuration.md')
 /** Every setting of the agent as a Markdown table, in the order of the schema, without a newline at the end. */
 export function settingsTable(): string {
   return [
-    '| Setting | Flag | Variable | Default | Reload | Meaning |',
-    '|---|---|---|---|---|---|',
+    '| Setting | Class | Flag | Variable | Default | Reload | Meaning |',
+    '|---|---|---|---|---|---|---|',
     ...SETTING_PATHS.map((path) => `| ${cells(path).map(escapePipes).join(' | ')} |`),
   ].join('\n')
 }
@@ -35,6 +35,7 @@ function cells(path: SettingPath): readonly string[] {
   const { kind, default: fallback, flag, doc, reloadable } = SETTINGS[path]
   return [
     `\`${path}\``,
+    SETTINGS[path].class ?? 'node',
     flag === undefined ? '' : `\`${flag}\``,
     `\`${envName(path)}\``,
     fallback,

@@ -44,7 +44,7 @@ providers:
   # Containers of this host with the label traefik.enable=true or constellation.enable=true are services of it. The user
   # constellation must be in the group that may open the socket: `usermod -aG docker constellation`, then a restart.
   # docker: {}
-  # Public DNS: example.com follows a living node. Take the line for your service, the same on every node. Give the file of the
+  # Public DNS: example.com follows a living node. Take the line for your service, or use `settings set`. Give the file of the
   # secret the owner root:constellation and the mode 640. Nothing is written before `constellation dns apply`.
   # cloudflare: { zone: example.com, token_file: /etc/constellation/cloudflare.token }
   # rfc2136: { zone: example.com, server: 192.168.1.2, key_file: /etc/constellation/tsig.key }

@@ -2,6 +2,7 @@ import { hostname } from 'node:os'
 import type { Command } from 'commander'
 import type { ConfigFlags } from '../config/load.ts'
 import type { Config } from '../config/types.ts'
+import type { SettingsRecord } from '../settings/record.ts'
 import type { CliIo } from './io.ts'
 
 /** The flags of `agent` and `validate`, as commander passes them on. */
@@ -62,4 +63,23 @@ export async function configLoader(
   }
   const onWarning = (line: string) => io.note(`warning: ${line}`)
   return () => loadConfig({ file, flags, env: io.env, hostname: hostname(), onWarning })
+}
+
+/**
+ * The node's `own` configuration, the `record` of the cluster that its data directory holds, and the `config` that an agent
+ * would start with. Overridden lines go to standard error. @throws ConfigError
+ */
+export async function loadWithoutAgent(
+  options: ConfigOptions,
+  file: string,
+  io: CliIo,
+): Promise<{ readonly own: Config; readonly record: SettingsRecord; readonly config: Config }> {
+  const { effectiveConfig, warningsOf } = await import('../settings/effective.ts')
+  const { readSeen } = await import('../settings/record.ts')
+  const warn = (line: string): void => io.note(`warning: ${line}`)
+  const own = (await configLoader(options, file, io))()
+  const record = readSeen(own.dataDir, warn).settings
+  const effective = effectiveConfig(own, record)
+  for (const line of warningsOf(effective)) warn(line)
+  return { own, record, config: effective.config }
 }

@@ -7,6 +7,7 @@ import { agentCommand } from './commands/agent.ts'
 import { auditCommand } from './commands/audit.ts'
 import { completeCommand, completionCommand } from './commands/completion.ts'
 import { composeCommand } from './commands/compose.ts'
+import { configCommand } from './commands/config.ts'
 import { cordonCommand, uncordonCommand } from './commands/cordon.ts'
 import { devCommand } from './commands/dev.ts'
 import { dnsCommand } from './commands/dns.ts'
@@ -33,6 +34,7 @@ import { resolveCommand } from './commands/resolve.ts'
 import { rttCommand } from './commands/rtt.ts'
 import { servicesCommand } from './commands/services.ts'
 import { sessionCommand } from './commands/session.ts'
+import { settingsCommand } from './commands/settings.ts'
 import { snapshotCommand } from './commands/snapshot.ts'
 import { statusCommand } from './commands/status.ts'
 import { tlsCommand } from './commands/tls.ts'
@@ -105,6 +107,8 @@ function buildProgram(io: CliIo): Command {
     .addCommand(snapshotCommand(io))
     .addCommand(traefikCommand(io))
     .addCommand(composeCommand(io))
+    .addCommand(settingsCommand(io))
+    .addCommand(configCommand(io))
     .addCommand(validateCommand(io))
     .addCommand(keygenCommand(io))
     .addCommand(keyringCommand(io))

@@ -1,5 +1,5 @@
 import { resolve } from 'node:path'
-import type { Given } from './given.ts'
+import { Given } from './given.ts'
 import { checksConfig } from './sections/checks.ts'
 import { clusterConfig } from './sections/cluster.ts'
 import { dataDirConfig, snapshotsConfig } from './sections/disk.ts'
@@ -46,6 +46,13 @@ export function assemble(given: Given): Config {
     providers: { docker: dockerConfig(given), files: filesConfig(given), traefik: traefikConfig(given) },
     publicDns: publicDnsConfig(given),
     file: file === null ? null : resolve(file),
+    origin: {
+      found: given.found,
+      remake(found) {
+        const other = new Given(found, given.surroundings)
+        return { config: assemble(other), problems: other.problems }
+      },
+    },
   })
 }
 

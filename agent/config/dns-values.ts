@@ -11,12 +11,13 @@ const SERVICES_MAX = 256
 
 /** How long resolvers may keep an answer, in whole seconds. */
 export function timeToLive(): ScalarKind<number> {
-  return text('a duration 0s-168h in whole seconds such as "5s"', (value) => {
+  const kind = text('a duration 0s-168h in whole seconds such as "5s"', (value) => {
     const ms = readDuration(value, (each) => each % 1000 === 0 && each <= TTL_SECONDS_MAX * 1000)
     if (ms % 1000 !== 0) throw new Error('is not a number of whole seconds')
     if (ms < 0 || ms > TTL_SECONDS_MAX * 1000) throw new Error('is out of range')
     return ms / 1000
   })
+  return { ...kind, toText: (seconds) => `${seconds}s` }
 }
 
 /** Times to live by service: its name, or a prefix of names followed by "*". */

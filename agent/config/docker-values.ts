@@ -1,11 +1,11 @@
-import { hostOf } from '../../discovery/host-port.ts'
+import { formatHostPort, hostOf } from '../../discovery/host-port.ts'
 import type { EngineAddress } from '../../providers/docker/types.ts'
 import { parseHostPort } from './host-port.ts'
 import { type ScalarKind, text } from './values.ts'
 
 /** Where a container engine listens. */
 export function engineAddress(): ScalarKind<EngineAddress> {
-  return text('/PATH/TO/SOCKET or tcp://HOST:PORT', (value) => {
+  const kind = text<EngineAddress>('/PATH/TO/SOCKET or tcp://HOST:PORT', (value) => {
     if (value.startsWith('tcp://')) {
       const { host, port } = parseHostPort(value.slice('tcp://'.length))
       if (port === 0) throw new Error('has port 0')
@@ -17,6 +17,7 @@ export function engineAddress(): ScalarKind<EngineAddress> {
     if (path.includes('\0')) throw new Error('contains a NUL character')
     return { kind: 'unix', path }
   })
+  return { ...kind, toText: (each) => (each.kind === 'unix' ? each.path : `tcp://${formatHostPort(each)}`) }
 }
 
 /** The name of a container network. */

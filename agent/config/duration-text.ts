@@ -64,3 +64,8 @@ function parsed(text: string): number | null {
     return null
   }
 }
+
+/** Milliseconds as people write them: "1h" where Go writes "1h0m0s". */
+export function durationText(ms: number): string {
+  return formatGoDuration(ms).replace(/m0s$/, 'm').replace(/h0m$/, 'h')
+}

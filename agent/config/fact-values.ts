@@ -1,4 +1,5 @@
 import { isIP } from 'node:net'
+import { formatHostPort } from '../../discovery/host-port.ts'
 import { canonical, type Family, isRange, within } from '../../providers/node-facts/addresses.ts'
 import { parseHostPort } from './host-port.ts'
 import { suggest } from './suggest.ts'
@@ -42,12 +43,13 @@ export function webUrl(): ScalarKind<string> {
 
 /** A SOCKS5 proxy without a login. */
 export function socksProxy(): ScalarKind<HostPort> {
-  return text('socks5://HOST:PORT', (value) => {
+  const kind = text('socks5://HOST:PORT', (value) => {
     const [, place] = /^socks5h?:\/\/(.*?)\/?$/.exec(value) ?? []
     if (place === undefined) throw new Error('does not start with socks5://')
     if (place.includes('@')) throw new Error('has a login, which is not supported')
     return tcpTarget().fromText(place)
   })
+  return { ...kind, toText: (proxy) => `socks5://${formatHostPort(proxy)}` }
 }
 
 /** Something to connect to. */

@@ -1,7 +1,8 @@
 import { homedir } from 'node:os'
 import { join, resolve } from 'node:path'
 import type { ConfigProblem } from './errors.ts'
-import type { FoundValue, Section, ValueOf } from './setting.ts'
+import type { Section, ValueOf } from './setting.ts'
+import type { FoundValue } from './types.ts'
 
 /** What the defaults depend on. */
 export interface Surroundings {

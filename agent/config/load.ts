@@ -5,9 +5,8 @@ import { assemble } from './assemble.ts'
 import { ConfigError, fileReason, formatProblem } from './errors.ts'
 import { Given, type Surroundings } from './given.ts'
 import { envName, SETTING_PATHS, SETTINGS, type SettingPath } from './schema.ts'
-import type { FoundValue } from './setting.ts'
 import { checkVariables, fromTexts } from './texts.ts'
-import type { Config } from './types.ts'
+import type { Config, FoundValue } from './types.ts'
 import { readSettings } from './yaml-file.ts'
 
 /** Settings that name a file or a folder. */

@@ -10,6 +10,12 @@ export interface Setting<Kind extends ValueKind = ValueKind> {
   readonly flag?: string
   /** One sentence for the documentation. */
   readonly doc: string
+  /**
+   * `cluster`: it has to be equal on all nodes, and `constellation settings` can decide it. Every node stores such a value in
+   * plain text, so it is never a secret, the path of one, or the place that one is sent to. `founding`: it counts only while the
+   * cluster is made. Without a class it belongs to the node.
+   */
+  readonly class?: 'cluster' | 'founding'
   /** True if a running agent applies a change; otherwise it takes a restart. */
   readonly reloadable?: boolean
   /** The value in a finished configuration. */
@@ -29,16 +35,10 @@ export type ValueOf<Kind> =
         ? Readonly<Record<string, Entry>>
         : never
 
-/** A value and the place it came from: `FILE:LINE`, a variable or a flag. */
-export interface FoundValue {
-  readonly value: unknown
-  readonly where: string
-}
-
 /** A short way to write the settings of one part of the configuration. While that part is off, they read as null. */
 export function settingsOf<Part>(
   partOf: (config: Config) => Part | null,
-  shared: Pick<Setting, 'reloadable'> = {},
+  shared: Pick<Setting, 'class' | 'reloadable'> = {},
 ): <Kind extends ValueKind>(
   kind: Kind,
   shown: string,

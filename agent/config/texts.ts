@@ -14,20 +14,13 @@ const CLIENT_TLS_VARIABLES =
  */
 export function fromTexts(
   settingPath: SettingPath,
-  where: string,
+  where: string | null,
   texts: readonly string[],
   problems: ConfigProblem[],
 ): unknown {
   const { kind } = SETTINGS[settingPath]
-  const parse = <T>(scalar: ScalarKind<T>, value: string): T | undefined => {
-    try {
-      return scalar.fromText(value)
-    } catch (error) {
-      const what = `${quoteValue(value)} ${(error as Error).message}`
-      problems.push({ where, key: settingPath, what, allowed: scalar.allowed })
-      return undefined
-    }
-  }
+  const parse = <T>(scalar: ScalarKind<T>, value: string): T | undefined =>
+    parseText(scalar, value, { where, key: settingPath }, problems)
   // The last of several wins, as everywhere on a command line.
   if (kind.shape === 'scalar') return parse(kind, texts.at(-1) ?? '')
   const parts = texts.flatMap((value) => value.split(',')).map((part) => part.trim())
@@ -46,6 +39,25 @@ export function fromTexts(
     return [parse(kind.key, part.slice(0, at)), parse(kind.value, part.slice(at + 1))]
   })
   return Object.fromEntries(entries)
+}
+
+/** Reads one value. If it is wrong, adds that to `problems` and gives undefined. */
+export function parseText<T>(
+  kind: ScalarKind<T>,
+  text: string,
+  place: Pick<ConfigProblem, 'where' | 'key'>,
+  problems: ConfigProblem[],
+): T | undefined {
+  try {
+    return kind.fromText(text)
+  } catch (error) {
+    problems.push({
+      ...place,
+      what: `${quoteValue(text)} ${(error as Error).message}`,
+      allowed: kind.allowed,
+    })
+    return undefined
+  }
 }
 
 /**

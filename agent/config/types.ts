@@ -4,6 +4,7 @@ import type { ZonePolicy } from '../../providers/dns/plan/desired.ts'
 import type { EngineAddress } from '../../providers/docker/types.ts'
 import type { TailscaleOptions } from '../../providers/node-facts/tailscale.ts'
 import type { WarpOptions } from '../../providers/node-facts/warp.ts'
+import type { ConfigProblem } from './errors.ts'
 
 /** An address to listen on or to dial. `host` may be a name, an IPv4 or an unbracketed IPv6 address. */
 export interface HostPort {
@@ -91,6 +92,20 @@ export interface DockerConfig {
   readonly runOnce: boolean
 }
 
+/** A value and the place it came from: `FILE:LINE`, a variable or a flag. */
+export interface FoundValue {
+  readonly value: unknown
+  readonly where: string
+}
+
+/** What a configuration was made from. */
+interface Origin {
+  /** By the path of the setting. The other settings have their defaults. */
+  readonly found: ReadonlyMap<string, FoundValue>
+  /** Makes the configuration from other values, in the same surroundings. */
+  remake(found: Origin['found']): { readonly config: Config; readonly problems: readonly ConfigProblem[] }
+}
+
 /** The settings of one agent, merged from flags, environment, file and defaults, and checked. Frozen. */
 export interface Config {
   readonly node: {
@@ -119,6 +134,8 @@ export interface Config {
     readonly deadVoterGraceMs: number
     /** A learner silent for this long is removed. At least 10 s, default 24 hours. */
     readonly deadLearnerGraceMs: number
+    /** This node goes by its own values, whatever the cluster has set. Default false. */
+    readonly ignoreSettings: boolean
   }
   readonly dataDir: string
   readonly mesh: {
@@ -209,6 +226,7 @@ export interface Config {
   readonly publicDns: PublicDnsConfig | null
   /** The file the settings came from, for a reload; null = none. */
   readonly file: string | null
+  readonly origin: Origin
 }
 
 /** How the HTTP API is served over TLS. */

@@ -2,7 +2,7 @@ import { isIPv6 } from 'node:net'
 import { domainToASCII } from 'node:url'
 import { parseGoDuration } from '../../discovery/health/duration.ts'
 import { hostOf } from '../../discovery/host-port.ts'
-import { readDuration } from './duration-text.ts'
+import { durationText, readDuration } from './duration-text.ts'
 import { isWildcard, parseHostPort } from './host-port.ts'
 import { suggest } from './suggest.ts'
 import type { HostPort } from './types.ts'
@@ -17,6 +17,8 @@ export interface ScalarKind<T> {
   readonly allowed: string
   fromText(text: string): T
   fromYaml(value: unknown, source: string): T
+  /** Writes a value so that `fromText` reads it. Plain values and addresses need none. */
+  toText?(value: T): string
 }
 
 /** Several values: a YAML sequence, or text separated by commas. */
@@ -90,11 +92,12 @@ function number<T extends number>(allowed: string, check: (value: number) => T):
 /** A duration as Go writes it, read as milliseconds. The bounds have the same form and are included. */
 export function duration(min: string, max: string): ScalarKind<number> {
   const isInRange = (ms: number) => ms >= parseGoDuration(min) && ms <= parseGoDuration(max)
-  return text(`a duration ${min}-${max} such as "30m" or "1h30m"`, (value) => {
+  const kind = text(`a duration ${min}-${max} such as "30m" or "1h30m"`, (value) => {
     const ms = readDuration(value, isInRange)
     if (!isInRange(ms)) throw new Error('is out of range')
     return ms
   })
+  return { ...kind, toText: durationText }
 }
 
 /** `true` or `false`, in any case. */

@@ -3,8 +3,8 @@ import { missingSpace } from '../../providers/files/text/slips.ts'
 import { parseYaml, YamlError, type YamlText } from '../../providers/files/text/yaml.ts'
 import { ConfigError, type ConfigProblem, quoteValue } from './errors.ts'
 import { isSettingPath, keysOf, SETTING_PATHS, SETTINGS, type SettingPath } from './schema.ts'
-import type { FoundValue } from './setting.ts'
 import { suggest } from './suggest.ts'
+import type { FoundValue } from './types.ts'
 import type { ListKind, MapKind, ScalarKind } from './values.ts'
 
 /** The settings of a file, and everything that is wrong with it. */

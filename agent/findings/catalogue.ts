@@ -3,6 +3,7 @@ import { HOST_CODES } from './codes/host.ts'
 import { NETWORK_CODES } from './codes/network.ts'
 import { PROTECTION_CODES } from './codes/protection.ts'
 import { SERVICE_CODES } from './codes/services.ts'
+import { SETTINGS_CODES } from './codes/settings.ts'
 
 /** What `doctor` looks at, in the order of its lines. */
 export const CHECKS = [
@@ -20,6 +21,7 @@ export const CHECKS = [
   'members',
   'leader',
   'ready',
+  'settings',
   'dns',
   'docker',
   'services',
@@ -35,6 +37,7 @@ const CODES = {
   ...PROTECTION_CODES,
   ...NETWORK_CODES,
   ...CLUSTER_CODES,
+  ...SETTINGS_CODES,
   ...SERVICE_CODES,
 }
 

@@ -20,6 +20,8 @@ import type { Findings } from '../findings/findings.ts'
 import type { RequestLimits } from '../limits/request-limits.ts'
 import type { PeerNames } from '../peer-names/peer-names.ts'
 import type { RebootTurns } from '../reboot/turns.ts'
+import type { ClusterSettings } from '../settings/cluster-settings.ts'
+import type { Applied } from '../settings/node-settings.ts'
 import type { Backups } from '../snapshot/backups.ts'
 import type { LogFeed } from '../telemetry/log-feed.ts'
 import type { Https } from '../tls/https.ts'
@@ -73,7 +75,7 @@ interface Operations {
    */
   leave(): Promise<void>
   /** Reads the configuration again. Rejects with a sentence for the operator. */
-  reload(): Promise<void>
+  reload(): Promise<Applied>
   /** Connects to the member at `host:port`. Rejects with a sentence for the operator. */
   join(address: string): Promise<void>
 }
@@ -92,6 +94,7 @@ export interface HttpCollaborators {
   readonly declared: { settled(): Promise<void> }
   readonly health: HealthRunner
   readonly events: UserEvents
+  readonly settings: ClusterSettings
   readonly keyring: Keys
   readonly https: Pick<Https, 'report' | 'authority'>
   /** The audit record of this node. */
@@ -133,7 +136,8 @@ export interface HttpCollaborators {
 /** What the routes of every group get. */
 export interface HttpContext extends HttpCollaborators {
   readonly access: Callers
-  readonly config: Config
+  /** Replaced when settings change, so read it for each request. */
+  config: Config
   readonly version: string
   /** Where blocking queries wait. */
   readonly parking: ParkingLot

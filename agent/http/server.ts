@@ -147,6 +147,10 @@ export function buildHttpServer(options: HttpOptions, collaborators: HttpCollabo
     listings,
     quota,
   }
+  collaborators.settings.node.onChange((running) => {
+    context.config = running
+    quota.configure({ keys: running.kv.keysMax, bytes: running.kv.storeBytesMax })
+  })
   installFailureReplies(app, collaborators.log)
   recordRequests(app, collaborators.record)
   keepOutWebPages(app, collaborators.hosts, collaborators.log)

@@ -31,7 +31,7 @@ interface EntryPlacementCollaborators extends StandingCollaborators {
  */
 export class EntryPlacement {
   readonly #names: readonly string[]
-  readonly #minHoldMs: number
+  #minHoldMs: number
   readonly #with: EntryPlacementCollaborators
   /** For each lease of this node: since when each other node has been preferred without a break. */
   readonly #rivals = new Map<string, { token: number | null; since: ReadonlyMap<string, number> }>()
@@ -43,6 +43,10 @@ export class EntryPlacement {
     this.#names = options.names
     this.#minHoldMs = options.minHoldMs
     this.#with = collaborators
+  }
+
+  configure({ minHoldMs }: { readonly minHoldMs: number }): void {
+    this.#minHoldMs = minHoldMs
   }
 
   /** Whether this class decides about a lease. In a cluster in which no node checks its entry point, it decides nothing. */

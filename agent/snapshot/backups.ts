@@ -1,6 +1,6 @@
 import type { Readable } from 'node:stream'
 import type { CallOptions, Consistency, KeyRecord, SavedKeys } from '../../consensus/client.ts'
-import { type ArchiveMeta, readArchive, writeArchive } from './archive.ts'
+import { type Archive, type ArchiveMeta, readArchive, writeArchive } from './archive.ts'
 
 /** An archive about to be written out. */
 export interface SavedArchive {
@@ -63,17 +63,19 @@ export class Backups {
   /**
    * Checks a whole archive, and then replaces all keys with those in it. Resolves with what the archive says about itself.
    * An archive stays in memory meanwhile, so the next is not read before that has ended.
+   * @param choose says which keys to restore, or throws to refuse the archive
    * @throws ArchiveError (nothing changed), ConsensusError as `KeyBackup.restore`
    */
   restore(
     chunks: AsyncIterable<Uint8Array>,
     signal?: AbortSignal,
     onApplied?: CallOptions['onApplied'],
+    choose = async (archive: Archive): Promise<Iterable<KeyRecord>> => archive.records,
   ): Promise<ArchiveMeta> {
     const restored = this.#restored.then(async () => {
-      const { meta, records } = await readArchive(chunks)
-      await this.#keys.restore(records, signal, onApplied)
-      return meta
+      const archive = await readArchive(chunks)
+      await this.#keys.restore(await choose(archive), signal, onApplied)
+      return archive.meta
     })
     this.#restored = restored.catch(() => {})
     return restored

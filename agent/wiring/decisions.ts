@@ -7,6 +7,7 @@ import { ReplicaMetrics } from '../../consensus/metrics/metrics.ts'
 import { ConsensusNode } from '../../consensus/node.ts'
 import { LevelStore } from '../../consensus/storage/level-store.ts'
 import type { Config } from '../config/types.ts'
+import type { NodeSettings } from '../settings/node-settings.ts'
 import { meshTransport } from './consensus-transport.ts'
 import type { Facts } from './facts.ts'
 import { type ClusterLeases, composeLeases } from './leases.ts'
@@ -26,21 +27,22 @@ export function composeDecisions(
   collaborators: {
     readonly logger: (part: string) => Logger
     readonly metrics: Registry
+    readonly settings: NodeSettings
     /** Called when storage has failed or an invariant is broken. The process must end. */
     readonly onFatal: (error: Error) => void
   },
 ): Decisions {
   const { cluster } = config
-  const { logger, metrics, onFatal } = collaborators
+  const { logger, metrics, onFatal, settings } = collaborators
   const consensus = new ConsensusNode(
     {
       nodeId: mesh.id,
       bootstrapExpect: cluster.bootstrapExpect,
-      votersTarget: cluster.voters,
       leaseReads: cluster.leaseReads,
-      learnersMax: cluster.learners,
-      deadVoterGraceMs: cluster.deadVoterGraceMs,
-      deadLearnerGraceMs: cluster.deadLearnerGraceMs,
+      limitsIn(state) {
+        const { voters, learners, deadVoterGraceMs, deadLearnerGraceMs } = settings.votingIn(state)
+        return { votersTarget: voters, learnersMax: learners, deadVoterGraceMs, deadLearnerGraceMs }
+      },
     },
     {
       store: new LevelStore(join(config.dataDir, 'raft')),
@@ -62,7 +64,7 @@ export function composeDecisions(
   membership.onChange((member) => {
     if (member.status === 'failed' || member.status === 'left') consensus.peerLost(member.id)
   })
-  const { leases, moveLease } = composeLeases(config, { membership, client, log: logger('leases') })
+  const { leases, moveLease } = composeLeases(config, { membership, client, settings, log: logger('leases') })
   const entrance = { membership, catalog, self, client, leases, log: logger('lb'), metrics }
   return { consensus, leases, moveLease, loadBalancer: new LoadBalancer(config, entrance) }
 }

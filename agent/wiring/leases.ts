@@ -7,6 +7,7 @@ import type { Config } from '../config/types.ts'
 import { bestDnsWriters, mayWriteDns } from '../lease-eligibility/dns-writers.ts'
 import { EntryPlacement } from '../lease-eligibility/entry-placement.ts'
 import { leaseRank, mayHoldLeases, type StandingCollaborators } from '../lease-eligibility/lease-standing.ts'
+import type { NodeSettings } from '../settings/node-settings.ts'
 import { addressLease, writesDns } from './load-balancer.ts'
 
 /** DNS can follow only when the leases have moved, so a node that writes it has shorter ones than the usual 3 s. */
@@ -24,6 +25,7 @@ export function composeLeases(
   config: Config,
   collaborators: Pick<StandingCollaborators, 'membership'> & {
     readonly client: ConsensusClient
+    readonly settings?: Pick<NodeSettings, 'onChange'>
     readonly log: Logger
   },
 ): ClusterLeases {
@@ -35,6 +37,7 @@ export function composeLeases(
     { names: entries, minHoldMs: config.lb.minHoldMs },
     { ...standing, leases: () => leases.list(), now: systemClock.now },
   )
+  collaborators.settings?.onChange(({ lb }) => entry.configure(lb))
   const among = (name: string) => (name === 'dns_writer' ? bestDnsWriters(standing) : undefined)
   const mayHold = (name: string) => (name === 'dns_writer' ? mayWriteDns : mayHoldLeases)(standing)
   const leases: LeaseKeeper = new LeaseKeeper(

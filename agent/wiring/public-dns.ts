@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util'
 import type { Logger } from 'pino'
 import type { Registry } from 'prom-client'
 import type { ConsensusClient } from '../../consensus/client.ts'
@@ -22,6 +23,8 @@ import type { Facts } from './facts.ts'
 export interface PublicDnsParts {
   readonly zones: PublicDns
   readonly orders: DnsOrders
+  /** Takes new settings for the same zones. */
+  configure(next: Config): void
 }
 
 interface DnsService extends DnsServiceConfig, Partial<Pick<ZonePolicy, 'proxied' | 'proxiedByName'>> {
@@ -45,7 +48,12 @@ export function composePublicDns(
     { node: config.node.name, zones: zonesOf(config) },
     { ...collaborators, client, catalog: catalog.store, leases, now: systemClock.now, silent, onAbility },
   )
-  return { zones, orders: new DnsOrders({ dns: zones, mesh, membership }) }
+  let inForce = config.publicDns
+  const configure = (next: Config): void => {
+    if (!isDeepStrictEqual(inForce, next.publicDns)) zones.configure(zonesOf(next))
+    inForce = next.publicDns
+  }
+  return { zones, configure, orders: new DnsOrders({ dns: zones, mesh, membership }) }
 }
 
 /**

@@ -20,6 +20,8 @@ import { Entrances } from '../process/entrances.ts'
 import { isMachineName } from '../process/machine-names.ts'
 import { AgentReadiness } from '../readiness.ts'
 import type { RebootTurns } from '../reboot/turns.ts'
+import type { ClusterSettings } from '../settings/cluster-settings.ts'
+import type { Applied, NodeSettings } from '../settings/node-settings.ts'
 import { Backups } from '../snapshot/backups.ts'
 import { BackupMetrics } from '../snapshot/metrics.ts'
 import type { LogFeed } from '../telemetry/log-feed.ts'
@@ -35,6 +37,7 @@ import { composeProtection, type Protection, protectionFindings } from './protec
 import { composePublicDns, type PublicDnsParts } from './public-dns.ts'
 import { composeTurns } from './reboot.ts'
 import { allLeases } from './run-once-leases.ts'
+import { addSettingFindings, composeSettings } from './settings.ts'
 
 /**
  * The parts that stand on facts and decisions: the interfaces, what they show, and what acts on containers. None is
@@ -43,6 +46,7 @@ import { allLeases } from './run-once-leases.ts'
 export interface Surface {
   readonly keyring: ClusterKeyring
   readonly declared: DeclaredNodes
+  readonly settings: ClusterSettings
   readonly peerNames: PeerNames
   readonly foreign: ForeignCluster
   readonly readiness: AgentReadiness
@@ -68,11 +72,12 @@ interface SurfaceCollaborators {
   readonly logger: (part: string) => Logger
   readonly metrics: Registry
   readonly descriptors: DescriptorShares
+  readonly settings: NodeSettings
   readonly logFeed?: LogFeed
   /** The state of the service files; null if the agent follows none. */
   readonly files: () => ServiceFilesReport | null
   readonly onLeave: () => Promise<void>
-  readonly onReload: () => Promise<void>
+  readonly onReload: () => Promise<Applied>
 }
 
 /** Builds the surface. */
@@ -103,6 +108,7 @@ export function composeSurface(
   const parts: Omit<Surface, 'http' | 'findings' | 'turns'> = {
     keyring: composeKeyring(facts, { client, log: logger('keyring') }),
     declared,
+    settings: composeSettings(collaborators.settings, facts, client),
     peerNames: new PeerNames(config, { client, membership, log }),
     foreign,
     readiness,
@@ -138,6 +144,7 @@ export function composeSurface(
   const turns = composeTurns(config, facts, decisions, parts, logger('reboot'))
   const shown = { ...parts, turns, findings: composeFindings(config, facts, decisions, parts) }
   shown.findings.add(protectionFindings(config, parts.protection))
+  addSettingFindings(shown.findings, collaborators.settings, facts)
   return { ...shown, http: composeHttp(config, facts, decisions, shown, collaborators) }
 }
 
@@ -173,6 +180,7 @@ function composeHttp(
       consensus: consensus.client,
       backups,
       membership,
+      settings: surface.settings,
       peerNames: surface.peerNames,
       catalog: catalog.store,
       local: catalog.local,

@@ -12,12 +12,16 @@ import { Reachability } from './reachability.ts'
 import { type AskedEvery, type LeaderReport, ServerHealth } from './server-health.ts'
 import { type Candidate, changeForNewVoter, isCaughtUp, nextVoterChange, VOTERS_MAX } from './voters.ts'
 
-interface MembersOptions {
-  readonly nodeId: NodeId
+/** How many nodes vote and learn, and how long they may be silent. */
+export interface MemberLimits {
   readonly votersTarget: number
   readonly learnersMax: number
   readonly deadVoterGraceMs: number
   readonly deadLearnerGraceMs: number
+}
+
+interface MembersOptions {
+  readonly nodeId: NodeId
   /** For an operator's command, a node is alive if it answered within this time. */
   readonly aliveMs: number
   readonly askedEvery: AskedEvery
@@ -30,6 +34,7 @@ interface MembersCollaborators {
   readonly cordoned: () => readonly NodeId[]
   /** The autopilot configuration that somebody has set; null if nobody has. */
   readonly autopilot: () => AutopilotConfig | null
+  readonly limits: () => MemberLimits
   readonly transport: Transport
   readonly clock: Clock
   readonly log: Logger
@@ -131,7 +136,8 @@ export class Members {
     this.#reachability.retain(raft.progress, now)
     const { cleanupDeadServers, minQuorum } = this.#look(raft, now).config
     if (this.#wish !== null && this.#grantWish(raft, now)) return
-    const { votersTarget, nodeId } = this.#options
+    const { nodeId } = this.#options
+    const { votersTarget } = this.#with.limits()
     const candidates = this.#candidates(raft, now)
     const pruning = { enabled: cleanupDeadServers, votersMin: minQuorum }
     const change = nextVoterChange(raft.configuration, candidates, votersTarget, nodeId, pruning)
@@ -140,7 +146,7 @@ export class Members {
   }
 
   #candidates(raft: Raft, now: number): Candidate[] {
-    const { deadVoterGraceMs, deadLearnerGraceMs } = this.#options
+    const { deadVoterGraceMs, deadLearnerGraceMs } = this.#with.limits()
     const cordoned = new Set(this.#with.cordoned())
     return [...raft.progress].map(([id, progress]) => {
       const graceMs = isVoter(raft.configuration, id) ? deadVoterGraceMs : deadLearnerGraceMs
@@ -197,7 +203,7 @@ export class Members {
     if (isJoint(configuration) || (this.#wish !== null && this.#wish.id !== id)) throw changeInProgress()
     if (configuration.voters.includes(id)) return false
     if (this.#with.cordoned().includes(id)) throw refused(`${id} is cordoned: uncordon it first`)
-    const grows = configuration.voters.length < this.#options.votersTarget
+    const grows = configuration.voters.length < this.#with.limits().votersTarget
     if (configuration.voters.length + (grows ? 1 : 0) > VOTERS_MAX)
       throw refused(
         `there are ${configuration.voters.length} voters, and ${VOTERS_MAX} are the most there can be`,
@@ -236,7 +242,8 @@ export class Members {
       return false
     }
     if (!learner?.caughtUp) return false
-    const { votersTarget, nodeId } = this.#options
+    const { nodeId } = this.#options
+    const { votersTarget } = this.#with.limits()
     return this.#propose(raft, changeForNewVoter(raft.configuration, candidates, votersTarget, nodeId, id))
   }
 
@@ -276,7 +283,7 @@ export class Members {
   hasPlace(): boolean {
     const raft = this.#with.raft()
     if (raft === null) return false
-    const { votersTarget, learnersMax, deadVoterGraceMs } = this.#options
+    const { votersTarget, learnersMax, deadVoterGraceMs } = this.#with.limits()
     const now = this.#with.clock.now()
     const nodes = allNodes(raft.configuration)
     const voters = nodes.filter((id) => isVoter(raft.configuration, id))

@@ -1,6 +1,8 @@
 import type { Logger } from 'pino'
 import type { Clock } from '../clock.ts'
+import type { MemberLimits } from '../members/members.ts'
 import type { ReplicaMetrics } from '../metrics/metrics.ts'
+import type { StateView } from '../state/types.ts'
 import type { LogStore } from '../storage/log-store.ts'
 import type { Transport } from '../transport/transport.ts'
 
@@ -22,6 +24,8 @@ export interface ReplicaOptions {
   readonly deadVoterGraceMs?: number
   /** A learner silent for this long is removed. Default 24 hours. */
   readonly deadLearnerGraceMs?: number
+  /** Reads the four limits above from the replicated state instead, whenever the leader needs them. */
+  readonly limitsIn?: ((state: StateView) => MemberLimits) | null
   /** Answer `default` reads under a lease of the leader, see `RaftOptions.leaseReads`. Default false. */
   readonly leaseReads?: boolean
   /** Pause before a full disk is tried again. Default 1,000. */
@@ -38,6 +42,7 @@ export const REPLICA_DEFAULTS = {
   learnersMax: 16,
   deadVoterGraceMs: 60_000,
   deadLearnerGraceMs: 24 * 60 * 60_000,
+  limitsIn: null,
   leaseReads: false,
   diskRetryMs: 1000,
 } as const

@@ -104,7 +104,13 @@ export function composeReplica(
         learnerMs: PACE.learnerHeartbeatTicks * tickMs,
       },
     },
-    { ...collaborators, raft, cordoned, autopilot: () => decidedAutopilot(state()) },
+    {
+      ...collaborators,
+      raft,
+      cordoned,
+      autopilot: () => decidedAutopilot(state()),
+      limits: () => options.limitsIn?.(state()) ?? options,
+    },
   )
   const duties = new LeaderDuties(electionMs, { transport, isLeader, expiry, members, writer, log })
   const onStatus = (listener: () => void): (() => void) => status.listen(listener)

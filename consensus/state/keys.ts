@@ -28,6 +28,9 @@ export const AUTOPILOT_KEY = 'constellation/autopilot'
 /** Key of the encrypted certificate authority (`agent/tls/cluster-authority.ts`). */
 export const AUTHORITY_KEY = 'constellation/tls-authority'
 
+/** Key of the settings that hold for all nodes (`agent/settings`). */
+export const SETTINGS_KEY = 'constellation/cluster-settings'
+
 /** Prefix of the declared nodes, services and checks (`agent/declared`). */
 export const CATALOG_PREFIX = 'constellation/catalog/'
 
@@ -54,6 +57,7 @@ export const CLUSTER_KEYS = [
   RESTART_PREFIX,
   AUTHORITY_KEY,
   ROUTES_PREFIX,
+  SETTINGS_KEY,
 ] as const
 
 /** The entry of `CLUSTER_KEYS` that a key belongs to; undefined for a key of a user. */

@@ -4,7 +4,7 @@ import { basename } from 'node:path'
 import { Command } from 'commander'
 import { host, nonEmpty } from '../argument-values.ts'
 import { examplesText } from '../client-command.ts'
-import { configLoader } from '../config-options.ts'
+import { loadWithoutAgent } from '../config-options.ts'
 import { CliError } from '../errors.ts'
 import { utf8Text } from '../input.ts'
 import type { CliIo } from '../io.ts'
@@ -124,7 +124,7 @@ async function lint(io: CliIo, files: readonly string[], options: ComposeOptions
   const { ComposeError } = await import('../../../providers/compose/errors.ts')
   const { traefikOptions } = await import('../../traefik/options.ts')
   const { suggest } = await import('../../config/suggest.ts')
-  const config = options.config === undefined ? null : (await configLoader({}, options.config, io))()
+  const config = options.config === undefined ? null : (await loadWithoutAgent({}, options.config, io)).config
   const docker = config?.providers.docker ?? null
   const traefik = config?.providers.traefik ?? null
   try {

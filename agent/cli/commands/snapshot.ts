@@ -1,5 +1,5 @@
 import { readFile, stat } from 'node:fs/promises'
-import { Command } from 'commander'
+import { Command, Option } from 'commander'
 import type { Archive } from '../../snapshot/archive.ts'
 import { type ClientOptions, clientCommand, connect, examplesText } from '../client-command.ts'
 import { CliError } from '../errors.ts'
@@ -60,15 +60,22 @@ function restoreCommand(io: CliIo): Command {
     'constellation snapshot restore --http-addr 10.0.0.2:8500 keys.tgz',
   ])
     .argument('<file>', 'file that `snapshot save` or the schedule wrote')
+    .addOption(
+      new Option(
+        '--settings <choice>',
+        'keep the settings of the cluster, or restore those of the file',
+      ).choices(['keep', 'restore']),
+    )
     .option('--json', 'print what the snapshot holds as JSON')
     .addHelpText(
       'after',
       '\nKeys that are not in the file are deleted. Sessions and locks stay as they are: a locked key keeps its\nholder. Keys below constellation/lease/ are left alone.',
     )
-    .action(async (file: string, options: ClientOptions) => {
+    .action(async (file: string, options: ClientOptions & { settings?: string }) => {
       const { archive, bytes } = await readFileChecked(file)
       const api = await connect(options, io)
-      await api.expect('/v1/snapshot', { method: 'PUT', body: bytes, timeoutMs: TRANSFER_TIMEOUT_MS })
+      const query = options.settings === undefined ? '' : `?settings=${options.settings}`
+      await api.expect(`/v1/snapshot${query}`, { method: 'PUT', body: bytes, timeoutMs: TRANSFER_TIMEOUT_MS })
       report(io, options, archive, `restored: ${file}`, bytes.length)
     })
 }

@@ -1,7 +1,7 @@
 import { Command } from 'commander'
 import type { Config } from '../../config/types.ts'
 import { examplesText } from '../client-command.ts'
-import { addConfigOptions, type ConfigOptions, configLoader } from '../config-options.ts'
+import { addConfigOptions, type ConfigOptions, loadWithoutAgent } from '../config-options.ts'
 import type { CliIo } from '../io.ts'
 
 /** `constellation validate`: checks a configuration and its service files like `agent`, without starting anything. */
@@ -20,8 +20,7 @@ export function validateCommand(io: CliIo): Command {
       ]),
     )
     .action(async (file: string, options: ConfigOptions) => {
-      const load = await configLoader(options, file, io)
-      const { providers, checks } = load()
+      const { providers, checks } = (await loadWithoutAgent(options, file, io)).config
       io.print(`ok: ${file}`)
       if (providers.files !== null) await checkServiceFiles(providers.files.directory, checks, io)
     })

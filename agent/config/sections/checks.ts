@@ -21,6 +21,8 @@ export const CHECKS_SETTINGS = {
     kind: duration('1s', '8760h'),
     default: '1m',
     doc: 'Shortest `DeregisterCriticalServiceAfter`. Shorter values are raised to it.',
+    class: 'cluster',
+    reloadable: true,
     read: (config) => config.checks.deregisterMinMs,
   },
 } satisfies Section

@@ -36,37 +36,54 @@ export const CLUSTER_SETTINGS = {
     default: '1 without join, 0 with it',
     flag: '--bootstrap-expect',
     doc: 'How many nodes found the cluster together; 0 = this node waits for an existing cluster.',
+    class: 'founding',
     read: (config) => config.cluster.bootstrapExpect,
   },
   'cluster.voters': {
     kind: oneOfNumbers([3, 5]),
     default: '5',
-    doc: 'How many nodes vote at most. The others hold a copy, and learners take the place of voters that die. Must be the same on every node.',
+    doc: 'How many nodes vote at most. The others hold a copy, and learners take the place of voters that die.',
+    class: 'cluster',
+    reloadable: true,
     read: (config) => config.cluster.voters,
   },
   'cluster.lease_reads': {
     kind: flag(),
     default: 'false',
-    doc: 'Whether the leader may answer default reads without asking the voters, who promise to elect nobody else for a second. Must be the same on every node.',
+    doc: 'Whether the leader may answer default reads without asking the voters, who promise to elect nobody else for a second.',
+    class: 'cluster',
     read: (config) => config.cluster.leaseReads,
   },
   'cluster.learners': {
     kind: integer(0, 256),
     default: '16',
-    doc: 'How many nodes besides the voters keep the log and can replace one. Any further node is a client: it holds a copy that a member feeds. Must be the same on every node.',
+    doc: 'How many nodes besides the voters keep the log and can replace one. Any further node is a client: it holds a copy that a member feeds.',
+    class: 'cluster',
+    reloadable: true,
     read: (config) => config.cluster.learners,
   },
   'cluster.dead_voter_grace': {
     kind: duration('3s', '24h'),
     default: '1m',
-    doc: 'How long a voter may be silent before a learner takes its place. Must be the same on every node.',
+    doc: 'How long a voter may be silent before a learner takes its place.',
+    class: 'cluster',
+    reloadable: true,
     read: (config) => config.cluster.deadVoterGraceMs,
   },
   'cluster.dead_learner_grace': {
     kind: duration('10s', '8760h'),
     default: '24h',
-    doc: 'How long a learner may be silent before it is removed from the Raft group. Must be the same on every node.',
+    doc: 'How long a learner may be silent before it is removed from the Raft group.',
+    class: 'cluster',
+    reloadable: true,
     read: (config) => config.cluster.deadLearnerGraceMs,
+  },
+  'cluster.ignore_settings': {
+    kind: flag(),
+    default: 'false',
+    doc: 'For emergencies: this node goes by its own values and not by those of the cluster, except for who votes.',
+    reloadable: true,
+    read: (config) => config.cluster.ignoreSettings,
   },
 } satisfies Section
 
@@ -94,6 +111,7 @@ export function clusterConfig(given: Given): Config['cluster'] {
     learners: get('cluster.learners') ?? 16,
     deadVoterGraceMs: get('cluster.dead_voter_grace') ?? 60_000,
     deadLearnerGraceMs: get('cluster.dead_learner_grace') ?? 24 * 60 * 60_000,
+    ignoreSettings: get('cluster.ignore_settings') ?? false,
   }
 }
 

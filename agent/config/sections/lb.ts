@@ -13,7 +13,8 @@ export const LB_SETTINGS = {
   'lb.address': {
     kind: list(text('IPv4 addresses such as 192.168.1.250', floatingAddress)),
     default: '[]',
-    doc: `Up to ${ITEMS_MAX} unused addresses of the local network that follow living nodes. The holder of \`lb_leader\` has the first. Must be the same on every node that has it.`,
+    doc: `Up to ${ITEMS_MAX} unused addresses of the local network that follow living nodes. The holder of \`lb_leader\` has the first.`,
+    class: 'cluster',
     read: ({ lb }) => lb.addresses,
   },
   'lb.interface': {
@@ -35,6 +36,8 @@ export const LB_SETTINGS = {
     kind: duration('1s', '8760h'),
     default: '30s',
     doc: 'How long a node that is well keeps `lb_leader` or a floating address after a preferred node has become ready for it.',
+    class: 'cluster',
+    reloadable: true,
     read: ({ lb }) => lb.minHoldMs,
   },
 } satisfies Section

@@ -22,7 +22,8 @@ export const MESH_SETTINGS = {
   'mesh.connections_max': {
     kind: integer(4, 2048),
     default: '128',
-    doc: 'If there are more other nodes than this, the node stays connected to some of them and dials the others when it has a message for them. Must be the same on every node.',
+    doc: 'If there are more other nodes than this, the node stays connected to some of them and dials the others when it has a message for them.',
+    class: 'cluster',
     read: (config) => config.mesh.connectionsMax,
   },
   'mesh.on_demand_max': {

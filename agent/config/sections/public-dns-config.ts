@@ -1,7 +1,8 @@
 import { zoneOf } from '../../../providers/dns/plan/names.ts'
 import type { Given } from '../given.ts'
+import type { Section } from '../setting.ts'
 import type { DnsServiceConfig, PublicDnsConfig } from '../types.ts'
-import { DNS_DEFAULTS, DNS_PROVIDERS, type DnsProvider, type PUBLIC_DNS_SETTINGS } from './public-dns.ts'
+import { DNS_DEFAULTS, DNS_PROVIDERS, type DnsProvider, PUBLIC_DNS_SETTINGS } from './public-dns.ts'
 
 /**
  * The configuration made from the settings that were found; null without any zone. It reads no secret, because the agent also
@@ -61,15 +62,14 @@ export function publicDnsConfig(given: Given): PublicDnsConfig | null {
   return config
 }
 
-/** A section with any setting needs this one. */
-function demand({ found, problems }: Given, section: string, name: string): void {
+/** A section with any setting needs this one. A file with only what belongs to the node may leave it to the cluster. */
+function demand(given: Given, section: string, name: string): void {
   const key = section + name
-  const other = [...found].find(([path]) => path.startsWith(section))
-  if (other === undefined || found.has(key) || problems.some((problem) => problem.key === key)) return
-  problems.push({
-    where: other[1].where,
-    key,
-    what: `not set, and ${other[0]} has no effect without it`,
-    allowed: null,
-  })
+  if (given.found.has(key) || given.isRefused(key)) return
+  const others = [...given.found.keys()].filter((path) => path.startsWith(section))
+  const shared = others.find((path) => (PUBLIC_DNS_SETTINGS as Section)[path]?.class === 'cluster')
+  if (shared !== undefined) {
+    const what = `not set, and ${shared} has no effect without it`
+    given.problems.push({ where: given.where(shared), key, what, allowed: null })
+  } else if (others[0] !== undefined) given.warn(others[0], `has an effect only if the cluster sets ${key}`)
 }

@@ -32,7 +32,10 @@ export const DNS_DEFAULTS = {
 const NAMES_MAX = 256
 const ZONE_ID = /^[0-9a-f]{32}$/
 
-const setting = settingsOf((config) => config.publicDns)
+const setting = settingsOf((config) => config.publicDns, { class: 'cluster', reloadable: true })
+/** A node builds its writers from these, and decides whether it needs a public address. */
+const atStart = settingsOf((config) => config.publicDns, { class: 'cluster' })
+const ofNode = settingsOf((config) => config.publicDns)
 
 const zoneName = text('zones such as "example.com"', (value) => {
   const name = recordName(value)
@@ -67,7 +70,10 @@ const server = text('HOST, HOST:PORT or [IPV6]:PORT', (value): HostPort => {
   return found
 })
 
-const ttl = text('seconds, or a duration 1s-24h', DNS_LABELS['dns.ttl'])
+const ttl = {
+  ...text('seconds, or a duration 1s-24h', DNS_LABELS['dns.ttl']),
+  toText: (seconds: number) => `${seconds}s`,
+}
 
 function byName<T>(value: ScalarKind<T>): MapKind<T> {
   const key = text('a full name such as "www.example.com" or "*.example.com"', (typed) => {
@@ -85,7 +91,7 @@ function byName<T>(value: ScalarKind<T>): MapKind<T> {
 }
 
 function zones(provider: DnsProvider, where: string): Setting<ListKind<string>> {
-  return setting(
+  return atStart(
     list(zoneName),
     'none',
     `One zone or several ${where} in which the cluster keeps its names.`,
@@ -105,7 +111,7 @@ function dryRun(provider: DnsProvider): Setting<ScalarKind<ReconcilerOptions['dr
 }
 
 function lbAddresses(provider: DnsProvider): Setting<ListKind<string>> {
-  return setting(
+  return atStart(
     list(address),
     'those of the holder of lb_leader',
     'Fixed addresses for the names of the load balancer in these zones, such as a floating address.',
@@ -116,19 +122,19 @@ function lbAddresses(provider: DnsProvider): Setting<ListKind<string>> {
 /** The settings of the DNS services, and those below `public_dns`, which hold for all zones. */
 export const PUBLIC_DNS_SETTINGS = {
   'providers.cloudflare.zone': zones('cloudflare', 'at Cloudflare'),
-  'providers.cloudflare.zone_id': setting(
+  'providers.cloudflare.zone_id': atStart(
     zoneId,
     'found by the name',
     'Id of the only zone, for a token that may not list zones.',
     (dns) => dns.cloudflare?.zoneId,
   ),
-  'providers.cloudflare.token_file': setting(
+  'providers.cloudflare.token_file': ofNode(
     path(),
     '/etc/constellation/cloudflare.token',
     'File with an API token that may edit the DNS records of the zones.',
     (dns) => dns.cloudflare?.tokenFile,
   ),
-  'providers.cloudflare.base_url': setting(
+  'providers.cloudflare.base_url': ofNode(
     url,
     DNS_DEFAULTS.cloudflareUrl,
     'Where the API of Cloudflare is.',
@@ -149,13 +155,13 @@ export const PUBLIC_DNS_SETTINGS = {
     (dns) => dns.cloudflare?.proxiedByName,
   ),
   'providers.rfc2136.zone': zones('rfc2136', 'on a server with dynamic updates'),
-  'providers.rfc2136.server': setting(
+  'providers.rfc2136.server': atStart(
     server,
     'none',
     'The primary server of the zones. The port is 53 unless given.',
     (dns) => dns.rfc2136?.server,
   ),
-  'providers.rfc2136.key_file': setting(
+  'providers.rfc2136.key_file': ofNode(
     path(),
     '/etc/constellation/tsig.key',
     'File with the TSIG key, as tsig-keygen writes it.',
@@ -164,13 +170,13 @@ export const PUBLIC_DNS_SETTINGS = {
   'providers.rfc2136.dry_run': dryRun('rfc2136'),
   'providers.rfc2136.lb_addresses': lbAddresses('rfc2136'),
   'providers.dns_webhook.zone': zones('dns_webhook', 'behind a webhook plugin of external-dns'),
-  'providers.dns_webhook.url': setting(
+  'providers.dns_webhook.url': ofNode(
     url,
     DNS_DEFAULTS.webhookUrl,
     'Where the plugin listens.',
     (dns) => dns.dns_webhook?.url,
   ),
-  'providers.dns_webhook.markers': setting(
+  'providers.dns_webhook.markers': atStart(
     flag(),
     'true',
     'Whether TXT records mark what the cluster owns. Set false for a plugin without TXT records.',

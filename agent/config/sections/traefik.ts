@@ -6,7 +6,7 @@ import { domain, duration, flag, integer, list, name, type ScalarKind, text } fr
 
 const DEFAULTS = { version: '3.0', grace: '10m', guard: 50, hold: '1m', settle: '1s' }
 
-const traefik = settingsOf((config) => config.providers.traefik, { reloadable: true })
+const traefik = settingsOf((config) => config.providers.traefik, { class: 'cluster', reloadable: true })
 
 /** The settings below `providers.traefik`. */
 export const TRAEFIK_SETTINGS = {
@@ -19,7 +19,7 @@ export const TRAEFIK_SETTINGS = {
   'providers.traefik.version': traefik(
     release(),
     DEFAULTS.version,
-    'The oldest Traefik that polls. Labels it does not know are left out. Must be the same on every node, like all keys here.',
+    'The oldest Traefik that polls. Labels it does not know are left out.',
     ({ version }) => version,
   ),
   'providers.traefik.domain': traefik(

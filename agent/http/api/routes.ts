@@ -20,6 +20,7 @@ import { RaftSchema, raftJson } from './raft.ts'
 import { addRaftOperations } from './raft-operations.ts'
 import { addRebootRoutes } from './reboot.ts'
 import { ServicesSchema, servicesJson } from './services.ts'
+import { addSettingsRoutes } from './settings.ts'
 import { StatusSchema, statusJson } from './status.ts'
 import { addTlsRoutes } from './tls.ts'
 import { addTraefikRoutes } from './traefik.ts'
@@ -85,6 +86,7 @@ export function addApiRoutes(routes: RouteTable, context: HttpContext): void {
   addKeyringRoutes(routes, context)
   addTlsRoutes(routes, context)
   addAuditRoutes(routes, context)
+  addSettingsRoutes(routes, context)
   addDockerRoutes(routes, context)
   addDnsRoutes(routes, context)
   addKvWatchRoutes(routes, context)

@@ -2,6 +2,7 @@ import { ConsensusError, type ConsensusErrorCode } from '../../../consensus/erro
 import { CatalogError, type CatalogErrorCode } from '../../../discovery/catalog/errors.ts'
 import { KeyringError, type KeyringErrorCode } from '../../../discovery/keyring/errors.ts'
 import { DnsOrderError } from '../../../providers/dns/keeper/reports.ts'
+import { SettingsError } from '../../settings/errors.ts'
 import { HttpError } from './errors.ts'
 
 /** What a client gets to see of an error. */
@@ -81,6 +82,8 @@ export function answerFor(error: unknown): ErrorAnswer {
   if (error instanceof KeyringError) {
     return { status: KEYRING_STATUS[error.code], text: error.message, code: error.code }
   }
+  if (error instanceof SettingsError)
+    return { status: error.code === 'SET_INVALID' ? 400 : 409, text: error.message, code: error.code }
   if (error instanceof DnsOrderError)
     return { status: DNS_STATUS[error.code], text: error.message, code: error.code }
   const status = clientErrorStatus(error)

@@ -58,6 +58,12 @@ export class PublicDns {
     this.#timers = [setInterval(() => this.#tick(), TICK_MS), setInterval(lookAtSecrets, SECRETS_MS)]
   }
 
+  /** Takes new options for the zones that it has. */
+  configure(zones: readonly ZoneOptions[]): void {
+    for (const options of zones)
+      void this.#zones.find((zone) => zone.options.name === options.name)?.configure(options)
+  }
+
   /** Ends the requests that are under way. The records stay. */
   async stop(): Promise<void> {
     for (const timer of this.#timers) clearInterval(timer)

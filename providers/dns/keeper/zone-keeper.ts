@@ -36,9 +36,9 @@ const WAITING_MAX = 8
 
 /** Decides when a zone is reconciled, runs the orders of operators between the rounds, and tells how the zone is. */
 export class ZoneKeeper {
-  readonly options: ZoneOptions
+  options: ZoneOptions
   readonly #with: ZoneCollaborators
-  readonly #reconciler: Reconciler
+  #reconciler: Reconciler
   readonly #breaker = new Breaker()
   /** What the file of the secret held at the last look, or why it was of no use. */
   #secret: { readonly text: string; readonly problem: string | null } = { text: '', problem: null }
@@ -66,6 +66,16 @@ export class ZoneKeeper {
   /** Resolves when the rounds and orders so far have ended. */
   get idle(): Promise<unknown> {
     return this.#turn
+  }
+
+  /** Takes new options after the round that is under way. Deletions wait anew, as they do under a new writer. */
+  configure(options: ZoneOptions): Promise<void> {
+    return this.#inTurn(async () => {
+      // The writer stays, with what it knows about the limits of its service.
+      this.options = { ...options, writer: this.options.writer }
+      this.#reconciler = new Reconciler(this.options, this.#with)
+      this.#hurry()
+    })
   }
 
   /** Looks at the file of the secret. A new secret is tried at once. */

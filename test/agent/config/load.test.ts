@@ -1,10 +1,11 @@
 import { chmodSync, mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { pino } from 'pino'
 import t from 'tap'
 import { ConfigError } from '../../../agent/config/errors.ts'
 import { type ConfigSources, loadConfig } from '../../../agent/config/load.ts'
-import { diffReloadable } from '../../../agent/config/reload.ts'
 import type { Config } from '../../../agent/config/types.ts'
+import { NodeSettings } from '../../../agent/settings/node-settings.ts'
 import { generateClusterKey } from '../../../discovery/mesh/handshake/cluster-key.ts'
 
 const dir = t.testdir({
@@ -440,6 +441,7 @@ t.test('an empty configuration is one node on loopback', (t) => {
       learners: 16,
       deadVoterGraceMs: 60_000,
       deadLearnerGraceMs: 86_400_000,
+      ignoreSettings: false,
     },
     dataDir: '/srv/state',
     mesh: {
@@ -478,13 +480,14 @@ t.test('an empty configuration is one node on loopback', (t) => {
     providers: { docker: null, files: null, traefik: TRAEFIK },
     publicDns: null,
     file: null,
+    origin: null,
   }
   const env = { STATE_DIRECTORY: '/srv/state:/srv/other' }
-  t.strictSame(load(null, { env }), expected)
+  t.strictSame({ ...load(null, { env }), origin: null }, expected)
   const empty = load('# nothing\n', { env })
-  t.strictSame({ ...empty, file: null }, expected)
+  t.strictSame({ ...empty, file: null, origin: null }, expected)
   t.strictSame(
-    { ...load('http:\ncluster: {}\nproviders:\n', { env }), file: null },
+    { ...load('http:\ncluster: {}\nproviders:\n', { env }), file: null, origin: null },
     expected,
     'empty sections',
   )
@@ -547,6 +550,7 @@ checks: { scripts: on, docker_socket: /run/docker.sock, deregister_min: 5m }
 providers: { docker: { socket: "tcp://127.0.0.1:2375", expose_by_default: true, address: 10.0.0.9, routable_networks: [ mesh ], restart: true, run_once: true }, files: { directory: /etc/services }, traefik: { entry_points: [ websecure, web ] } }
 `)
   t.strictSame(config, {
+    origin: config.origin,
     node: { name: 'n1', priority: 5, meta: { zone: 'a', rack: '2' } },
     facts: FACTS,
     publicDns: null,
@@ -563,6 +567,7 @@ providers: { docker: { socket: "tcp://127.0.0.1:2375", expose_by_default: true, 
       learners: 0,
       deadVoterGraceMs: 90_000,
       deadLearnerGraceMs: 43_200_000,
+      ignoreSettings: false,
     },
     dataDir: join(dir, 'data'),
     tls: null,
@@ -815,14 +820,15 @@ t.test('paths: ~ is the home folder, a relative path of a flag starts where the 
 
 t.test('a reload tells what changed and what needs a restart', (t) => {
   const before = load('node: { meta: { a: x, b: y } }')
-  t.strictSame(diffReloadable(before, load('node: { meta: { b: y, a: x } }')), {
+  const settings = new NodeSettings(before, {}, { log: pino({ level: 'silent' }) })
+  t.strictSame(settings.reload(load('node: { meta: { b: y, a: x } }')), {
     changed: [],
     needsRestart: [],
   })
   const next = load(
     'node: { priority: 5 }\nhttp: { listen: "127.0.0.1:1" }\nlog: { level: debug, format: json }\nproviders: { traefik: { entry_points: [web] } }',
   )
-  t.strictSame(diffReloadable(before, next), {
+  t.strictSame(settings.reload(next), {
     changed: [
       'node.priority',
       'node.meta',

@@ -45,10 +45,17 @@ t.test('a floating address gets into a zone if it is public, or if the provider 
   t.strictSame(apexWith('203.0.113.7'), [['203.0.113.7'], ['10.0.0.250']])
 })
 
+t.test('a token without a zone is only a warning, because the cluster may set the zone', async (t) => {
+  const warnings: string[] = []
+  const env = { CONSTELLATION_PROVIDERS_CLOUDFLARE_TOKEN_FILE: 't' }
+  loadConfig({ file: null, flags: {}, env, hostname: 'n1', onWarning: (line) => warnings.push(line) })
+  t.match(warnings, [/token_file: has an effect only if the cluster sets providers.cloudflare.zone/])
+})
+
 t.test('mistakes are named', async (t) => {
   const folder = t.testdir()
   for (const [providers, message] of [
-    ['cloudflare: { token_file: t }', /:1: providers.cloudflare.zone: not set/],
+    ['cloudflare: { token_file: t, proxied: true }', /:1: providers.cloudflare.zone: not set/],
     [`cloudflare: { zone: [ a.test, b.test ], zone_id: ${'a1'.repeat(16)} }`, /fits only one zone/],
     ['rfc2136: { zone: a.test }', /providers.rfc2136.server: not set/],
     [`cloudflare: { zone: ${'a1'.repeat(16)} }`, /is the id of a zone; write its name/],

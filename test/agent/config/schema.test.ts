@@ -25,6 +25,7 @@ t.test('every setting is documented, and no variable or flag means two of them',
     'learners',
     'dead_voter_grace',
     'dead_learner_grace',
+    'ignore_settings',
   ])
   t.strictSame(keysOf('providers'), [
     'docker',

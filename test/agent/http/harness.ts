@@ -5,14 +5,18 @@ import { pino } from 'pino'
 import { Registry } from 'prom-client'
 import { AuditRecord } from '../../../agent/audit/audit-record.ts'
 import { ClusterEventLog } from '../../../agent/cluster-events/event-log.ts'
+import { loadConfig } from '../../../agent/config/load.ts'
 import type { Config } from '../../../agent/config/types.ts'
 import { KnownHosts } from '../../../agent/http/base/known-hosts.ts'
 import type { HttpCollaborators } from '../../../agent/http/collaborators.ts'
 import { buildHttpServer, type HttpLimits } from '../../../agent/http/server.ts'
 import { RequestLimits } from '../../../agent/limits/request-limits.ts'
+import { ClusterSettings } from '../../../agent/settings/cluster-settings.ts'
+import { NodeSettings } from '../../../agent/settings/node-settings.ts'
 import { Backups } from '../../../agent/snapshot/backups.ts'
 import { KeyBackup } from '../../../consensus/forwarding/key-backup.ts'
 import { GossipEvents } from '../../../discovery/events/gossip-events.ts'
+import { NodeReports } from '../../../discovery/mesh/reports.ts'
 import { FakeNetwork } from '../../discovery/fake-mesh.ts'
 import { FakeConsensus } from './fake-consensus.ts'
 import { FakeCatalog, FakeHealth, FakeMembership } from './fake-discovery.ts'
@@ -83,6 +87,7 @@ const NO_TURN = {
   bootId: null,
   pauseMs: 0,
 }
+const DEFAULTS = loadConfig({ file: null, flags: {}, env: {}, hostname: 'n1' })
 
 /** A server over fakes, and the fakes. */
 export interface Harness {
@@ -125,6 +130,13 @@ export function harness(
       declared: { settled: async () => {} },
       health,
       events,
+      settings: new ClusterSettings({
+        settings: new NodeSettings(DEFAULTS, {}, { log: pino({ level: 'silent' }) }),
+        client: consensus,
+        reports: new NodeReports({ mesh }),
+        membership: new FakeMembership(),
+        wall: () => 0,
+      }),
       keyring: new FakeKeyring(),
       ...unprotected(metrics),
       publicDns: { ask: async () => ({ node: 'n1', writer: null, zones: [] }) },

@@ -59,6 +59,10 @@ t.test('every route is described, with its permission', async (t) => {
     'PUT /api/v1/dns/apply',
     'PUT /api/v1/dns/adopt',
     'PUT /api/v1/dns/check',
+    'GET /api/v1/config',
+    'GET /api/v1/settings',
+    'PUT /api/v1/settings',
+    'PUT /api/v1/settings/adopt',
     'GET /api/v1/keyring',
     'PUT /api/v1/keyring/install',
     'PUT /api/v1/keyring/use',
@@ -223,6 +227,8 @@ t.test('answers are what their schemas say', async (t) => {
     ['/api/v1/leases'],
     ['/api/v1/raft'],
     ['/api/v1/keyring'],
+    ['/api/v1/settings'],
+    ['/api/v1/config'],
   ]
   for (const [path, url = path] of asked) {
     const { schema } = paths[path].get.responses[200].content['application/json']

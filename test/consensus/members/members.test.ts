@@ -223,16 +223,14 @@ t.test('a leader too new to know who votes says nothing of a node that lost its 
   const members = new Members(
     {
       nodeId: 'a',
-      votersTarget: 3,
-      learnersMax: 16,
       aliveMs: 1,
       askedEvery: { voterMs: 0, learnerMs: 0 },
-      ...GRACE,
     },
     {
       raft: () => core,
       cordoned: () => [],
       autopilot: () => null,
+      limits: () => ({ votersTarget: 3, learnersMax: 16, ...GRACE }),
       transport: new TestNetwork().transport('a'),
       clock: systemClock,
       log: silent,

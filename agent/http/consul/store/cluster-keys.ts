@@ -14,6 +14,7 @@ const PURPOSES: Readonly<Record<(typeof CLUSTER_KEYS)[number], string>> = {
   'constellation/catalog/':
     'declared nodes, services and checks; PUT /v1/catalog/register and /v1/catalog/deregister change them',
   'constellation/claim/': 'what nodes ask for leases; `constellation drain` ends that of a node',
+  'constellation/cluster-settings': 'the settings of the cluster; `constellation settings` changes them',
   'constellation/cordon/': 'cordons; `constellation cordon` and `constellation uncordon` change them',
   'constellation/lease/': 'leases; `constellation drain` gives those of a node to others',
   'constellation/public-dns/': 'what the cluster wrote into DNS zones; `constellation dns` changes it',

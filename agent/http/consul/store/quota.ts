@@ -35,7 +35,7 @@ interface QuotaCollaborators {
  * So writes through several nodes at once can pass the bound by what is under way. The agents' own writes do not come here.
  */
 export class StoreQuota {
-  readonly #max: StoreSize
+  #max: StoreSize
   readonly #with: QuotaCollaborators
   readonly #underWay = { keys: 0, bytes: 0 }
   readonly #refused: Counter
@@ -52,8 +52,12 @@ export class StoreQuota {
     this.#gauge('constellation_kv_keys', 'Keys in the store.', (size) => size.keys)
     this.#gauge('constellation_kv_bytes', 'Bytes of keys, values and sessions.', (size) => size.bytes)
     this.#gauge('constellation_kv_usage_ratio', 'How full the store is; 1 is full.', (size) =>
-      Math.max(size.keys / max.keys, size.bytes / max.bytes),
+      Math.max(size.keys / this.#max.keys, size.bytes / this.#max.bytes),
     )
+  }
+
+  configure(max: StoreSize): void {
+    this.#max = max
   }
 
   /**
@@ -120,7 +124,7 @@ export class StoreQuota {
 
   #advice(size: StoreSize, measure: Measure): string {
     const holds = `it holds ${size[measure]} of at most ${this.#max[measure]} ${measure}`
-    return `${holds}; delete keys, or raise ${SETTINGS[measure]} on every node`
+    return `${holds}; delete keys, or raise ${SETTINGS[measure]} with \`constellation settings set\``
   }
 
   #gauge(name: string, help: string, figure: (size: StoreSize) => number): void {

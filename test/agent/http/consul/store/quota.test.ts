@@ -24,7 +24,7 @@ t.test('no route adds a key to a store that has all its keys', async (t) => {
   await fill(3)
   t.match(await send('/v1/kv/more'), {
     statusCode: 507,
-    body: 'The store has no room for this write: it holds 3 of at most 3 keys; delete keys, or raise kv.keys_max on every node',
+    body: 'The store has no room for this write: it holds 3 of at most 3 keys; delete keys, or raise kv.keys_max with `constellation settings set`',
   })
   t.equal((await send('/v1/txn', '[{"KV":{"Verb":"set","Key":"more"}}]')).statusCode, 507)
   t.equal((await send('/v1/catalog/register', '{"Node":"nas","Address":"192.0.2.1"}')).statusCode, 507)

@@ -1,0 +1,58 @@
+import { Command } from 'commander'
+import type { SettingRow } from '../../settings/rows.ts'
+import { spoken, valueText } from '../../settings/value-text.ts'
+import { type ClientOptions, clientCommand, connect, examplesText } from '../client-command.ts'
+import { loadWithoutAgent } from '../config-options.ts'
+import type { CliIo } from '../io.ts'
+import { cell, renderTable } from '../table.ts'
+
+const EXAMPLES = [
+  'constellation config show --changed',
+  'constellation config show --config /etc/constellation/constellation.yaml',
+]
+
+/** `constellation config`: the configuration of one node. */
+export function configCommand(io: CliIo): Command {
+  const show = clientCommand(
+    'show',
+    'Print every setting of the agent, and where its value comes from.',
+    EXAMPLES,
+  )
+    .option('--config <file>', 'ask no agent: print what one would start with, given this file')
+    .option('--changed', 'leave out the defaults')
+    .option('--json', 'print JSON')
+    .action(async (options: ClientOptions & { config?: string; changed?: boolean }) => {
+      const all = await (options.config === undefined
+        ? rowsOfAgent(options, io)
+        : rowsOfFile(options.config, io))
+      const rows = all.filter((row) => !options.changed || row.from !== 'default' || 'untilRestart' in row)
+      if (options.json === true) return io.writeJson(rows)
+      const cells = rows.map((row) => [
+        row.name,
+        row.where ?? row.from,
+        cell(valueText(row.value)) + remarks(row),
+      ])
+      io.print(renderTable(['SETTING', 'FROM', 'VALUE'], cells, 'every setting has its default'))
+    })
+  return new Command('config')
+    .description('Show the configuration of this node.')
+    .addCommand(show)
+    .addHelpText('after', examplesText(EXAMPLES))
+}
+
+async function rowsOfAgent(options: ClientOptions, io: CliIo): Promise<readonly SettingRow[]> {
+  const api = await connect(options, io)
+  return api.parse(await api.expect('/api/v1/config')) as SettingRow[]
+}
+
+async function rowsOfFile(file: string, io: CliIo): Promise<readonly SettingRow[]> {
+  const { settingRows } = await import('../../settings/rows.ts')
+  const { own, record } = await loadWithoutAgent({}, file, io)
+  return settingRows(own, record)
+}
+
+function remarks({ overrides, untilRestart }: SettingRow): string {
+  const overridden =
+    overrides === undefined ? '' : `  (overrides ${spoken(overrides.value)} of ${overrides.where})`
+  return overridden + (untilRestart === undefined ? '' : `  (${spoken(untilRestart)} until a restart)`)
+}

@@ -1,0 +1,37 @@
+/** What can be wrong between the settings of the cluster and those of its nodes. */
+export const SETTINGS_CODES = {
+  'setting-overridden': {
+    check: 'settings',
+    severity: 'warn',
+    meaning: 'A line, variable or flag has no effect, because the cluster has set another value.',
+    remedy: 'Remove it and reload, or change the value for all nodes with `constellation settings set`.',
+  },
+  'setting-not-applied': {
+    check: 'settings',
+    severity: 'warn',
+    meaning:
+      'A node leaves a value out: its release does not know it, or its file and the cluster do not fit together.',
+    remedy: 'Upgrade the node, correct its file, or take the value back with `constellation settings unset`.',
+  },
+  'settings-differ': {
+    check: 'settings',
+    severity: 'warn',
+    dependsOn: ['setting-not-applied'],
+    afterMs: 60_000,
+    meaning: 'A node has other values than most nodes for settings that have to be equal.',
+    remedy:
+      '`constellation settings list` shows them. Decide them for all nodes with `constellation settings set`.',
+  },
+  'settings-ignored': {
+    check: 'settings',
+    severity: 'fail',
+    meaning: 'A node has `cluster.ignore_settings`, which is meant for emergencies.',
+    remedy: 'Correct the settings of the cluster, then remove `cluster.ignore_settings` and reload.',
+  },
+  'restart-pending': {
+    check: 'settings',
+    severity: 'warn',
+    meaning: 'A setting has changed that an agent reads only at its start.',
+    remedy: 'Run `systemctl restart constellation`, on one host at a time.',
+  },
+} as const

@@ -1,0 +1,64 @@
+import type { Member } from '../../../discovery/membership/types.ts'
+import { type ConfigProblem, formatProblem } from '../../config/errors.ts'
+import { announcementOf, schemaHash } from '../../settings/announcement.ts'
+import type { Effective } from '../../settings/effective.ts'
+import { GROUPS } from '../../settings/groups.ts'
+import type { Code } from '../catalogue.ts'
+import { type Finding, finding } from '../finding.ts'
+
+/** What a node knows about its own settings. `pending`: those that wait for a restart. */
+export function ownSettingFindings(
+  { config, overridden, unusable }: Effective,
+  pending: readonly string[],
+): readonly Finding[] {
+  const node = config.node.name
+  const about = (code: Code, problem: ConfigProblem): Finding =>
+    finding(code, { node, subject: problem.key ?? '', seen: `on ${node}, ${formatProblem(problem)}` })
+  const found = [
+    ...overridden.map((problem) => about('setting-overridden', problem)),
+    ...unusable.map((problem) => about('setting-not-applied', problem)),
+  ]
+  if (config.cluster.ignoreSettings)
+    found.push(finding('settings-ignored', { node, seen: `${node} ignores the settings of the cluster` }))
+  if (pending.length > 0)
+    found.push(
+      finding('restart-pending', { node, seen: `${node} needs a restart for ${pending.join(', ')}` }),
+    )
+  return found
+}
+
+/** What gossip shows about the settings of the living members. `isAnySet`: the cluster has decided a setting. */
+export function deviationFindings(
+  members: readonly Pick<Member, 'name' | 'status' | 'meta'>[],
+  isAnySet: boolean,
+): readonly Finding[] {
+  const living = members
+    .filter(({ status }) => status === 'alive')
+    .map(({ name, meta }) => ({ node: name, told: announcementOf(meta) }))
+    .sort((a, b) => (a.node < b.node ? -1 : 1))
+  const found = living
+    .filter(({ told }) => told === null && isAnySet)
+    .map(({ node }) =>
+      finding('setting-not-applied', {
+        node,
+        seen: `${node} is too old to follow the settings of the cluster`,
+      }),
+    )
+  const schema = schemaHash()
+  const comparable = living.filter(({ told }) => told?.schema === schema && !told.ignores)
+  for (const [i, { name: subject }] of GROUPS.entries()) {
+    const camps = Map.groupBy(comparable, ({ told }) => told?.hashes[i])
+    camps.delete('')
+    const [most = [], ...others] = [...camps.values()].sort((a, b) => b.length - a.length)
+    const than = most[0]?.node + (most.length > 1 ? ` and ${most.length - 1} more` : '')
+    for (const { node } of others.flat())
+      found.push(
+        finding('settings-differ', {
+          node,
+          subject,
+          seen: `${node} has other settings of ${subject} than ${than}`,
+        }),
+      )
+  }
+  return found
+}

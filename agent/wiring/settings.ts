@@ -1,0 +1,26 @@
+import type { ConsensusClient } from '../../consensus/client.ts'
+import { systemClock } from '../../consensus/clock.ts'
+import type { Findings } from '../findings/findings.ts'
+import { deviationFindings, ownSettingFindings } from '../findings/rules/settings.ts'
+import { ClusterSettings } from '../settings/cluster-settings.ts'
+import type { NodeSettings } from '../settings/node-settings.ts'
+import type { Facts } from './facts.ts'
+
+/** Builds what operators use to list and change the settings of the cluster. */
+export function composeSettings(
+  settings: NodeSettings,
+  { reports, membership }: Facts,
+  client: ConsensusClient,
+): ClusterSettings {
+  return new ClusterSettings({ settings, reports, membership, client, wall: systemClock.wall })
+}
+
+/** Adds what can be wrong with the settings. */
+export function addSettingFindings(findings: Findings, settings: NodeSettings, { membership }: Facts): void {
+  const count = (): number => Object.keys(settings.record).length
+  findings.add({
+    find: () => ownSettingFindings(settings.effective, settings.pending),
+    summaries: () => [{ check: 'settings', status: 'ok', message: `${count()} set for the cluster` }],
+  })
+  findings.add({ isShared: true, find: () => deviationFindings(membership.members(), count() > 0) })
+}
