@@ -1,6 +1,7 @@
 import {
   type Connection,
   type Libp2pEvents,
+  type Peer,
   type PeerStore,
   serviceCapabilities,
   type TypedEventTarget,
@@ -30,6 +31,7 @@ export class MemberProtocols {
   constructor(collaborators: MemberProtocolsComponents) {
     this.#events = collaborators.events
     this.#peerStore = collaborators.peerStore
+    skipOwnProtocols(collaborators.peerStore)
   }
 
   /** Records the protocols of a new member and protects its connection from being pruned. */
@@ -55,5 +57,19 @@ export class MemberProtocols {
       connection,
     }
     this.#events.safeDispatchEvent('peer:identify', { detail })
+  }
+}
+
+/**
+ * For each new stream and handler, libp2p locks, decodes and rewrites the record of a peer to note the protocol. Only the note
+ * for gossipsub is ever read, so this leaves ours out.
+ */
+function skipOwnProtocols(store: PeerStore): void {
+  const merge = store.merge.bind(store)
+  store.merge = async (id, data, options): Promise<Peer> => {
+    const isOwn =
+      Object.keys(data).length === 1 && data.protocols?.every((name) => name.startsWith('/constellation/'))
+    if (isOwn !== true) return await merge(id, data, options)
+    return { id, addresses: [], protocols: [], metadata: new Map(), tags: new Map() }
   }
 }
