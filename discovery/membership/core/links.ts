@@ -12,10 +12,14 @@ interface Dial {
   evidence: boolean
   /** How the last attempt since the connection was lost ended. */
   outcome: DialOutcome | null
+  /** Until then the first attempt may be put off, because it is the other end's turn. */
+  readonly yieldsUntil?: number
 }
 
 /** Connecting takes about eight round trips and two key agreements; a ping takes one round trip. */
 const DIAL_PATIENCE = 3
+/** How many pauses at most a node leaves the first attempt to the other end. */
+const YIELDS_MAX = 10
 
 /**
  * Decides which members to dial and keep connected. Normally that is every living member. Failed members are dialled again at
@@ -31,6 +35,7 @@ export class Links {
   readonly #dials = new Map<NodeId, Dial>()
   #underWay = 0
   #stopped = false
+  #connectedAt = Number.NEGATIVE_INFINITY
   /** When the next attempt is due; null: not computed yet. */
   #nextAt: number | null = null
   /** The members to keep connected or to redial; null: everybody. */
@@ -82,7 +87,8 @@ export class Links {
     return sample(this.#table.among(this.#connected, accept), count, this.#ctx.random)
   }
 
-  connected(id: NodeId): void {
+  connected(id: NodeId, now: number): void {
+    this.#connectedAt = now
     this.#connected.add(id)
     this.#drop(id)
   }
@@ -171,10 +177,22 @@ export class Links {
     if (this.#stale && !this.#stopped) this.#choose(now)
     if (this.deadline > now) return
     this.#nextAt = null
+    const pauseMs = this.#ctx.timings.dialBackoffMinMs
+    // While many nodes start, a handshake takes longer than the pause. A second one for the same pair would add to their load.
+    const isCrowded = this.#underWay > 0 || now < this.#connectedAt + pauseMs
     for (const [id, dial] of this.#dials) {
       if (this.#underWay >= this.#ctx.timings.dialsMax) return
       const member = this.#table.get(id)
       if (!member || dial.underWay || dial.nextAt > now) continue
+      if (
+        isCrowded &&
+        dial.outcome === null &&
+        member.status === 'alive' &&
+        now < (dial.yieldsUntil ?? now)
+      ) {
+        dial.nextAt = now + pauseMs
+        continue
+      }
       dial.underWay = true
       this.#underWay++
       this.#ctx.emit({ type: 'dial', id, address: member.address })
@@ -239,7 +257,14 @@ export class Links {
   #firstDial(member: MemberRecord, now: number): Dial {
     const wait = this.#table.self.id < member.id ? 0 : this.#ctx.timings.dialBackoffMinMs
     const nextAt = now + (member.status === 'failed' ? this.#failedDelay() : wait)
-    return { underWay: false, attempts: 0, nextAt, evidence: false, outcome: null }
+    return {
+      underWay: false,
+      attempts: 0,
+      nextAt,
+      evidence: false,
+      outcome: null,
+      yieldsUntil: now + YIELDS_MAX * wait,
+    }
   }
 
   #delay(id: NodeId, dial: Dial): number {

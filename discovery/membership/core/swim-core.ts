@@ -190,7 +190,7 @@ export class SwimCore {
    */
   peerConnected(id: NodeId, now: number): SwimAction[] {
     this.#arriveAt(now)
-    this.#links.connected(id)
+    this.#links.connected(id, now)
     if (this.#left) return this.#drain()
     this.#prober.cancelJudgement(id)
     const member = this.#table.get(id)
