@@ -40,6 +40,8 @@ export class Connections {
   readonly #now: () => number
   readonly #open = new Map<PeerId, Connection[]>()
   readonly #addresses = new Map<PeerId, string>()
+  /** The calls of `dial` that are under way, by address. */
+  readonly #attempts = new Map<string, Promise<Connection>>()
   readonly #backoffs = new Map<PeerId, Backoff>()
   readonly #dialing = new Map<PeerId, PendingDial>()
   readonly #listeners: Set<(event: PeerEvent) => void>
@@ -268,7 +270,13 @@ export class Connections {
 
   /** Dials an address at once, whoever answers there and however often it failed before. @throws MeshError */
   async dial(address: string, signal?: AbortSignal): Promise<PeerId> {
-    return (await this.#dialAddress(address, undefined, signal)).remotePeer.toString()
+    const attempt = this.#dialAddress(address, undefined, signal)
+    this.#attempts.set(address, attempt)
+    try {
+      return (await attempt).remotePeer.toString()
+    } finally {
+      if (this.#attempts.get(address) === attempt) this.#attempts.delete(address)
+    }
   }
 
   /**
@@ -294,7 +302,7 @@ export class Connections {
   async #startDial(peer: PeerId, address: string): Promise<Connection> {
     const { promise, resolve, reject } = Promise.withResolvers<Connection>()
     this.#dialing.set(peer, { promise, resolve })
-    this.#dialAddress(address, peer)
+    this.#dialPeer(peer, address)
       .then(resolve, (error: unknown) => {
         if (this.current(peer) === undefined && this.#addresses.get(peer) === address) {
           this.#backoff(peer).failed(this.#now())
@@ -303,6 +311,13 @@ export class Connections {
       })
       .finally(() => this.#dialing.delete(peer))
     return await promise
+  }
+
+  /** Waits for an attempt that is under way at this address, because a second handshake would only make a surplus connection. */
+  async #dialPeer(peer: PeerId, address: string): Promise<Connection> {
+    const attempt = this.#attempts.get(address)
+    if (attempt !== undefined) await attempt.catch(() => {})
+    return this.current(peer) ?? (await this.#dialAddress(address, peer))
   }
 
   async #dialAddress(address: string, peer?: PeerId, signal?: AbortSignal): Promise<Connection> {

@@ -1,3 +1,5 @@
+import { Socket } from 'node:net'
+import { mock } from 'node:test'
 import t from 'tap'
 import { until } from '../../../until.ts'
 import { bytes, makeNode, metric } from '../cluster.ts'
@@ -55,4 +57,20 @@ t.test('a silent connection gets one ping, however many channels it has', async 
   now += 10
   await until(async () => (await frames('in')) > CHANNELS.length)
   t.equal(await frames('out'), CHANNELS.length + 1)
+})
+
+t.test('a message waits for the dial that is under way, and makes no second handshake', async (t) => {
+  const base = t.testdir()
+  const a = await makeNode(t, base)
+  const b = await makeNode(t, base)
+  b.mesh.onRequest('x', async (_from, payload) => payload)
+  await Promise.all([a.mesh.start(), b.mesh.start()])
+  a.mesh.setAddress(b.mesh.id, b.mesh.advertise)
+  const sockets = mock.method(Socket.prototype, 'connect')
+  t.teardown(() => sockets.mock.restore())
+  await Promise.all([
+    a.mesh.dial(b.mesh.advertise),
+    a.mesh.request(b.mesh.id, 'x', bytes('x'), { timeoutMs: 5_000 }),
+  ])
+  t.equal(sockets.mock.callCount(), 1)
 })
