@@ -22,6 +22,7 @@ import { SnapshotSchedule } from './snapshot/schedule.ts'
 import { setLevel } from './telemetry/log.ts'
 import type { LogFeed } from './telemetry/log-feed.ts'
 import { collectRuntimeMetrics } from './telemetry/runtime-metrics.ts'
+import { followAccess } from './wiring/access.ts'
 import { composeDecisions, type Decisions } from './wiring/decisions.ts'
 import { composeFacts, type Facts } from './wiring/facts.ts'
 import { Parts } from './wiring/parts.ts'
@@ -121,6 +122,7 @@ export class Agent {
       files: () => this.#files?.report() ?? null,
     })
     this.#surface = surface
+    followAccess(config, facts, { ...surface, client: decisions.consensus.client, log: logger('access') })
     await this.#startInOrder(facts, decisions, surface)
     const { self, mesh } = facts
     this.#log.info(
@@ -169,6 +171,8 @@ export class Agent {
     await consensus.open()
     await parts.start('mesh', facts.mesh)
     await parts.start('membership', facts.membership)
+    // Before the node names its cluster in gossip: from then on others believe what it says about access control.
+    await parts.start('access control', surface.access)
     parts.add(
       'announcements',
       client.onStatus(() => this.#announce()),

@@ -4,6 +4,7 @@ import { formatHostPort } from '../discovery/host-port.ts'
 import { announcement, KEYS_META } from '../discovery/keyring/announcement.ts'
 import type { RingStore } from '../discovery/keyring/ring-store.ts'
 import type { MemberMeta, Membership } from '../discovery/membership/types.ts'
+import { ACCESS_META, accessMeta } from './access/announcement.ts'
 import type { Config } from './config/types.ts'
 import type { Fitness } from './lease-eligibility/entry-placement.ts'
 import { announce } from './settings/announcement.ts'
@@ -15,6 +16,8 @@ export class SelfDescription {
   http: string
   #priority = 0
   #settings = ''
+  /** Whether it enforces access control. */
+  access: string
   /** How fit this node is as the entrance of the cluster; null if it does not check that. */
   fitness: Fitness | null = null
   readonly #bootstrapExpect: number
@@ -27,6 +30,7 @@ export class SelfDescription {
     this.configure(config)
     this.#bootstrapExpect = config.cluster.bootstrapExpect
     this.#ring = ring
+    this.access = accessMeta(null, config.access.required)
   }
 
   /** Takes a new configuration. `announce` tells the others. */
@@ -43,6 +47,7 @@ export class SelfDescription {
       http: this.http,
       priority: String(this.#priority),
       settings: this.#settings,
+      [ACCESS_META]: this.access,
       ...(this.fitness === null ? {} : { lb: this.fitness }),
       // With how many nodes it founds the cluster; 0 = it only joins.
       expect: String(this.#bootstrapExpect),

@@ -4,6 +4,7 @@ import { supersedes } from './members/cluster-id.ts'
 import { cordonCommand, uncordonCommand } from './members/cordon.ts'
 import type { LeaderReport } from './members/server-health.ts'
 import {
+  ACCESS_PREFIX,
   AUTHORITY_KEY,
   CATALOG_PREFIX,
   CLUSTER_KEYS,
@@ -41,6 +42,7 @@ export type {
   TransactionOutcome,
 } from './state/types.ts'
 export {
+  ACCESS_PREFIX,
   AUTHORITY_KEY,
   CATALOG_PREFIX,
   CLUSTER_KEYS,

@@ -3,7 +3,7 @@ import type { Socket } from 'node:net'
 /** The kinds of resources that have names. A rule is about one name, or about all names with a prefix. */
 export const NAMED_KINDS = ['key', 'session', 'agent', 'node', 'service', 'event'] as const
 /** The kinds of which there is only one. */
-export const SINGLE_KINDS = ['operator', 'keyring', 'acl'] as const
+export const SINGLE_KINDS = ['operator', 'keyring', 'acl', 'metrics', 'traefik'] as const
 
 /** What a caller may be allowed to do with a resource. Writing includes reading. */
 export type Right = `${(typeof NAMED_KINDS | typeof SINGLE_KINDS)[number]}:${'read' | 'write'}`
@@ -52,3 +52,8 @@ export function uniformCaller(kind: Caller['kind'], name: string, isAllowed: boo
 
 /** Every caller while access control is off. */
 export const ANYBODY = uniformCaller('open', 'anonymous', true)
+
+/** Every right. */
+export const RIGHTS: readonly Right[] = [...NAMED_KINDS, ...SINGLE_KINDS].flatMap(
+  (kind) => [`${kind}:read`, `${kind}:write`] as const,
+)

@@ -1,5 +1,6 @@
 import { resolve } from 'node:path'
 import { Given } from './given.ts'
+import { accessConfig } from './sections/access.ts'
 import { checksConfig } from './sections/checks.ts'
 import { clusterConfig } from './sections/cluster.ts'
 import { dataDirConfig, snapshotsConfig } from './sections/disk.ts'
@@ -36,6 +37,7 @@ export function assemble(given: Given): Config {
     http: httpConfig(given),
     tls: tlsConfig(given, cluster.keyFile !== null),
     ...requestConfig(given, dataDir),
+    access: accessConfig(given),
     dns: dnsConfig(given),
     kv: kvConfig(given),
     sessions: sessionsConfig(given),

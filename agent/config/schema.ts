@@ -1,3 +1,4 @@
+import { ACCESS_SETTINGS } from './sections/access.ts'
 import { CHECKS_SETTINGS } from './sections/checks.ts'
 import { CLUSTER_SETTINGS } from './sections/cluster.ts'
 import { DATA_SETTINGS, SNAPSHOTS_SETTINGS } from './sections/disk.ts'
@@ -26,6 +27,7 @@ const ALL = {
   ...HTTP_SETTINGS,
   ...REQUEST_SETTINGS,
   ...TLS_SETTINGS,
+  ...ACCESS_SETTINGS,
   ...DNS_SETTINGS,
   ...KV_SETTINGS,
   ...SESSIONS_SETTINGS,

@@ -193,6 +193,8 @@ export interface Config {
     /** A session ends when it has not been renewed for its TTL times this factor. 1 or 2, default 2. */
     readonly ttlFactor: 1 | 2
   }
+  /** `required`: this node denies by default, whatever the cluster says. */
+  readonly access: { readonly required: boolean }
   /** Checks of this node and its services. */
   readonly checks: {
     /** Whether services registered over HTTP may have checks that run programs, as scripts or in containers. Default off. */

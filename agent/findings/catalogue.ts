@@ -1,3 +1,4 @@
+import { ACCESS_CODES } from './codes/access.ts'
 import { CLUSTER_CODES } from './codes/cluster.ts'
 import { HOST_CODES } from './codes/host.ts'
 import { NETWORK_CODES } from './codes/network.ts'
@@ -35,6 +36,7 @@ export type Check = (typeof CHECKS)[number]
 const CODES = {
   ...HOST_CODES,
   ...PROTECTION_CODES,
+  ...ACCESS_CODES,
   ...NETWORK_CODES,
   ...CLUSTER_CODES,
   ...SETTINGS_CODES,

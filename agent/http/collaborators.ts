@@ -11,7 +11,7 @@ import type { DnsOrders } from '../../providers/dns/keeper/orders.ts'
 import type { DockerReport } from '../../providers/docker/report.ts'
 import type { ServiceFilesReport } from '../../providers/files/service-files.ts'
 import type { PollLog } from '../../providers/traefik/polls.ts'
-import type { Callers } from '../access/caller.ts'
+import type { AccessControl } from '../access/access-control.ts'
 import type { AuditRecord } from '../audit/audit-record.ts'
 import type { ClusterAudit } from '../audit/cluster-audit.ts'
 import type { ClusterEventLog } from '../cluster-events/event-log.ts'
@@ -26,7 +26,6 @@ import type { Backups } from '../snapshot/backups.ts'
 import type { LogFeed } from '../telemetry/log-feed.ts'
 import type { Https } from '../tls/https.ts'
 import type { KnownHosts } from './base/known-hosts.ts'
-import type { Authorizer } from './base/permissions.ts'
 import type { StoreQuota } from './consul/store/quota.ts'
 import type { ParkingLot } from './reads/blocking.ts'
 import type { KeyListings } from './reads/key-listings.ts'
@@ -129,13 +128,12 @@ export interface HttpCollaborators {
   readonly operations: Operations
   /** The names under which this agent is reached. */
   readonly hosts: KnownHosts
-  /** Who may do what. If absent, everybody may do everything. */
-  readonly authorizer?: Authorizer
+  /** Who may do what. */
+  readonly access: AccessControl
 }
 
 /** What the routes of every group get. */
 export interface HttpContext extends HttpCollaborators {
-  readonly access: Callers
   /** Replaced when settings change, so read it for each request. */
   config: Config
   readonly version: string

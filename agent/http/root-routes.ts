@@ -64,6 +64,8 @@ export function addRootRoutes(
     method: 'GET',
     url: '/metrics',
     permission: 'agent:read',
+    resource: 'own-node',
+    orPermission: 'metrics:read',
     tag: 'ops',
     summary: 'Metrics in the text format of Prometheus.',
     responses: { 200: plain('Metrics') },

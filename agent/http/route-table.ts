@@ -2,7 +2,7 @@ import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify'
 import type { TSchema } from 'typebox'
 import { dialectOf } from './base/dialect.ts'
 import { refuseOtherMethods } from './base/other-methods.ts'
-import type { Permission } from './base/permissions.ts'
+import type { RouteAccess } from './base/permissions.ts'
 
 /** An answer in the API description: with a JSON body, with a body of another type, or with none. */
 export type ResponseSpec =
@@ -14,13 +14,10 @@ export type ResponseSpec =
   | { readonly description: string }
 
 /** One route: its description, the permission it requires, and its handler. */
-interface RouteSpec {
+interface RouteSpec extends RouteAccess {
   readonly method: 'GET' | 'PUT' | 'DELETE' | readonly ('GET' | 'PUT' | 'POST' | 'DELETE')[]
   /** It may end in `*`, which stands for the rest of the path, slashes included. */
   readonly url: string
-  readonly permission: Permission
-  /** Permissions that the body may need instead. The handler checks them with `demand`. */
-  readonly permissionsByBody?: readonly Permission[]
   readonly tag: string
   readonly summary: string
   /** Name of what `*` stands for. */
@@ -62,7 +59,10 @@ export class RouteTable {
       url: spec.url,
       config: {
         permission: spec.permission,
-        ...(spec.permissionsByBody === undefined ? {} : { permissionsByBody: spec.permissionsByBody }),
+        resource: spec.resource,
+        permissionsByBody: spec.permissionsByBody,
+        orPermission: spec.orPermission,
+        andPermissions: spec.andPermissions,
         streamsBody: spec.streamsBody === true,
         filters:
           spec.query !== undefined && 'filter' in ((spec.query as { properties?: object }).properties ?? {}),

@@ -1,8 +1,8 @@
 import { fastifySwagger } from '@fastify/swagger'
 import { type FastifyInstance, fastify, LogController } from 'fastify'
-import { ANYBODY } from '../access/caller.ts'
 import type { Config } from '../config/types.ts'
 import { HTTP_CLIENTS_MAX } from '../process/descriptors.ts'
+import { addAccessRoutes } from './access/routes.ts'
 import { addApiRoutes } from './api/routes.ts'
 import { hasBody, installBodyReader } from './base/body.ts'
 import { limitConnections } from './base/connection-limit.ts'
@@ -84,8 +84,8 @@ const PARAM_LENGTH_MAX = 64 * 1024
  *
  * What happens to any other request: `Connections` answers it if it is not valid HTTP. Otherwise the hooks below check, in the order in
  * which they are installed, its host and whether a web page sent it (`base/web-pages.ts`), whether there is room for its connection
- * (`base/connection-limit.ts`) and its body (`base/transfer-limits.ts`), the permission of its route, and the parameters that all of
- * /v1 has. Then the body is read into a Buffer. The handler of the route parses parameters and body, reads (`reads/`) or proposes
+ * (`base/connection-limit.ts`) and its body (`base/transfer-limits.ts`), the parameters that all of /v1 has, and the permission
+ * of its route. Then the body is read into a Buffer. The handler of the route parses parameters and body, reads (`reads/`) or proposes
  * (`quota.propose`), and replies (`base/replies.ts`). `base/failure-replies.ts` turns whatever is thrown on the way into an
  * answer.
  *
@@ -135,11 +135,9 @@ export function buildHttpServer(options: HttpOptions, collaborators: HttpCollabo
   const { config, version } = options
   const quota = new StoreQuota({ keys: config.kv.keysMax, bytes: config.kv.storeBytesMax }, collaborators)
   const listings = new KeyListings()
-  const access = { identify: () => ANYBODY, vouch: () => {} }
-  app.decorate('access', access)
+  app.decorate('access', collaborators.access)
   const context: HttpContext = {
     ...collaborators,
-    access,
     config,
     version,
     parking,
@@ -163,12 +161,13 @@ export function buildHttpServer(options: HttpOptions, collaborators: HttpCollabo
   countRequests(app, counts)
   installLeanPath(app, limits, { context, connections: open, counts })
   installBodyReader(app)
-  enforcePermissions(app, collaborators.authorizer)
   installConsulParams(app)
+  enforcePermissions(app)
   installDescription(app, options.version)
   const routes = new RouteTable(app)
   addConsulRoutes(routes, context)
   addApiRoutes(routes, context)
+  addAccessRoutes(routes, context)
   addRootRoutes(routes, context, () => app.swagger() as unknown as Record<string, unknown>)
   routes.close()
   return app
@@ -207,10 +206,14 @@ function installDescription(app: FastifyInstance, version: string): void {
         },
       },
       transform: ({ schema, url, route }) => {
-        const { permission, permissionsByBody, wildcard } = route.config ?? {}
+        const { permission, permissionsByBody, orPermission, andPermissions, resource, wildcard } =
+          route.config ?? {}
         const needed = {
           'x-permission': permission,
-          ...(permissionsByBody === undefined ? {} : { 'x-permissions-by-body': permissionsByBody }),
+          'x-permissions-by-body': permissionsByBody,
+          'x-or-permission': orPermission,
+          'x-and-permissions': andPermissions,
+          'x-resource': typeof resource === 'function' ? 'path' : resource,
         }
         return {
           schema: { ...schema, ...needed } as typeof schema,

@@ -1,11 +1,11 @@
 import type { Logger } from 'pino'
 import type { Registry } from 'prom-client'
 import { systemClock } from '../../consensus/clock.ts'
-import { KeyBackup } from '../../consensus/forwarding/key-backup.ts'
 import { DnsServer } from '../../discovery/dns/server.ts'
 import { formatHostPort } from '../../discovery/host-port.ts'
 import type { ClusterKeyring } from '../../discovery/keyring/cluster-keyring.ts'
 import type { ServiceFilesReport } from '../../providers/files/service-files.ts'
+import type { AccessControl } from '../access/access-control.ts'
 import { ClusterEventLog } from '../cluster-events/event-log.ts'
 import { ClusterEventSource } from '../cluster-events/event-source.ts'
 import type { Config } from '../config/types.ts'
@@ -22,11 +22,12 @@ import { AgentReadiness } from '../readiness.ts'
 import type { RebootTurns } from '../reboot/turns.ts'
 import type { ClusterSettings } from '../settings/cluster-settings.ts'
 import type { Applied, NodeSettings } from '../settings/node-settings.ts'
-import { Backups } from '../snapshot/backups.ts'
+import type { Backups } from '../snapshot/backups.ts'
 import { BackupMetrics } from '../snapshot/metrics.ts'
 import type { LogFeed } from '../telemetry/log-feed.ts'
 import { ReloadableTraefik } from '../traefik/reloadable-traefik.ts'
 import { VERSION } from '../version.ts'
+import { composeAccess } from './access.ts'
 import type { Decisions } from './decisions.ts'
 import { composeDocker, type DockerParts } from './docker.ts'
 import type { Facts } from './facts.ts'
@@ -44,6 +45,7 @@ import { addSettingFindings, composeSettings } from './settings.ts'
  * started.
  */
 export interface Surface {
+  readonly access: AccessControl
   readonly keyring: ClusterKeyring
   readonly declared: DeclaredNodes
   readonly settings: ClusterSettings
@@ -113,10 +115,7 @@ export function composeSurface(
     foreign,
     readiness,
     traefik: composeTraefik(config, facts, decisions, { readiness, log: logger('traefik') }),
-    backups: new Backups(
-      { cluster: config.cluster.name, node: config.node.name },
-      { keys: new KeyBackup(client), wall },
-    ),
+    ...composeAccess(config, facts, { client, log: logger('access') }),
     backupMetrics: new BackupMetrics(metrics),
     clusterEvents,
     eventSource: new ClusterEventSource({
@@ -138,7 +137,12 @@ export function composeSurface(
     }),
     dns: new DnsServer(
       { ...config.dns, datacenter: 'dc1', maxConnections: descriptors.dnsClients },
-      { catalog: store, complete: () => readiness.complete, log: logger('dns'), metrics },
+      {
+        catalog: store,
+        complete: (): boolean => readiness.complete && parts.access.standing !== 'behind',
+        log: logger('dns'),
+        metrics,
+      },
     ),
   }
   const turns = composeTurns(config, facts, decisions, parts, logger('reboot'))
@@ -179,6 +183,7 @@ function composeHttp(
     {
       consensus: consensus.client,
       backups,
+      access: surface.access,
       membership,
       settings: surface.settings,
       peerNames: surface.peerNames,

@@ -43,11 +43,15 @@ export const RESTART_PREFIX = 'constellation/restart/'
 /** Prefix of the services whose routes outlive their last instance (`agent/traefik/route-memory.ts`). */
 export const ROUTES_PREFIX = 'constellation/traefik/service/'
 
+/** Prefix of tokens, policies and roles (`agent/access`). */
+export const ACCESS_PREFIX = 'constellation/access/'
+
 /**
  * Everything that the agents themselves keep in keys: the keys below a name that ends with a slash, else the one key. All
  * other keys are the users', also those below `constellation/`. Whoever keeps something new in keys adds its place.
  */
 export const CLUSTER_KEYS = [
+  ACCESS_PREFIX,
   AUTOPILOT_KEY,
   CATALOG_PREFIX,
   CLAIM_PREFIX,

@@ -74,6 +74,16 @@ export function withDeclared(record: NodeRecord, declared: DeclaredNode | undefi
   return Object.freeze({ ...record, services, checks, reported: record })
 }
 
+/** A record without the services whose names `keeps` refuses, and without their checks. */
+export function withOnlyServices(record: NodeRecord, keeps: (name: string) => boolean): NodeRecord {
+  const services = new Map([...record.services].filter(([, { name }]) => keeps(name)))
+  if (services.size === record.services.size) return record
+  const checks = new Map(
+    [...record.checks].filter(([, { serviceId }]) => serviceId === '' || services.has(serviceId)),
+  )
+  return Object.freeze({ ...record, services, checks })
+}
+
 /** The record to show for a declared node without an agent. */
 export function declaredRecord(declared: DeclaredNode): NodeRecord {
   const { name, address, meta, uuid, taggedAddresses, locality } = declared

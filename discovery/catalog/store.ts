@@ -14,6 +14,7 @@ import {
   shownRecord,
   type ViewChange,
   withDeclared,
+  withOnlyServices,
 } from './node-view.ts'
 import { COUNTED, isOfRun, type RunIndexes } from './run-indexes.ts'
 import { ServiceIndex } from './service-index.ts'
@@ -67,6 +68,7 @@ export class CatalogStore implements Catalog, DigestedCatalog {
   readonly #indexes: { nodes: number; services: number; checks: number; lost: number }
   readonly #subscriptions: Subscriptions
   #cordoned: ReadonlySet<PeerId> = new Set()
+  #mayAnnounce: ((node: string, service: string) => boolean) | null = null
   #stopFollowing: (() => void) | null = null
   #nodes: readonly CatalogNode[] | null = null
   #index: number
@@ -253,6 +255,13 @@ export class CatalogStore implements Catalog, DigestedCatalog {
     }
   }
 
+  /** Shows only the services that their nodes may announce, or with null all. The records stay whole, as gossip has them. */
+  restrict(mayAnnounce: ((node: string, service: string) => boolean) | null): void {
+    if (mayAnnounce === this.#mayAnnounce) return
+    this.#mayAnnounce = mayAnnounce
+    for (const id of this.#records.keys()) this.#refresh(id, this.#membership.get(id))
+  }
+
   /** Drops the records of nodes that the membership has forgotten or never knew. */
   prune(now: number): void {
     for (const id of [...this.#records.keys()]) {
@@ -290,7 +299,10 @@ export class CatalogStore implements Catalog, DigestedCatalog {
 
   #shown(id: PeerId, member: Member | undefined): ShownNode | null {
     if (!member || member.status === 'left') return null
-    const record = withDeclared(shownRecord(member, this.#records.get(id)), this.#declared.get(member.name))
+    const told = shownRecord(member, this.#records.get(id))
+    const may = this.#mayAnnounce
+    const allowed = may === null ? told : withOnlyServices(told, (service) => may(member.name, service))
+    const record = withDeclared(allowed, this.#declared.get(member.name))
     return { record, alive: member.status !== 'failed', cordoned: this.#cordoned.has(id), hasAgent: true }
   }
 

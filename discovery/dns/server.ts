@@ -71,6 +71,8 @@ export class DnsServer {
   readonly #log: Logger
   readonly #metrics: DnsMetrics
   readonly #connections = new Set<net.Socket>()
+  #catalog: Catalog
+  #settings: DnsSettings
   #view: DnsView
   #recursor: Recursor | null = null
   #udpAnswersMax: number | undefined
@@ -88,14 +90,23 @@ export class DnsServer {
       recursionsInFlight: () => this.#recursor?.inFlight ?? 0,
       connections: () => this.#connections.size,
     })
+    this.#catalog = collaborators.catalog
+    this.#settings = options
     this.#view = this.#viewOf(options)
     this.#apply(options)
   }
 
   /** Applies new settings. Open questions to recursors are given up. */
   configure(settings: DnsSettings): void {
+    this.#settings = settings
     this.#view = this.#viewOf(settings)
     this.#apply(settings)
+  }
+
+  /** Answers from this catalogue from now on. */
+  show(catalog: Catalog): void {
+    this.#catalog = catalog
+    this.#view = this.#viewOf(this.#settings)
   }
 
   /**
@@ -139,8 +150,8 @@ export class DnsServer {
       onlyPassing: settings.onlyPassing ?? false,
       addressesMax: settings.addressesMax ?? 0,
     }
-    const { catalog, random = Math.random, complete } = this.#collaborators
-    return new DnsView(catalog, zone, random, complete)
+    const { random = Math.random, complete } = this.#collaborators
+    return new DnsView(this.#catalog, zone, random, complete)
   }
 
   #apply({ udpAnswersMax = 0, recursors = [], recursorTimeoutMs }: DnsSettings): void {

@@ -93,7 +93,9 @@ t.test('commands and their flags exist', async (t) => {
     const words = line.split(' ').slice(1)
     const [command = '', next = ''] = words
     const optional = ['services', 'maint'].includes(command) && /^[a-z]/.test(next)
-    const path = optional || ['kv', 'raft', 'snapshot'].includes(command) ? [command, next] : [command]
+    const path =
+      optional || ['kv', 'raft', 'snapshot', 'access'].includes(command) ? [command, next] : [command]
+    if (command === 'access' && ['token', 'policy', 'role'].includes(next)) path.push(words[2] ?? '')
     const { code, out } = await inProcess(...path, '--help')
     t.equal(code, 0, line)
     t.match(out, `Usage: constellation ${path.join(' ')}`, line)

@@ -1,10 +1,12 @@
 import { randomUUID } from 'node:crypto'
 import type { FastifyReply, FastifyRequest } from 'fastify'
 import { Type } from 'typebox'
+import type { Right } from '../../access/caller.ts'
 import { type ClusterEvent, EVENTS_KEPT } from '../../cluster-events/event-log.ts'
 import { CLUSTER_EVENT_TYPES, isClusterEventType } from '../../cluster-events/event-types.ts'
 import { badRequest } from '../base/errors.ts'
 import { eventText, KEEP_ALIVE_MS, lastEventId, sendEventStream, WakeUp } from '../base/event-stream.ts'
+import { callerOf } from '../base/permissions.ts'
 import { allParams, firstParam } from '../base/query.ts'
 import { clientSignal } from '../base/replies.ts'
 import type { HttpContext } from '../collaborators.ts'
@@ -61,7 +63,8 @@ async function stream(
   if (request.method === 'HEAD') return reply.header('content-type', 'text/event-stream').send()
   parking.enterStream(reply, client)
   const position = positionOf(lastEventId(request), run)
-  const accepts = ({ type }: ClusterEvent) => types.size === 0 || types.has(type)
+  const accepts = ({ type }: ClusterEvent) =>
+    (types.size === 0 || types.has(type)) && callerOf(request).may(rightToSee(type))
   const options = { run, recent, position, accepts, signal, keepAliveMs: KEEP_ALIVE_MS }
   return sendEventStream(reply, clusterEventTexts(context.clusterEvents, options))
 }
@@ -161,4 +164,11 @@ function positionOf(id: string | undefined, run: string): ClusterStreamOptions['
   if (id === undefined || id === '') return null
   const [, of, sequence] = /^([0-9a-f]{8})-(\d{1,15})$/.exec(id) ?? []
   return of === run ? Number(sequence) : 'unknown'
+}
+
+/** The right that an event needs on everything of its kind. */
+function rightToSee(type: string): Right {
+  if (type.startsWith('node-')) return 'node:read'
+  if (type === 'user-event') return 'event:read'
+  return /^(service|container|run-once)-/.test(type) ? 'service:read' : 'operator:read'
 }

@@ -48,6 +48,7 @@ export function addDockerRoutes(routes: RouteTable, context: HttpContext): void 
     method: 'GET',
     url: '/api/v1/docker',
     permission: 'agent:read',
+    resource: 'own-node',
     tag: 'api',
     summary: 'Every container of this host: whether it is a service in the catalogue, and why.',
     responses: {

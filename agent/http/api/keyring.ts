@@ -46,7 +46,7 @@ export function addKeyringRoutes(routes: RouteTable, { keyring }: HttpContext): 
   routes.add({
     method: 'GET',
     url: '/api/v1/keyring',
-    permission: 'operator:read',
+    permission: 'keyring:read',
     tag: 'api',
     summary: 'Fingerprints of the cluster keys, and which node has which.',
     responses: { 200: { description: 'Keys', json: KeyringSchema }, ...FAILURES },
@@ -61,7 +61,7 @@ export function addKeyringRoutes(routes: RouteTable, { keyring }: HttpContext): 
     routes.add({
       method: 'PUT',
       url: `/api/v1/keyring/${action}`,
-      permission: 'operator:write',
+      permission: 'keyring:write',
       tag: 'api',
       summary,
       query: query({ force: 'Do it even if that leaves a node out' }),

@@ -1,5 +1,6 @@
 import type { FastifyReply, FastifyRequest } from 'fastify'
 import type { ByteKey, ChangePosition, KvChange, StateView } from '../../../consensus/client.ts'
+import type { Caller } from '../../access/caller.ts'
 import {
   eventText,
   KEEP_ALIVE_MS,
@@ -9,6 +10,7 @@ import {
   WakeUp,
 } from '../base/event-stream.ts'
 import { LEADER_WAIT_MS } from '../base/leader-call.ts'
+import { callerOf } from '../base/permissions.ts'
 import { firstParam, hasParam } from '../base/query.ts'
 import { keyText, textKey } from '../base/raw-path.ts'
 import { clientSignal } from '../base/replies.ts'
@@ -26,6 +28,7 @@ const TEXT_CHARS = 64 * 1024
 /** An idle stream advances its position this often, because the store forgets old changes. */
 const ADVANCE_MS = 1_000
 const UNKNOWN_POSITION = 'the changes since Last-Event-ID are not known any more'
+const OTHER_RIGHTS = 'the rights of this token have changed'
 const FORGOTTEN = 'this node took over a newer state and does not know all changes since the last event'
 
 /** Every change of the keys below a prefix as it happens: /api/v1/kv/watch (server-sent events). */
@@ -34,6 +37,7 @@ export function addKvWatchRoutes(routes: RouteTable, context: HttpContext): void
     method: 'GET',
     url: '/api/v1/kv/watch',
     permission: 'key:read',
+    resource: 'demanded',
     tag: 'api',
     summary: 'Changes of the keys below a prefix as server-sent events; continues after Last-Event-ID.',
     query: query({ prefix: 'Beginning of the keys', stale: 'Begin with what this node has' }),
@@ -55,7 +59,9 @@ async function watchKeys(
   await consensus.read(consistency, { signal, timeoutMs: LEADER_WAIT_MS })
   if (request.method === 'HEAD') return reply.header('content-type', 'text/event-stream').send()
   parking.enterStream(reply, client)
-  const stream = new KeyStream(context, textKey(firstParam(request.query, 'prefix') ?? ''), signal)
+  const stream = new KeyStream(context, textKey(firstParam(request.query, 'prefix') ?? ''), signal, () =>
+    callerOf(request),
+  )
   return sendEventStream(reply, stream.texts(lastEventId(request)))
 }
 
@@ -64,17 +70,27 @@ class KeyStream {
   readonly #context: HttpContext
   readonly #prefix: ByteKey
   readonly #signal: AbortSignal
+  readonly #caller: () => Caller
+  /** The rights with which the client got what it has; true if they cover the whole prefix. */
+  #sight: string | true
   #position: ChangePosition = { index: 0, ordinal: null }
 
-  constructor(context: HttpContext, prefix: ByteKey, signal: AbortSignal) {
+  constructor(context: HttpContext, prefix: ByteKey, signal: AbortSignal, caller: () => Caller) {
     this.#context = context
     this.#prefix = prefix
     this.#signal = signal
+    this.#caller = caller
+    this.#sight = this.#presentSight()
+  }
+
+  #presentSight(): string | true {
+    const caller = this.#caller()
+    return caller.mayBelow('key:read', this.#prefix) || caller.scope
   }
 
   /** A key of the cluster itself is shown only to those who name its place. */
   readonly #isShown = ({ key }: { readonly key: ByteKey }): boolean =>
-    !isUserKey(this.#prefix) || isUserKey(key)
+    (!isUserKey(this.#prefix) || isUserKey(key)) && this.#caller().may('key:read', key)
 
   async *texts(lastEventId: string | undefined): AsyncGenerator<string> {
     const wakeUp = new WakeUp()
@@ -105,8 +121,8 @@ class KeyStream {
     while (!this.#signal.aborted) {
       const view = await this.#view()
       const step = view.kvChanges(this.#position, this.#prefix, BATCH)
-      if (step === null) {
-        yield* this.#everything(view, FORGOTTEN)
+      if (step === null || this.#sight !== this.#presentSight()) {
+        yield* this.#everything(view, step === null ? FORGOTTEN : OTHER_RIGHTS)
         continue
       }
       this.#position = step.position
@@ -130,6 +146,7 @@ class KeyStream {
    * the first text.
    */
   *#everything(view: StateView, reset?: string): Generator<string> {
+    this.#sight = this.#presentSight()
     const entries = view.kvList(this.#prefix).filter(this.#isShown)
     this.#position = { index: view.appliedIndex, ordinal: null }
     const ready = { event: 'ready', id: this.#eventId(this.#position), data: { Index: view.appliedIndex } }

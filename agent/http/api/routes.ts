@@ -1,9 +1,11 @@
 import type { FastifyReply } from 'fastify'
 import { type TSchema, Type } from 'typebox'
-import type { Permission } from '../base/permissions.ts'
+import { visibleCatalog } from '../../access/visible-catalog.ts'
+import { knownCaller, type RouteAccess } from '../base/permissions.ts'
 import { sendJson } from '../base/replies.ts'
 import type { HttpContext } from '../collaborators.ts'
 import { catalogKnown } from '../reads/catalog-reads.ts'
+import { markFiltered, readable } from '../reads/readable.ts'
 import type { RouteTable } from '../route-table.ts'
 import { addAuditRoutes } from './audit.ts'
 import { addClusterEventRoutes } from './cluster-events.ts'
@@ -26,9 +28,8 @@ import { addTlsRoutes } from './tls.ts'
 import { addTraefikRoutes } from './traefik.ts'
 
 /** A GET that shows one thing as this node knows it. */
-interface View {
+interface View extends RouteAccess {
   readonly path: string
-  readonly permission: Permission
   readonly summary: string
   readonly json: TSchema
   readonly value: (reply: FastifyReply) => unknown
@@ -40,6 +41,7 @@ export function addApiRoutes(routes: RouteTable, context: HttpContext): void {
     {
       path: 'status',
       permission: 'agent:read',
+      resource: 'own-node',
       summary: 'This node at a glance.',
       json: StatusSchema,
       value: () => statusJson(context),
@@ -47,18 +49,22 @@ export function addApiRoutes(routes: RouteTable, context: HttpContext): void {
     {
       path: 'nodes',
       permission: 'node:read',
+      resource: 'demanded',
       summary: 'Every node and its part in Raft.',
       json: NodesSchema,
-      value: () => nodesJson(context),
+      value: (reply) => readable(reply, nodesJson(context), ({ name }) => ['node:read', name]),
     },
     {
       path: 'services',
       permission: 'service:read',
+      resource: 'demanded',
       summary: 'Every service.',
       json: ServicesSchema,
       value: async (reply) => {
         await catalogKnown(context, reply)
-        return servicesJson(context)
+        return servicesJson({
+          catalog: visibleCatalog(context.catalog, knownCaller(reply.request), () => markFiltered(reply)),
+        })
       },
     },
     {
@@ -93,11 +99,11 @@ export function addApiRoutes(routes: RouteTable, context: HttpContext): void {
   addClusterEventRoutes(routes, context)
 }
 
-function addView(routes: RouteTable, { path, permission, summary, json, value }: View): void {
+function addView(routes: RouteTable, { path, summary, json, value, ...access }: View): void {
   routes.add({
     method: 'GET',
     url: `/api/v1/${path}`,
-    permission,
+    ...access,
     tag: 'api',
     summary,
     responses: { 200: { description: 'OK', json }, ...FAILURES },

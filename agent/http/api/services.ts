@@ -1,7 +1,7 @@
 import { Type } from 'typebox'
 import { reasonOf } from '../../cluster-events/event-source.ts'
 import { nullable } from '../base/schemas.ts'
-import type { HttpContext } from '../collaborators.ts'
+import type { CatalogContext } from '../collaborators.ts'
 
 /** Schema of /api/v1/services. */
 export const ServicesSchema = Type.Array(
@@ -24,7 +24,7 @@ export const ServicesSchema = Type.Array(
 )
 
 /** Every service with its instances. */
-export function servicesJson({ catalog }: Pick<HttpContext, 'catalog'>) {
+export function servicesJson({ catalog }: Pick<CatalogContext, 'catalog'>) {
   return [...catalog.services()].map(([name, tags]) => ({
     name,
     tags,

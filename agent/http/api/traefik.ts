@@ -79,6 +79,7 @@ export function addTraefikRoutes(routes: RouteTable, context: HttpContext): void
     method: 'GET',
     url: '/api/v1/traefik',
     permission: 'service:read',
+    orPermission: 'traefik:read',
     tag: 'api',
     summary: 'The dynamic configuration that Traefik polls (HTTP provider).',
     query: Type.Object({

@@ -2,6 +2,7 @@ import { ConsensusError, type ConsensusErrorCode } from '../../../consensus/erro
 import { CatalogError, type CatalogErrorCode } from '../../../discovery/catalog/errors.ts'
 import { KeyringError, type KeyringErrorCode } from '../../../discovery/keyring/errors.ts'
 import { DnsOrderError } from '../../../providers/dns/keeper/reports.ts'
+import { AccessError } from '../../access/errors.ts'
 import { SettingsError } from '../../settings/errors.ts'
 import { HttpError } from './errors.ts'
 
@@ -78,6 +79,9 @@ export function answerFor(error: unknown): ErrorAnswer {
   if (error instanceof CatalogError) {
     const status = CATALOG_STATUS[error.code]
     if (status !== undefined) return { status, text: error.message, code: error.code }
+  }
+  if (error instanceof AccessError) {
+    return { status: error.code === 'ACL_INVALID' ? 400 : 409, text: error.message, code: error.code }
   }
   if (error instanceof KeyringError) {
     return { status: KEYRING_STATUS[error.code], text: error.message, code: error.code }

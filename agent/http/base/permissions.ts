@@ -1,46 +1,51 @@
-import type { FastifyInstance, FastifyRequest } from 'fastify'
-import type { Caller, Callers } from '../../access/caller.ts'
+import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify'
+import type { AccessControl } from '../../access/access-control.ts'
+import { type Caller, RIGHTS, type Right } from '../../access/caller.ts'
+import { alsoNeeded } from '../../access/rules/rights.ts'
 import { HttpError } from './errors.ts'
+import { LEADER_WAIT_MS } from './leader-call.ts'
 import { firstParam } from './query.ts'
+import { keyText } from './raw-path.ts'
 
-/** Everything that a route can require. `public` requires nothing. */
-export const PERMISSIONS = [
-  'public',
-  'key:read',
-  'key:write',
-  'session:read',
-  'session:write',
-  'agent:read',
-  'agent:write',
-  'node:read',
-  'node:write',
-  'service:read',
-  'service:write',
-  'event:read',
-  'event:write',
-  'operator:read',
-  'operator:write',
-  'keyring:read',
-  'keyring:write',
-  'acl:read',
-  'acl:write',
-] as const
+/** What a client must be allowed to do to use a route. `public` requires nothing. */
+export type Permission = 'public' | Right
 
-/** What a client must be allowed to do to use a route. */
-export type Permission = (typeof PERMISSIONS)[number]
+/** Everything that a route can require. */
+export const PERMISSIONS: readonly Permission[] = ['public', ...RIGHTS]
+
+/** Who may use a route. */
+export interface RouteAccess {
+  /** Enforced before the body is read. */
+  readonly permission: Permission
+  /**
+   * What the permission is needed on. Without it: on everything of its kind.
+   * - A function gives the name, or null for a request that is `filtered`.
+   * - `own-node`: the name of this node.
+   * - `demanded`: on anything. The handler calls `demand` once it knows the name.
+   * - `filtered`: on nothing. The handler leaves out what the caller may not have.
+   */
+  readonly resource?:
+    | 'own-node'
+    | 'demanded'
+    | 'filtered'
+    | ((request: FastifyRequest) => string | null)
+    | undefined
+  /** Permissions that the body may need instead. The handler checks them with `demand`. */
+  readonly permissionsByBody?: readonly Right[] | undefined
+  /** Another permission that is enough. */
+  readonly orPermission?: Right | undefined
+  /** Permissions that are needed as well, each on everything of its kind. */
+  readonly andPermissions?: readonly Right[] | undefined
+}
+
+/** A right on a resource, or without one on everything of its kind. */
+export type Need = readonly [right: Right, resource?: string | undefined]
 
 declare module 'fastify' {
   interface FastifyInstance {
-    readonly access: Callers
+    readonly access: AccessControl
   }
-  interface FastifyContextConfig {
-    /** Enforced before the body is read. Every route has one. */
-    permission?: Permission
-    /**
-     * For a route whose permission depends on its body. A request gets in with `permission` or any of these. The handler then calls
-     * `demand` for those that the body needs.
-     */
-    permissionsByBody?: readonly Permission[]
+  interface FastifyContextConfig extends Partial<RouteAccess> {
     /** What the API description calls the part of the path that `*` stands for. */
     wildcard?: string
     /** Whether the route supports `?filter=`. */
@@ -50,65 +55,57 @@ declare module 'fastify' {
   }
 }
 
-/** What the policy gets to know about a request. */
-export interface AccessRequest {
-  readonly permission: Permission
-  /** The secret that the client sent, or null. Never log it. */
-  readonly token: string | null
-  readonly method: string
-  /** Path as sent, without the query. */
-  readonly path: string
-}
-
-/** The policy: decides whether a request is allowed. */
-export interface Authorizer {
-  authorize(request: AccessRequest): boolean | Promise<boolean>
-}
-
 /**
- * Enforces the permission of every route, in this one place. Call it before the first route is added. Without a policy
- * everything is allowed.
+ * Enforces the permission of every route, in this one place. Call it before the first route is added.
  * @throws Error from `app.route` for a route that names no permission.
  */
-export function enforcePermissions(app: FastifyInstance, authorizer: Authorizer | undefined): void {
+export function enforcePermissions(app: FastifyInstance): void {
   app.addHook('onRoute', (route) => {
     const permission = route.config?.permission
     if (permission === undefined || !PERMISSIONS.includes(permission)) {
       throw new Error(`route ${String(route.method)} ${route.url} declares no permission`)
     }
   })
-  if (authorizer === undefined) return
-  app.addHook('onRequest', async (request) => {
-    const { permission, permissionsByBody = [] } = request.routeOptions.config
-    // Only an unknown path has no permission.
-    if (permission === undefined || permission === 'public') return
-    for (const one of [permission, ...permissionsByBody]) {
-      if (await isAllowed(authorizer, request, one)) return
-    }
-    throw denied()
-  })
-}
-
-/** Checks the permissions that a body needs, on a route with `permissionsByBody`. @throws HttpError 403 unless all are allowed */
-export async function demand(
-  authorizer: Authorizer | undefined,
-  request: FastifyRequest,
-  permissions: Iterable<Permission>,
-): Promise<void> {
-  for (const permission of new Set(permissions)) {
-    if (!(await isAllowed(authorizer, request, permission))) throw denied()
+  const gate = (request: FastifyRequest, _reply: FastifyReply, done: (error?: Error) => void): void => {
+    if (refusalOf(request) === null) done()
+    else admitted(request).then(() => done(), done)
   }
+  app.addHook('onRequest', gate)
+  // A client can take a minute to send its body, and its token may be revoked meanwhile.
+  app.addHook('preHandler', (request, reply, done) =>
+    request.body === undefined ? done() : gate(request, reply, done),
+  )
 }
 
-/** Whether the policy allows a request what needs this permission. Without a policy everything is allowed. */
-export async function isAllowed(
-  authorizer: Authorizer | undefined,
-  request: FastifyRequest,
-  permission: Permission,
-): Promise<boolean> {
-  if (authorizer === undefined) return true
-  const path = request.originalUrl.split('?', 1)[0] ?? ''
-  return authorizer.authorize({ permission, token: tokenOf(request), method: request.method, path })
+/** Resolves if the request may use its route now. @throws HttpError 403, or 500 while this node lacks the rules */
+export async function admitted(request: FastifyRequest): Promise<void> {
+  if (refusalOf(request) === null) return
+  await request.server.access.catchUp({ timeoutMs: LEADER_WAIT_MS })
+  const refusal = refusalOf(request)
+  if (refusal !== null) throw refusal
+}
+
+/** Why the request may not use its route, by the rules that this node has now; null if it may. */
+export function refusalOf(request: FastifyRequest): HttpError | null {
+  const { access } = request.server
+  if (access.standing === 'off') return null
+  const { permission, resource, permissionsByBody, orPermission, andPermissions } =
+    request.routeOptions.config
+  // Only an unknown path has no permission.
+  if (permission === undefined || permission === 'public') return null
+  const caller = callerOf(request)
+  const stranger = refusalOfStranger(caller)
+  if (stranger !== null || resource === 'filtered') return stranger
+  if (resource === 'demanded') {
+    return caller.maySome(permission) || permissionsByBody?.some(caller.maySome)
+      ? null
+      : denied(caller, [permission])
+  }
+  const name = resource === 'own-node' ? access.node : resource?.(request)
+  if (name === null || (orPermission !== undefined && caller.may(orPermission, name))) return null
+  if (!caller.may(permission, name)) return denied(caller, [permission, name])
+  const lacking = andPermissions?.find((right) => !caller.may(right))
+  return lacking === undefined ? null : denied(caller, [lacking])
 }
 
 /** Who sent a request, with the rights of this moment. */
@@ -116,14 +113,50 @@ export function callerOf(request: FastifyRequest): Caller {
   return request.server.access.identify(tokenOf(request), request.raw.socket)
 }
 
-function denied(): HttpError {
-  return new HttpError('HTTP_FORBIDDEN', 403, 'Permission denied')
+/** As `callerOf`, for a handler: a revoked token must get an error, and not an empty list. @throws HttpError as `admitted` */
+export function knownCaller(request: FastifyRequest): Caller {
+  const caller = callerOf(request)
+  const refusal = refusalOfStranger(caller)
+  if (refusal !== null) throw refusal
+  return caller
 }
 
-/** The token of a request: `?token=`, then `X-Consul-Token`, then `Authorization: Bearer`; null for none. */
-function tokenOf(request: FastifyRequest): string | null {
-  const header = request.headers['x-consul-token']
-  const bearer = /^bearer\s+(\S+)\s*$/i.exec(request.headers.authorization ?? '')?.[1]
-  const candidates = [firstParam(request.query, 'token'), Array.isArray(header) ? header[0] : header, bearer]
-  return candidates.find((candidate) => candidate !== undefined && candidate !== '') ?? null
+/** @throws HttpError 403 unless the caller has all these rights */
+export function demand(request: FastifyRequest, needs: readonly Need[]): void {
+  const caller = knownCaller(request)
+  const lacking = needs.find((need) => !caller.may(...need))
+  if (lacking !== undefined) throw denied(caller, lacking)
+}
+
+/** 403 with Consul's text. */
+export function denied(caller: Caller, [right, resource]: Need): HttpError {
+  const { kind, name } = caller
+  const who =
+    kind === 'token' ? `token with AccessorID '${name}'` : kind === 'anonymous' ? 'anonymous token' : name
+  const lacking = alsoNeeded(right, resource ?? '').find((other) => !caller.may(other)) ?? right
+  let where = caller.maySome(right) ? ` on every ${right.split(':')[0]}` : ''
+  if (resource !== undefined)
+    where = ` on ${JSON.stringify(right.startsWith('key:') ? keyText(resource) : resource)}`
+  return new HttpError(
+    'HTTP_FORBIDDEN',
+    403,
+    `Permission denied: ${who} lacks permission '${lacking}'${where}`,
+  )
+}
+
+/** The secret of a request: `?token=`, then `X-Consul-Token`, then `Authorization: Bearer`; null for none. Never log it. */
+export function tokenOf({ query, headers }: FastifyRequest): string | null {
+  const header = headers['x-consul-token']
+  return (
+    firstParam(query, 'token') ||
+    (Array.isArray(header) ? header[0] : header) ||
+    /^bearer\s+(\S+)\s*$/i.exec(headers.authorization ?? '')?.[1] ||
+    null
+  )
+}
+
+function refusalOfStranger({ kind }: Caller): HttpError | null {
+  if (kind === 'unknown') return new HttpError('HTTP_FORBIDDEN', 403, 'ACL not found')
+  if (kind !== 'undecided') return null
+  return new HttpError('HTTP_UNAVAILABLE', 500, 'No cluster leader has told this node yet who may do what')
 }

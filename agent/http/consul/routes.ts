@@ -16,7 +16,6 @@ import { addDeclarationRoutes } from './catalog/declarations.ts'
 import { addHealthRoutes } from './catalog/health.ts'
 import { addServiceMeshRoutes } from './catalog/service-mesh.ts'
 import { ConsulCatalog } from './consul-service.ts'
-import { addAccessControlRoutes } from './operator/access-control.ts'
 import { addAutopilotRoutes } from './operator/autopilot.ts'
 import { addKeyringRoutes } from './operator/keyring.ts'
 import { addOperatorRoutes } from './operator/raft.ts'
@@ -58,5 +57,4 @@ export function addConsulRoutes(routes: RouteTable, context: HttpContext): void 
   addAutopilotRoutes(routes, context)
   addKeyringRoutes(routes, context)
   addUsageRoutes(routes, shown)
-  addAccessControlRoutes(routes)
 }

@@ -70,9 +70,9 @@ async function read(
   const blocks = options.index > 0
   // Otherwise the query would wait here first, and then again in the general server.
   if (blocks && isLarge(entryOf((await context.consensus.read('stale')).view))) return null
-  const found = await queryDecisions(context, options, keyQuery(key, entryOf), gone)
+  const found = await queryDecisions(context, options, keyQuery(key, entryOf), gone, may)
   const entry = found.body
-  if (isLarge(entry) || (blocks && !may())) return null
+  if (isLarge(entry) || !may()) return null
   const headers = readHeaderLines(found)
   if (entry === undefined) return { status: 404, headers, body: '' }
   if (isRaw)

@@ -1,6 +1,9 @@
 import type { FastifyReply } from 'fastify'
 import { Counter, Gauge, type Registry } from 'prom-client'
+import type { AccessControl } from '../../access/access-control.ts'
 import { ClientGoneError, HttpError } from '../base/errors.ts'
+import { admitted, refusalOf } from '../base/permissions.ts'
+import { clientSignal } from '../base/replies.ts'
 
 /** What one read of the data behind a blocking query found. */
 export interface Pass<T> {
@@ -51,11 +54,17 @@ export class ParkingLot {
   readonly #wakeUps: Counter
   readonly #closing = new AbortController()
   /** They do not listen to `#closing`, because each new listener of a signal walks past all the others. */
-  readonly #waiters = new Set<Waiter>()
+  readonly #waiters = new Map<Waiter, () => boolean>()
   #parked = 0
   #turnEnd: Promise<void> | null = null
 
-  constructor(options: ParkingOptions, collaborators: { readonly metrics: Registry }) {
+  constructor(
+    options: ParkingOptions,
+    collaborators: { readonly metrics: Registry; readonly access: Pick<AccessControl, 'onChange'> },
+  ) {
+    collaborators.access.onChange(() => {
+      for (const [waiter, may] of this.#waiters) if (!may()) waiter.expire()
+    })
     this.#options = options
     this.#gauge = new Gauge({
       name: 'constellation_http_blocking_queries',
@@ -88,7 +97,7 @@ export class ParkingLot {
   /** Makes every waiting query answer with what there is. Later queries do not wait. */
   close(): void {
     this.#closing.abort()
-    for (const waiter of this.#waiters) waiter.wake()
+    for (const waiter of this.#waiters.keys()) waiter.wake()
   }
 
   /** Aborts with `close`. */
@@ -104,13 +113,14 @@ export class ParkingLot {
   /**
    * Resolves with the answer as soon as the index is greater than `query.index`, or after `query.waitMs` and up to a sixteenth
    * more. It does not wait for index 0, nor for one that is greater than any in the store: the client got that from another
-   * store.
+   * store. It also stops waiting when `may` turns false; the caller must then keep the answer back.
    * @throws ClientGoneError when `signal` aborts; HttpError 429 when too many wait.
    */
   async answer<T>(
     query: { readonly index: number; readonly waitMs: number },
     source: BlockingSource<T>,
     signal: AbortSignal,
+    may: () => boolean,
   ): Promise<T> {
     if (query.index === 0) return rendered(await source.read(null, false))
     const waiter = new Waiter(signal, this.#closing.signal)
@@ -119,7 +129,7 @@ export class ParkingLot {
       this.#wakeUps.inc()
       waiter.wake()
     })
-    this.#waiters.add(waiter)
+    this.#waiters.set(waiter, may)
     try {
       return await this.#loop(query, source, waiter)
     } finally {
@@ -127,6 +137,22 @@ export class ParkingLot {
       this.#waiters.delete(waiter)
       waiter.end()
     }
+  }
+
+  /** As `answer`, for a request. @throws also HttpError 403 as soon as it may no longer use its route */
+  async answerRequest<T>(
+    query: { readonly index: number; readonly waitMs: number },
+    source: BlockingSource<T>,
+    reply: FastifyReply,
+  ): Promise<T> {
+    const answer = await this.answer(
+      query,
+      source,
+      clientSignal(reply),
+      () => refusalOf(reply.request) === null,
+    )
+    await admitted(reply.request)
+    return answer
   }
 
   async #loop<T>(
@@ -171,14 +197,21 @@ export class ParkingLot {
   }
 
   /**
-   * Takes a place for a stream until its connection closes. `client`: aborts when the client disconnects.
+   * Takes a place for a stream until its connection closes, and cuts it when its caller loses the right to it.
+   * `client`: aborts when the client disconnects.
    * @throws ClientGoneError if the client is gone already; HttpError 429 when all places are taken.
    */
   enterStream(reply: FastifyReply, client: AbortSignal): void {
     // A connection that is closed already would not close again, and the place would never come back.
     if (client.aborted) throw new ClientGoneError()
+    const refusal = refusalOf(reply.request)
+    if (refusal !== null) throw refusal
     // The end of the generator cannot give the place back: a generator that never began is not told that it has ended.
     reply.raw.once('close', this.enter())
+    const cutIfRefused = (): void => {
+      if (refusalOf(reply.request) !== null) reply.raw.destroy()
+    }
+    reply.raw.once('close', reply.server.access.onChange(cutIfRefused))
   }
 }
 
@@ -200,10 +233,12 @@ class Waiter {
   readonly #signalled = (): void => this.#notify?.()
 
   start(deadlineMs: number): void {
-    this.#timer = setTimeout(() => {
-      this.#over = true
-      this.#notify?.()
-    }, deadlineMs)
+    this.#timer = setTimeout(() => this.expire(), deadlineMs)
+  }
+
+  expire(): void {
+    this.#over = true
+    this.#notify?.()
   }
 
   wake(): void {

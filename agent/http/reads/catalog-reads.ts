@@ -1,12 +1,16 @@
 import type { FastifyReply, FastifyRequest } from 'fastify'
-import type { CatalogSelector } from '../../../discovery/catalog/types.ts'
+import type { Catalog, CatalogSelector } from '../../../discovery/catalog/types.ts'
+import { visibleCatalog } from '../../access/visible-catalog.ts'
 import { HttpError } from '../base/errors.ts'
 import { LEADER_WAIT_MS } from '../base/leader-call.ts'
+import { knownCaller } from '../base/permissions.ts'
 import { hasParam } from '../base/query.ts'
 import { clientSignal, renderJson, sendJsonBytes } from '../base/replies.ts'
 import type { CatalogContext } from '../collaborators.ts'
 import { instancesOf } from './catalog-lookups.ts'
 import { readOptions, setOwnViewHeaders } from './read-options.ts'
+import { markFiltered } from './readable.ts'
+import type { Rendering } from './shared-renders.ts'
 
 /**
  * Waits a moment for the catalogue of a node that has just started and has not heard from another one. An empty list would make
@@ -33,7 +37,8 @@ export async function sendCatalogRead(
   reply: FastifyReply,
   read: {
     readonly selector: CatalogSelector
-    readonly value: () => unknown
+    /** It gets the part of the catalogue that the caller may read, and must use no other. */
+    readonly value: (catalog: Catalog) => unknown
   },
 ): Promise<FastifyReply> {
   const options = readOptions(request)
@@ -42,25 +47,33 @@ export async function sendCatalogRead(
   const isKnown = read.selector.kind === 'service' && instancesOf(catalog, read.selector.name).length > 0
   if (!isKnown) await catalogKnown(context, reply)
   const index = catalog.isOwnIndex(options.index) ? options.index : 0
-  const render = (): string => renderJson(request, read.value())
+  const render = (): Rendering => {
+    let isFiltered = false
+    const visible = visibleCatalog(catalog, knownCaller(request), () => {
+      isFiltered = true
+    })
+    const text = renderJson(request, read.value(visible))
+    return { text, isFiltered }
+  }
   // The order of a list that is sorted by distance can change although the catalogue does not.
   const isShared = !hasParam(request.query, 'near')
-  const answer = await context.parking.answer(
+  const answer = await context.parking.answerRequest(
     { index, waitMs: options.waitMs },
     {
       async read() {
         const storeIndex = catalog.index
-        const { text, bytes } = isShared
-          ? context.renders.get(request.originalUrl, storeIndex, render)
-          : { text: render(), bytes: null }
+        const { text, bytes, isFiltered } = isShared
+          ? context.renders.get(request.originalUrl, storeIndex, knownCaller(request).scope, render)
+          : { ...render(), bytes: null }
         const index = catalog.indexOf(read.selector)
-        const answer = { bytes: bytes ?? Buffer.from(text), index }
+        const answer = { bytes: bytes ?? Buffer.from(text), index, isFiltered }
         return { index, storeIndex, fingerprint: text, answer }
       },
       watch: (listener) => catalog.onChange(read.selector, listener),
     },
-    clientSignal(reply),
+    reply,
   )
+  if (answer.isFiltered) markFiltered(reply)
   setOwnViewHeaders(reply, context, answer.index)
   return sendJsonBytes(reply, answer.bytes)
 }

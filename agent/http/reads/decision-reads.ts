@@ -1,6 +1,7 @@
 import type { FastifyReply, FastifyRequest } from 'fastify'
 import type { Consistency, ReadResult, StateView, WatchSelector } from '../../../consensus/client.ts'
 import { LEADER_WAIT_MS, leaderCall } from '../base/leader-call.ts'
+import { admitted, refusalOf } from '../base/permissions.ts'
 import { clientSignal } from '../base/replies.ts'
 import type { HttpContext } from '../collaborators.ts'
 import type { Pass } from './blocking.ts'
@@ -40,17 +41,19 @@ export async function readDecisions(
 ): Promise<Buffer | null> {
   const options = readOptions(request)
   const signal = options.index === 0 ? leaderCall(reply).signal : clientSignal(reply)
-  const answer = await queryDecisions(context, options, query, signal)
+  const answer = await queryDecisions(context, options, query, signal, () => refusalOf(request) === null)
+  await admitted(request)
   setReadHeaders(reply, answer)
   return typeof answer.body === 'function' ? answer.body(signal) : answer.body
 }
 
-/** The reading and waiting of `readDecisions`. `signal` aborts when the client is gone. */
+/** The reading and waiting of `readDecisions`. `signal` aborts when the client is gone. `may`: as in `ParkingLot.answer`. */
 export function queryDecisions<B>(
   context: HttpContext,
   options: ReadOptions,
   query: DecisionQuery<B>,
   signal: AbortSignal,
+  may: () => boolean,
 ): Promise<Answer<B>> {
   if (options.index === 0) return readOnce(context, options, query, signal)
   return context.parking.answer<Answer<B>>(
@@ -79,6 +82,7 @@ export function queryDecisions<B>(
       watch: (listener) => watch(context, query.selector, options.consistency, listener),
     },
     signal,
+    may,
   )
 }
 

@@ -1,5 +1,6 @@
 import { setImmediate as turn } from 'node:timers/promises'
 import type { ByteKey, KvEntry, StateView } from '../../../consensus/client.ts'
+import type { Caller } from '../../access/caller.ts'
 import { ClientGoneError } from '../base/errors.ts'
 import { listUserEntries } from './user-keys.ts'
 
@@ -22,6 +23,8 @@ interface Listing {
   readonly index: number
   readonly entries: readonly KvEntry[]
   readonly format: ListFormat
+  /** Whether entries were left out that its readers may not read. */
+  readonly isFiltered: boolean
   /**
    * Stays the same while only keys of the cluster change. A write gives its key the largest index there is, and a deletion
    * leaves fewer keys, so equal texts mean an equal listing.
@@ -42,16 +45,32 @@ export class KeyListings {
   #rendered: Promise<void> = Promise.resolve()
   #sent: Promise<void> = Promise.resolve()
 
-  /** The present listing. It stays valid when the view changes. */
-  of(view: Pick<StateView, 'kvList' | 'kvPrefixIndex'>, prefix: ByteKey, format: ListFormat): Listing {
-    const name = JSON.stringify([prefix, format.name])
+  /** The present listing, as `caller` may read it. It stays valid when the view changes. */
+  of(
+    view: Pick<StateView, 'kvList' | 'kvPrefixIndex'>,
+    prefix: ByteKey,
+    format: ListFormat,
+    caller: Caller,
+  ): Listing {
+    const seesAll = caller.mayBelow('key:read', prefix)
+    const name = JSON.stringify([prefix, format.name, seesAll || caller.scope])
     const index = view.kvPrefixIndex(prefix)
     const known = this.#known.get(name)?.deref()
     if (known?.index === index) return known
-    const entries = listUserEntries(view, prefix)
+    const all = listUserEntries(view, prefix)
+    const entries = seesAll ? all : all.filter(({ key }) => caller.may('key:read', key))
+    const isFiltered = entries.length < all.length
     const newest = entries.reduce((max, { modifyIndex }) => Math.max(max, modifyIndex), 0)
     const fingerprint = `${entries.length} ${newest}`
-    const listing: Listing = { index, entries, format, fingerprint, clients: new Set(), body: null }
+    const listing: Listing = {
+      index,
+      entries,
+      format,
+      isFiltered,
+      fingerprint,
+      clients: new Set(),
+      body: null,
+    }
     if (this.#known.size >= LISTINGS_MAX) this.#known.clear()
     this.#known.set(name, new WeakRef(listing))
     return listing

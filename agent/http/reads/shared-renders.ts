@@ -1,6 +1,11 @@
-/** A body that several replies share. */
-interface SharedRender {
+/** A body, and whether the rights of its reader kept something out of it. */
+export interface Rendering {
   readonly text: string
+  readonly isFiltered: boolean
+}
+
+/** A body that several replies share. */
+interface SharedRender extends Rendering {
   readonly bytes: Buffer
 }
 
@@ -50,15 +55,15 @@ export class SharedRenders {
     this.#options = options
   }
 
-  /** The body of this URL as of `index`, which rises with every change. `render` makes it if none is kept. */
-  get(url: string, index: number, render: () => string): SharedRender {
-    const key = material(url)
+  /** The body of this URL for callers of one `scope`, as of `index`. `render` makes it if none is kept. */
+  get(url: string, index: number, scope: string, render: () => Rendering): SharedRender {
+    const key = `${scope} ${material(url)}`
     const now = this.#options.now()
     const known = this.#entries.get(key)
     if (known !== undefined && known.index === index && now - known.madeAt < this.#options.keptMs)
       return known
-    const text = render()
-    const entry = { text, bytes: Buffer.from(text), index, madeAt: now }
+    const { text, isFiltered } = render()
+    const entry = { text, isFiltered, bytes: Buffer.from(text), index, madeAt: now }
     this.#keep(key, entry)
     return entry
   }

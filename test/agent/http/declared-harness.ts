@@ -1,14 +1,14 @@
 import { pino } from 'pino'
 import type { Test } from 'tap'
 import { DeclaredNodes } from '../../../agent/declared/declared-nodes.ts'
-import type { Authorizer } from '../../../agent/http/base/permissions.ts'
+import type { HttpCollaborators } from '../../../agent/http/collaborators.ts'
 import { CatalogStore } from '../../../discovery/catalog/store.ts'
 import { FakeMembership, record, service } from '../../discovery/catalog/fixtures.ts'
 import { FakeConsensus } from './fake-consensus.ts'
 import { harness } from './harness.ts'
 
 /** A server over the real catalogue, with the real `DeclaredNodes`. `n2` is a member that runs `web`. */
-export async function declaredHarness(t: Test, authorizer: Authorizer = { authorize: () => true }) {
+export async function declaredHarness(t: Test, overrides: Partial<HttpCollaborators> = {}) {
   const log = pino({ level: 'silent' })
   const membership = new FakeMembership('n1')
   const store = new CatalogStore({ membership, log })
@@ -18,7 +18,7 @@ export async function declaredHarness(t: Test, authorizer: Authorizer = { author
   const consensus = new FakeConsensus()
   const declared = new DeclaredNodes({ client: consensus, catalog: store, log })
   await declared.start()
-  const made = harness({ consensus, catalog: store, declared, membership, authorizer })
+  const made = harness({ consensus, catalog: store, declared, membership, ...overrides })
   t.teardown(async () => {
     await declared.stop()
     await made.app.close()

@@ -3,6 +3,7 @@ import { connect, type Socket } from 'node:net'
 import type { FastifyInstance } from 'fastify'
 import { pino } from 'pino'
 import { Registry } from 'prom-client'
+import { AccessControl } from '../../../agent/access/access-control.ts'
 import { AuditRecord } from '../../../agent/audit/audit-record.ts'
 import { ClusterEventLog } from '../../../agent/cluster-events/event-log.ts'
 import { loadConfig } from '../../../agent/config/load.ts'
@@ -53,6 +54,7 @@ export const CONFIG: Config = {
     recursors: [],
     recursorTimeoutMs: 2_000,
   },
+  access: { required: false },
   kv: { valueBytesMax: 524_288, keysMax: 2_000_000, storeBytesMax: 536_870_912 },
   sessions: { ttlMinMs: 10_000, ttlFactor: 2 },
   checks: { scripts: 'off', dockerSocket: '/nonexistent/docker.sock', deregisterMinMs: 60_000 },
@@ -120,6 +122,16 @@ export function harness(
     { config: CONFIG, version: '9.8.7', random: () => 0, ...options },
     {
       consensus,
+      // It is not started, so it stays off.
+      access: new AccessControl(
+        { node: 'n1', dataDir: CONFIG.dataDir, isRequired: false, joins: false },
+        {
+          client: consensus,
+          membership: new FakeMembership(),
+          log: pino({ level: 'silent' }),
+          wall: Date.now,
+        },
+      ),
       backups: new Backups(
         { cluster: CONFIG.cluster.name, node: CONFIG.node.name },
         { keys: new KeyBackup(overrides.consensus ?? consensus), wall: () => Date.UTC(2026, 10, 21) },

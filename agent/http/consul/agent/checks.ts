@@ -5,6 +5,7 @@ import type { CheckStatus } from '../../../../discovery/catalog/types.ts'
 import { bodyJson } from '../../base/body.ts'
 import { badRequest, notFound, refused } from '../../base/errors.ts'
 import { Fields } from '../../base/fields.ts'
+import { demand } from '../../base/permissions.ts'
 import { firstParam } from '../../base/query.ts'
 import { namedTail } from '../../base/raw-path.ts'
 import { sendEmpty, sendJson } from '../../base/replies.ts'
@@ -12,6 +13,7 @@ import { query } from '../../base/schemas.ts'
 import type { HttpContext } from '../../collaborators.ts'
 import { initialCheck, parseCheck, parseStatus } from '../../definitions/check-definition.ts'
 import { requestFilter } from '../../filter/request-filter.ts'
+import { readable } from '../../reads/readable.ts'
 import type { RouteTable } from '../../route-table.ts'
 import { CHECK } from '../filter-shapes.ts'
 import { agentCheckJson } from '../json.ts'
@@ -23,10 +25,17 @@ import {
   HealthCheckSchema,
 } from '../schemas.ts'
 import { refuseGetWithBody } from './legacy-get.ts'
+import { onOwner, toChangeCheck, toRunCheck } from './own-permissions.ts'
 import { ownRecord } from './own-record.ts'
 import { keepRegistrations } from './registrations.ts'
 
 const OUTPUT_LENGTH_MAX = 4_096
+/** A check needs the right on its service, or on the node if it has none. */
+const OF_OWNER = {
+  permission: 'service:write',
+  permissionsByBody: ['node:write'],
+  resource: 'demanded',
+} as const
 const NOT_FOUND = { 404: { description: 'Unknown', media: 'text/plain' } } as const
 /** The verbs that report a ttl check, and the status of each. */
 const VERBS: readonly (readonly [verb: string, status: CheckStatus])[] = [
@@ -41,6 +50,7 @@ export function addAgentCheckRoutes(routes: RouteTable, context: HttpContext): v
     method: 'GET',
     url: '/v1/agent/checks',
     permission: 'service:read',
+    resource: 'filtered',
     tag: 'agent',
     summary: 'Checks registered with this node, by id.',
     query: query(FILTER_QUERY),
@@ -53,7 +63,7 @@ export function addAgentCheckRoutes(routes: RouteTable, context: HttpContext): v
   routes.add({
     method: 'PUT',
     url: '/v1/agent/check/register',
-    permission: 'service:write',
+    ...OF_OWNER,
     tag: 'agent',
     summary: 'Register a check of this node or of one of its services.',
     body: CheckRegistrationSchema,
@@ -64,7 +74,7 @@ export function addAgentCheckRoutes(routes: RouteTable, context: HttpContext): v
     method: ['GET', 'PUT'],
     url: '/v1/agent/check/deregister/*',
     wildcard: 'id',
-    permission: 'service:write',
+    ...OF_OWNER,
     tag: 'agent',
     summary: 'Remove a check. PUT; GET is answered for old clients.',
     responses: { 200: { description: 'Removed' }, ...NOT_FOUND, ...ERRORS },
@@ -75,7 +85,7 @@ export function addAgentCheckRoutes(routes: RouteTable, context: HttpContext): v
       method: ['GET', 'PUT'],
       url: `/v1/agent/check/${verb}/*`,
       wildcard: 'id',
-      permission: 'service:write',
+      ...OF_OWNER,
       tag: 'agent',
       summary: `Report a ttl check as ${status}. PUT; GET is answered for old clients.`,
       query: query({ note: 'Becomes the output of the check' }),
@@ -96,7 +106,7 @@ export function addAgentCheckRoutes(routes: RouteTable, context: HttpContext): v
     method: 'PUT',
     url: '/v1/agent/check/update/*',
     wildcard: 'id',
-    permission: 'service:write',
+    ...OF_OWNER,
     tag: 'agent',
     summary: 'Report status and output of a ttl check.',
     body: CheckUpdateSchema,
@@ -108,7 +118,8 @@ export function addAgentCheckRoutes(routes: RouteTable, context: HttpContext): v
 function list(context: HttpContext, request: FastifyRequest, reply: FastifyReply): FastifyReply {
   const matches = requestFilter(request, CHECK)
   const record = ownRecord(context)
-  const checks = [...record.checks].map(([id, check]) => [id, agentCheckJson(record, check)] as const)
+  const shown = readable(reply, [...record.checks], ([, { serviceId }]) => onOwner(record, serviceId, 'read'))
+  const checks = shown.map(([id, check]) => [id, agentCheckJson(record, check)] as const)
   return sendJson(request, reply, Object.fromEntries(checks.filter(([, check]) => matches(check))))
 }
 
@@ -117,7 +128,7 @@ async function register(
   request: FastifyRequest,
   reply: FastifyReply,
 ): Promise<FastifyReply> {
-  putCheck(context, new Fields(bodyJson(request), 'the body'))
+  putCheck(context, request)
   await keepRegistrations(context)
   return sendEmpty(reply)
 }
@@ -129,6 +140,7 @@ async function deregister(
 ): Promise<FastifyReply> {
   refuseGetWithBody(request)
   const id = namedTail(request, 'check ID')
+  demand(request, toChangeCheck(context.local.record(), id))
   const ran = context.health.remove(id)
   const known = context.local.removeCheck(id)
   if (!ran && !known) throw unknownCheck(id)
@@ -144,7 +156,8 @@ function update(context: HttpContext, request: FastifyRequest, reply: FastifyRep
   return report(context, reply, namedTail(request, 'check ID'), status, fields.prose('Output'))
 }
 
-function putCheck(context: HttpContext, fields: Fields): void {
+function putCheck(context: HttpContext, request: FastifyRequest): void {
+  const fields = new Fields(bodyJson(request), 'the body')
   const { local, health } = context
   const name = fields.string('Name')
   if (name === '') throw badRequest('Missing check name')
@@ -158,6 +171,7 @@ function putCheck(context: HttpContext, fields: Fields): void {
   if (serviceId !== '' && !record.services.has(serviceId)) {
     throw notFound(`ServiceID "${serviceId}" does not exist`)
   }
+  demand(request, [onOwner(record, serviceId, 'write'), ...toRunCheck(record, definition)])
   if (record.checks.get(definition.id)?.serviceId !== serviceId) local.putCheck(initialCheck(definition))
   const running = health.definitions().find(({ id }) => id === definition.id)
   if (!isDeepStrictEqual(running, definition)) health.put(definition)
@@ -170,6 +184,7 @@ function report(
   status: CheckStatus,
   output: string,
 ): FastifyReply {
+  demand(reply.request, toChangeCheck(context.local.record(), id))
   const outcome = context.health.report(id, status, output.slice(0, OUTPUT_LENGTH_MAX))
   if (outcome === 'unknown') throw unknownCheck(id)
   if (outcome === 'not-ttl') throw refused(`CheckID "${id}" does not have associated TTL`)

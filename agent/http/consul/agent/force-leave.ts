@@ -1,7 +1,7 @@
 import type { FastifyRequest } from 'fastify'
 import { MembershipError } from '../../../../discovery/membership/errors.ts'
 import { badRequest, refused } from '../../base/errors.ts'
-import { isAllowed } from '../../base/permissions.ts'
+import { callerOf } from '../../base/permissions.ts'
 import { hasParam } from '../../base/query.ts'
 import { namedTail } from '../../base/raw-path.ts'
 import { sendEmpty } from '../../base/replies.ts'
@@ -44,14 +44,14 @@ export function addForceLeaveRoute(routes: RouteTable, { membership }: HttpConte
  * Declares a failed member left when its node is deregistered, because tools clear the catalogue of dead nodes that way. A member
  * that is alive stays. So does a failed one if the request lacks the permission.
  */
-export async function leaveIfFailed(
-  { membership, authorizer }: Pick<HttpContext, 'membership' | 'authorizer'>,
+export function leaveIfFailed(
+  { membership }: Pick<HttpContext, 'membership'>,
   request: FastifyRequest,
   node: string,
-): Promise<void> {
+): void {
   for (const { id, name, status } of membership.members()) {
     if (name !== node || status !== 'failed') continue
-    if (!(await isAllowed(authorizer, request, PERMISSION))) return
+    if (!callerOf(request).may(PERMISSION)) return
     try {
       membership.forceLeave(id)
     } catch (error) {

@@ -6,6 +6,7 @@ import {
   serviceMaintenanceId,
 } from '../../../../discovery/health/maintenance.ts'
 import { badRequest, notFound } from '../../base/errors.ts'
+import { demand } from '../../base/permissions.ts'
 import { firstParam, parseBoolean } from '../../base/query.ts'
 import { namedTail } from '../../base/raw-path.ts'
 import { sendEmpty } from '../../base/replies.ts'
@@ -13,6 +14,7 @@ import { query } from '../../base/schemas.ts'
 import type { HttpContext } from '../../collaborators.ts'
 import type { RouteTable } from '../../route-table.ts'
 import { ERRORS } from '../schemas.ts'
+import { toChangeService } from './own-permissions.ts'
 import { keepRegistrations } from './registrations.ts'
 
 const QUERY = query({ enable: 'true begins, false ends', reason: 'Shown in the notes of the check' })
@@ -25,6 +27,8 @@ export function addMaintenanceRoutes(routes: RouteTable, context: HttpContext): 
     method: 'PUT',
     url: '/v1/agent/maintenance',
     permission: 'agent:write',
+    resource: 'own-node',
+    orPermission: 'node:write',
     tag: 'agent',
     summary: 'Take this node and all its services out, or back in. Survives a restart.',
     query: QUERY,
@@ -36,6 +40,7 @@ export function addMaintenanceRoutes(routes: RouteTable, context: HttpContext): 
     url: '/v1/agent/service/maintenance/*',
     wildcard: 'id',
     permission: 'service:write',
+    resource: 'demanded',
     tag: 'agent',
     summary: 'Take a service of this node out, or back in. Survives a restart.',
     query: QUERY,
@@ -53,6 +58,7 @@ export function addMaintenanceRoutes(routes: RouteTable, context: HttpContext): 
           `Unknown service ID "${id}". Ensure that the service ID is passed, not the service name.`,
         )
       }
+      demand(request, toChangeService(local.record(), id))
       return set(context, request, reply, id)
     },
   })

@@ -30,6 +30,7 @@ export function addAgentMonitorRoutes(routes: RouteTable, context: HttpContext):
     method: 'GET',
     url: '/v1/agent/monitor',
     permission: 'agent:read',
+    resource: 'own-node',
     tag: 'agent',
     summary: 'The lines of the log as they are written, until the client disconnects.',
     query: query({

@@ -1,3 +1,4 @@
+import type { FastifyReply } from 'fastify'
 import { Type } from 'typebox'
 import { refused } from '../../base/errors.ts'
 import { hasParam } from '../../base/query.ts'
@@ -5,6 +6,7 @@ import { sendEmpty, sendJson } from '../../base/replies.ts'
 import { query } from '../../base/schemas.ts'
 import type { HttpContext } from '../../collaborators.ts'
 import { requestFilter } from '../../filter/request-filter.ts'
+import { readable } from '../../reads/readable.ts'
 import type { RouteTable } from '../../route-table.ts'
 import { MEMBER } from '../filter-shapes.ts'
 import { CONSUL_VERSION, DATACENTER, memberJson, nodeMeta, nodeUuid } from '../json.ts'
@@ -29,6 +31,7 @@ export function addAgentNodeRoutes(routes: RouteTable, context: HttpContext): vo
     method: 'GET',
     url: '/v1/agent/self',
     permission: 'agent:read',
+    resource: 'own-node',
     tag: 'agent',
     summary: 'Configuration and state of this node.',
     responses: { 200: { description: 'This node', json: SelfSchema }, ...ERRORS },
@@ -38,13 +41,14 @@ export function addAgentNodeRoutes(routes: RouteTable, context: HttpContext): vo
     method: 'GET',
     url: '/v1/agent/members',
     permission: 'node:read',
+    resource: 'filtered',
     tag: 'agent',
     summary: 'Every member of the cluster.',
     query: query({ ...FILTER_QUERY, wan: 'Name them with the datacenter, as n1.dc1' }),
     responses: { 200: { description: 'Members', json: Type.Array(MemberSchema) }, ...ERRORS },
     handler: (request, reply) => {
       const matches = requestFilter(request, MEMBER)
-      const members = membersJson(context, { wan: hasParam(request.query, 'wan') })
+      const members = membersJson(context, reply, { wan: hasParam(request.query, 'wan') })
       return sendJson(request, reply, members.filter(matches))
     },
   })
@@ -52,6 +56,7 @@ export function addAgentNodeRoutes(routes: RouteTable, context: HttpContext): vo
     method: 'GET',
     url: '/v1/agent/version',
     permission: 'agent:read',
+    resource: 'own-node',
     tag: 'agent',
     summary: 'Version of the agent.',
     responses: { 200: { description: 'Version', json: VersionSchema }, ...ERRORS },
@@ -61,6 +66,7 @@ export function addAgentNodeRoutes(routes: RouteTable, context: HttpContext): vo
     method: 'PUT',
     url: '/v1/agent/leave',
     permission: 'agent:write',
+    resource: 'own-node',
     tag: 'agent',
     summary: 'Leave the cluster on purpose.',
     responses: { 200: { description: 'Left' }, ...ERRORS },
@@ -73,6 +79,7 @@ export function addAgentNodeRoutes(routes: RouteTable, context: HttpContext): vo
     method: 'PUT',
     url: '/v1/agent/reload',
     permission: 'agent:write',
+    resource: 'own-node',
     tag: 'agent',
     summary: 'Read the configuration again.',
     responses: { 200: { description: 'Reloaded' }, ...ERRORS },
@@ -113,8 +120,12 @@ function selfJson(context: HttpContext) {
 }
 
 /** `wan`: names are followed by the datacenter. */
-function membersJson({ membership, config, version }: HttpContext, { wan }: { readonly wan: boolean }) {
-  return membership.members().map((member) => {
+function membersJson(
+  { membership, config, version }: HttpContext,
+  reply: FastifyReply,
+  { wan }: { readonly wan: boolean },
+) {
+  return readable(reply, membership.members(), ({ name }) => ['node:read', name]).map((member) => {
     const json = memberJson(member, { version, expect: config.cluster.bootstrapExpect })
     return wan ? { ...json, Name: `${json.Name}.${DATACENTER}` } : json
   })

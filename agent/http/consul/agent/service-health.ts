@@ -3,8 +3,9 @@ import { Type } from 'typebox'
 import { NODE_CORDON } from '../../../../discovery/catalog/shapes.ts'
 import type { HealthCheck, NodeRecord, ServiceInstance } from '../../../../discovery/catalog/types.ts'
 import { isMaintenance } from '../../../../discovery/health/maintenance.ts'
+import { demand } from '../../base/permissions.ts'
 import { firstParam } from '../../base/query.ts'
-import { namedTail } from '../../base/raw-path.ts'
+import { namedTail, textTail } from '../../base/raw-path.ts'
 import { renderJson, sendJsonText, sendText } from '../../base/replies.ts'
 import { nullable, query } from '../../base/schemas.ts'
 import type { HttpContext } from '../../collaborators.ts'
@@ -49,6 +50,7 @@ export function addAgentHealthRoutes(routes: RouteTable, context: HttpContext): 
     url: '/v1/agent/health/service/id/*',
     wildcard: 'id',
     permission: 'service:read',
+    resource: 'demanded',
     tag: 'agent',
     summary:
       'How one service of this node is: 200 passing, 429 warning, 503 critical, in maintenance or on a cordoned node.',
@@ -62,6 +64,7 @@ export function addAgentHealthRoutes(routes: RouteTable, context: HttpContext): 
         const none = { AggregatedStatus: 'critical', Service: null, Checks: null }
         return answer(request, reply, { code: 404, reason: `ServiceId ${id} not found`, json: none })
       }
+      demand(request, [['service:read', service.name]])
       const health = healthOf(record, service, cordon())
       const { status } = health
       return answer(request, reply, {
@@ -76,6 +79,7 @@ export function addAgentHealthRoutes(routes: RouteTable, context: HttpContext): 
     url: '/v1/agent/health/service/name/*',
     wildcard: 'service',
     permission: 'service:read',
+    resource: textTail,
     tag: 'agent',
     summary: 'How the services of this name on this node are; the status is that of the worst.',
     query: FORMAT,

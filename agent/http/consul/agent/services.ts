@@ -3,21 +3,24 @@ import { Type } from 'typebox'
 import type { ServiceInstance } from '../../../../discovery/catalog/types.ts'
 import { dropRegistration, putRegistration, sourceName } from '../../../../discovery/health/registration.ts'
 import { bodyJson } from '../../base/body.ts'
-import { badRequest, notFound } from '../../base/errors.ts'
+import { badRequest, HttpError, notFound } from '../../base/errors.ts'
 import { Fields } from '../../base/fields.ts'
+import { demand } from '../../base/permissions.ts'
 import { firstParam } from '../../base/query.ts'
 import { namedTail, textTail } from '../../base/raw-path.ts'
-import { clientSignal, sendEmpty, sendJson } from '../../base/replies.ts'
+import { sendEmpty, sendJson } from '../../base/replies.ts'
 import { query } from '../../base/schemas.ts'
 import type { HttpContext } from '../../collaborators.ts'
 import { parseService } from '../../definitions/service-definition.ts'
 import { requestFilter } from '../../filter/request-filter.ts'
 import { parseWait } from '../../reads/read-options.ts'
+import { readable } from '../../reads/readable.ts'
 import type { RouteTable } from '../../route-table.ts'
 import { AGENT_SERVICE } from '../filter-shapes.ts'
 import { agentServiceJson } from '../json.ts'
 import { AgentServiceSchema, ERRORS, FILTER_QUERY, ServiceRegistrationSchema } from '../schemas.ts'
 import { refuseGetWithBody } from './legacy-get.ts'
+import { toChangeService, toRegister } from './own-permissions.ts'
 import { keepRegistrations } from './registrations.ts'
 
 /** RFC 1035 §2.3.4. */
@@ -31,6 +34,7 @@ export function addAgentServiceRoutes(routes: RouteTable, context: HttpContext):
     method: 'GET',
     url: '/v1/agent/services',
     permission: 'service:read',
+    resource: 'filtered',
     tag: 'agent',
     summary: 'Services registered with this node, by id.',
     query: query(FILTER_QUERY),
@@ -40,9 +44,8 @@ export function addAgentServiceRoutes(routes: RouteTable, context: HttpContext):
     },
     handler: (request, reply) => {
       const matches = requestFilter(request, AGENT_SERVICE)
-      const services = [...local.record().services].map(
-        ([id, service]) => [id, agentServiceJson(service)] as const,
-      )
+      const shown = readable(reply, [...local.record().services], ([, { name }]) => ['service:read', name])
+      const services = shown.map(([id, service]) => [id, agentServiceJson(service)] as const)
       return sendJson(request, reply, Object.fromEntries(services.filter(([, service]) => matches(service))))
     },
   })
@@ -51,6 +54,7 @@ export function addAgentServiceRoutes(routes: RouteTable, context: HttpContext):
     method: 'PUT',
     url: '/v1/agent/service/register',
     permission: 'service:write',
+    resource: 'demanded',
     tag: 'agent',
     summary: 'Register a service with this node, or replace it.',
     query: query({ 'replace-existing-checks': 'Remove checks of the service that the body does not name' }),
@@ -60,6 +64,8 @@ export function addAgentServiceRoutes(routes: RouteTable, context: HttpContext):
     handler: async (request, reply) => {
       const definition = parseService(new Fields(bodyJson(request), 'the body'), context.config.checks)
       const flag = firstParam(request.query, 'replace-existing-checks')
+      demand(request, toRegister(local.record(), definition))
+      refuseUnannounced(context, definition.service)
       refuseForeign(context, definition.service.id)
       const replaceChecks = flag !== undefined && flag !== 'false' && flag !== '0'
       warnOfName(context, definition.service)
@@ -73,6 +79,7 @@ export function addAgentServiceRoutes(routes: RouteTable, context: HttpContext):
     url: '/v1/agent/service/deregister/*',
     wildcard: 'id',
     permission: 'service:write',
+    resource: 'demanded',
     tag: 'agent',
     summary: 'Remove a service and its checks. PUT; GET is answered for old clients.',
     responses: {
@@ -83,6 +90,7 @@ export function addAgentServiceRoutes(routes: RouteTable, context: HttpContext):
     handler: async (request, reply) => {
       refuseGetWithBody(request)
       const id = namedTail(request, 'service ID')
+      demand(request, toChangeService(local.record(), id))
       deregister(context, id)
       await keepRegistrations(context)
       return sendEmpty(reply)
@@ -97,6 +105,7 @@ function addServiceRead(routes: RouteTable, context: HttpContext): void {
     url: '/v1/agent/service/*',
     wildcard: 'id',
     permission: 'service:read',
+    resource: 'demanded',
     tag: 'agent',
     summary: 'One service of this node. Blocks with ?hash.',
     query: query({ hash: 'Block while this is the hash of the content', wait: 'How long to block' }),
@@ -110,19 +119,20 @@ function addServiceRead(routes: RouteTable, context: HttpContext): void {
       const known = firstParam(request.query, 'hash') ?? ''
       const waitMs = parseWait(firstParam(request.query, 'wait') ?? '')
       // Hashes have no order, so the query waits on another index: 1 for the content the client has, 2 for any other.
-      const body = await parking.answer(
+      const body = await parking.answerRequest(
         { index: known === '' ? 0 : 1, waitMs },
         {
           async read() {
             const service = local.record().services.get(id)
             if (service === undefined) throw notFound(`unknown service ID: ${id}`)
+            demand(request, [['service:read', service.name]])
             const content = agentServiceJson(service)
             const hash = createHash('sha256').update(JSON.stringify(content)).digest('hex').slice(0, 16)
             return { index: hash === known ? 1 : 2, storeIndex: 2, answer: { ...content, ContentHash: hash } }
           },
           watch: (listener) => catalog.onChange({ kind: 'all' }, listener),
         },
-        clientSignal(reply),
+        reply,
       )
       reply.header('x-consul-contenthash', body.ContentHash)
       return sendJson(request, reply, body)
@@ -153,4 +163,11 @@ function deregister(context: HttpContext, id: string): void {
   if (!dropRegistration(context, id)) {
     throw notFound(`Unknown service ID "${id}". Ensure that the service ID is passed, not the service name.`)
   }
+}
+
+/** The registration would succeed, and no catalogue would show the service. */
+function refuseUnannounced({ access }: HttpContext, { name }: ServiceInstance): void {
+  if (access.mayAnnounce(access.node, name)) return
+  const why = `the token of the node ${access.node} lacks permission 'service:write' on ${JSON.stringify(name)}`
+  throw new HttpError('HTTP_FORBIDDEN', 403, `Permission denied: ${why}`)
 }

@@ -40,6 +40,8 @@ export function addAgentTelemetryRoutes(routes: RouteTable, context: HttpContext
     method: 'GET',
     url: '/v1/agent/metrics',
     permission: 'agent:read',
+    resource: 'own-node',
+    orPermission: 'metrics:read',
     tag: 'agent',
     summary: 'Metrics since the start of the agent as JSON, or in the text format of Prometheus.',
     query: query({ format: 'prometheus for the text format' }),

@@ -6,10 +6,11 @@ import { bodyBytes } from '../../base/body.ts'
 import { badRequest } from '../../base/errors.ts'
 import { firstParam } from '../../base/query.ts'
 import { textTail } from '../../base/raw-path.ts'
-import { clientSignal, renderJson, sendJson, sendJsonText } from '../../base/replies.ts'
+import { renderJson, sendJson, sendJsonText } from '../../base/replies.ts'
 import { nullable, query } from '../../base/schemas.ts'
 import type { HttpContext } from '../../collaborators.ts'
 import { parseWait, setOwnViewHeaders } from '../../reads/read-options.ts'
+import { readable } from '../../reads/readable.ts'
 import type { RouteTable } from '../../route-table.ts'
 import { ERRORS, READ_QUERY } from '../schemas.ts'
 
@@ -36,6 +37,7 @@ export function addEventRoutes(routes: RouteTable, context: HttpContext): void {
     url: '/v1/event/fire/*',
     wildcard: 'name',
     permission: 'event:write',
+    resource: textTail,
     tag: 'event',
     summary: 'Send an event with the body as its payload to every agent whose node the filters match.',
     query: query({
@@ -55,6 +57,7 @@ export function addEventRoutes(routes: RouteTable, context: HttpContext): void {
     method: 'GET',
     url: '/v1/event/list',
     permission: 'event:read',
+    resource: 'filtered',
     tag: 'event',
     summary:
       'The newest events that were for this node, oldest first. Blocks with ?index until there is another.',
@@ -102,14 +105,15 @@ async function list(
   const source = {
     // This index does not grow, so the query waits on another one: 1 for the list that the client has, 2 for any other.
     read: async () => {
-      const listed = events.list().filter((event) => name === '' || event.name === name)
+      const named = events.list().filter((event) => name === '' || event.name === name)
+      const listed = readable(reply, named, (event) => ['event:read', event.name])
       const index = listIndex(listed)
       return { index: index === known ? 1 : 2, storeIndex: 2, answer: { listed, index } }
     },
     watch: (listener: () => void) => events.onEvent(listener),
   }
   const asked = { index: known === 0n ? 0 : 1, waitMs }
-  const { listed, index } = await parking.answer(asked, source, clientSignal(reply))
+  const { listed, index } = await parking.answerRequest(asked, source, reply)
   setOwnViewHeaders(reply, context, index)
   return sendJsonText(reply, renderJson(request, listed.map(eventJson)))
 }

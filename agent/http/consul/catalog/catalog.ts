@@ -31,11 +31,10 @@ const TAG_QUERY = { tag: 'Tag the instance must have; repeatable' }
 
 /** Nodes and services of the cluster: /v1/catalog/* (Consul catalog API). Works without a leader. */
 export function addCatalogRoutes(routes: RouteTable, context: CatalogContext): void {
-  const { catalog } = context
   routes.add({
     method: 'GET',
     url: '/v1/catalog/datacenters',
-    permission: 'node:read',
+    permission: 'public',
     tag: 'catalog',
     summary: 'Datacenters: always one.',
     responses: { 200: { description: 'Names', json: Type.Array(Type.String()) }, ...ERRORS },
@@ -45,6 +44,7 @@ export function addCatalogRoutes(routes: RouteTable, context: CatalogContext): v
     method: 'GET',
     url: '/v1/catalog/nodes',
     permission: 'node:read',
+    resource: 'filtered',
     tag: 'catalog',
     summary: 'Every node. Blocks with ?index.',
     query: query({ ...CATALOG_QUERY, ...NEAR_QUERY }),
@@ -53,7 +53,7 @@ export function addCatalogRoutes(routes: RouteTable, context: CatalogContext): v
       const matches = nodeMetaFilter(request.query)
       const wanted = requestFilter(request, NODE)
       const sorted = nearestFirst(context, request)
-      const value = () =>
+      const value = (catalog: Catalog) =>
         sorted(
           catalog
             .nodes()
@@ -69,6 +69,7 @@ export function addCatalogRoutes(routes: RouteTable, context: CatalogContext): v
     method: 'GET',
     url: '/v1/catalog/services',
     permission: 'service:read',
+    resource: 'filtered',
     tag: 'catalog',
     summary: 'Names of all services and the union of their tags. Blocks with ?index.',
     query: query(CATALOG_QUERY),
@@ -82,7 +83,7 @@ export function addCatalogRoutes(routes: RouteTable, context: CatalogContext): v
       const isEverything = !hasParam(request.query, 'node-meta') && !hasParam(request.query, 'filter')
       const chosen = (instance: CatalogInstance) =>
         matches(instance.node) && wanted(serviceNodeJson(instance))
-      const value = () => services(catalog, isEverything ? null : chosen)
+      const value = (catalog: Catalog) => services(catalog, isEverything ? null : chosen)
       return sendCatalogRead(context, request, reply, { selector: { kind: 'services' }, value })
     },
   })
@@ -91,12 +92,12 @@ export function addCatalogRoutes(routes: RouteTable, context: CatalogContext): v
 }
 
 function addServiceRoute(routes: RouteTable, context: CatalogContext): void {
-  const { catalog } = context
   routes.add({
     method: 'GET',
     url: '/v1/catalog/service/*',
     wildcard: 'service',
     permission: 'service:read',
+    resource: 'filtered',
     tag: 'catalog',
     summary: 'Every instance of a service. Blocks with ?index.',
     query: query({ ...CATALOG_QUERY, ...NEAR_QUERY, ...TAG_QUERY }),
@@ -108,14 +109,14 @@ function addServiceRoute(routes: RouteTable, context: CatalogContext): void {
       const sorted = nearestFirst(context, request)
       return sendCatalogRead(context, request, reply, {
         selector: { kind: 'service', name },
-        value: () => sorted(instancesOf(catalog, name).filter(matches)).map(serviceNodeJson).filter(wanted),
+        value: (catalog) =>
+          sorted(instancesOf(catalog, name).filter(matches)).map(serviceNodeJson).filter(wanted),
       })
     },
   })
 }
 
 function addNodeRoutes(routes: RouteTable, context: CatalogContext): void {
-  const { catalog } = context
   const read = (
     request: FastifyRequest,
     reply: FastifyReply,
@@ -124,8 +125,8 @@ function addNodeRoutes(routes: RouteTable, context: CatalogContext): void {
     const wanted = namedTail(request, 'node name')
     const matches = requestFilter(request, NODE_SERVICE)
     return sendCatalogRead(context, request, reply, {
-      selector: selectorOf(catalog, wanted),
-      value: () => {
+      selector: selectorOf(context.catalog, wanted),
+      value: (catalog) => {
         const node = findNode(catalog, wanted)
         if (node === undefined) return null
         const services = catalog
@@ -141,6 +142,7 @@ function addNodeRoutes(routes: RouteTable, context: CatalogContext): void {
     url: '/v1/catalog/node/*',
     wildcard: 'node',
     permission: 'node:read',
+    resource: 'filtered',
     tag: 'catalog',
     summary: 'A node and its services by id; null if unknown. Blocks with ?index.',
     query: query({ ...READ_QUERY, ...FILTER_QUERY }),
@@ -164,6 +166,7 @@ function addNodeRoutes(routes: RouteTable, context: CatalogContext): void {
     url: '/v1/catalog/node-services/*',
     wildcard: 'node',
     permission: 'node:read',
+    resource: 'filtered',
     tag: 'catalog',
     summary: 'A node and the list of its services; null if unknown. Blocks with ?index.',
     query: query({ ...READ_QUERY, ...FILTER_QUERY }),

@@ -3,11 +3,12 @@ import { Type } from 'typebox'
 import type { Coordinate } from '../../../../discovery/membership/core/coordinate.ts'
 import type { Member } from '../../../../discovery/membership/types.ts'
 import { namedTail } from '../../base/raw-path.ts'
-import { clientSignal, renderJson, sendJson, sendJsonText } from '../../base/replies.ts'
+import { renderJson, sendJson, sendJsonText } from '../../base/replies.ts'
 import { query } from '../../base/schemas.ts'
 import type { HttpContext } from '../../collaborators.ts'
 import { nodeNamed } from '../../reads/catalog-lookups.ts'
 import { readOptions, setOwnViewHeaders } from '../../reads/read-options.ts'
+import { readable } from '../../reads/readable.ts'
 import type { RouteTable } from '../../route-table.ts'
 import { DATACENTER } from '../json.ts'
 import { ERRORS, READ_QUERY } from '../schemas.ts'
@@ -29,21 +30,25 @@ const CoordinateSchema = Type.Object({
 /** Network coordinates of the nodes, in seconds: /v1/coordinate (Consul coordinate API). */
 export function addCoordinateRoutes(routes: RouteTable, context: HttpContext): void {
   const clock = new CoordinateIndex(context, () => performance.now())
+  const shown = (reply: FastifyReply) =>
+    readable(reply, coordinates(context), ({ Node }) => ['node:read', Node])
   routes.add({
     method: 'GET',
     url: '/v1/coordinate/nodes',
     permission: 'node:read',
+    resource: 'filtered',
     tag: 'coordinate',
     summary: 'The network coordinate of every member that has measured something. Blocks with ?index.',
     query: query(READ_QUERY),
     responses: { 200: { description: 'Coordinates', json: Type.Array(CoordinateSchema) }, ...ERRORS },
-    handler: (request, reply) => answer(context, clock, request, reply, () => coordinates(context)),
+    handler: (request, reply) => answer(context, clock, request, reply, () => shown(reply)),
   })
   routes.add({
     method: 'GET',
     url: '/v1/coordinate/node/*',
     wildcard: 'node',
     permission: 'node:read',
+    resource: 'filtered',
     tag: 'coordinate',
     summary: 'The network coordinate of one member. Blocks with ?index.',
     query: query(READ_QUERY),
@@ -56,7 +61,7 @@ export function addCoordinateRoutes(routes: RouteTable, context: HttpContext): v
       const wanted = namedTail(request, 'node name')
       return answer(context, clock, request, reply, () => {
         const name = nodeNamed(context.catalog, wanted)?.record.name ?? wanted
-        const found = coordinates(context).filter(({ Node }) => Node === name)
+        const found = shown(reply).filter(({ Node }) => Node === name)
         return found.length === 0 ? null : found
       })
     },
@@ -65,6 +70,7 @@ export function addCoordinateRoutes(routes: RouteTable, context: HttpContext): v
     method: 'GET',
     url: '/v1/coordinate/datacenters',
     permission: 'node:read',
+    resource: 'filtered',
     tag: 'coordinate',
     summary: 'The coordinates by datacenter; there is one.',
     responses: {
@@ -81,7 +87,7 @@ export function addCoordinateRoutes(routes: RouteTable, context: HttpContext): v
       ...ERRORS,
     },
     handler: (request, reply) => {
-      const named = coordinates(context).map((each) => ({ ...each, Node: `${each.Node}.${DATACENTER}` }))
+      const named = shown(reply).map((each) => ({ ...each, Node: `${each.Node}.${DATACENTER}` }))
       return sendJson(request, reply, [{ Datacenter: DATACENTER, AreaID: 'wan', Coordinates: named }])
     },
   })
@@ -106,7 +112,7 @@ async function answer(
       return () => clearInterval(timer)
     },
   }
-  const found = await context.parking.answer(options, source, clientSignal(reply))
+  const found = await context.parking.answerRequest(options, source, reply)
   setOwnViewHeaders(reply, context, found.index)
   if (found.value === null) return reply.code(404).send()
   return sendJsonText(reply, renderJson(request, found.value))

@@ -14,7 +14,7 @@ import type { RouteTable } from '../../route-table.ts'
 import { leaveIfFailed } from '../agent/force-leave.ts'
 import { CatalogDeregistrationSchema, CatalogRegistrationSchema, WRITE_ERRORS } from '../schemas.ts'
 import { parseDeclaration, parseHost, parseRetraction } from './declaration-definition.ts'
-import { neededToDeclare, neededToRetract } from './declaration-permissions.ts'
+import { DeclarationNeeds } from './declaration-permissions.ts'
 import { respectReported, tagsTaken } from './reported-ids.ts'
 
 const DONE = { 200: { description: 'Done', json: Type.Boolean() }, ...WRITE_ERRORS }
@@ -28,6 +28,7 @@ export function addDeclarationRoutes(routes: RouteTable, context: HttpContext): 
     method: 'PUT',
     url: '/v1/catalog/register',
     permission: 'service:write',
+    resource: 'demanded',
     permissionsByBody: ['node:write'],
     tag: 'catalog',
     summary: 'Declare a node without an agent, or a service or check on any node.',
@@ -39,6 +40,7 @@ export function addDeclarationRoutes(routes: RouteTable, context: HttpContext): 
     method: 'PUT',
     url: '/v1/catalog/deregister',
     permission: 'service:write',
+    resource: 'demanded',
     permissionsByBody: ['node:write'],
     tag: 'catalog',
     summary:
@@ -56,7 +58,10 @@ async function register(
 ): Promise<FastifyReply> {
   const fields = new Fields(bodyJson(request), 'the body')
   const asked = parseDeclaration(fields)
-  await demand(context.authorizer, request, neededToDeclare(asked))
+  if (context.access.standing !== 'off') {
+    const { view } = await context.consensus.read('default', leaderCall(reply))
+    demand(request, new DeclarationNeeds(view, context.catalog).toDeclare(asked))
+  }
   const declaration = respectReported(context.catalog, asked)
   const { node, host, checks } = declaration
   // Another agent may have declared the node a moment ago.
@@ -64,7 +69,7 @@ async function register(
   const known = context.catalog.node(node)
   const operations = declareOperations(declaration, (id) => known?.record.services.has(id) === true)
   const makesNode = host === null && known === undefined
-  if (makesNode) await demand(context.authorizer, request, ['node:write'])
+  if (makesNode) demand(request, [['node:write', node]])
   const creation = makesNode ? [createHostOperation(parseHost(fields, 'NodeMeta'))] : []
   let [failure] = (await carryOut(context, reply, [...operations, ...creation])).errors
   // Somebody else has made the node meanwhile, and `SkipNodeUpdate` leaves it as it is.
@@ -90,10 +95,10 @@ async function deregister(
   // The deletion includes the checks of the service, so this read must be current.
   const { view } = await context.consensus.read('default', leaderCall(reply))
   const { node, serviceId, checkId } = retraction
-  await demand(context.authorizer, request, neededToRetract(view, retraction))
+  demand(request, new DeclarationNeeds(view, context.catalog).toRetract(retraction))
   const { errors } = await carryOut(context, reply, retractOperations(view, retraction))
   if (errors[0] !== undefined) throw refused(errors[0].what)
-  if (serviceId === '' && checkId === '') await leaveIfFailed(context, request, node)
+  if (serviceId === '' && checkId === '') leaveIfFailed(context, request, node)
   return sendJson(request, reply, true)
 }
 

@@ -33,6 +33,7 @@ export function addHealthRoutes(routes: RouteTable, context: CatalogContext): vo
     url: '/v1/health/node/*',
     wildcard: 'node',
     permission: 'node:read',
+    resource: 'filtered',
     tag: 'health',
     summary: 'Every check of a node. Blocks with ?index.',
     query: query({ ...READ_QUERY, ...FILTER_QUERY }),
@@ -44,6 +45,7 @@ export function addHealthRoutes(routes: RouteTable, context: CatalogContext): vo
     url: '/v1/health/checks/*',
     wildcard: 'service',
     permission: 'service:read',
+    resource: 'filtered',
     tag: 'health',
     summary: 'Every check of the instances of a service. Blocks with ?index.',
     query: query({ ...CATALOG_QUERY, ...NEAR_QUERY }),
@@ -56,6 +58,7 @@ export function addHealthRoutes(routes: RouteTable, context: CatalogContext): vo
     url: '/v1/health/state/*',
     wildcard: 'state',
     permission: 'node:read',
+    resource: 'filtered',
     tag: 'health',
     summary: 'Every check in a state: any, passing, warning or critical. Blocks with ?index.',
     query: query({ ...CATALOG_QUERY, ...NEAR_QUERY }),
@@ -65,12 +68,11 @@ export function addHealthRoutes(routes: RouteTable, context: CatalogContext): vo
 }
 
 function sendNodeChecks(context: CatalogContext, request: FastifyRequest, reply: FastifyReply) {
-  const { catalog } = context
   const name = namedTail(request, 'node name')
   const wanted = requestFilter(request, CHECK)
   return sendCatalogRead(context, request, reply, {
     selector: { kind: 'node', name },
-    value: () =>
+    value: (catalog) =>
       catalog
         .checksOn(nodeNamed(catalog, name)?.record.name ?? name)
         .map(({ node, check }) => nodeCheckJson(node, check))
@@ -85,8 +87,8 @@ function sendServiceChecks(context: CatalogContext, request: FastifyRequest, rep
   const sorted = nearestFirst(context, request)
   return sendCatalogRead(context, request, reply, {
     selector: { kind: 'service', name },
-    value: () =>
-      sorted(instancesOf(context.catalog, name).filter((instance) => matches(instance.node)))
+    value: (catalog) =>
+      sorted(instancesOf(catalog, name).filter((instance) => matches(instance.node)))
         .flatMap((instance) =>
           instance.checks
             .filter((check) => check.serviceId !== '')
@@ -103,20 +105,20 @@ function sendChecksInState(context: CatalogContext, request: FastifyRequest, rep
   const sorted = nearestFirst(context, request)
   return sendCatalogRead(context, request, reply, {
     selector: { kind: 'checks' },
-    value: () =>
-      sorted(checksInState(context.catalog, state).filter(({ node }) => matches(node)))
+    value: (catalog) =>
+      sorted(checksInState(catalog, state).filter(({ node }) => matches(node)))
         .map(({ node, check }) => nodeCheckJson(node, check))
         .filter(wanted),
   })
 }
 
 function addServiceRoute(routes: RouteTable, context: CatalogContext): void {
-  const { catalog } = context
   routes.add({
     method: 'GET',
     url: '/v1/health/service/*',
     wildcard: 'service',
     permission: 'service:read',
+    resource: 'filtered',
     tag: 'health',
     summary: 'Every instance of a service with its node and checks. Blocks with ?index.',
     query: query({
@@ -134,7 +136,7 @@ function addServiceRoute(routes: RouteTable, context: CatalogContext): void {
       const sorted = nearestFirst(context, request)
       return sendCatalogRead(context, request, reply, {
         selector: { kind: 'service', name },
-        value: () =>
+        value: (catalog) =>
           sorted(
             instancesOf(catalog, name).filter(
               (instance) => matches(instance) && (!passing || instance.status === 'passing'),

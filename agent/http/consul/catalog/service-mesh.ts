@@ -25,6 +25,7 @@ export function addServiceMeshRoutes(routes: RouteTable, context: CatalogContext
       url,
       wildcard: 'service',
       permission: 'service:read',
+      resource: 'filtered',
       tag: url.startsWith('/v1/health/') ? 'health' : 'catalog',
       summary: 'An empty list: there is no service mesh. Blocks with ?index.',
       query: query(CATALOG_QUERY),

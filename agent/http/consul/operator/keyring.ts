@@ -27,7 +27,7 @@ export function addKeyringRoutes(routes: RouteTable, { keyring }: HttpContext): 
   const url = '/v1/operator/keyring'
   const write = {
     url,
-    permission: 'operator:write',
+    permission: 'keyring:write',
     tag: 'operator',
     bodyLimit: KEYRING_BODY_BYTES_MAX,
     responses: { 200: { description: 'Done on every node' }, ...ERRORS },
@@ -35,7 +35,7 @@ export function addKeyringRoutes(routes: RouteTable, { keyring }: HttpContext): 
   routes.add({
     method: 'GET',
     url,
-    permission: 'operator:read',
+    permission: 'keyring:read',
     tag: 'operator',
     summary: 'The cluster keys by their fingerprints, and how many nodes have each.',
     responses: { 200: { description: 'One entry', json: KeyringSchema }, ...ERRORS },

@@ -9,6 +9,7 @@ import { parseDeclaredKey } from '../../../declared/keys.ts'
 
 /** What the cluster keeps in its own keys, and what changes it instead of a write to the key. */
 const PURPOSES: Readonly<Record<(typeof CLUSTER_KEYS)[number], string>> = {
+  'constellation/access/': 'tokens, policies and roles; `constellation access` changes them',
   'constellation/autopilot':
     'the settings of autopilot; PUT /v1/operator/autopilot/configuration changes them',
   'constellation/catalog/':

@@ -1,6 +1,7 @@
 import type { FastifyReply, FastifyRequest } from 'fastify'
-import type { ByteKey, KvEntry } from '../../../../consensus/client.ts'
+import type { ByteKey, KvEntry, StateView } from '../../../../consensus/client.ts'
 import { badRequest } from '../../base/errors.ts'
+import { knownCaller } from '../../base/permissions.ts'
 import { firstParam, hasParam } from '../../base/query.ts'
 import { keyText, pathTail, textKey } from '../../base/raw-path.ts'
 import { renderJson } from '../../base/replies.ts'
@@ -8,6 +9,7 @@ import type { HttpContext } from '../../collaborators.ts'
 import { type DecisionQuery, readDecisions } from '../../reads/decision-reads.ts'
 import type { ListFormat } from '../../reads/key-listings.ts'
 import { kvJson } from '../../reads/kv-entry.ts'
+import { markFiltered } from '../../reads/readable.ts'
 import { isShared } from '../../reads/user-keys.ts'
 
 /** Fingerprint of a missing key. */
@@ -22,7 +24,7 @@ export async function readKv(
   const key = pathTail(request)
   const isRaw =
     ['keys', 'recurse'].every((name) => !hasParam(request.query, name)) && hasParam(request.query, 'raw')
-  const body = await readDecisions(context, request, reply, queryOf(context, request, key, isRaw))
+  const body = await readDecisions(context, request, reply, queryOf(context, reply, key, isRaw))
   if (body === null) return reply.code(404).send()
   if (!isRaw) return reply.header('content-type', 'application/json').send(body)
   // A value can be anything, so a browser must not take it for a page.
@@ -33,9 +35,11 @@ export async function readKv(
     .send(body)
 }
 
-function queryOf(context: HttpContext, request: FastifyRequest, key: ByteKey, isRaw: boolean): DecisionQuery {
-  if (hasParam(request.query, 'keys')) return listQuery(context, key, keysFormat(request, key), key === '')
-  if (hasParam(request.query, 'recurse')) return listQuery(context, key, entriesFormat(request), false)
+function queryOf(context: HttpContext, reply: FastifyReply, key: ByteKey, isRaw: boolean): DecisionQuery {
+  const { request } = reply
+  if (hasParam(request.query, 'keys'))
+    return listQuery(context, reply, key, keysFormat(request, key), key === '')
+  if (hasParam(request.query, 'recurse')) return listQuery(context, reply, key, entriesFormat(request), false)
   if (key === '') throw badRequest('Missing key name')
   return singleQuery(request, key, isRaw)
 }
@@ -81,16 +85,20 @@ function keysFormat(request: FastifyRequest, prefix: ByteKey): ListFormat {
 /** `mayBeEmpty`: a list without entries is an answer, and no 404. */
 function listQuery(
   { listings }: HttpContext,
+  reply: FastifyReply,
   prefix: ByteKey,
   format: ListFormat,
   mayBeEmpty: boolean,
 ): DecisionQuery {
+  const listingOf = (view: StateView) => listings.of(view, prefix, format, knownCaller(reply.request))
+  const isPartial = () => isShared(prefix) || !knownCaller(reply.request).mayBelow('key:read', prefix)
   return {
     selector: { kind: 'prefix', prefix },
     index: (view) => view.kvPrefixIndex(prefix),
-    fingerprint: (view) => (isShared(prefix) ? listings.of(view, prefix, format).fingerprint : undefined),
+    fingerprint: (view) => (isPartial() ? listingOf(view).fingerprint : undefined),
     body(view) {
-      const listing = listings.of(view, prefix, format)
+      const listing = listingOf(view)
+      if (listing.isFiltered) markFiltered(reply)
       return listing.entries.length > 0 || mayBeEmpty ? (client) => listings.body(listing, client) : null
     },
   }

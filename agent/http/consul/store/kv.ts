@@ -5,6 +5,7 @@ import { parseGoDuration } from '../../../../discovery/health/duration.ts'
 import { bodyBytes } from '../../base/body.ts'
 import { badRequest, HttpError, refused } from '../../base/errors.ts'
 import { leaderCall } from '../../base/leader-call.ts'
+import { denied, knownCaller } from '../../base/permissions.ts'
 import { firstParam, hasParam, isEmpty, sortedQuery } from '../../base/query.ts'
 import { pathTail } from '../../base/raw-path.ts'
 import { sendJson } from '../../base/replies.ts'
@@ -30,6 +31,8 @@ export function addKvRoutes(routes: RouteTable, context: HttpContext): void {
     url: '/v1/kv/*',
     wildcard: 'key',
     permission: 'key:read',
+    resource: (request) =>
+      hasParam(request.query, 'keys') || hasParam(request.query, 'recurse') ? null : pathTail(request),
     tag: 'kv',
     summary: 'Read a key, or everything below a prefix. Blocks with ?index.',
     query: query({
@@ -54,6 +57,7 @@ export function addKvRoutes(routes: RouteTable, context: HttpContext): void {
     url: '/v1/kv/*',
     wildcard: 'key',
     permission: 'key:write',
+    resource: pathTail,
     tag: 'kv',
     summary: 'Write a key. The body is the value, at most kv.value_bytes_max (512 KiB).',
     query: query({
@@ -73,6 +77,7 @@ export function addKvRoutes(routes: RouteTable, context: HttpContext): void {
     url: '/v1/kv/*',
     wildcard: 'key',
     permission: 'key:write',
+    resource: pathTail,
     tag: 'kv',
     summary: 'Delete a key, or everything below a prefix.',
     query: query({
@@ -130,6 +135,8 @@ async function remove(
   refuseConflict(request, ['recurse', 'cas'])
   if (hasParam(request.query, 'recurse')) {
     allow(whyNotWritten(key))
+    const caller = knownCaller(request)
+    if (!caller.mayBelow('key:write', key)) throw denied(caller, ['key:write', key])
     if (!isShared(key)) return write(context, request, reply, { type: 'kv.deleteTree', prefix: key })
     await removeUserTree(context, reply, key)
     return sendJson(request, reply, true)

@@ -7,12 +7,14 @@ import { bodyBytes, bodyJson } from '../../base/body.ts'
 import { badRequest, HttpError, notFound, refused } from '../../base/errors.ts'
 import { Fields } from '../../base/fields.ts'
 import { leaderCall } from '../../base/leader-call.ts'
+import { demand, knownCaller } from '../../base/permissions.ts'
 import { namedTail } from '../../base/raw-path.ts'
 import { renderJson, sendJson } from '../../base/replies.ts'
 import { query } from '../../base/schemas.ts'
 import type { HttpContext } from '../../collaborators.ts'
 import { requestFilter, type WireFilter } from '../../filter/request-filter.ts'
 import { type DecisionQuery, readDecisions } from '../../reads/decision-reads.ts'
+import { readable } from '../../reads/readable.ts'
 import type { RouteTable } from '../../route-table.ts'
 import { SESSION } from '../filter-shapes.ts'
 import {
@@ -34,6 +36,7 @@ export function addSessionRoutes(routes: RouteTable, context: HttpContext): void
     method: 'PUT',
     url: '/v1/session/create',
     permission: 'session:write',
+    resource: 'demanded',
     tag: 'session',
     summary:
       'Create a session. Without a body it belongs to this node and ends when it is destroyed or the node fails.',
@@ -46,12 +49,13 @@ export function addSessionRoutes(routes: RouteTable, context: HttpContext): void
     url: '/v1/session/destroy/*',
     wildcard: 'id',
     permission: 'session:write',
+    resource: 'demanded',
     tag: 'session',
     summary: 'End a session, known or not. The keys it holds are unlocked or deleted.',
     responses: { 200: DONE, ...ERRORS },
     handler: async (request, reply) => {
       const id = namedTail(request, 'session')
-      await refuseAgentSession(context, reply, id)
+      refuseAgentSession(await ownSession(context, reply, id))
       await context.consensus.propose({ type: 'session.destroy', id }, leaderCall(reply))
       return sendJson(request, reply, true)
     },
@@ -61,6 +65,7 @@ export function addSessionRoutes(routes: RouteTable, context: HttpContext): void
     url: '/v1/session/renew/*',
     wildcard: 'id',
     permission: 'session:write',
+    resource: 'demanded',
     tag: 'session',
     summary: 'Give a session its full time again.',
     responses: {
@@ -70,6 +75,7 @@ export function addSessionRoutes(routes: RouteTable, context: HttpContext): void
     },
     handler: async (request, reply) => {
       const id = namedTail(request, 'session')
+      if (!knownCaller(request).may('session:write')) await ownSession(context, reply, id)
       const session = await context.consensus.renewSession(id, leaderCall(reply))
       if (session === null) throw notFound(`Session id '${id}' not found`)
       return sendJson(request, reply, [sessionJson(session)])
@@ -81,17 +87,18 @@ export function addSessionRoutes(routes: RouteTable, context: HttpContext): void
 function addReads(routes: RouteTable, context: HttpContext): void {
   const read = (
     spec: { url: string; wildcard?: string; summary: string; query?: Readonly<Record<string, string>> },
-    decisions: (request: FastifyRequest) => DecisionQuery,
+    decisions: (request: FastifyRequest, reply: FastifyReply) => DecisionQuery,
   ): void =>
     routes.add({
       method: 'GET',
       ...spec,
       permission: 'session:read',
+      resource: 'filtered',
       tag: 'session',
       query: query({ ...READ_QUERY, ...spec.query }),
       responses: { 200: { description: 'Sessions', json: Type.Array(SessionSchema) }, ...ERRORS },
       handler: async (request, reply) => {
-        const body = await readDecisions(context, request, reply, decisions(request))
+        const body = await readDecisions(context, request, reply, decisions(request, reply))
         return reply.header('content-type', 'application/json').send(body)
       },
     })
@@ -102,7 +109,7 @@ function addReads(routes: RouteTable, context: HttpContext): void {
       wildcard: 'id',
       summary: 'One session, or an empty list. Blocks with ?index.',
     },
-    (request) => {
+    (request, reply) => {
       const id = namedTail(request, 'session')
       const found = (view: StateView): readonly Session[] => {
         const session = view.session(id)
@@ -110,7 +117,7 @@ function addReads(routes: RouteTable, context: HttpContext): void {
       }
       // A session never changes until it ends, so other sessions need not wake a client that waits for the end.
       const index = (view: StateView) => view.session(id)?.modifyIndex ?? view.sessionsIndex
-      return sessionsQuery(request, found, { index })
+      return sessionsQuery(reply, found, { index })
     },
   )
   read(
@@ -119,9 +126,9 @@ function addReads(routes: RouteTable, context: HttpContext): void {
       wildcard: 'node',
       summary: 'The sessions of a node. Blocks with ?index.',
     },
-    (request) => {
+    (request, reply) => {
       const node = namedTail(request, 'node name').toLowerCase()
-      return sessionsQuery(request, (view) =>
+      return sessionsQuery(reply, (view) =>
         usersSessions(view).filter((session) => session.node.toLowerCase() === node),
       )
     },
@@ -132,7 +139,7 @@ function addReads(routes: RouteTable, context: HttpContext): void {
       summary: 'Every session of a client. Blocks with ?index.',
       query: FILTER_QUERY,
     },
-    (request) => sessionsQuery(request, usersSessions, { matches: requestFilter(request, SESSION) }),
+    (request, reply) => sessionsQuery(reply, usersSessions, { matches: requestFilter(request, SESSION) }),
   )
 }
 
@@ -141,27 +148,21 @@ function usersSessions(view: StateView): readonly Session[] {
 }
 
 /** @throws HttpError 403 for the session of an agent: without it, its leases would go to another node while it still acts on them. */
-async function refuseAgentSession(
-  { consensus }: HttpContext,
-  reply: FastifyReply,
-  id: string,
-): Promise<void> {
-  // A session never changes, so the leader is asked only about one that this node does not know.
-  const session =
-    (await consensus.read('stale')).view.session(id) ??
-    (await consensus.read('default', leaderCall(reply))).view.session(id)
+function refuseAgentSession(session: Session | undefined): void {
   if (session === undefined || !isAgentSession(session)) return
   const why = `this session holds the leases of ${session.node}; \`constellation drain\` gives them to others`
   throw new HttpError('HTTP_FORBIDDEN', 403, `Permission denied: ${why}`)
 }
 
 function sessionsQuery(
-  request: FastifyRequest,
+  reply: FastifyReply,
   find: (view: StateView) => readonly Session[],
   options: { readonly index?: (view: StateView) => number; readonly matches?: WireFilter } = {},
 ): DecisionQuery {
   const { index = (view) => view.sessionsIndex, matches = () => true } = options
-  const text = (view: StateView): string => renderJson(request, find(view).map(sessionJson).filter(matches))
+  const shown = (view: StateView) => readable(reply, find(view), ({ node }) => ['session:read', node])
+  const text = (view: StateView): string =>
+    renderJson(reply.request, shown(view).map(sessionJson).filter(matches))
   return {
     selector: { kind: 'sessions' },
     index,
@@ -196,6 +197,7 @@ async function create(
   const body = isEmpty ? {} : bodyJson(request)
   const { catalog, config, quota, membership } = context
   const spec = parseSession(new Fields(body, 'the body'), membership.local().name, config.sessions)
+  demand(request, [['session:write', spec.node]])
   if (isAgentSession(spec))
     throw badRequest(`The agents name their own sessions "${spec.name}": choose another name`)
   const fault = validateSessionChecks(spec, catalog)
@@ -204,4 +206,18 @@ async function create(
   const result = await quota.propose({ type: 'session.create', session }, leaderCall(reply))
   if (result.error !== undefined) throw refused(result.error)
   return sendJson(request, reply, { ID: session.id })
+}
+
+/** The session with this id, if there is one. @throws HttpError 403 unless the caller may write the sessions of its node */
+async function ownSession(
+  { consensus }: HttpContext,
+  reply: FastifyReply,
+  id: string,
+): Promise<Session | undefined> {
+  // A session never changes, so the leader is asked only about one that this node does not know.
+  const session =
+    (await consensus.read('stale')).view.session(id) ??
+    (await consensus.read('default', leaderCall(reply))).view.session(id)
+  if (session !== undefined) demand(reply.request, [['session:write', session.node]])
+  return session
 }

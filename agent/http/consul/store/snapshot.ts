@@ -20,6 +20,7 @@ export function addSnapshotRoutes(routes: RouteTable, context: HttpContext): voi
     method: 'GET',
     url: '/v1/snapshot',
     permission: 'operator:read',
+    andPermissions: ['key:read', 'node:read', 'service:read', 'acl:read'],
     tag: 'snapshot',
     summary: 'All keys, values and flags of one moment as an archive.',
     query: query({ stale, consistent }),
@@ -40,6 +41,7 @@ export function addSnapshotRoutes(routes: RouteTable, context: HttpContext): voi
     method: 'PUT',
     url: '/v1/snapshot',
     permission: 'operator:write',
+    andPermissions: ['key:write', 'node:write', 'service:write', 'acl:write'],
     tag: 'snapshot',
     summary:
       'Replace all keys, values and flags by those of an archive. Locks and sessions stay as they are.',

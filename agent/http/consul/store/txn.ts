@@ -2,19 +2,21 @@ import type { FastifyReply, FastifyRequest } from 'fastify'
 import type { KvEntry, KvOperation, TransactionOutcome } from '../../../../consensus/client.ts'
 import { refused } from '../../base/errors.ts'
 import { leaderCall } from '../../base/leader-call.ts'
-import { demand } from '../../base/permissions.ts'
+import { knownCaller } from '../../base/permissions.ts'
 import { sendJson } from '../../base/replies.ts'
 import type { HttpContext } from '../../collaborators.ts'
 import { kvJson } from '../../reads/kv-entry.ts'
 import { readOptions, setContactHeaders } from '../../reads/read-options.ts'
+import { markFiltered } from '../../reads/readable.ts'
 import { isShared } from '../../reads/user-keys.ts'
 import type { RouteTable } from '../../route-table.ts'
 import { leaveIfFailed } from '../agent/force-leave.ts'
-import { neededForOperation } from '../catalog/declaration-permissions.ts'
+import { DeclarationNeeds } from '../catalog/declaration-permissions.ts'
 import { settle } from '../catalog/declarations.ts'
 import { TransactionRequestSchema, TransactionSchema, WRITE_ERRORS } from '../schemas.ts'
 import { type CatalogOperation, CatalogPlan, describeFailure } from './txn-catalog.ts'
 import { describeOperation, isReadOnly, parseTransaction } from './txn-definition.ts'
+import { deniedOperations, mayHaveResult, withoutProbes } from './txn-permissions.ts'
 import { sparing } from './user-trees.ts'
 
 type AskedOperation = KvOperation | CatalogOperation
@@ -28,7 +30,8 @@ export function addTransactionRoutes(routes: RouteTable, context: HttpContext): 
     method: 'PUT',
     url: '/v1/txn',
     permission: 'key:write',
-    permissionsByBody: ['node:write', 'service:write', 'node:read', 'service:read'],
+    resource: 'filtered',
+    permissionsByBody: ['key:read', 'node:write', 'service:write', 'node:read', 'service:read'],
     tag: 'kv',
     summary: 'Carry out up to 128 operations on keys and declared things, in order, all of them or none.',
     body: TransactionRequestSchema,
@@ -60,7 +63,8 @@ async function transact(
   const asked = parsed.filter((operation): operation is AskedOperation => !('what' in operation))
   if (!asked.some(isCatalogOperation)) {
     const operations = asked.filter((operation): operation is KvOperation => !isCatalogOperation(operation))
-    await demand(context.authorizer, request, ['key:write'])
+    const errors = deniedOperations(knownCaller(request), operations)
+    if (errors.length > 0) return send(request, reply, { results: [], errors })
     return send(request, reply, await carryOut(context, request, reply, operations))
   }
   return transactDeclared(context, request, reply, asked)
@@ -74,8 +78,9 @@ async function transactDeclared(
   asked: readonly AskedOperation[],
 ): Promise<FastifyReply> {
   const { view } = await context.consensus.read('default', leaderCall(reply))
-  const needed = asked.flatMap((operation) => neededForOperation(view, operation))
-  await demand(context.authorizer, request, needed)
+  const needs = new DeclarationNeeds(view, context.catalog)
+  const denials = deniedOperations(knownCaller(request), asked, (operation) => needs.forOperation(operation))
+  if (denials.length > 0) return send(request, reply, { results: [], errors: denials })
   const plan = new CatalogPlan(view, context.catalog)
   const operations: KvOperation[] = []
   const origins: number[] = []
@@ -89,7 +94,7 @@ async function transactDeclared(
   const { results, errors } = await carryOut(context, request, reply, operations)
   if (errors.length === 0 && !isReadOnly(operations)) {
     await settle(context, reply)
-    for (const node of deletedNodes(asked)) await leaveIfFailed(context, request, node)
+    for (const node of deletedNodes(asked)) leaveIfFailed(context, request, node)
   }
   const told = errors.map(({ operation, what }) => {
     const at = origins[operation] ?? 0
@@ -121,13 +126,17 @@ async function carryOut(
   reply: FastifyReply,
   asked: readonly KvOperation[],
 ): Promise<TransactionOutcome> {
+  const caller = knownCaller(request)
   const deletesShared = asked.some(({ verb, key }) => verb === 'delete-tree' && isShared(key))
   const current = deletesShared ? await context.consensus.read('default', leaderCall(reply)) : null
-  const { operations, translate } = sparing(asked, current?.view ?? null)
+  const { operations, translate } = sparing(withoutProbes(caller, asked), current?.view ?? null)
   const outcome = isReadOnly(operations)
     ? await read(context, request, reply, operations)
     : await write(context, reply, operations)
-  return translate(outcome)
+  const { results, errors } = translate(outcome)
+  const shown = results.filter(({ key }) => mayHaveResult(caller, key))
+  if (shown.length < results.length) markFiltered(reply)
+  return { results: shown, errors }
 }
 
 /** Nothing is written, so no log entry is needed. This node answers with the consistency that the request asks for. */

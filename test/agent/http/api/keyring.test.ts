@@ -4,6 +4,7 @@ import {
   keyFingerprint,
   parseClusterKey,
 } from '../../../../discovery/mesh/handshake/cluster-key.ts'
+import { allowing } from '../../access/fixtures.ts'
 import { FakeKeyring } from '../fake-keyring.ts'
 import { harness } from '../harness.ts'
 
@@ -110,16 +111,8 @@ t.test('the methods of Consul', async (t) => {
   t.equal(partly.body, '1/2 nodes have not done it: n2 (it has failed)')
 })
 
-t.test('changing needs operator:write, reading operator:read', async (t) => {
-  const asked: string[] = []
-  const { app } = harness({
-    authorizer: {
-      authorize: ({ permission }) => {
-        asked.push(permission)
-        return false
-      },
-    },
-  })
+t.test('changing needs keyring:write, reading keyring:read', async (t) => {
+  const { app } = harness({ access: allowing((right) => !right.startsWith('keyring:')) })
   t.teardown(() => app.close())
   for (const [method, url] of [
     ['GET', '/api/v1/keyring'],
@@ -128,7 +121,9 @@ t.test('changing needs operator:write, reading operator:read', async (t) => {
     ['POST', '/v1/operator/keyring'],
     ['DELETE', '/v1/operator/keyring'],
   ] as const) {
-    t.equal((await app.inject({ method, url })).statusCode, 403)
+    t.match(await app.inject({ method, url }), {
+      statusCode: 403,
+      body: method === 'GET' ? 'keyring:read' : 'keyring:write',
+    })
   }
-  t.same(asked, ['operator:read', 'operator:read', 'operator:write', 'operator:write', 'operator:write'])
 })

@@ -1,5 +1,5 @@
 import t from 'tap'
-import type { AccessRequest } from '../../../../agent/http/base/permissions.ts'
+import { closedServer } from '../../access/fixtures.ts'
 import { harness } from '../harness.ts'
 
 t.test('a route without a permission cannot be added', async (t) => {
@@ -15,32 +15,22 @@ t.test('a route without a permission cannot be added', async (t) => {
 })
 
 t.test('the policy decides before the body is read', async (t) => {
-  const seen: AccessRequest[] = []
-  const authorizer = {
-    authorize: async (request: AccessRequest) => {
-      seen.push(request)
-      return request.token === 'good'
-    },
-  }
-  const { app, consensus } = harness({ authorizer })
-  t.teardown(() => app.close())
+  const { app, secret } = await closedServer(t)
   const denied = await app.inject({
     method: 'PUT',
     url: '/v1/kv/a/b?flags=1',
     payload: Buffer.alloc(600_000),
   })
   t.equal(denied.statusCode, 403)
-  t.equal(denied.body, 'Permission denied')
-  t.same(seen, [{ permission: 'key:write', token: null, method: 'PUT', path: '/v1/kv/a/b' }])
-  t.same(consensus.proposals, [])
+  t.equal(denied.body, `Permission denied: anonymous token lacks permission 'key:write' on "a/b"`)
   const api = await app.inject('/api/v1/leases')
   t.equal(api.statusCode, 403)
   t.equal(api.json().error.code, 'HTTP_FORBIDDEN')
 
   const ways: { url: string; headers: Record<string, string> }[] = [
-    { url: '/v1/kv/a?token=good', headers: { 'x-consul-token': 'bad' } },
-    { url: '/v1/kv/a', headers: { 'x-consul-token': 'good', authorization: 'Bearer bad' } },
-    { url: '/v1/kv/a', headers: { authorization: 'Bearer good' } },
+    { url: `/v1/kv/a?token=${secret}`, headers: { 'x-consul-token': 'bad' } },
+    { url: '/v1/kv/a', headers: { 'x-consul-token': secret, authorization: 'Bearer bad' } },
+    { url: '/v1/kv/a', headers: { authorization: `Bearer ${secret}` } },
   ]
   for (const way of ways) t.equal((await app.inject({ method: 'GET', ...way })).statusCode, 404)
   t.equal(

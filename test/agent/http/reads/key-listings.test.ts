@@ -1,4 +1,5 @@
 import t from 'tap'
+import { ANYBODY } from '../../../../agent/access/caller.ts'
 import { KeyListings } from '../../../../agent/http/reads/key-listings.ts'
 import { kvJson } from '../../../../agent/http/reads/kv-entry.ts'
 import { set } from '../../../consensus/cluster.ts'
@@ -25,7 +26,7 @@ t.test('a list is rendered once for all clients, and not for those who are gone'
     return '[]'
   }
   const ask = (signal = new AbortController().signal) =>
-    listings.body(listings.of(consensus.state, '', { name: 'counted', render }), signal)
+    listings.body(listings.of(consensus.state, '', { name: 'counted', render }, ANYBODY), signal)
   await t.rejects(ask(AbortSignal.abort()))
   t.equal(rendered, 0)
   await Promise.all([t.rejects(ask(AbortSignal.abort())), ask(), ask(), ask()])

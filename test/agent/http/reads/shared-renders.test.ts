@@ -12,9 +12,9 @@ function renders(options: Partial<SharedRendersOptions> = {}) {
   const times = (...asked: readonly (readonly [url: string, index: number, body?: string])[]): number => {
     const before = made
     for (const [url, index, body = url] of asked) {
-      shared.get(url, index, () => {
+      shared.get(url, index, '', () => {
         made++
-        return body
+        return { text: body, isFiltered: false }
       })
     }
     return made - before
@@ -37,7 +37,10 @@ t.test('a body is made once for an index, for a second', async (t) => {
   t.equal(times(['/a', 1]), 0)
   clock.now = 1000
   t.equal(times(['/a', 1]), 1)
-  const [one, two] = [shared.get('/é', 1, () => '"é"'), shared.get('/é', 1, () => 'no')]
+  const [one, two] = [
+    shared.get('/é', 1, '', () => ({ text: '"é"', isFiltered: false })),
+    shared.get('/é', 1, '', () => ({ text: 'no', isFiltered: false })),
+  ]
   t.equal(one, two)
   t.equal(one.text, '"é"')
   t.equal(String(one.bytes), '"é"')

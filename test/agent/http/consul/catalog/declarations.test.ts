@@ -1,6 +1,7 @@
 import t, { type Test } from 'tap'
 import type { Permission } from '../../../../../agent/http/base/permissions.ts'
 import { nodeUuid } from '../../../../../agent/http/consul/json.ts'
+import { allowing } from '../../../access/fixtures.ts'
 import { declaredHarness } from '../../declared-harness.ts'
 
 const PRINTER = { Node: 'printer', Address: '192.0.2.7' }
@@ -392,7 +393,7 @@ const IPP = { Service: 'ipp', Port: 631 }
 /** The harness with a policy that allows what is in `allowed`. */
 async function setUp(t: Test) {
   const allowed = new Set<Permission>()
-  const made = await declaredHarness(t, { authorize: ({ permission }) => allowed.has(permission) })
+  const made = await declaredHarness(t, { access: allowing((right) => allowed.has(right)) })
   const allow = (...permissions: readonly Permission[]) => {
     allowed.clear()
     for (const permission of permissions) allowed.add(permission)
@@ -450,8 +451,8 @@ t.test('a node and its checks need node:write, a service and its checks service:
       for (const missing of needs) {
         allow(...ALL.filter((permission) => permission !== missing))
         const refused = await send(body)
-        t.equal(refused.statusCode, 403, `${JSON.stringify(body)} without ${missing}`)
-        t.equal(refused.body, 'Permission denied')
+        t.equal(refused.statusCode, send === txn ? 409 : 403, `${JSON.stringify(body)} without ${missing}`)
+        t.match(refused.body, `lacks permission '${missing}'`)
       }
       allow(...needs)
       t.equal((await send(body)).statusCode, 200, `${JSON.stringify(body)} with ${needs}`)

@@ -3,6 +3,7 @@ import t from 'tap'
 import { ARCHIVE_BYTES_MAX, readArchive } from '../../../../../agent/snapshot/archive.ts'
 import { set, TestCluster } from '../../../../consensus/cluster.ts'
 import { until } from '../../../../until.ts'
+import { allowing } from '../../../access/fixtures.ts'
 import { archiveOf, recordsOf } from '../../../snapshot/fixtures.ts'
 import { dial, harness, listen } from '../../harness.ts'
 
@@ -123,18 +124,10 @@ t.test('a client that loses its connection while it sends leaves the store as it
 })
 
 t.test('permissions, methods, and a store without a leader', async (t) => {
-  const asked: string[] = []
-  const authorizer = {
-    authorize: ({ method, permission }: { method: string; permission: string }) => {
-      asked.push(`${method} ${permission}`)
-      return false
-    },
-  }
-  const { app, consensus } = harness({ authorizer })
+  const { app, consensus } = harness({ access: allowing((right) => !right.startsWith('acl:')) })
   t.teardown(() => app.close())
   t.equal((await app.inject('/v1/snapshot')).statusCode, 403)
   t.equal((await app.inject({ method: 'PUT', url: '/v1/snapshot' })).statusCode, 403)
-  t.same(asked, ['GET operator:read', 'PUT operator:write'])
   t.match(await app.inject({ method: 'DELETE', url: '/v1/snapshot' }), {
     statusCode: 405,
     headers: { allow: 'OPTIONS,GET,PUT' },

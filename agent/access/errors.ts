@@ -1,0 +1,20 @@
+/** A change of tokens, policies or roles is refused, and nothing has changed. The message never holds a secret. */
+export class AccessError extends Error {
+  readonly code: 'ACL_INVALID' | 'ACL_CONFLICT'
+
+  constructor(code: AccessError['code'], message: string) {
+    super(message)
+    this.name = 'AccessError'
+    this.code = code
+  }
+}
+
+/** What was asked for is wrong in itself. */
+export function invalid(message: string): AccessError {
+  return new AccessError('ACL_INVALID', message)
+}
+
+/** What was asked for cannot be done in the present state of the cluster. */
+export function conflict(message: string): AccessError {
+  return new AccessError('ACL_CONFLICT', message)
+}

@@ -1,0 +1,64 @@
+import { type Caller, type Peer, uniformCaller } from './caller.ts'
+import { BUILT_IN_TOKEN } from './state/built-in.ts'
+import { type Directory, isValidAt } from './state/directory.ts'
+import { hashSecret, type Purpose, type Token } from './state/records.ts'
+
+const UNKNOWN = uniformCaller('unknown', 'unknown', false)
+/** Consul's clients send this secret to say that they have none. */
+export const ANONYMOUS_SECRET = 'anonymous'
+
+/** The callers of one directory. It remembers only valid secrets, so strangers cannot make it grow. */
+export class KnownCallers {
+  readonly directory: Directory
+  readonly #wall: () => number
+  readonly #tokens = new Map<string, Token>()
+  readonly #callers = new WeakMap<Token | Peer, Caller>()
+
+  /** `wall`: Unix milliseconds. */
+  constructor(directory: Directory, wall: () => number) {
+    this.directory = directory
+    this.#wall = wall
+  }
+
+  withSecret(secret: string): Caller {
+    let token = this.#tokens.get(secret)
+    if (token === undefined) {
+      token =
+        secret === ANONYMOUS_SECRET
+          ? this.directory.records.token.get(BUILT_IN_TOKEN.default)
+          : this.directory.tokenWith(hashSecret(secret))
+      if (token !== undefined) this.#tokens.set(secret, token)
+    }
+    return this.#withToken(token)
+  }
+
+  forPurpose(purpose: Purpose, node: string): Caller {
+    return this.#withToken(this.directory.tokenFor(purpose, node))
+  }
+
+  asPeer(peer: Peer): Caller {
+    const known = this.#callers.get(peer)
+    if (known !== undefined) return known
+    const roles = peer.roles.flatMap((name) => this.directory.named('role', name)?.id ?? [])
+    return this.#remember(peer, { kind: 'peer', name: peer.name }, { roles, policies: [], identities: [] })
+  }
+
+  #withToken(token: Token | undefined): Caller {
+    if (token === undefined || (token.expiresAt !== 0 && !isValidAt(token, this.#wall()))) return UNKNOWN
+    const known = this.#callers.get(token)
+    if (known !== undefined) return known
+    if (token.id === BUILT_IN_TOKEN.default)
+      return this.#remember(token, { kind: 'anonymous', name: 'anonymous' }, token)
+    return this.#remember(token, { kind: 'token', name: token.id }, token)
+  }
+
+  #remember(
+    holder: Token | Peer,
+    who: Pick<Caller, 'kind' | 'name'>,
+    grants: Pick<Token, 'policies' | 'roles' | 'identities'>,
+  ): Caller {
+    const caller: Caller = { ...who, ...this.directory.rightsOf(grants) }
+    this.#callers.set(holder, caller)
+    return caller
+  }
+}

@@ -1,0 +1,24 @@
+/** What can be wrong with access control. */
+export const ACCESS_CODES = {
+  'http-open': {
+    check: 'http',
+    severity: 'warn',
+    meaning:
+      'The HTTP API listens beyond loopback without access control, so whoever reaches it may do everything.',
+    remedy: 'Run `constellation access enable`, or set `http.listen` to 127.0.0.1:8500.',
+  },
+  'access-not-enforced': {
+    check: 'members',
+    severity: 'fail',
+    meaning:
+      'Access control is on, but a node runs a release without it. Whoever reaches that node may do everything.',
+    remedy: 'Upgrade or stop that node, then look through `constellation access token list`.',
+  },
+  'service-not-allowed': {
+    check: 'services',
+    severity: 'warn',
+    meaning: 'A node has a service that its token may not register, so the catalogue leaves it out.',
+    remedy:
+      'Give the token of that node `service:write` on it; `constellation access nodes` shows the token.',
+  },
+} as const

@@ -1,0 +1,97 @@
+import type { FastifyReply, FastifyRequest } from 'fastify'
+import type { TSchema } from 'typebox'
+import { ACCESS_PREFIX } from '../../../consensus/client.ts'
+import type { Changes, Plan } from '../../access/state/changes.ts'
+import type { Directory } from '../../access/state/directory.ts'
+import { HttpError } from '../base/errors.ts'
+import { leaderCall } from '../base/leader-call.ts'
+import { type RouteAccess, refusalOf } from '../base/permissions.ts'
+import { hasParam } from '../base/query.ts'
+import { sendEmpty, sendJson } from '../base/replies.ts'
+import { query } from '../base/schemas.ts'
+import type { HttpContext } from '../collaborators.ts'
+import { ERRORS, READ_QUERY } from '../consul/schemas.ts'
+import { readDecisions } from '../reads/decision-reads.ts'
+import type { RouteTable } from '../route-table.ts'
+
+/** What the routes of access control get. */
+export interface AccessContext extends HttpContext {
+  readonly changes: Changes
+}
+
+/** A route that answers JSON. */
+export interface JsonRoute extends RouteAccess {
+  readonly method: 'GET' | 'PUT' | 'DELETE'
+  readonly url: string
+  readonly summary: string
+  readonly parameters?: Readonly<Record<string, string>>
+  readonly body?: TSchema
+  /** Absent for an empty answer. */
+  readonly json?: TSchema
+  readonly answer: (request: FastifyRequest, reply: FastifyReply) => unknown
+}
+
+/** Adds a route of Consul's ACL API. */
+export function addAclRoute(
+  routes: RouteTable,
+  { parameters, json, answer, ...spec }: JsonRoute & { readonly wildcard?: string },
+): void {
+  routes.add({
+    ...spec,
+    tag: 'acl',
+    query: query({
+      ...(spec.permission === 'acl:read' && spec.resource === undefined ? READ_QUERY : {}),
+      ...parameters,
+      prepare: 'Answer also while access control is off; an extension',
+    }),
+    responses: {
+      200: { description: 'Done', ...(json === undefined ? {} : { json }) },
+      401: { description: 'Access control is off', media: 'text/plain' },
+      404: { description: 'Unknown', media: 'text/plain' },
+      409: { description: 'Not possible now; the text says why', media: 'text/plain' },
+      ...ERRORS,
+    },
+    handler: async (request, reply) => {
+      await requireAcl(request, reply)
+      const value = await answer(request, reply)
+      return json === undefined
+        ? sendEmpty(reply)
+        : sendJson(request, reply.header('cache-control', 'no-store'), value)
+    },
+  })
+}
+
+/** Clients learn from this refusal that access control is off. @throws HttpError 401 */
+export async function requireAcl(request: FastifyRequest, reply: FastifyReply): Promise<void> {
+  const { access } = request.server
+  const isOff = (): boolean => access.standing === 'off' || access.standing === 'listening'
+  if (!isOff() || hasParam(request.query, 'prepare')) return
+  // It may have been switched on through another node a moment ago.
+  await access.catchUp(leaderCall(reply))
+  if (isOff()) throw new HttpError('HTTP_ACL_DISABLED', 401, 'ACL support disabled')
+}
+
+/** The directory, as fresh as the request asks. It blocks with `?index`, and sets the headers of a read. */
+export async function readDirectory(context: HttpContext, reply: FastifyReply): Promise<Directory> {
+  await readDecisions(context, reply.request, reply, {
+    selector: { kind: 'prefix', prefix: ACCESS_PREFIX },
+    index: (view) => view.kvPrefixIndex(ACCESS_PREFIX),
+    body: () => null,
+  })
+  return context.access.directory
+}
+
+/** Makes a change if the caller may still use the route by the very rules that are changed. @throws as `Changes.make` */
+export function change({ changes }: AccessContext, reply: FastifyReply, plan: Plan): Promise<Directory> {
+  const guarded: Plan = (directory) => {
+    const refusal = refusalOf(reply.request)
+    if (refusal !== null) throw refusal
+    return plan(directory)
+  }
+  return changes.make(guarded, leaderCall(reply))
+}
+
+/** The part of the path that `:name` stands for. */
+export function pathParam(request: FastifyRequest, name: string): string {
+  return (request.params as Readonly<Record<string, string>>)[name] ?? ''
+}

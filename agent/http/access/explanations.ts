@@ -1,0 +1,87 @@
+import type { FastifyRequest } from 'fastify'
+import { RIGHTS, type Right } from '../../access/caller.ts'
+import { ruleText } from '../../access/rules/parse.ts'
+import { alsoNeeded } from '../../access/rules/rights.ts'
+import { BUILT_IN_TOKEN, MANAGEMENT_POLICY } from '../../access/state/built-in.ts'
+import type { Directory } from '../../access/state/directory.ts'
+import type { Token } from '../../access/state/records.ts'
+import { badRequest } from '../base/errors.ts'
+import { demand, knownCaller } from '../base/permissions.ts'
+import { firstParam, hasParam } from '../base/query.ts'
+import { textKey } from '../base/raw-path.ts'
+import { tokenAt } from './tokens.ts'
+
+type Holder = Pick<Token, 'description' | 'policies' | 'roles' | 'identities' | 'expiresAt'>
+
+/** Who sent a request, and where its rights come from. */
+export function whoami(request: FastifyRequest): object {
+  const { kind, name } = knownCaller(request)
+  const { records } = request.server.access.directory
+  const { description, policies, roles, identities, expiresAt } = holderOf(request)
+  return {
+    enabled: kind !== 'open',
+    kind,
+    name,
+    description,
+    policies: policies.flatMap((id) => records.policy.get(id)?.name ?? []),
+    roles: roles.flatMap((id) => records.role.get(id)?.name ?? []),
+    identities: identities.map((identity) => `${identity.kind} ${identity.name}`),
+    expires: expiresAt === 0 ? null : new Date(expiresAt).toJSON(),
+  }
+}
+
+/** Whether the caller, or the token that it names, may read and write a resource, and why. @throws HttpError 400, 403 */
+export function check(request: FastifyRequest): object {
+  const { query } = request
+  const { directory } = request.server.access
+  const kind = firstParam(query, 'kind') ?? 'key'
+  const name = firstParam(query, 'name') ?? ''
+  const accessor = firstParam(query, 'accessor')
+  const [read, write] = RIGHTS.filter((right) => right.startsWith(`${kind}:`))
+  if (read === undefined || write === undefined)
+    throw badRequest(`${JSON.stringify(kind)} is no kind of resource`)
+  if (accessor !== undefined) demand(request, [['acl:read']])
+  else if (knownCaller(request).kind === 'open') {
+    const open = { allowed: true, reason: 'access control is off' }
+    return { kind, name, read: open, write: open }
+  }
+  const holder = accessor === undefined ? holderOf(request) : tokenAt(directory, accessor)
+  const asked = { resource: kind === 'key' ? textKey(name) : name, isPrefix: hasParam(query, 'prefix') }
+  return {
+    kind,
+    name,
+    read: verdict(directory, holder, read, asked),
+    write: verdict(directory, holder, write, asked),
+  }
+}
+
+function verdict(
+  directory: Directory,
+  holder: Holder,
+  right: Right,
+  { resource, isPrefix }: { readonly resource: string; readonly isPrefix: boolean },
+): object {
+  const rights = directory.rightsOf(holder)
+  const allowed = isPrefix ? rights.mayBelow(right, resource) : rights.may(right, resource)
+  const lacking = alsoNeeded(right, resource).filter((other) => !rights.may(other))
+  if (lacking.length > 0)
+    return { allowed, reason: `this key of the cluster also needs ${lacking.join(' and ')}` }
+  const rule = rights.deciding(right, resource, isPrefix)
+  return { allowed, reason: rule === undefined ? 'no rule applies' : `${ruleText(rule)} in ${rule.source}` }
+}
+
+function holderOf(request: FastifyRequest): Holder {
+  const { access } = request.server
+  const { kind, name } = knownCaller(request)
+  if (kind === 'token' || kind === 'anonymous')
+    return tokenAt(access.directory, kind === 'token' ? name : BUILT_IN_TOKEN.default)
+  const peer = access.peerOf(request.raw.socket)
+  const roles = peer?.roles.flatMap((role) => access.directory.named('role', role)?.id ?? []) ?? []
+  return {
+    description: '',
+    policies: peer?.isOperator === true ? [MANAGEMENT_POLICY] : [],
+    roles,
+    identities: [],
+    expiresAt: 0,
+  }
+}

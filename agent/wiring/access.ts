@@ -1,0 +1,105 @@
+import type { Logger } from 'pino'
+import type { ConsensusClient } from '../../consensus/client.ts'
+import { KeyBackup } from '../../consensus/forwarding/key-backup.ts'
+import type { DnsServer } from '../../discovery/dns/server.ts'
+import { AccessControl } from '../access/access-control.ts'
+import { accessMeta, isOlder } from '../access/announcement.ts'
+import { ANYBODY } from '../access/caller.ts'
+import { keepingAccess } from '../access/state/restores.ts'
+import { visibleCatalog } from '../access/visible-catalog.ts'
+import { isLoopback } from '../config/host-port.ts'
+import type { Config } from '../config/types.ts'
+import { type Finding, finding } from '../findings/finding.ts'
+import type { Findings } from '../findings/findings.ts'
+import { Backups } from '../snapshot/backups.ts'
+import type { Facts } from './facts.ts'
+
+interface Followers {
+  readonly access: AccessControl
+  readonly dns: DnsServer
+  readonly findings: Findings
+  readonly client: ConsensusClient
+  readonly log: Logger
+}
+
+/** Builds access control, and the backups, whose restore must leave it alone. */
+export function composeAccess(
+  config: Config,
+  { membership }: Facts,
+  { client, log }: Pick<Followers, 'client' | 'log'>,
+): { readonly access: AccessControl; readonly backups: Backups } {
+  const {
+    dataDir,
+    cluster,
+    node: { name: node },
+  } = config
+  const options = { node, dataDir, isRequired: config.access.required, joins: cluster.join.length > 0 }
+  const backup = new KeyBackup(client)
+  const keys = { read: backup.read.bind(backup), restore: keepingAccess(client, backup.restore.bind(backup)) }
+  return {
+    access: new AccessControl(options, { client, membership, log, wall: Date.now }),
+    backups: new Backups({ cluster: cluster.name, node }, { keys, wall: Date.now }),
+  }
+}
+
+/** Makes gossip, the catalogue, DNS, the findings and the log follow access control. Call it before that starts. */
+export function followAccess(
+  config: Config,
+  facts: Facts,
+  { access, dns, findings, client, log }: Followers,
+): void {
+  const { self, membership, catalog } = facts
+  const isExposed = (): boolean => access.standing === 'off' && !isLoopback(config.http.listen.host)
+  let dnsScope = ANYBODY.scope
+  let wasExposed = false
+  access.onChange(() => {
+    self.access = accessMeta(access.directory.onSince('access'), config.access.required)
+    self.announce(membership, client.status())
+    catalog.store.restrict(
+      access.restrictsServices ? (node, service) => access.mayAnnounce(node, service) : null,
+    )
+    const reader = access.forPurpose('dns')
+    if (reader.scope !== dnsScope) dns.show(visibleCatalog(catalog.store, reader))
+    dnsScope = reader.scope
+    if (isExposed() && !wasExposed) {
+      log.warn(
+        { http: self.http },
+        'the HTTP API listens beyond loopback without access control: run `constellation access enable`',
+      )
+    }
+    wasExposed = isExposed()
+  })
+  findings.add({
+    find: () =>
+      isExposed()
+        ? [
+            finding('http-open', {
+              node: access.node,
+              seen: `${access.node} listens on ${self.http} without access control`,
+            }),
+          ]
+        : hiddenServices(access, facts),
+    onChange: (listener) => access.onChange(listener),
+  })
+  findings.add({ find: () => openNodes(access, facts), isShared: true })
+}
+
+function hiddenServices(access: AccessControl, { catalog }: Facts): readonly Finding[] {
+  if (!access.restrictsServices) return []
+  const { name: node, services } = catalog.local.record()
+  return [...new Set(services.values().map(({ name }) => name))]
+    .filter((name) => !access.mayAnnounce(node, name))
+    .map((subject) =>
+      finding('service-not-allowed', { node, subject, seen: `${node} may not announce ${subject}` }),
+    )
+}
+
+function openNodes(access: AccessControl, { membership }: Facts): readonly Finding[] {
+  if (access.standing !== 'on') return []
+  return membership
+    .members()
+    .filter((member) => member.status === 'alive' && isOlder(member))
+    .map(({ name: node }) =>
+      finding('access-not-enforced', { node, seen: `${node} runs a release without access control` }),
+    )
+}
