@@ -6,6 +6,8 @@ import { type ClientTls, tlsAdvice } from './client-tls.ts'
 import { CliError } from './errors.ts'
 
 const BODY_BYTES_MAX = 64 * 1024 * 1024
+/** What to do about a refusal for lack of a token. */
+export const TOKEN_HINT = 'give a token with --token-file or CONSTELLATION_HTTP_TOKEN'
 
 /** An answer of the agent. */
 export interface ApiResponse {
@@ -15,6 +17,8 @@ export interface ApiResponse {
   readonly index: number
   /** The same index as text, because that of a list of events needs all 64 bits; '' if there was none. */
   readonly indexText: string
+  /** Access control is on. Only answers below /v1 tell. */
+  readonly deniesByDefault: boolean
 }
 
 /** An answer whose body has not been read yet. */
@@ -41,6 +45,10 @@ export class ApiClient {
   readonly #transport: ReturnType<ClientTls['options']> | { readonly socketPath: string } | undefined
   /** The address as the operator wrote it. */
   readonly address: string
+  /** The secret of the token that every request carries. */
+  secret: string | null = null
+  /** Called when the agent says that it left something out of a list. */
+  onFiltered: (() => void) | null = null
 
   /**
    * @param source the option or variable that gave the address, for messages
@@ -77,7 +85,9 @@ export class ApiClient {
       const indexText = typeof header === 'string' ? header : ''
       const index = Number(indexText)
       const status = incoming.statusCode ?? 0
-      return { status, body, index: Number.isSafeInteger(index) ? index : 0, indexText }
+      if (incoming.headers['x-consul-results-filtered-by-acls'] === 'true') this.onFiltered?.()
+      const deniesByDefault = incoming.headers['x-consul-default-acl-policy'] === 'deny'
+      return { status, body, deniesByDefault, index: Number.isSafeInteger(index) ? index : 0, indexText }
     } catch (error) {
       throw this.#explain(error as Error, timeoutMs, signal)
     }
@@ -113,6 +123,7 @@ export class ApiClient {
       headers: {
         host: base.host,
         ...(body === undefined ? {} : { 'content-length': body.length }),
+        ...(this.secret === null ? {} : { 'x-consul-token': this.secret }),
         ...headers,
       },
       agent: false,
@@ -139,9 +150,10 @@ export class ApiClient {
   /** The error for an answer with an error status: `CLI_DENIED` if it was 403, else `CLI_FAILED`. */
   refusal(response: Pick<ApiResponse, 'status' | 'body'>): CliError {
     const words = errorText(response.body)
+    const hint = words.includes('anonymous token lacks') ? `; ${TOKEN_HINT}` : ''
     return new CliError(
       response.status === 403 ? 'CLI_DENIED' : 'CLI_FAILED',
-      `the agent at ${this.address} answered ${response.status}${words === '' ? '' : `: ${words}`}`,
+      `the agent at ${this.address} answered ${response.status}${words === '' ? '' : `: ${words}`}${hint}`,
     )
   }
 

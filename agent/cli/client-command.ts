@@ -1,5 +1,6 @@
 import { Command } from 'commander'
 import { canOpenServiceSocket, SERVICE_SOCKET } from '../process/service-socket.ts'
+import { findSecret } from './access/secret.ts'
 import type { ApiClient } from './api-client.ts'
 import type { TlsFlags } from './client-tls.ts'
 import type { CliIo } from './io.ts'
@@ -11,6 +12,9 @@ const ADDRESS_VARIABLES = ['CONSTELLATION_HTTP_ADDR', 'CONSUL_HTTP_ADDR']
 /** Options of every command that talks to a running agent. */
 export interface ClientOptions extends TlsFlags {
   readonly httpAddr?: string
+  readonly tokenFile?: string
+  /** For a command that must work when the file of the token is lost. */
+  readonly isWithoutToken?: boolean
   readonly json?: boolean
 }
 
@@ -25,6 +29,10 @@ export function clientCommand(name: string, description: string, examples: reado
     .option('--ca-file <file>', 'speak HTTPS and trust this root certificate')
     .option('--client-cert <file>', 'certificate to show to the agent')
     .option('--client-key <file>', 'key of that certificate')
+    .option(
+      '--token-file <file>',
+      'file with the secret of a token (or env CONSTELLATION_HTTP_TOKEN, CONSUL_HTTP_TOKEN)',
+    )
     .addHelpText('after', examplesText(examples))
 }
 
@@ -35,6 +43,16 @@ export function examplesText(examples: readonly string[]): string {
 
 /** The client for the agent that the operator named, or else that of this host. @throws CliError `CLI_USAGE` for an invalid address */
 export async function connect(options: ClientOptions, io: CliIo): Promise<ApiClient> {
+  const api = await clientFor(options, io)
+  if (options.isWithoutToken !== true) api.secret = await findSecret(options.tokenFile, io)
+  api.onFiltered = () => {
+    io.note('warning: what this token may not read is left out')
+    api.onFiltered = null
+  }
+  return api
+}
+
+async function clientFor(options: ClientOptions, io: CliIo): Promise<ApiClient> {
   const { ApiClient } = await import('./api-client.ts')
   const { clientTls } = await import('./client-tls.ts')
   const variable = options.httpAddr === undefined ? ADDRESS_VARIABLES.find((name) => io.env[name]) : undefined

@@ -3,6 +3,7 @@ import { VERSION } from '../version.ts'
 import { stackLines } from '../visible-text.ts'
 import { examplesText } from './client-command.ts'
 import { childOf, didYouMean } from './command-tree.ts'
+import { accessCommand } from './commands/access.ts'
 import { agentCommand } from './commands/agent.ts'
 import { auditCommand } from './commands/audit.ts'
 import { completeCommand, completionCommand } from './commands/completion.ts'
@@ -114,6 +115,7 @@ function buildProgram(io: CliIo): Command {
     .addCommand(keyringCommand(io))
     .addCommand(tlsCommand(io))
     .addCommand(auditCommand(io))
+    .addCommand(accessCommand(io))
     .addCommand(dnsCommand(io))
     .addCommand(versionCommand(io))
   program

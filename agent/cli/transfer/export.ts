@@ -1,7 +1,8 @@
 import { clusterKeyOf, textToKey } from '../../../consensus/client.ts'
+import { call } from '../access/calls.ts'
 import type { ApiClient } from '../api-client.ts'
-import { encodeKey } from '../api-client.ts'
-import { type Fields, records } from '../client-command.ts'
+import { encodeKey, TOKEN_HINT } from '../api-client.ts'
+import { type Fields, record, records } from '../client-command.ts'
 import { CliError } from '../errors.ts'
 import { numberText, parseExact } from '../exact-json.ts'
 import type { TransferEntry } from './entries.ts'
@@ -55,9 +56,17 @@ async function readTree(api: ApiClient, prefix: string): Promise<readonly Fields
     timeoutMs: EXPORT_TIMEOUT_MS,
     bodyBytesMax: EXPORT_BYTES_MAX,
   })
+  if (response.deniesByDefault && api.secret === null) await requireWholeTree(api, prefix)
   if (response.status === 404 && response.body.length === 0) return []
   if (response.status !== 200) throw api.refusal(response)
   return parseRows(api, response.body)
+}
+
+/** A caller without a token is not told what was left out, and would take an empty export for a backup. */
+async function requireWholeTree(api: ApiClient, prefix: string): Promise<void> {
+  const { read } = await call(api, `/api/v1/access/check?prefix&name=${encodeURIComponent(prefix)}`)
+  if (record(read).allowed !== true)
+    throw new CliError('CLI_DENIED', `you may not read all of these keys; ${TOKEN_HINT}`)
 }
 
 /** True if the key of this row really is the text that the API shows, and not other bytes shown like it. */

@@ -65,6 +65,16 @@ const COMMANDS = [
   ['config', 'show'],
   ['validate'],
   ['keygen'],
+  ['access'],
+  ...['enable', 'disable', 'recover', 'whoami', 'check', 'nodes', 'assign', 'restrict'].map((name) => [
+    'access',
+    name,
+  ]),
+  ...['token', 'policy', 'role'].flatMap((kind) => [
+    ['access', kind],
+    ...['create', 'list', 'read', 'update', 'delete'].map((name) => ['access', kind, name]),
+  ]),
+  ['access', 'token', 'clone'],
   ['keyring'],
   ['keyring', 'list'],
   ['keyring', 'install'],

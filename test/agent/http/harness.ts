@@ -126,7 +126,7 @@ export function harness(
       access: new AccessControl(
         { node: 'n1', dataDir: CONFIG.dataDir, isRequired: false, joins: false },
         {
-          client: consensus,
+          client: overrides.consensus ?? consensus,
           membership: new FakeMembership(),
           log: pino({ level: 'silent' }),
           wall: Date.now,

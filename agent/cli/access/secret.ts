@@ -1,0 +1,41 @@
+import { CliError } from '../errors.ts'
+import { inputText, readInput } from '../input.ts'
+import type { CliIo } from '../io.ts'
+
+const FILE_BYTES_MAX = 4096
+/** The first one that is set counts. */
+const VARIABLES = [
+  'CONSTELLATION_HTTP_TOKEN_FILE',
+  'CONSTELLATION_HTTP_TOKEN',
+  'CONSUL_HTTP_TOKEN_FILE',
+  'CONSUL_HTTP_TOKEN',
+]
+
+/**
+ * The secret in `file`, else the one that the environment gives; null for none. No option takes the secret itself, because
+ * every user of the host can read arguments.
+ * @throws CliError if the file cannot be read or holds no secret
+ */
+export async function findSecret(file: string | undefined, io: CliIo): Promise<string | null> {
+  if (file !== undefined) return readSecret(file, '--token-file', io)
+  for (const variable of VARIABLES) {
+    const value = io.env[variable]
+    if (value) return variable.endsWith('_FILE') ? readSecret(value, variable, io) : checked(value, variable)
+  }
+  return null
+}
+
+/** The secret in a file. `source`: the option or variable that named it. @throws CliError as `findSecret` */
+export async function readSecret(file: string, source: string, io: CliIo): Promise<string> {
+  const bytes = await readInput(file, io, FILE_BYTES_MAX).catch((error: Error) => {
+    // The name of the file may be a secret that was given in its place.
+    throw new CliError('CLI_FAILED', `${source}: ${error.message.replace(/[\da-f]{8}-[\da-f-]{27}/gi, '…')}`)
+  })
+  return checked(inputText(bytes, file), source)
+}
+
+function checked(text: string, source: string): string {
+  const secret = text.trim()
+  if (/^[\x21-\x7e]+$/.test(secret)) return secret
+  throw new CliError('CLI_USAGE', `${source} gives no token: it must be the secret alone, on one line`)
+}
