@@ -10,6 +10,7 @@ import { completeCommand, completionCommand } from './commands/completion.ts'
 import { composeCommand } from './commands/compose.ts'
 import { configCommand } from './commands/config.ts'
 import { cordonCommand, uncordonCommand } from './commands/cordon.ts'
+import { debugCommand } from './commands/debug.ts'
 import { devCommand } from './commands/dev.ts'
 import { dnsCommand } from './commands/dns.ts'
 import { dockerCommand } from './commands/docker.ts'
@@ -26,11 +27,13 @@ import { kvCommand } from './commands/kv.ts'
 import { leasesCommand } from './commands/leases.ts'
 import { forceLeaveCommand, leaveCommand } from './commands/leave.ts'
 import { lockCommand } from './commands/lock.ts'
+import { logsCommand } from './commands/logs.ts'
 import { maintCommand } from './commands/maint.ts'
 import { manCommand } from './commands/man.ts'
 import { membersCommand } from './commands/members.ts'
 import { raftCommand } from './commands/raft.ts'
 import { rebootCommand } from './commands/reboot.ts'
+import { reloadCommand } from './commands/reload.ts'
 import { resolveCommand } from './commands/resolve.ts'
 import { rttCommand } from './commands/rtt.ts'
 import { servicesCommand } from './commands/services.ts'
@@ -92,6 +95,9 @@ function buildProgram(io: CliIo): Command {
     .addCommand(uncordonCommand(io))
     .addCommand(drainCommand(io))
     .addCommand(rebootCommand(io))
+    .addCommand(reloadCommand(io))
+    .addCommand(logsCommand(io))
+    .addCommand(debugCommand(io))
     .addCommand(eventsCommand(io))
     .addCommand(eventCommand(io))
     .addCommand(watchCommand(io))

@@ -7,6 +7,7 @@ import type { UserEvents } from '../../discovery/events/types.ts'
 import type { HealthRunner } from '../../discovery/health/types.ts'
 import type { Keys } from '../../discovery/keyring/types.ts'
 import type { Membership } from '../../discovery/membership/types.ts'
+import type { NodeReports } from '../../discovery/mesh/reports.ts'
 import type { DnsOrders } from '../../providers/dns/keeper/orders.ts'
 import type { DockerReport } from '../../providers/docker/report.ts'
 import type { ServiceFilesReport } from '../../providers/files/service-files.ts'
@@ -105,6 +106,7 @@ export interface HttpCollaborators {
   /** What happened in the cluster, as this node saw it. */
   readonly clusterEvents: Pick<ClusterEventLog, 'sequence' | 'after' | 'latest' | 'onEvent'>
   readonly leases: { list(): readonly LeaseInfo[] }
+  readonly reports: Pick<NodeReports, 'offer' | 'ask'>
   readonly turns: Pick<RebootTurns, 'state' | 'order'>
   readonly leaseMoves: {
     /** Passes a lease to the node of this name, or with null to any other. @throws ConsensusError */

@@ -1,5 +1,8 @@
-/** Passes the lines of the log to those who follow it while the agent runs, such as /v1/agent/monitor. */
+import { RecentLog } from './recent-log.ts'
+
+/** Keeps the latest lines of the log, and passes new ones to those who follow it while the agent runs, such as /v1/agent/monitor. */
 export class LogFeed {
+  readonly recent = new RecentLog()
   readonly #listeners = new Set<(line: string, level: number) => void>()
 
   /**
@@ -14,6 +17,7 @@ export class LogFeed {
 
   /** Passes a line to all listeners. They must not log, which would call them again. */
   publish(line: string, level: number): void {
+    this.recent.add(line)
     for (const listener of this.#listeners) listener(line, level)
   }
 }

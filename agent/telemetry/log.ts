@@ -62,7 +62,7 @@ export function createLogger(options: LogOptions, stream: LogStream = process.st
       const line = `${visible(json.trimEnd())}\n`
       const text = render(line)
       stream.write(journal ? withPriority(text, this.lastLevel) : text)
-      options.feed?.publish(line, this.lastLevel)
+      options.feed?.publish(journal ? withTime(line) : line, this.lastLevel)
     },
   }
   return pino(
@@ -105,6 +105,11 @@ function secretPaths(): string[] {
     const last = /^\w+$/.test(name) ? `.${name}` : `["${name}"]`
     return [last.replace(/^\./, ''), `*${last}`, `*.*${last}`]
   })
+}
+
+/** A line for the journal has no time, but other readers need one. */
+function withTime(line: string): string {
+  return `{"time":"${new Date().toISOString()}",${line.slice(1)}`
 }
 
 /** Every line of a multi-line text needs the prefix, because journald gives the others the default priority. */

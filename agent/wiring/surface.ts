@@ -172,7 +172,7 @@ function composeTraefik(
 
 function composeHttp(
   config: Config,
-  { mesh, membership, catalog, health, events }: Facts,
+  { mesh, membership, catalog, health, events, reports }: Facts,
   { consensus, leases, moveLease, loadBalancer }: Decisions,
   surface: Omit<Surface, 'http'>,
   { logger, metrics, descriptors, logFeed, files, onLeave, onReload }: SurfaceCollaborators,
@@ -203,6 +203,7 @@ function composeHttp(
       traefik,
       docker: docker.report,
       turns: surface.turns,
+      reports,
       publicDns: surface.publicDns.orders,
       files,
       dnsAddress: () => (surface.dns.isListening ? formatHostPort(surface.dns.address()) : null),

@@ -28,6 +28,7 @@ const SOURCES: Readonly<Record<string, Source>> = {
   prefix: KEYS,
   service: { path: () => '/v1/catalog/services?stale', names: fieldNames },
   'service-id': { path: () => '/v1/agent/services', names: fieldNames },
+  setting: { path: () => '/api/v1/settings', names: (answer) => named(record(answer).settings) },
   lease: { path: () => '/api/v1/leases', names: named },
 }
 

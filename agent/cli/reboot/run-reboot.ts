@@ -113,7 +113,7 @@ export class RebootRun {
     }
     if (
       (await turn.until(
-        () => turn.order('draining'),
+        () => turn.take(),
         ({ phase }) => phase !== null,
         limits,
       )) === null

@@ -55,6 +55,13 @@ export class TurnClient {
       )
   }
 
+  /** Like `order('draining')`. While that cannot succeed it only looks, so that a long wait does not fill the audit record. */
+  async take(): Promise<TurnState | CliError> {
+    const state = await this.look().catch(() => null)
+    const mustWait = state instanceof CliError || (state?.phase === null && state.waitingFor.length > 0)
+    return mustWait ? state : this.order('draining')
+  }
+
   /** Asks until `isDone`, and prints each new reason to wait. Answers null after `withinMs` or the signal, but asks at least once. */
   async until(
     ask: () => Promise<TurnState | CliError>,

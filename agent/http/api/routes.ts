@@ -9,6 +9,7 @@ import { markFiltered, readable } from '../reads/readable.ts'
 import type { RouteTable } from '../route-table.ts'
 import { addAuditRoutes } from './audit.ts'
 import { addClusterEventRoutes } from './cluster-events.ts'
+import { addDebugRoutes } from './debug.ts'
 import { addDnsRoutes } from './dns.ts'
 import { addDockerRoutes } from './docker.ts'
 import { FAILURES } from './failures.ts'
@@ -21,6 +22,7 @@ import { NodesSchema, nodesJson } from './nodes.ts'
 import { RaftSchema, raftJson } from './raft.ts'
 import { addRaftOperations } from './raft-operations.ts'
 import { addRebootRoutes } from './reboot.ts'
+import { addReloadRoute } from './reload.ts'
 import { ServicesSchema, servicesJson } from './services.ts'
 import { addSettingsRoutes } from './settings.ts'
 import { StatusSchema, statusJson } from './status.ts'
@@ -86,6 +88,8 @@ export function addApiRoutes(routes: RouteTable, context: HttpContext): void {
   addFindingRoutes(routes, context)
   addNodeOperations(routes, context)
   addRebootRoutes(routes, context)
+  addReloadRoute(routes, context)
+  addDebugRoutes(routes, context)
   addLeaseOperations(routes, context)
   addRaftOperations(routes, context)
   addTraefikRoutes(routes, context)

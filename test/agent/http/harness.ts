@@ -154,6 +154,7 @@ export function harness(
       publicDns: { ask: async () => ({ node: 'n1', writer: null, zones: [] }) },
       clusterEvents: new ClusterEventLog({ wall: () => 0, log: pino({ level: 'silent' }) }),
       leases: { list: () => [] },
+      reports: new NodeReports({ mesh }),
       turns: { state: async () => NO_TURN, order: async () => NO_TURN },
       leaseMoves: { move: () => Promise.reject(new Error('there is no lease')), history: async () => [] },
       traefik: null,
@@ -170,7 +171,10 @@ export function harness(
       metrics,
       operations: {
         leave: async () => void operations.push('leave'),
-        reload: async () => void operations.push('reload'),
+        reload: async () => {
+          operations.push('reload')
+          return { changed: [], needsRestart: [] }
+        },
         join: async (address) => void operations.push(`join ${address}`),
       },
       ...overrides,

@@ -27,7 +27,7 @@ t.test('every route is described, with its permission', async (t) => {
   for (const [path, item] of Object.entries<Record<string, Record<string, unknown>>>(document.paths)) {
     t.notMatch(path, '*')
     for (const [method, operation] of Object.entries(item)) {
-      described.push(`${method.toUpperCase()} ${path.replace(/\{\w+\}/, '*')}`)
+      described.push(`${method.toUpperCase()} ${path.replace(/\{\w+\}/g, '*')}`)
       t.ok(PERMISSIONS.includes(operation['x-permission'] as never), `${method} ${path}`)
       t.ok(operation.summary)
       t.ok((operation.tags as string[]).length > 0)
@@ -38,7 +38,7 @@ t.test('every route is described, with its permission', async (t) => {
     described.toSorted(),
     routes
       .filter(({ hidden }) => !hidden)
-      .map(({ name }) => name.replace(/:\w+/, '*'))
+      .map(({ name }) => name.replace(/:\w+/g, '*'))
       .toSorted(),
   )
   for (const { name } of routes.filter(({ hidden }) => hidden)) {
@@ -201,6 +201,8 @@ t.test('every route is described, with its permission', async (t) => {
     'PUT /api/v1/nodes/*/cordon',
     'PUT /api/v1/nodes/*/drain',
     'PUT /api/v1/nodes/*/uncordon',
+    'PUT /api/v1/reload',
+    'GET /api/v1/nodes/*/debug/*',
     'GET /api/v1/reboot',
     'PUT /api/v1/reboot',
     'PUT /api/v1/raft/transfer',

@@ -3,6 +3,7 @@ import { connect, type Socket } from 'node:net'
 import type { Test } from 'tap'
 import { until } from '../../until.ts'
 import type { AgentProcess } from '../agent-process.ts'
+import { runCli } from '../cli.ts'
 
 /** SIGHUP reads `config` again, the file of the agent, which sets the level `info`. */
 export async function reload(t: Test, agent: AgentProcess, config: string): Promise<void> {
@@ -44,5 +45,17 @@ export async function reload(t: Test, agent: AgentProcess, config: string): Prom
   await until(() => said(/^configuration reloaded$/)[1], { why: 'the good file is taken' })
   t.equal(await agent.put('after', 'reload'), true)
   t.equal((await named()).status, 200)
+
+  write('loud', 'nod: {}\n')
+  t.match(await runCli(agent, ['reload']), {
+    code: 78,
+    out: '',
+    err: /^(\S+agent\.yaml:\d: .*\n){2}.*not reloaded/,
+  })
+  write('info', 'http: { hosts: [agent.example.com] }\nnode: { priority: 8 }\nchecks: { scripts: on }\n')
+  t.match(await runCli(agent, ['reload']), {
+    code: 0,
+    out: 'reloaded: node.priority\nneeds a restart: checks.scripts\n',
+  })
   t.match(await agent.stop(), { code: 0 })
 }

@@ -36,6 +36,8 @@ export function addAgentMonitorRoutes(routes: RouteTable, context: HttpContext):
     query: query({
       loglevel: 'trace, debug, info (default), warn or error; no more than the agent itself logs',
       logjson: 'Lines as JSON',
+      recent: 'Begin with this many past lines (not in Consul)',
+      follow: 'false: end after the past lines (not in Consul)',
     }),
     responses: { 200: { description: 'Lines', media: 'text/plain' }, ...ERRORS },
     handler: (request, reply) => monitor(context, request, reply),
@@ -48,21 +50,26 @@ function monitor(context: HttpContext, request: FastifyRequest, reply: FastifyRe
   if (level === undefined) throw badRequest(`Unknown log level: ${wanted}`)
   const client = clientSignal(reply)
   const isJson = hasParam(request.query, 'logjson') && firstParam(request.query, 'logjson') !== 'false'
+  const recent = firstParam(request.query, 'recent') ?? '0'
+  if (!/^\d{1,6}$/.test(recent)) throw badRequest('recent must be a number of lines, 0-999999')
+  const follows = firstParam(request.query, 'follow') !== 'false'
+  const past = context.logFeed?.recent.last(Number(recent), level) ?? []
   context.parking.enterStream(reply, client)
   const lines = new Monitor(level, isJson ? (line) => line : textLine)
   if (context.logFeed !== undefined) reply.raw.once('close', context.logFeed.follow(lines.take))
-  const signal = AbortSignal.any([client, context.parking.closing])
+  const signal = follows ? AbortSignal.any([client, context.parking.closing]) : AbortSignal.abort()
   const first = {
     level: 30,
     time: new Date().toISOString(),
     part: 'monitor',
     msg: `following the log at level ${wanted}`,
   }
+  const beginning = follows ? [...past, `${JSON.stringify(first)}\n`] : past
   return reply
     .header('content-type', 'text/plain; charset=utf-8')
     .header('cache-control', 'no-store')
     .header('connection', 'close')
-    .send(Readable.from(lines.texts(`${JSON.stringify(first)}\n`, signal), { objectMode: false }))
+    .send(Readable.from(lines.texts(beginning, signal), { objectMode: false }))
 }
 
 /** The lines of one client. */
@@ -85,8 +92,8 @@ class Monitor {
     this.#wakeUp.wake()
   }
 
-  async *texts(first: string, signal: AbortSignal): AsyncGenerator<string> {
-    yield this.#render(first)
+  async *texts(beginning: readonly string[], signal: AbortSignal): AsyncGenerator<string> {
+    for (const line of beginning) yield this.#render(line)
     while (!signal.aborted) {
       const text = this.#next()
       if (text === '') await this.#wakeUp.wait(IDLE_MS, signal)

@@ -1,0 +1,37 @@
+import { Type } from 'typebox'
+import { HttpError } from '../base/errors.ts'
+import { sendJson } from '../base/replies.ts'
+import type { HttpContext } from '../collaborators.ts'
+import type { RouteTable } from '../route-table.ts'
+import { FAILURES, Failure } from './failures.ts'
+
+const ReloadSchema = Type.Object({
+  changed: Type.Array(Type.String({ description: 'A setting that differed from the one in force' })),
+  needsRestart: Type.Array(Type.String({ description: 'One of those that changes only with a restart' })),
+  problems: Type.Array(Type.String({ description: 'What is wrong with a service file' })),
+})
+
+/** A reload that tells what came of it, which the route of Consul does not. */
+export function addReloadRoute(routes: RouteTable, { operations, files }: HttpContext): void {
+  routes.add({
+    method: 'PUT',
+    url: '/api/v1/reload',
+    permission: 'agent:write',
+    tag: 'api',
+    summary: 'Read the configuration and the service files again.',
+    responses: {
+      200: { description: 'Reloaded', json: ReloadSchema },
+      409: {
+        description: 'The configuration has mistakes, one in each line; nothing was changed',
+        json: Failure,
+      },
+      ...FAILURES,
+    },
+    handler: async (request, reply) => {
+      const { changed, needsRestart } = await operations.reload().catch((error: Error) => {
+        throw new HttpError('HTTP_REFUSED', 409, error.message)
+      })
+      return sendJson(request, reply, { changed, needsRestart, problems: files?.()?.problems ?? [] })
+    },
+  })
+}
