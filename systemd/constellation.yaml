@@ -36,7 +36,7 @@ dns:
   listen: "127.0.0.1:8600"
   domain: constellation
 
-# An unused address of the local network that follows a living node. It needs `install.sh --floating-address`.
+# An unused address of the local network that follows a living node. It needs the drop-in floating-address.conf.
 # lb: { address: 192.168.1.250, interface: eth0 }
 
 providers:

@@ -84,6 +84,7 @@ Description: cluster agent for hosts without Kubernetes
 function systemdFiles(): Files {
   const files: Files = {
     'usr/lib/systemd/system-preset/90-constellation.preset': debian('preset'),
+    'usr/lib/systemd/system/constellation.service.d/key.conf': debian('key.conf'),
     'usr/lib/sysusers.d/constellation.conf': source('systemd/constellation.sysusers'),
     'usr/lib/tmpfiles.d/constellation.conf': source('systemd/constellation.tmpfiles'),
     'usr/share/constellation/floating-address.conf': source('systemd/floating-address.conf'),

@@ -11,15 +11,22 @@ import { unpackBase } from './image-base.ts'
 const USER = 65532
 const CONFIGURATION = 'etc/constellation'
 const DATA = 'var/lib/constellation'
+/** Holds the socket through which `docker exec` needs no token. It is a volume, so that the rest can be read-only. */
+const RUNTIME = 'run/constellation'
 const TAG = `localhost/constellation:${manifest.version}`
 const MEDIA = 'application/vnd.oci.image'
 
 const CONTAINER = {
   User: `${USER}:${USER}`,
-  Env: ['PATH=/usr/bin:/bin', 'IN_CONSTELLATION_IMAGE=1', `STATE_DIRECTORY=/${DATA}`],
+  Env: [
+    'PATH=/usr/bin:/bin',
+    'IN_CONSTELLATION_IMAGE=1',
+    `STATE_DIRECTORY=/${DATA}`,
+    `RUNTIME_DIRECTORY=/${RUNTIME}`,
+  ],
   Entrypoint: ['tini', '-s', '--', 'constellation'],
   Cmd: ['agent', '--config', `/${CONFIGURATION}/constellation.yaml`],
-  Volumes: { [`/${DATA}`]: {} },
+  Volumes: { [`/${DATA}`]: {}, [`/${RUNTIME}`]: {} },
   Labels: {
     'org.opencontainers.image.title': manifest.name,
     'org.opencontainers.image.description': manifest.description,
@@ -80,15 +87,15 @@ async function fileSystem(release: Release, executable: Executable): Promise<Buf
     'etc/group': `root:x:0:\nconstellation:x:${USER}:\n`,
     'etc/nsswitch.conf': 'hosts: files dns\n',
   })
-  mkdirSync(join(root, 'tmp'))
+  for (const folder of ['run', 'tmp']) mkdirSync(join(root, folder))
   chmodSync(join(root, 'tmp'), 0o1777)
   // A new volume takes its owner and its files from the image, so `init` and `join` can write to both folders.
   const owned = join(release.work, 'owned')
   writeTree(owned, { [`${CONFIGURATION}/constellation.yaml`]: source('systemd/constellation.yaml') })
-  mkdirSync(join(owned, DATA), { recursive: true, mode: 0o700 })
+  for (const folder of [DATA, RUNTIME]) mkdirSync(join(owned, folder), { recursive: true, mode: 0o700 })
   const layer = join(release.work, 'layer.tar')
   await run('tar', [...tarOptions(release, 0), '-cf', layer, '-C', root, ...readdirSync(root)])
-  await run('tar', [...tarOptions(release, USER), '-rf', layer, '-C', owned, CONFIGURATION, DATA])
+  await run('tar', [...tarOptions(release, USER), '-rf', layer, '-C', owned, CONFIGURATION, DATA, RUNTIME])
   return readFileSync(layer)
 }
 
