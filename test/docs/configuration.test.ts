@@ -54,7 +54,7 @@ t.test('every example of a configuration is accepted', (t) => {
       t.doesNotThrow(() => load({ file }), `${path}: ${code}`)
     }
   }
-  t.equal(examples, 5)
+  t.equal(examples, 4)
   t.match(page('systemd/constellation.yaml'), KEY_FILE)
   t.end()
 })

@@ -114,13 +114,9 @@ t.test('the scripts have the flags that are named', (t) => {
     for (const flag of flags) t.match(usage, flag, script)
   }
   const guide = page('docs/guide.md')
-  for (const line of [
-    'started; check it with scripts/verify.sh, see its log with journalctl -fu constellation',
-    'constellation.service is active and enabled',
-    'every other node of the cluster needs the same file',
-  ]) {
+  for (const line of ['Wrote a new cluster key to', 'has joined. The cluster has']) {
     t.match(guide, line)
-    t.match(page('scripts/install.sh') + page('scripts/verify.sh'), line)
+    t.match(page('agent/joining/host/init.ts') + page('agent/joining/host/join.ts'), line)
   }
   t.end()
 })
