@@ -24,7 +24,7 @@ const AGAIN_MAX = 40
 const REAL_MAX = 2
 /** A process that its tests' own limits do not end is killed after this time. */
 const HANG_MS = 600_000
-const IS_REAL = /^test\/(real|nemesis)\//
+const IS_REAL = /^test\/(real|nemesis|packages)\//
 /** So many files share a process at most. */
 const TOGETHER_MAX = 12
 const TOGETHER = join(import.meta.dirname, 'together.ts')

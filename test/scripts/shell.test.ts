@@ -1,5 +1,5 @@
 import { spawnSync } from 'node:child_process'
-import { readdirSync, statSync } from 'node:fs'
+import { globSync, readdirSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import t from 'tap'
 
@@ -10,10 +10,12 @@ const PROGRAMS = [
     .filter((name) => name.endsWith('.sh'))
     .map((name) => `scripts/${name}`),
 ]
+/** Scripts that dpkg and npm run. */
+const HOOKS = globSync('scripts/package/{npm/*,debian/{post*,prerm,restart-in-turn}}', { cwd: ROOT })
 const hasShellcheck = spawnSync('shellcheck', ['--version'], { stdio: 'ignore' }).status === 0
 
 t.test('shellcheck is content', { skip: hasShellcheck ? false : 'not installed: shellcheck' }, async (t) => {
-  for (const program of PROGRAMS) {
+  for (const program of [...PROGRAMS, ...HOOKS]) {
     const answer = spawnSync('shellcheck', [program], { cwd: ROOT, encoding: 'utf8' })
     t.equal(answer.stdout + answer.stderr, '', program)
   }

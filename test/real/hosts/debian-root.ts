@@ -1,6 +1,8 @@
 import { existsSync, globSync, mkdirSync, mkdtempSync, renameSync, rmSync } from 'node:fs'
 import { dirname, join, resolve } from 'node:path'
+import { until } from '../../until.ts'
 import { runCommand } from '../command.ts'
+import { tryLock, unlock } from '../exclusive.ts'
 
 const KEPT = resolve(import.meta.dirname, '../../../node_modules/.cache/debian-root')
 const PACKAGES = 'systemd,systemd-sysv,dbus,iproute2,curl,procps,sudo'
@@ -15,6 +17,17 @@ export async function debianRoot(): Promise<string> {
   const root = process.env.TEST_DEBIAN_ROOT ?? KEPT
   if (existsSync(root)) return root
   mkdirSync(dirname(root), { recursive: true })
+  const lock = `${root}.lock`
+  await until(() => tryLock(lock), { within: BUILD_MS_MAX, why: 'another test has made the files' })
+  try {
+    if (!existsSync(root)) await bootstrap(root)
+  } finally {
+    unlock(lock)
+  }
+  return root
+}
+
+async function bootstrap(root: string): Promise<void> {
   const work = mkdtempSync(`${root}-`)
   const release = await runCommand('sh', ['-c', '. /etc/os-release && printf %s "$VERSION_CODENAME"'])
   const download = await runCommand('apt-config', ['dump', '--no-empty', 'Acquire::http', 'Acquire::https'])
@@ -31,7 +44,6 @@ export async function debianRoot(): Promise<string> {
   )
   // After a failure the folder stays, because /dev and /sys of this machine may still be mounted in it.
   if (made.code !== 0) throw new Error(`mmdebstrap failed in ${work}:\n${made.err.slice(-2000)}`)
-  if (!existsSync(root)) renameSync(join(work, 'root'), root)
+  renameSync(join(work, 'root'), root)
   rmSync(work, { recursive: true })
-  return root
 }

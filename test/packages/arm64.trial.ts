@@ -1,0 +1,59 @@
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import t from 'tap'
+import { run } from '../../scripts/package/files.ts'
+import { runCommand, startCommand } from '../real/command.ts'
+import { reservePorts } from '../real/ports.ts'
+import { until } from '../until.ts'
+import { built } from './built.ts'
+
+const QEMU = 'qemu-aarch64-static'
+const skip = (await runCommand(QEMU, ['--version'])).code !== 0 && `needs the program ${QEMU}`
+
+t.test(
+  'the agent of the arm64 package stores a key, on the libraries of the arm64 image',
+  { skip },
+  async (t) => {
+    const folder = mkdtempSync(join(tmpdir(), 'cst-arm64-'))
+    const ports = reservePorts()
+    t.teardown(() => {
+      ports.release()
+      rmSync(folder, { recursive: true })
+    })
+    await run('tar', ['-xf', built('_arm64.oci.tar'), '-C', folder])
+    const [{ Layers }] = JSON.parse(readFileSync(join(folder, 'manifest.json'), 'utf8'))
+    await run('tar', ['-xf', join(folder, Layers[0]), '-C', folder])
+    await run('dpkg-deb', ['--extract', built('_arm64.deb'), join(folder, 'deb')])
+    t.equal(await run('dpkg-deb', ['--field', built('_arm64.deb'), 'Architecture']), 'arm64\n')
+
+    const address = async () => `127.0.0.1:${await ports.next()}`
+    const http = await address()
+    // This is the processor of a Raspberry Pi 3.
+    const program = ['-cpu', 'cortex-a53', '-L', folder, join(folder, 'deb/usr/bin/constellation')]
+    const flags = [
+      '--node',
+      'pi',
+      '--data-dir',
+      join(folder, 'data'),
+      '--http',
+      http,
+      '--mesh',
+      await address(),
+      '--dns',
+      await address(),
+    ]
+    const agent = startCommand(QEMU, [...program, 'agent', ...flags], { timeoutMs: 200_000 })
+    try {
+      const key = `http://${http}/v1/kv/greeting`
+      await until(async () => (await fetch(key, { method: 'PUT', body: 'hello' })).ok, {
+        within: 150_000,
+        why: () => agent.out() + agent.err(),
+      })
+      t.equal(await (await fetch(`${key}?raw&stale`)).text(), 'hello')
+    } finally {
+      agent.signal('SIGKILL')
+      await agent.ended
+    }
+  },
+)

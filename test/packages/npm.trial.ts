@@ -1,0 +1,87 @@
+import { copyFileSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import t from 'tap'
+import { ROOT } from '../../scripts/package/files.ts'
+import { runCommand, startCommand } from '../real/command.ts'
+import { Hosts, hostsUnavailable } from '../real/hosts/hosts.ts'
+import { until } from '../until.ts'
+import { asUser, built, USER_PATH } from './built.ts'
+
+/** Below the ports that other tests reserve. */
+const PORT = 19_300
+const ON_OUR_NODE = `(Node.js ${process.version})`
+const folder = mkdtempSync(join(tmpdir(), 'cst-npm-'))
+t.teardown(() => rmSync(folder, { recursive: true }))
+
+async function installGlobally(prefix: string, ...what: string[]): Promise<string> {
+  await asUser(folder, 'npm', 'install', '--global', '--prefix', join(folder, prefix), ...what)
+  return join(folder, prefix, 'bin/constellation')
+}
+
+t.test('npm install -g of the tarball gives the command, without install scripts', async (t) => {
+  const command = await installGlobally('my tools', '--ignore-scripts', built('.tgz'))
+  t.match(await asUser(folder, command, 'version'), ON_OUR_NODE)
+  t.equal((await runCommand(command, ['--no-such-flag'])).code, 64, 'the exit code comes through')
+  const notices = readFileSync(join(folder, 'my tools/lib/node_modules/constellation/dist/NOTICES'), 'utf8')
+  for (const text of ['== fastify ', 'The LevelDB Authors']) t.ok(notices.includes(text), text)
+})
+
+const machineNode = (await asUser(folder, 'node', '-p', 'process.execPath')).trim()
+const libraries = (await runCommand('ldd', [machineNode])).out
+const isTied =
+  /libatomic|libnode/.test(libraries) && 'the Node of this machine does not run on a minimal host'
+
+t.test('that command runs on a host without libatomic', { skip: hostsUnavailable() ?? isTied }, async (t) => {
+  copyFileSync(machineNode, join(folder, 'my tools/bin/node'))
+  const hosts = await Hosts.open(folder)
+  t.teardown(() => hosts.close())
+  const host = await hosts.boot('n1')
+  await host.must(`cp -a '/mnt/my tools/.' /usr/local`)
+  t.match(await host.run('sudo -u nobody constellation version'), { code: 1, err: /libatomic1/ })
+  t.match(await host.must('constellation version'), ON_OUR_NODE)
+  t.match(await host.must('sudo -u nobody constellation version'), ON_OUR_NODE)
+})
+
+t.test('npx constellation dev runs a cluster outside of any checkout', async (t) => {
+  const cwd = join(folder, 'project')
+  mkdirSync(cwd)
+  writeFileSync(join(cwd, 'package.json'), '{}')
+  await asUser(cwd, 'npm', 'install', built('.tgz'))
+  // With these flags npx cannot fetch somebody else's package of this name.
+  const npx = ['npx', '--offline', '--no', '--', 'constellation']
+  const dev = startCommand('setsid', [...npx, 'dev', '--http-port', String(PORT)], {
+    cwd,
+    env: { PATH: USER_PATH, HOME: folder },
+    timeoutMs: 180_000,
+  })
+  const key = (port: number) => `http://127.0.0.1:${port}/v1/kv/greeting`
+  try {
+    await until(() => dev.out().includes('leader'), { within: 90_000, why: () => dev.out() + dev.err() })
+    await until(async () => (await fetch(key(PORT), { method: 'PUT', body: 'hello' })).ok)
+    t.match(
+      await asUser(cwd, ...npx, 'kv', 'get', 'greeting', '--http-addr', `127.0.0.1:${PORT + 20}`),
+      'hello',
+    )
+  } finally {
+    process.kill(-dev.pid, 'SIGINT')
+    await dev.ended
+  }
+  await t.rejects(fetch(key(PORT)), 'Ctrl-C ends the agents')
+})
+
+const isClone = (await runCommand('git', ['rev-parse', 'HEAD'], { cwd: ROOT })).code === 0
+
+t.test(
+  'npm install -g of a git URL replaces it with the last commit',
+  { skip: !isClone && 'needs a git clone' },
+  async (t) => {
+    // A repository of its own, because this one may be shallow or on no branch.
+    const copy = `git init -q repository && git -C "$1" archive HEAD | tar -xC repository && cd repository &&
+    git add -A && git -c user.name=test -c user.email=test@example.com commit -qm test`
+    await asUser(folder, 'sh', '-c', copy, 'sh', ROOT)
+    const command = await installGlobally('my tools', `git+file://${folder}/repository`)
+    t.equal(readFileSync(command).toString('latin1', 1, 4), 'ELF')
+    t.match(await asUser(folder, command, 'version'), ON_OUR_NODE)
+  },
+)
