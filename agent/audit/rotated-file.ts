@@ -81,10 +81,12 @@ export class RotatedFile {
 
   #rotate(): void {
     this.close()
-    const paths = this.#generations()
+    const all = this.#generations()
+    // The shift ends at the first free name, so a rotation that fails again and again deletes nothing more.
+    const paths = all.slice(0, all.findIndex((path) => !existsSync(path)) + 1 || undefined)
     for (const [age, path] of [...paths.entries()].toReversed()) {
       const older = paths[age + 1]
-      if (older !== undefined && existsSync(path)) renameSync(path, older)
+      if (older !== undefined) renameSync(path, older)
     }
   }
 

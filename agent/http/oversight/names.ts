@@ -6,7 +6,7 @@ import { type Command, keyToText } from '../../../consensus/client.ts'
 const NAMING_ROUTES = /^\/v1\/(agent\/(service|check)\/register|catalog\/(de)?register|acl\/(policy|role))/
 const NAMING_FIELDS = /^(id|name|node|service|serviceid|check|checkid)$/i
 /** People give these routes a secret in place of an accessor or a fingerprint. */
-const MISTAKABLE_ROUTES = /^\/(v1\/acl|api\/v1\/(access|keyring|invit))/
+const MISTAKABLE_ROUTES = /^\/(v1\/acl|api\/v1\/(access|keyring))/
 const ID_TAIL = /(?<=[\w+=-]{8})[\w+=-]{8,}/g
 
 /** The decoded path of a request without its query. Where it may hold a secret, long ids are cut to eight characters. */

@@ -8,16 +8,12 @@ import { Trail } from './trail.ts'
 
 /** Load balancers would take a refusal of these for a dead node. */
 const UNLIMITED: readonly (string | undefined)[] = ['/healthz', '/readyz']
-const SWITCHES_ON: readonly (string | undefined)[] = ['/v1/acl/bootstrap', '/api/v1/access/enable']
 
 /** Records requests, and refuses writes that must not go unrecorded. Call it before any other hook that refuses. */
 export function recordRequests(app: FastifyInstance, record: AuditRecord): void {
   app.decorateRequest('trail', null)
   app.addHook('onRequest', (request, _reply, done) => {
-    // The caller is noted now, because a request may delete its own token or switch access control off.
-    const caller = callerOf(request)
-    if (record.covers(caller, request.method === 'PUT' && SWITCHES_ON.includes(request.routeOptions.url)))
-      request.trail = new Trail(request, caller, record)
+    request.trail = Trail.of(request, record)
     done()
   })
   app.addHook('preHandler', (request, _reply, done) => {
@@ -38,7 +34,7 @@ export function recordRequests(app: FastifyInstance, record: AuditRecord): void 
 /** Answers 429 to callers that send too much, and holds failed logins back. Call it before permissions are enforced. */
 export function limitRequests(app: FastifyInstance, limits: RequestLimits): void {
   app.addHook('onRequest', (request, reply, done) => {
-    const caller = request.trail?.caller ?? callerOf(request)
+    const caller = callerOf(request)
     const from = clientAddress(request.raw.socket)
     const isFailedLogin = caller.kind === 'unknown'
     const waitMs = isFailedLogin ? limits.failLogin(from) : limits.take(caller, from)

@@ -1,3 +1,4 @@
+import { callerOf } from '../base/permissions.ts'
 import type { FastifyRequest } from 'fastify'
 import type { Command, CommandResult } from '../../../consensus/client.ts'
 import type { Caller } from '../../access/caller.ts'
@@ -16,25 +17,32 @@ declare module 'fastify' {
   }
 }
 
-const RIGHTS = /^\/(v1\/(acl|agent\/token|operator\/keyring)|api\/v1\/(access|keyring|tls|invit))/
+const RIGHTS = /^\/(v1\/(acl|agent\/token|operator\/keyring)|api\/v1\/(access|keyring|tls))/
 /** A renewal changes nothing that is stored. A transaction tells by itself whether it writes. */
 const NO_WRITE = /^\/v1\/(session\/renew\/|txn$)/
+const SWITCHES_ON: readonly string[] = ['/v1/acl/bootstrap', '/api/v1/access/enable']
 const HANDS_OUT_SECRETS: readonly string[] = ['/v1/snapshot', '/v1/operator/keyring']
 
 /** Collects what the audit record says about one request, and adds the line when it is answered. */
 export class Trail {
-  readonly caller: Caller
   readonly #request: FastifyRequest
   readonly #record: AuditRecord
   readonly #from: string
+  #caller: Caller
   #isWrite: boolean
   #isDenied = false
   #names: readonly string[] | undefined
   #applied: { readonly command: Command; readonly result: CommandResult } | undefined
   #failure: ErrorAnswer | undefined
 
-  constructor(request: FastifyRequest, caller: Caller, record: AuditRecord) {
-    this.caller = caller
+  /** The trail of a new request; null if the record does not cover it. */
+  static of(request: FastifyRequest, record: AuditRecord): Trail | null {
+    const caller = callerOf(request)
+    return record.covers(caller, switchesOn(request)) ? new Trail(request, caller, record) : null
+  }
+
+  private constructor(request: FastifyRequest, caller: Caller, record: AuditRecord) {
+    this.#caller = caller
     this.#request = request
     this.#record = record
     this.#from = clientAddress(request.raw.socket)
@@ -43,7 +51,7 @@ export class Trail {
 
   /** The handler is about to act. @throws HttpError 503 for a write that could not be recorded */
   begin(): void {
-    const why = this.#isWrite ? this.#record.whyNoWrites() : null
+    const why = this.#isWrite && this.#isStillCovered() ? this.#record.whyNoWrites() : null
     if (why === null) return
     // These refusals would use up the room that is kept for the writes under way.
     this.#request.trail = null
@@ -85,7 +93,8 @@ export class Trail {
     const outcome = this.#isDenied ? 'denied' : outcomeOf(status, result, this.#failure?.code)
     const isRefused = outcome === 'denied' || outcome === 'limited'
     if (!this.#isWrite && !isRefused && !HANDS_OUT_SECRETS.includes(request.routeOptions.url ?? '')) return
-    this.#record.add(this.caller, this.#from, {
+    if (!this.#isStillCovered()) return
+    this.#record.add(this.#caller, this.#from, {
       kind: this.#kind(),
       method: request.method,
       path: recordedPath(request, outcome === 'ok'),
@@ -95,6 +104,15 @@ export class Trail {
       outcome,
       index: result?.index ?? null,
     })
+  }
+
+  /**
+   * This node may have learnt of the token, or that access control is off, while the request waited. A known caller is kept,
+   * because a request may delete its own token.
+   */
+  #isStillCovered(): boolean {
+    if (this.#caller.kind === 'unknown' || this.#caller.kind === 'undecided') this.#caller = callerOf(this.#request)
+    return this.#record.covers(this.#caller, switchesOn(this.#request))
   }
 
   #kind(): Deed['kind'] {
@@ -108,4 +126,8 @@ function isWrite({ method, routeOptions: { url, config, schema } }: FastifyReque
   if (method !== 'GET' && method !== 'HEAD') return config.permission?.endsWith(':read') !== true
   // Old clients change services and checks with GET.
   return url.startsWith('/v1/agent/') && config.permission?.endsWith(':write') === true
+}
+
+function switchesOn(request: FastifyRequest): boolean {
+  return request.method === 'PUT' && SWITCHES_ON.includes(request.routeOptions.url ?? '')
 }
