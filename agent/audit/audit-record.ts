@@ -47,10 +47,10 @@ export class AuditRecord {
         : new FileSink(options, { gapLine, onLost: () => lost.inc(), now, log })
   }
 
-  /** Whether a request of this caller is recorded. The change of rights that switches access control on is the first one. */
-  covers(caller: Caller, switchesOn = false): boolean {
+  /** Whether a request of this caller is recorded. Changes of tokens and policies count before access control is on. */
+  covers(caller: Caller, changesAccess = false): boolean {
     const { to } = this.#options
-    return to === 'auto' ? caller.kind !== 'open' || switchesOn : to !== 'off'
+    return to === 'auto' ? caller.kind !== 'open' || changesAccess : to !== 'off'
   }
 
   /** Why a caller that is covered may not write now; null if it may. */

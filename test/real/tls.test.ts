@@ -7,6 +7,7 @@ import { mountSmallDisk, type SmallDisk } from '../small-disk.ts'
 import { until } from '../until.ts'
 import type { AgentProcess } from './agent-process.ts'
 import { Cluster } from './cluster.ts'
+import { certificateRoles, failedLogins } from './tls/access.ts'
 import { administer, curl, rootFile } from './tls/secure-node.ts'
 
 const missing = (program: string) =>
@@ -52,6 +53,8 @@ t.test(
       await until(async () => (await administer(n1, 'tls', 'status')) !== first)
       t.equal((await curl(n1, '/healthz')).status, 200)
     })
+    await t.test('a certificate has the rights of its role', (t) => certificateRoles(t, cluster, clients))
+    await t.test('failed logins slow down', (t) => failedLogins(t, cluster))
     await t.test('a new root reaches every node', (t) => newRoot(t, cluster))
     await t.test('the root survives a new cluster key and a restart without a quorum', (t) =>
       newKey(t, cluster),

@@ -26,7 +26,8 @@ export function limitTransfers(
   let receiving = 0
   app.addHook('preParsing', (request, { raw }, _payload, done) => {
     const bytes = bodyBytesMax(request)
-    if (bytes === 0) return done()
+    // The client may have gone while its request was held, and then no `close` would give the bytes back.
+    if (bytes === 0 || raw.destroyed) return done()
     if (receiving + bytes > limits.transferBytesMax)
       throw new HttpError('HTTP_UNAVAILABLE', 503, 'Too much is being sent to this node at once')
     receiving += bytes

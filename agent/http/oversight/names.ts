@@ -1,6 +1,7 @@
 import { unescape as decode } from 'node:querystring'
 import type { FastifyRequest } from 'fastify'
 import { type Command, keyToText } from '../../../consensus/client.ts'
+import { REVISION_KEY } from '../../access/state/records.ts'
 
 /** The routes whose body says what they are about, and the fields that do. Nothing else of a body reaches the record. */
 const NAMING_ROUTES = /^\/v1\/(agent\/(service|check)\/register|catalog\/(de)?register|acl\/(policy|role))/
@@ -10,9 +11,9 @@ const MISTAKABLE_ROUTES = /^\/(v1\/acl|api\/v1\/(access|keyring))/
 const ID_TAIL = /(?<=[\w+=-]{8})[\w+=-]{8,}/g
 
 /** The decoded path of a request without its query. Where it may hold a secret, long ids are cut to eight characters. */
-export function recordedPath({ originalUrl }: FastifyRequest, hasSucceeded: boolean): string {
+export function recordedPath({ originalUrl }: FastifyRequest): string {
   const path = decode(originalUrl.replace(/^\w+:\/\/[^/?]*|[?#].*/gs, ''))
-  return !hasSucceeded && MISTAKABLE_ROUTES.test(path) ? path.replace(ID_TAIL, '…') : path
+  return MISTAKABLE_ROUTES.test(path) ? path.replace(ID_TAIL, '…') : path
 }
 
 /** The names of what a request registers or defines; undefined if its body has none. */
@@ -36,7 +37,9 @@ export function namesInCommand(
   if (command === undefined || routeOptions.url === '/v1/kv/*') return []
   if (command.type === 'session.create') return [command.session.id]
   if (command.type !== 'kv.txn') return 'key' in command ? [keyToText(command.key)] : []
-  return command.operations.filter(({ verb }) => !/^(get|check)/.test(verb)).map(({ key }) => keyToText(key))
+  return command.operations
+    .filter(({ verb, key }) => key !== REVISION_KEY && !/^(get|check)/.test(verb))
+    .map(({ key }) => keyToText(key))
 }
 
 function namingValues(fields: object | null): unknown[] {

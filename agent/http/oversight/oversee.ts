@@ -39,12 +39,7 @@ export function limitRequests(app: FastifyInstance, limits: RequestLimits): void
     const isFailedLogin = caller.kind === 'unknown'
     const waitMs = isFailedLogin ? limits.failLogin(from) : limits.take(caller, from)
     if (waitMs === 0 || UNLIMITED.includes(request.routeOptions.url)) return done()
-    if (isFailedLogin && waitMs <= LOGIN_DELAY_MS_MAX) {
-      // Later hooks would wait for the end of a connection that has already ended.
-      const goOn = () =>
-        done(reply.raw.destroyed ? new HttpError('HTTP_FORBIDDEN', 403, 'ACL not found') : undefined)
-      return void setTimeout(goOn, waitMs)
-    }
+    if (isFailedLogin && waitMs <= LOGIN_DELAY_MS_MAX) return void setTimeout(done, waitMs)
     if (!limits.refuse(caller, from)) request.trail = null
     done(tooMany(reply, isFailedLogin ? 'failed logins' : 'requests', waitMs))
   })

@@ -1,4 +1,3 @@
-import { callerOf } from '../base/permissions.ts'
 import type { FastifyRequest } from 'fastify'
 import type { Command, CommandResult } from '../../../consensus/client.ts'
 import type { Caller } from '../../access/caller.ts'
@@ -8,6 +7,7 @@ import { outcomeOf } from '../../audit/outcome.ts'
 import { clientAddress } from '../../process/client-address.ts'
 import { answerFor, type ErrorAnswer } from '../base/error-answers.ts'
 import { HttpError } from '../base/errors.ts'
+import { callerOf } from '../base/permissions.ts'
 import { namesInBody, namesInCommand, recordedPath } from './names.ts'
 
 declare module 'fastify' {
@@ -20,7 +20,7 @@ declare module 'fastify' {
 const RIGHTS = /^\/(v1\/(acl|agent\/token|operator\/keyring)|api\/v1\/(access|keyring|tls))/
 /** A renewal changes nothing that is stored. A transaction tells by itself whether it writes. */
 const NO_WRITE = /^\/v1\/(session\/renew\/|txn$)/
-const SWITCHES_ON: readonly string[] = ['/v1/acl/bootstrap', '/api/v1/access/enable']
+const ACCESS = /^\/(v1\/acl|api\/v1\/access)\//
 const HANDS_OUT_SECRETS: readonly string[] = ['/v1/snapshot', '/v1/operator/keyring']
 
 /** Collects what the audit record says about one request, and adds the line when it is answered. */
@@ -38,7 +38,7 @@ export class Trail {
   /** The trail of a new request; null if the record does not cover it. */
   static of(request: FastifyRequest, record: AuditRecord): Trail | null {
     const caller = callerOf(request)
-    return record.covers(caller, switchesOn(request)) ? new Trail(request, caller, record) : null
+    return record.covers(caller, changesAccess(request)) ? new Trail(request, caller, record) : null
   }
 
   private constructor(request: FastifyRequest, caller: Caller, record: AuditRecord) {
@@ -97,7 +97,7 @@ export class Trail {
     this.#record.add(this.#caller, this.#from, {
       kind: this.#kind(),
       method: request.method,
-      path: recordedPath(request, outcome === 'ok'),
+      path: recordedPath(request),
       command: command?.type,
       names: this.#names ?? namesInBody(request) ?? namesInCommand(request, command),
       status,
@@ -111,8 +111,9 @@ export class Trail {
    * because a request may delete its own token.
    */
   #isStillCovered(): boolean {
-    if (this.#caller.kind === 'unknown' || this.#caller.kind === 'undecided') this.#caller = callerOf(this.#request)
-    return this.#record.covers(this.#caller, switchesOn(this.#request))
+    if (this.#caller.kind === 'unknown' || this.#caller.kind === 'undecided')
+      this.#caller = callerOf(this.#request)
+    return this.#record.covers(this.#caller, changesAccess(this.#request))
   }
 
   #kind(): Deed['kind'] {
@@ -128,6 +129,6 @@ function isWrite({ method, routeOptions: { url, config, schema } }: FastifyReque
   return url.startsWith('/v1/agent/') && config.permission?.endsWith(':write') === true
 }
 
-function switchesOn(request: FastifyRequest): boolean {
-  return request.method === 'PUT' && SWITCHES_ON.includes(request.routeOptions.url ?? '')
+function changesAccess(request: FastifyRequest): boolean {
+  return request.method !== 'GET' && ACCESS.test(request.routeOptions.url ?? '')
 }
