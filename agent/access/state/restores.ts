@@ -1,11 +1,20 @@
-import { ACCESS_PREFIX, type ConsensusClient, type KeyRecord } from '../../../consensus/client.ts'
+import {
+  ACCESS_PREFIX,
+  type CallOptions,
+  type ConsensusClient,
+  type KeyRecord,
+} from '../../../consensus/client.ts'
 import { RESTORING_KEY, recordKey } from './records.ts'
 
 /** How long changes stay blocked if the agent dies during a restore. The restore is given up before that. */
 const BLOCKED_MS = 300_000
 const RESTORE_MS_MAX = BLOCKED_MS - 30_000
 
-type Restore = (records: Iterable<KeyRecord>, signal?: AbortSignal) => Promise<void>
+type Restore = (
+  records: Iterable<KeyRecord>,
+  signal?: AbortSignal,
+  onApplied?: CallOptions['onApplied'],
+) => Promise<void>
 
 /**
  * A restore that leaves access control as it is: an old archive must neither open the cluster nor bring revoked tokens back.
@@ -13,7 +22,7 @@ type Restore = (records: Iterable<KeyRecord>, signal?: AbortSignal) => Promise<v
  */
 export function keepingAccess(client: Pick<ConsensusClient, 'read' | 'propose'>, restore: Restore): Restore {
   const isAboutAccess = ({ key }: KeyRecord): boolean => key.startsWith(ACCESS_PREFIX)
-  return async (records, signal) => {
+  return async (records, signal, onApplied) => {
     const late = AbortSignal.timeout(RESTORE_MS_MAX)
     const value = Buffer.from(crypto.randomUUID())
     const { index } = await client.propose({
@@ -34,7 +43,11 @@ export function keepingAccess(client: Pick<ConsensusClient, 'read' | 'propose'>,
           yield* present
         },
       }
-      await restore(keeps ? merged : records, signal === undefined ? late : AbortSignal.any([signal, late]))
+      await restore(
+        keeps ? merged : records,
+        signal === undefined ? late : AbortSignal.any([signal, late]),
+        onApplied,
+      )
     } finally {
       await client.propose({ type: 'kv.delete', key: RESTORING_KEY, cas: index }).catch(() => {
         // The key expires by itself.
