@@ -70,7 +70,10 @@ t.test('the second host joins, is warned, and may repeat it', async (t) => {
   await n2.start()
   await until(() => !n2.footprint().join().includes('joining-'))
   writeFileSync(join(base, 'invitation.txt'), `Run this:\n  sudo constellation join ${first}\n`)
-  t.match(await n2.run('join', join(base, 'invitation.txt')), { code: 0, out: /n2 is already a member/ })
+  t.match(await n2.run('join', join(base, 'invitation.txt')), {
+    code: 0,
+    out: /^n2 is already a member.*\n$/,
+  })
   t.match((await n2.run('invite', 'list')).out, /open +1\/10 .* n1 +n2\n/)
 })
 
@@ -172,12 +175,15 @@ t.test('an invitation lasts as long as its key, and hands over the keys of today
   await change('install', { key })
   await change('use', { fingerprint: keyFingerprint(parseClusterKey(key)) })
   const host = await newHost('d')
-  t.equal((await host.run('join', first)).code, 0)
+  const { now } = Date
+  const clock = t.capture(Date, 'now', () => now() + 7 * 60_000)
+  t.match(await host.run('join', first), { code: 0, out: /this clock is 7 min ahead of that of n1/ })
+  clock.restore()
   t.equal(host.read('cluster.key').trim(), key)
   t.match(host.read('data/keyring.json'), n1.read('cluster.key').trim())
   await change('remove', { fingerprint: keyFingerprint(parseClusterKey(n1.read('cluster.key'))) })
   await refused(t, [first], /cluster key was changed/)
-  t.match(await n2.run('join', first), { code: 0, out: /already a member/ })
+  t.match(await n2.run('join', first), { code: 0, out: /already a member.*lacks the key/s })
 })
 
 t.test('neither the logs nor the HTTP port tell a secret', async (t) => {

@@ -31,7 +31,8 @@ export function initCommand(io: CliIo): Command {
 async function choose(found: readonly OwnAddress[], io: CliIo): Promise<string> {
   const shown = found.map(({ ip, device }) => `${ip} (${device})`)
   if (io.isTerminal && 'isTTY' in io.stdin && io.stdin.isTTY === true) {
-    const { createInterface } = await import('node:readline')
+    // In the executable, `import()` of a module of Node prints a warning.
+    const { createInterface } = process.getBuiltinModule('node:readline')
     const question = `At which address do the other hosts reach this one? Type 1-${found.length}:`
     io.print([...shown.map((text, i) => `  ${i + 1}  ${text}`), question])
     using lines = createInterface({ input: io.stdin })

@@ -19,6 +19,7 @@ import { type Setup, startAdvice } from './setup.ts'
 
 interface InitOptions {
   readonly advertise?: string
+  readonly node?: string
   /** Lets the operator pick one of several addresses. */
   readonly choose: (addresses: readonly OwnAddress[]) => Promise<string>
 }
@@ -29,13 +30,16 @@ interface InitOptions {
  */
 export async function initCluster(options: InitOptions, setup: Setup): Promise<number | null> {
   const { installation, unit, say } = setup
-  const { dataDir, cluster, node } = installation.config
+  const { dataDir, cluster } = installation.config
   await installation.checkWritable()
   const data = await inspect(dataDir)
   if (data.cluster === null && cluster.bootstrapExpect !== 1) {
     throw refusal(
       `this host is set up to wait for others. To found a cluster here, take cluster.join and cluster.bootstrap_expect out of ${installation.file}`,
     )
+  }
+  if (data.others.length > 0 && (options.advertise ?? options.node) !== undefined) {
+    say(`This host has other members, so its address and name stay as ${installation.file} has them.`)
   }
   const isChanged = data.others.length === 0 && (await prepare(options, setup))
   const prepared = installation.reread()
@@ -52,9 +56,7 @@ export async function initCluster(options: InitOptions, setup: Setup): Promise<n
     return null
   }
   const { hosts } = await untilMember(prepared)
-  say(
-    `${node.name} ${data.cluster === null ? 'has founded' : 'is a member of'} the cluster "${cluster.name}".`,
-  )
+  say(`This host ${data.cluster === null ? 'has founded' : 'is a member of'} the cluster "${cluster.name}".`)
   return hosts
 }
 
@@ -78,6 +80,9 @@ async function prepare({ advertise, choose }: InitOptions, { installation, say }
   )
   const who = isLoopback(host) ? 'only agents on this machine reach' : 'other hosts reach'
   if (isEdited) say(`Wrote ${file}: ${who} this one at ${formatHostPort(place.advertise)}.`)
+  if (isEdited && !isLoopback(host) && !own.some(({ ip }) => ip === host)) {
+    say(`warning: no interface here has the address ${host}. See that it leads to this host.`)
+  }
   if (!hasKey) {
     await installation.writeKey(generateClusterKey())
     say(`Wrote a new cluster key to ${keyFile}.`)

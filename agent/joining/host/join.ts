@@ -2,12 +2,12 @@ import { formatHostPort } from '../../../discovery/host-port.ts'
 import { parseRing } from '../../../discovery/keyring/ring-codec.ts'
 import { refusal } from '../errors.ts'
 import type { Reply } from '../messages.ts'
-import type { Token } from '../token.ts'
+import { secretOf, type Token } from '../token.ts'
 import { type MeshPlace, namedPlace, placeAt, placeSettings, sourceTowards } from './address.ts'
 import { Applicant } from './applicant.ts'
 import type { Changes } from './installation.ts'
 import { identityFor, keepIdentity, moveIn } from './move-in.ts'
-import { askOwnAgent, untilMember } from './own-agent.ts'
+import { askOwnAgent, keysOf, untilMember } from './own-agent.ts'
 import { checkDispensable, inspect, isInUse } from './own-data.ts'
 import { type Setup, startAdvice } from './setup.ts'
 
@@ -27,16 +27,11 @@ export interface JoinOptions {
 /** Makes this host a member of the cluster of the token. It may be repeated, also after a crash. @throws JoinError */
 export async function joinCluster(token: Token, options: JoinOptions, setup: Setup): Promise<void> {
   const { installation, unit, say } = setup
-  const { dataDir, node, mesh } = installation.config
+  const { dataDir, mesh } = installation.config
   const named = namedPlace(options.advertise, mesh)
   await installation.checkWritable()
   const data = await inspect(dataDir)
-  if (data.cluster === token.cluster) {
-    say(`${node.name} is already a member of this cluster.`)
-    await unit?.run('enable')
-    await unit?.run('start')
-    return
-  }
+  if (data.cluster === token.cluster) return await stay(token, setup)
   checkDispensable(data, dataDir, options.discardOwn === true)
   const hosts = await enter(token, { ...options, named }, setup)
   const joined = installation.reread()
@@ -48,6 +43,22 @@ export async function joinCluster(token: Token, options: JoinOptions, setup: Set
     say(`${joined.config.node.name} has joined. The cluster has ${hosts} hosts.`)
   }
   if (hosts === 2) say(TWO_HOSTS)
+}
+
+/** Sees that the agent of a host that belongs already runs. */
+async function stay({ id, secret }: Token, { installation, unit, say }: Setup): Promise<void> {
+  const { node, dataDir } = installation.config
+  say(`${node.name} is already a member of this cluster.`)
+  const keys = await keysOf(installation).catch(() => [])
+  if (!keys.some((key) => Buffer.from(secret).equals(secretOf(id, key)))) {
+    say(
+      `warning: this host lacks the key that the invitation was made with. If the invitation is new, the host has missed a change of keys: stop its agent, move ${dataDir} away, and join with --replace.`,
+    )
+  }
+  if (unit === null) return
+  await unit.run('enable')
+  await unit.run('start')
+  if (!unit.wasActive) await untilMember(installation)
 }
 
 /** Redeems the invitation and writes the files. Returns how many hosts the cluster has with this one. */

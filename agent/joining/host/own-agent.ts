@@ -55,8 +55,8 @@ export async function untilMember(installation: Installation): Promise<Standing>
   )
 }
 
-/** As for the agent, the keyring takes precedence over the key file. */
-async function keysOf({ config, keyFile }: Installation): Promise<readonly Uint8Array[]> {
+/** The cluster keys of this host. As for the agent, the keyring takes precedence over the key file. @throws without any */
+export async function keysOf({ config, keyFile }: Installation): Promise<readonly Uint8Array[]> {
   const file = new RingFile(config)
   const ring = existsSync(file.path) ? await file.load() : null
   if (ring !== null) return installed(ring).map(({ key }) => key)

@@ -1,5 +1,5 @@
-import { existsSync } from 'node:fs'
-import { cp, mkdtemp, readFile, rm, stat } from 'node:fs/promises'
+import { existsSync, globSync } from 'node:fs'
+import { cp, lstat, mkdtemp, readFile, rm, stat } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { pino } from 'pino'
@@ -9,6 +9,7 @@ import { readHoldings } from '../../wiring/stored-log.ts'
 import { refusal } from '../errors.ts'
 import { clusterTag } from '../token.ts'
 
+const COPY_PREFIX = 'constellation-log-'
 const COPY_ATTEMPTS = 3
 const NAMED_MAX = 10
 
@@ -70,9 +71,10 @@ export async function isInUse(dataDir: string): Promise<boolean> {
 
 /** Reads a copy, because a running agent locks its store, and opening a store as root leaves files that the agent cannot read. */
 async function readLog(dataDir: string): Promise<Awaited<ReturnType<typeof readHoldings>>> {
+  await removeLeftCopies()
   if (!existsSync(join(dataDir, 'raft', 'CURRENT'))) return null
   for (let attempt = 1; ; attempt++) {
-    const copy = await mkdtemp(join(tmpdir(), 'constellation-'))
+    const copy = await mkdtemp(join(tmpdir(), `${COPY_PREFIX}${process.pid}-`))
     try {
       await cp(join(dataDir, 'raft'), join(copy, 'raft'), { recursive: true, dereference: true })
       return await readHoldings(copy)
@@ -85,6 +87,17 @@ async function readLog(dataDir: string): Promise<Awaited<ReturnType<typeof readH
     } finally {
       await rm(copy, { recursive: true, force: true })
     }
+  }
+}
+
+/** A command that was killed has left its copy, with every value in it. */
+async function removeLeftCopies(): Promise<void> {
+  if (!existsSync('/proc/self')) return
+  for (const name of globSync(`${COPY_PREFIX}[0-9]*-??????`, { cwd: tmpdir() })) {
+    const path = join(tmpdir(), name)
+    const isOurs = (await lstat(path).catch(() => null))?.uid === process.getuid?.()
+    const pid = Number.parseInt(name.slice(COPY_PREFIX.length), 10)
+    if (isOurs && !existsSync(`/proc/${pid}`)) await rm(path, { recursive: true, force: true })
   }
 }
 

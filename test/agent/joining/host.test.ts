@@ -4,6 +4,7 @@ import t from 'tap'
 import { candidates } from '../../../agent/joining/host/address.ts'
 import { Installation } from '../../../agent/joining/host/installation.ts'
 import { identityFor, moveIn } from '../../../agent/joining/host/move-in.ts'
+import { inspect } from '../../../agent/joining/host/own-data.ts'
 import { firstRing } from '../../../discovery/keyring/ring.ts'
 
 const SHIPPED = readFileSync(new URL('../../../systemd/constellation.yaml', import.meta.url), 'utf8')
@@ -67,6 +68,22 @@ t.test(
       found.map(({ uid, gid, mode }) => `${uid}:${gid} ${(mode & 0o777).toString(8)}`),
       ['0:4321 640', '0:4321 640', '1234:4321 600'],
     )
+  },
+)
+
+t.test(
+  'the copy of a log that a killed command left is removed',
+  { skip: process.platform !== 'linux' && 'needs /proc' },
+  async (t) => {
+    const living = `constellation-log-${process.pid}-abcdef`
+    const base = t.testdir({ 'constellation-log-99999999-abcdef': { raft: {} }, [living]: {} })
+    const { TMPDIR } = process.env
+    process.env.TMPDIR = base
+    await inspect(base).finally(() => {
+      if (TMPDIR === undefined) delete process.env.TMPDIR
+      else process.env.TMPDIR = TMPDIR
+    })
+    t.same(readdirSync(base), [living])
   },
 )
 
