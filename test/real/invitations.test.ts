@@ -207,9 +207,19 @@ t.test('a reinstalled host replaces its dead self, through whichever member answ
   t.equal(((await voters()) as string[]).length, 2)
 })
 
+t.test('with access control on, the three commands need no token of it', async (t) => {
+  await n3.start()
+  await until(async () => (await n1.client('access', 'enable')).code === 0)
+  t.match(await n1.run('init'), { code: 0, out: /constellation join/ })
+  const host = await newHost('e')
+  t.equal((await host.run('join', await n2.invite())).code, 0)
+  await host.start()
+  t.match(await host.client('kv', 'put', 'k', 'v'), { code: 1, err: /denied/ })
+})
+
 t.test('without a quorum the silent voters are named', async (t) => {
   const token = await n1.invite()
-  await n2.kill()
-  await until(async () => /n2 .*failed/.test((await n1.client('members')).out))
-  await refused(t, [token], /these voters are silent: n2/, 75)
+  await Promise.all(hosts.slice(1).map((host) => host.kill()))
+  await until(async () => /silent: .*n2/.test((await n1.run('invite', 'list')).err))
+  await refused(t, [token], /these voters are silent: .*n2/, 75)
 })
