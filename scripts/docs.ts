@@ -1,6 +1,7 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { envName, SETTING_PATHS, SETTINGS, type SettingPath } from '../agent/config/schema.ts'
+import { withCodes } from './findings-page.ts'
 
 /** The lines around the table of settings in docs/configuration.md. */
 const BEGIN = '<!-- settings: begin, written by scripts/docs.ts -->'
@@ -50,5 +51,7 @@ function escapePipes(text: string): string {
 }
 
 if (import.meta.main) {
+  const findings = join(import.meta.dirname, '../docs/findings.md')
+  writeFileSync(findings, withCodes(readFileSync(findings, 'utf8')))
   writeFileSync(CONFIGURATION_FILE, withSettingsTable(readFileSync(CONFIGURATION_FILE, 'utf8')))
 }

@@ -5,7 +5,7 @@ import type { ApiClient } from './api-client.ts'
 import type { TlsFlags } from './client-tls.ts'
 import type { CliIo } from './io.ts'
 
-const DEFAULT_ADDRESS = '127.0.0.1:8500'
+export const DEFAULT_ADDRESS = '127.0.0.1:8500'
 /** The first one that is set names the agent. */
 const ADDRESS_VARIABLES = ['CONSTELLATION_HTTP_ADDR', 'CONSUL_HTTP_ADDR']
 
@@ -67,6 +67,11 @@ async function clientFor(options: ClientOptions, io: CliIo): Promise<ApiClient> 
 export function printBody(io: CliIo, body: Uint8Array): void {
   io.write(body)
   if (body.at(-1) !== 0x0a) io.write('\n')
+}
+
+/** Whether the operator has said which agent to ask. */
+export function namesAgent(options: ClientOptions, io: CliIo): boolean {
+  return options.httpAddr !== undefined || ADDRESS_VARIABLES.some((name) => io.env[name])
 }
 
 /** A JSON object of an answer. */

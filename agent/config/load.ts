@@ -71,7 +71,8 @@ export function loadConfig(sources: ConfigSources): Config {
   }
 }
 
-function readText(file: string): string {
+/** The text of a configuration file. @throws ConfigError */
+export function readText(file: string): string {
   try {
     return decodeText(readBytes(file))
   } catch (error) {

@@ -1,4 +1,5 @@
 import { kindOf } from './catalogue.ts'
+import { CUT_OFF } from './codes/network.ts'
 import type { Finding } from './finding.ts'
 
 /** What is wrong, with the causes apart from their effects. */
@@ -12,22 +13,31 @@ export interface Diagnosis {
 /**
  * Sorts findings into causes and effects. Of several with one id the first counts. A warning never hides a failure, so hiding
  * cannot make a broken cluster pass.
+ * @param alone the node that looks, if it reaches no other: what cuts it off also explains how the others look to it
  */
-export function diagnose(found: readonly Finding[]): Diagnosis {
+export function diagnose(found: readonly Finding[], alone?: string): Diagnosis {
   const all = [...new Map(found.toReversed().map((each) => [each.id, each])).values()].sort(worstFirst)
   const causes = new Map<string, Finding>()
   for (const cause of all.toReversed()) {
     for (const node of [null, cause.node, ...cause.affects])
       causes.set(place(cause.code, node, cause.service), cause)
   }
+  const causeOf = (effect: Finding, node: string | null): Finding | undefined =>
+    (kindOf(effect.code)?.dependsOn ?? [])
+      .flatMap((code) => [
+        place(code, node, null),
+        place(code, node, effect.service),
+        ...(alone !== undefined && CUT_OFF.some((each) => each === code) ? [place(code, alone, null)] : []),
+      ])
+      .flatMap((key) => causes.get(key) ?? [])
+      .find(({ severity }) => severity === 'fail' || effect.severity === 'warn')
   const findings: Finding[] = []
   const hidden: Diagnosis['hidden'][number][] = []
   for (const effect of all) {
-    const cause = (kindOf(effect.code)?.dependsOn ?? [])
-      .flatMap((code) =>
-        [null, effect.service].flatMap((service) => causes.get(place(code, effect.node, service)) ?? []),
-      )
-      .find(({ severity }) => severity === 'fail' || effect.severity === 'warn')
+    // What is wrong with several nodes at once, such as a lost quorum, needs a cause for each of them.
+    const nodes = effect.node === null && effect.affects.length > 0 ? effect.affects : [effect.node]
+    const reasons = nodes.map((node) => causeOf(effect, node))
+    const cause = reasons.includes(undefined) ? undefined : reasons[0]
     if (cause === undefined) findings.push(effect)
     else hidden.push({ ...effect, cause: cause.id })
   }

@@ -1,4 +1,4 @@
-import { CATALOGUE, type Code, type Severity } from './catalogue.ts'
+import { CATALOGUE, type Check, type Code, type Severity } from './catalogue.ts'
 
 const SEEN_CHARS_MAX = 600
 
@@ -57,4 +57,14 @@ export interface Summary {
   readonly check: string
   readonly status: 'ok' | 'skip'
   readonly message: string
+}
+
+/** The line of a check that has found nothing. */
+export function ok(check: Check, message: string): Summary {
+  return { check, status: 'ok', message }
+}
+
+/** The line of a check that was not made. */
+export function skipped(check: Check, message: string): Summary {
+  return { check, status: 'skip', message }
 }

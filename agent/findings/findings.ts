@@ -1,6 +1,15 @@
+import type { Logger } from 'pino'
+import type { Timers } from '../../discovery/health/timers.ts'
 import { type Diagnosis, diagnose } from './diagnosis.ts'
-import type { Summary } from './finding.ts'
+import { type Finding, finding, type Summary } from './finding.ts'
 import type { FindingSource } from './source.ts'
+import { Subscriptions } from './subscriptions.ts'
+import type { PeerViews, Views } from './views.ts'
+import { listed } from './words.ts'
+
+/** A source that takes longer hangs, for example on a dead disk. */
+const FIND_MS_MAX = 3000
+const PROBE_MS_MAX = 20_000
 
 /** A diagnosis with what was found to be well. */
 export interface Examination extends Diagnosis {
@@ -9,24 +18,119 @@ export interface Examination extends Diagnosis {
   readonly checks: readonly Summary[]
 }
 
-/** What is wrong, as this node sees it. */
+interface FindingsCollaborators {
+  readonly views: PeerViews
+  readonly timers: Timers
+  readonly log: Logger
+}
+
+/**
+ * What is wrong in the cluster, as this node sees it. Each source hands the state of one part to a pure rule (`rules/`). The other
+ * nodes add what only they know (`views.ts`), and `diagnosis.ts` puts causes before their effects. While nobody asks or
+ * subscribes, none of this runs.
+ */
 export class Findings {
   readonly #node: string
+  readonly #with: FindingsCollaborators
   readonly #sources: FindingSource[] = []
+  readonly #subscriptions: Subscriptions
+  readonly #probing = new Map<FindingSource, Promise<readonly Finding[]>>()
 
-  constructor({ node }: { readonly node: string }) {
+  constructor({ node }: { readonly node: string }, collaborators: FindingsCollaborators) {
     this.#node = node
+    this.#with = collaborators
+    const { views } = collaborators
+    views.offer(async (probe) => {
+      const own = this.#sources.filter(({ isShared }) => isShared !== true)
+      const probed = probe ? await this.#probe(own) : []
+      const { findings, hidden } = diagnose([...probed, ...(await this.#find(own, new Map()))])
+      // The list may be cut, so the worst come first.
+      return [...findings, ...hidden.map(({ cause: _, ...effect }) => effect)]
+    })
+    this.#subscriptions = new Subscriptions({
+      ...collaborators,
+      refresh: (onView) => views.refresh(onView),
+      find: () => this.#find(this.#sources, views.known()),
+      diagnose: (found) => this.#diagnose(found, views.known()),
+      onChange: (listener) => this.#sources.flatMap((source) => source.onChange?.(listener) ?? []),
+    })
   }
 
+  /** Adds a source. Call it while the agent is put together. */
   add(source: FindingSource): void {
     this.#sources.push(source)
   }
 
+  /** Looks now, and asks the other nodes. With `probe` that takes seconds if something does not answer. Never rejects. */
   async examine({ probe }: { readonly probe: boolean }): Promise<Examination> {
-    const found = await Promise.all(
-      this.#sources.flatMap((each) => [each.find?.() ?? [], (probe && each.probe?.()) || []]),
+    const [views, probed] = await Promise.all([
+      this.#with.views.ask(probe),
+      probe ? this.#probe(this.#sources) : [],
+    ])
+    const found = await this.#find(this.#sources, views)
+    const summaries = this.#sources.map((source) =>
+      this.#within(FIND_MS_MAX, () => source.summaries?.()).catch(() => []),
     )
-    const checks = await Promise.all(this.#sources.map((each) => each.summaries?.() ?? []))
-    return { node: this.#node, ...diagnose(found.flat()), checks: checks.flat() }
+    const checks = (await Promise.all(summaries)).flat()
+    const mute = [...views.keys()].filter((name) => views.get(name) === null)
+    if (mute.length > 0)
+      checks.push({
+        check: 'members',
+        status: 'skip',
+        message: `no view from ${listed(mute)}: run doctor there too`,
+      })
+    return { node: this.#node, ...this.#diagnose([...found, ...probed], views), checks }
+  }
+
+  /**
+   * Calls `listener` soon with all that is wrong, and again after each change. A finding has ended when its id is neither among
+   * the findings nor among the hidden ones. Probes do not run for subscribers. Returns the way to stop.
+   */
+  subscribe(listener: (diagnosis: Diagnosis) => void): () => void {
+    return this.#subscriptions.add(listener)
+  }
+
+  #diagnose(found: readonly Finding[], views: Views): Diagnosis {
+    return diagnose(found, views.size === 0 ? this.#node : undefined)
+  }
+
+  async #find(sources: readonly FindingSource[], views: Views): Promise<readonly Finding[]> {
+    const found = await Promise.all(
+      sources.map((source) => this.#attempt(FIND_MS_MAX, () => source.find?.(views))),
+    )
+    return [...found, ...[...views.values()].map((view) => view?.findings ?? [])].flat()
+  }
+
+  /** Callers share a probe that is under way, so many requests cause no more dials and writes than one. */
+  async #probe(sources: readonly FindingSource[]): Promise<readonly Finding[]> {
+    const probes = sources.map((source) => {
+      const running =
+        this.#probing.get(source) ??
+        this.#attempt(PROBE_MS_MAX, () => source.probe?.()).finally(() => this.#probing.delete(source))
+      this.#probing.set(source, running)
+      return running
+    })
+    return (await Promise.all(probes)).flat()
+  }
+
+  #attempt(ms: number, look: Look<Finding>): Promise<readonly Finding[]> {
+    return this.#within(ms, look).catch((error: Error) => {
+      this.#with.log.debug({ err: error }, 'a source of findings failed')
+      return [
+        finding('not-examined', { node: this.#node, seen: `a check could not be made: ${error.message}` }),
+      ]
+    })
+  }
+
+  async #within<T>(ms: number, look: Look<T>): Promise<readonly T[]> {
+    const late = Promise.withResolvers<never>()
+    const timer = this.#with.timers.after(ms, () => late.reject(new Error(`no result within ${ms / 1000} s`)))
+    try {
+      return (await Promise.race([look(), late.promise])) ?? []
+    } finally {
+      timer.cancel()
+    }
   }
 }
+
+type Look<T> = () => readonly T[] | Promise<readonly T[]> | undefined

@@ -1,10 +1,11 @@
 import type { Finding, Summary } from './finding.ts'
+import type { Views } from './views.ts'
 
 /** How a part of the agent adds findings: it hands its state to a pure rule. It is called only when somebody asks. */
 export interface FindingSource {
-  /** What is wrong, from what the part knows. It must be quick and send nothing. */
-  find?(): readonly Finding[] | Promise<readonly Finding[]>
-  /** What only a trial shows, for `doctor` and `status`. It takes at most three seconds. */
+  /** What is wrong, from what the part knows. It must be quick and send nothing. Only a shared source may use `views`. */
+  find?(views: Views): readonly Finding[] | Promise<readonly Finding[]>
+  /** What only a trial shows, for `doctor` and `status`. It takes some seconds at most. */
   probe?(): Promise<readonly Finding[]>
   /** The lines of `doctor` for checks without findings. */
   summaries?(): readonly Summary[] | Promise<readonly Summary[]>

@@ -11,3 +11,21 @@ export function listed(names: readonly string[]): string {
 export function counted(count: number, noun: string): string {
   return `${count} ${noun}${count === 1 ? '' : 's'}`
 }
+
+/** A duration in its largest fitting unit: "380 ms", "1.4 s", "7 min", "3 h", "12 days". */
+export function lasting(ms: number): string {
+  if (ms < 1000) return `${Math.round(ms)} ms`
+  if (ms < 60_000) return `${(ms / 1000).toFixed(1)} s`
+  if (ms < 7_200_000) return `${Math.round(ms / 60_000)} min`
+  return ms < 172_800_000 ? `${Math.round(ms / 3_600_000)} h` : `${Math.round(ms / 86_400_000)} days`
+}
+
+/** "12 MB", "3.4 GB". */
+export function sized(bytes: number): string {
+  return bytes < 2 ** 30 ? `${Math.floor(bytes / 2 ** 20)} MB` : `${(bytes / 2 ** 30).toFixed(1)} GB`
+}
+
+/** A name inside a command that people will paste. One that a shell would read as more than a word becomes `placeholder`. */
+export function argument(name: string, placeholder: string): string {
+  return /^[\w/][\w./:-]*$/.test(name) ? name : placeholder
+}

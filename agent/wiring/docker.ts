@@ -14,6 +14,10 @@ import type { ClusterEventLog } from '../cluster-events/event-log.ts'
 import type { ClusterEventType } from '../cluster-events/event-types.ts'
 import { suggest } from '../config/suggest.ts'
 import type { Config } from '../config/types.ts'
+import { ok, skipped } from '../findings/finding.ts'
+import { dockerFindings } from '../findings/rules/services.ts'
+import type { FindingSource } from '../findings/source.ts'
+import { counted } from '../findings/words.ts'
 import type { Facts } from './facts.ts'
 import type { Part } from './parts.ts'
 import { ClusterRunOnceLeases } from './run-once-leases.ts'
@@ -27,12 +31,15 @@ export interface DockerParts {
   readonly runOnce: RunOnceParts | null
   /** Null if the source is off. */
   readonly report: (() => DockerReport) | null
+  readonly findings: FindingSource
 }
 
 /** Keeps one copy of a service running in the cluster. Its leases stop last, so that they end after the containers. */
 interface RunOnceParts extends Part {
   readonly leases: ClusterRunOnceLeases
 }
+
+const OFF: FindingSource = { summaries: () => [skipped('docker', 'providers.docker is off')] }
 
 /** Builds the source. If it is off, its part only removes the instances that an earlier run left in the catalogue. */
 export function composeDocker(
@@ -53,7 +60,7 @@ export function composeDocker(
       start: async () => forgetContainers({ local, health }),
       stop: async () => {},
     }
-    return { source: forget, restarter: null, runOnce: null, report: null }
+    return { source: forget, restarter: null, runOnce: null, report: null, findings: OFF }
   }
   const engine = new DockerEngine({ address: settings.socket })
   const timers = systemTimers
@@ -93,6 +100,7 @@ export function composeDocker(
     source,
     restarter: settings.restart ? restarter : null,
     runOnce: settings.runOnce ? withLeases(runner, leases) : null,
+    findings: findingsOf(node, source),
     report: () =>
       dockerReport(source, settings.socket, timers.now(), (service) => ({
         holder: leases.holder(service),
@@ -113,5 +121,23 @@ function withLeases(runner: DockerRunOnce, leases: ClusterRunOnceLeases): RunOnc
       await runner.stop()
       await leases.claims.stop()
     },
+  }
+}
+
+function findingsOf(node: string, source: DockerSource): FindingSource {
+  return {
+    find: () => {
+      const containers = source.fates().map(({ translation: { container, service }, problems }) => ({
+        name: container.name,
+        service: service?.name ?? null,
+        problems,
+      }))
+      return dockerFindings(node, { error: source.standing.error, containers })
+    },
+    summaries: () =>
+      source.standing.connected
+        ? [ok('docker', `the engine has ${counted(source.fates().length, 'container')}`)]
+        : [],
+    onChange: (listener) => source.onChange(listener),
   }
 }

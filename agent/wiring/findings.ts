@@ -1,27 +1,54 @@
+import type { Logger } from 'pino'
+import { systemClock } from '../../consensus/clock.ts'
+import type { DnsServer } from '../../discovery/dns/server.ts'
+import { systemTimers } from '../../discovery/health/timers.ts'
+import type { ServiceFilesReport } from '../../providers/files/service-files.ts'
 import type { Config } from '../config/types.ts'
 import { Findings } from '../findings/findings.ts'
-import { memberFindings } from '../findings/rules/members.ts'
-import { standingFindings } from '../findings/rules/standing.ts'
-import type { AgentReadiness } from '../readiness.ts'
+import { PeerViews } from '../findings/views.ts'
+import type { ReloadableTraefik } from '../traefik/reloadable-traefik.ts'
 import type { Decisions } from './decisions.ts'
+import type { DockerParts } from './docker.ts'
 import type { Facts } from './facts.ts'
+import { type ClusterParts, clusterSources, livingOthers, meshSources } from './finding-sources/cluster.ts'
+import { hostSources } from './finding-sources/host.ts'
+import { entranceSources, serviceSources, traefikSources, unpolledMs } from './finding-sources/services.ts'
+import type { PublicDnsParts } from './public-dns.ts'
+
+interface ExaminedParts extends ClusterParts {
+  readonly dns: DnsServer
+  readonly docker: DockerParts
+  readonly traefik: ReloadableTraefik | null
+  readonly publicDns: PublicDnsParts
+}
 
 /** Builds the findings, with a source for each part. */
 export function composeFindings(
   config: Config,
-  { membership }: Facts,
-  { consensus }: Decisions,
-  { readiness }: { readonly readiness: AgentReadiness },
+  facts: Facts,
+  decisions: Decisions,
+  parts: ExaminedParts,
+  { files, log }: { readonly files: () => ServiceFilesReport | null; readonly log: Logger },
 ): Findings {
   const node = config.node.name
-  const findings = new Findings({ node })
-  findings.add({
-    find: () => standingFindings(node, readiness.standing()),
-    summaries: () => [{ check: 'ready', status: 'ok', message: `${node} is ready` }],
+  const { client } = decisions.consensus
+  const views = new PeerViews({
+    reports: facts.reports,
+    others: () => livingOthers(facts.membership),
+    versionOf: (name) => JSON.stringify(facts.catalog.store.node(name)?.record.version ?? null),
+    unpolledMs: () => parts.traefik && unpolledMs(parts.traefik),
+    clock: systemClock,
   })
-  findings.add({
-    isShared: true,
-    find: () => memberFindings(membership.members(), consensus.client.status().peers.length),
-  })
+  const findings = new Findings({ node }, { views, timers: systemTimers, log })
+  const sources = [
+    ...clusterSources(node, facts, client, parts),
+    ...meshSources(config, facts, client),
+    ...hostSources(config, facts, parts.dns),
+    parts.docker.findings,
+    ...serviceSources(node, facts, files),
+    ...traefikSources(node, facts, parts.traefik),
+    ...entranceSources(node, decisions, parts.publicDns),
+  ]
+  for (const source of sources) findings.add(source)
   return findings
 }

@@ -10,6 +10,7 @@ import { FloatingAddress, LOCK_TIMES } from '../../providers/floating-address/fl
 import { HostAddress } from '../../providers/floating-address/host-address.ts'
 import { DNS_PROVIDERS } from '../config/sections/public-dns.ts'
 import type { Config } from '../config/types.ts'
+import type { Entry } from '../findings/rules/entrance.ts'
 import { EntryCheck } from '../lease-eligibility/entry-check.ts'
 import type { Fitness } from '../lease-eligibility/entry-placement.ts'
 import { Poller } from '../session-invalidation/poller.ts'
@@ -97,6 +98,18 @@ export class LoadBalancer {
     if (own === undefined && lease.name !== 'lb_leader') return lease
     const problem = own?.floating.status().note ?? this.#problem()
     return { ...lease, ...(own && { address: own.address }), ...(problem !== null && { problem }) }
+  }
+
+  /** How this node stands as an entrance. */
+  entry(): Entry {
+    const { leases } = this.#with
+    const addresses = this.#addresses.map(({ lease, address, floating }) => ({
+      address,
+      ...floating.status(),
+      isHeld: leases.holds(lease),
+    }))
+    const getsVisitors = this.#isOn && (leases.holds('lb_leader') || addresses.some(({ isHeld }) => isHeld))
+    return { addresses, problem: getsVisitors ? this.#problem() : null }
   }
 
   async #look(): Promise<void> {

@@ -146,7 +146,7 @@ export function composeSurface(
     ),
   }
   const turns = composeTurns(config, facts, decisions, parts, logger('reboot'))
-  const shown = { ...parts, turns, findings: composeFindings(config, facts, decisions, parts) }
+  const shown = { ...parts, turns, findings: composeFindings(config, facts, decisions, parts, collaborators) }
   shown.findings.add(protectionFindings(config, parts.protection))
   addSettingFindings(shown.findings, collaborators.settings, facts)
   return { ...shown, http: composeHttp(config, facts, decisions, shown, collaborators) }

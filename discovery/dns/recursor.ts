@@ -37,7 +37,7 @@ const RCODE_REFUSED = 5
  * Equal questions at the same time share one answer. So two servers that ask each other do not loop.
  */
 export class Recursor {
-  readonly #servers: readonly RecursorAddress[]
+  readonly servers: readonly RecursorAddress[]
   readonly #timeoutMs: number
   readonly #inFlightMax: number
   readonly #log: Logger
@@ -46,7 +46,7 @@ export class Recursor {
   #first = 0
 
   constructor(options: RecursorOptions, collaborators: { readonly log: Logger }) {
-    this.#servers = options.servers
+    this.servers = options.servers
     this.#timeoutMs = options.timeoutMs ?? 2_000
     this.#inFlightMax = options.inFlightMax ?? 256
     this.#log = collaborators.log
@@ -76,9 +76,9 @@ export class Recursor {
   async #ask(asked: Asked): Promise<Buffer | null> {
     let refused: Buffer | null = null
     const first = this.#first
-    for (let i = 0; i < this.#servers.length && !this.#stopped.signal.aborted; i++) {
-      const at = (first + i) % this.#servers.length
-      const server = this.#servers[at]
+    for (let i = 0; i < this.servers.length && !this.#stopped.signal.aborted; i++) {
+      const at = (first + i) % this.servers.length
+      const server = this.servers[at]
       if (server === undefined) break
       try {
         const response = await this.#askServer(server, asked)

@@ -5,6 +5,7 @@ import type { Registry } from 'prom-client'
 import type { Catalog } from '../catalog/types.ts'
 import { DnsView, type Zone } from './answer.ts'
 import { listenError, recursorIsSelf } from './errors.ts'
+import { LoopProbe } from './loop-probe.ts'
 import { answerBytesMax, encodeAnswer, encodeMalformed, RD, type Transport } from './message.ts'
 import { DnsMetrics } from './metrics.ts'
 import { type Query, readQuery } from './reader.ts'
@@ -74,6 +75,7 @@ export class DnsServer {
   #catalog: Catalog
   #settings: DnsSettings
   #view: DnsView
+  readonly #loopProbe = new LoopProbe()
   #recursor: Recursor | null = null
   #udpAnswersMax: number | undefined
   #udp: UdpSockets | null = null
@@ -140,6 +142,11 @@ export class DnsServer {
   /** Whether `address` has an answer. */
   get isListening(): boolean {
     return this.#tcp?.listening === true
+  }
+
+  /** The recursors that send questions back to this server. It takes a second at most. */
+  loops(): Promise<readonly RecursorAddress[]> {
+    return this.#loopProbe.run(this.#recursor?.servers ?? [])
   }
 
   #viewOf(settings: DnsSettings): DnsView {
@@ -283,6 +290,7 @@ export class DnsServer {
     }
     const answer = this.#answer(query)
     if (recursor === null || (query.flags & RD) === 0) return finish(answer)
+    if (this.#loopProbe.catches(query.name)) return finish(empty('NXDOMAIN'))
     if (answer.elsewhere === true) return this.#forward(query, recursor, bytesMax, transport, finish)
     if (answer.aliasOf === undefined) return finish(answer)
     return completeAlias(query, answer, recursor).then(finish)

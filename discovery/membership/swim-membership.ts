@@ -202,6 +202,11 @@ export class SwimMembership implements Membership {
     return this.#running?.refusal ?? null
   }
 
+  /** The longest wait for the processor in a usual one of the last seconds. */
+  get lateMs(): number {
+    return this.#running?.lateMs ?? 0
+  }
+
   /** How much this node distrusts itself, from 0 (healthy) to 8 (Lifeguard). */
   get healthScore(): number {
     return this.#running?.core.healthScore ?? 0

@@ -127,6 +127,10 @@ export class SwimRun {
     return this.#memberLog.refusal
   }
 
+  get lateMs(): number {
+    return this.#delay?.usualMs ?? 0
+  }
+
   start(): void {
     const { mesh, now } = this.#with
     const { core } = this

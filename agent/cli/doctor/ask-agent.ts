@@ -1,20 +1,51 @@
-import { isFinding } from '../../findings/finding.ts'
+import { finding, isFinding, ok } from '../../findings/finding.ts'
 import type { Examination } from '../../findings/findings.ts'
 import type { ApiClient } from '../api-client.ts'
 import { record, records } from '../client-command.ts'
 import { CliError } from '../errors.ts'
 
-/** Has the agent examine the cluster. @throws CliError if it does not */
+/** Has the agent examine the cluster. @throws CliError if no agent answers */
 export async function askAgent(client: ApiClient): Promise<Examination> {
-  const { node, findings, hidden, checks } = record(
-    client.parse(await client.expect('/api/v1/findings?probe', { timeoutMs: 30_000 })),
-  )
-  if (![findings, hidden].every((list) => Array.isArray(list) && list.every(isFinding)))
-    throw new CliError('CLI_FAILED', `what answers at ${client.address} is no Constellation agent`)
+  // An agent that hangs shows here, long before the time for its probes is over.
+  const ready = await client.send('/readyz', { timeoutMs: 5000 })
+  const stranger = new CliError('CLI_FAILED', `what answers at ${client.address} is no Constellation agent`)
+  if (![200, 503].includes(ready.status)) throw ready.status === 404 ? stranger : client.refusal(ready)
+  const answer = await client.send('/api/v1/findings?probe', { timeoutMs: 30_000 })
+  if (answer.status !== 200) {
+    const isOlder = answer.status === 404
+    // Nothing was examined, so a script must not go on as if all were well. An older agent can at least say that it is ready.
+    const severity = isOlder && ready.status === 200 ? 'warn' : 'fail'
+    const why = isOlder
+      ? 'the agent is of an older release, without findings'
+      : client.refusal(answer).message
+    const seen =
+      ready.status === 200
+        ? why
+        : `${why}; it is not ready: ${ready.body.toString().trim().replaceAll('\n', '; ')}`
+    const remedy = isOlder
+      ? 'Restart it with this release.'
+      : answer.status === 403
+        ? 'Run this with sudo, or with a token that has operator:read.'
+        : 'Try again.'
+    const checks = ready.status === 200 ? [ok('ready', 'the agent is ready')] : []
+    return {
+      node: client.address,
+      findings: [finding('not-examined', { node: null, severity, seen, remedy })],
+      hidden: [],
+      checks,
+    }
+  }
+  const { node, findings, hidden, checks } = record(client.parse(answer.body))
+  if (![findings, hidden].every((list) => Array.isArray(list) && list.every(isFinding))) throw stranger
   const summaries = records(checks).map(({ check, status, message }) => ({
     check: String(check),
     status: status === 'ok' ? 'ok' : 'skip',
     message: String(message),
   }))
   return { node: String(node), findings, hidden, checks: summaries } as Examination
+}
+
+/** Whether a request failed because nothing listens at the address. */
+export function isAbsent(error: Error): boolean {
+  return ['ECONNREFUSED', 'ENOENT'].includes(Object(error.cause).code)
 }

@@ -1,9 +1,10 @@
 import { counted, listed } from '../../findings/words.ts'
 import type { ApiClient } from '../api-client.ts'
 import { type Fields, record, records } from '../client-command.ts'
+import { CliError } from '../errors.ts'
 import type { CliIo } from '../io.ts'
 import { cell, paragraphs, renderTable } from '../table.ts'
-import { askAgent } from './ask-agent.ts'
+import { askAgent, isAbsent } from './ask-agent.ts'
 import { exitCodeOf, linesOf, rowOf, verdict } from './lines.ts'
 
 /** With these bounds the text has at most 24 lines. */
@@ -13,8 +14,14 @@ const FINDINGS_MAX = 3
 /** Prints the cluster on one screen, or all of it as JSON. @throws CliError if the agent does not answer */
 export async function showStatus(client: ApiClient, io: CliIo, isJson: boolean): Promise<void> {
   const get = async (path: string) => client.parse(await client.expect(`/api/v1/${path}`))
-  const [{ node, findings }, self, hosts, services] = await Promise.all([
-    askAgent(client),
+  const { node, findings } = await askAgent(client).catch((error: Error) => {
+    if (!isAbsent(error)) throw error
+    throw new CliError(
+      'CLI_FAILED',
+      `no agent answers at ${client.address}; \`sudo constellation doctor\` says why. A new host begins with \`sudo constellation init\` or \`join\``,
+    )
+  })
+  const [self, hosts, services] = await Promise.all([
     get('status').then(record),
     get('nodes').then(records),
     // A node that has met nobody refuses this list. The findings say why.

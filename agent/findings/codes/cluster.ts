@@ -84,6 +84,15 @@ export const CLUSTER_CODES = {
     meaning: 'A voter has stopped or is not connected. The cluster bears one failure less.',
     remedy: 'Start its agent. If it is gone for good: `constellation raft remove NAME`.',
   },
+  'few-voters': {
+    check: 'leader',
+    severity: 'warn',
+    afterMs: 60_000,
+    dependsOn: [...OUTSIDE, ...OUT_OF_RAFT, 'no-quorum', 'host-failed'],
+    meaning: 'Three hosts could vote, but fewer do, so the cluster does not bear the loss of a voter yet.',
+    remedy:
+      'Wait: a new host gets its vote when it has kept up for some seconds. If it stays so, see `constellation raft status`.',
+  },
   'not-in-raft': {
     check: 'leader',
     severity: 'warn',

@@ -29,7 +29,8 @@ export const HOST_CODES = {
     check: 'key',
     severity: 'fail',
     meaning: 'The file of the cluster key is missing, holds no key, or is open to other users.',
-    remedy: 'Copy it from another node, with the owner root:constellation and the mode 640.',
+    remedy:
+      'On a new host run `constellation init` or `join`. Otherwise copy it from another node, with the owner root:constellation and the mode 640.',
   },
   'port-taken': {
     check: 'http',

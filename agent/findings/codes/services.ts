@@ -57,9 +57,8 @@ export const SERVICE_CODES = {
   'service-on-loopback': {
     check: 'services',
     severity: 'fail',
-    dependsOn: ['listens-on-loopback', 'bridge-address', 'behind-nat', ...NO_PORT],
     meaning:
-      'A service passes its checks and answers on loopback, but refuses connections at the address that the catalogue gives to others.',
+      'A service passes its checks and is registered at the address of its node, but listens on loopback only.',
     remedy: 'Make the program listen on 0.0.0.0 or on the address of the node.',
   },
   'route-label': {
@@ -101,7 +100,7 @@ export const SERVICE_CODES = {
   'address-unable': {
     check: 'entry',
     severity: 'fail',
-    meaning: 'A host cannot take a floating address.',
+    meaning: 'A host cannot take a floating address. This is a warning while another host holds its lease.',
     remedy:
       'Check `lb.address` and `lb.interface`, and that the agent has the capabilities of `floating-address.conf`.',
   },

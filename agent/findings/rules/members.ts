@@ -1,6 +1,6 @@
 import type { Member } from '../../../discovery/membership/types.ts'
 import { type Finding, finding } from '../finding.ts'
-import { listed } from '../words.ts'
+import { argument, listed } from '../words.ts'
 
 /** Members that do not answer, and a cluster that is too small to lose one. `raftPeers`: how many nodes Raft has, stopped ones too. */
 export function memberFindings(
@@ -11,7 +11,7 @@ export function memberFindings(
     if (status === 'suspect')
       return finding('host-suspect', { node, seen: `${node} (${address}) has missed its probes` })
     if (status !== 'failed') return []
-    const remedy = `Start the host or its agent. If it is gone for good: \`constellation force-leave ${node}\`.`
+    const remedy = `Start the host or its agent. If it is gone for good: \`constellation force-leave ${argument(node, 'NAME')}\`.`
     return finding('host-failed', { node, seen: `${node} (${address}) does not answer`, remedy })
   })
   const hosts = members.filter(({ status }) => status !== 'left').map(({ name }) => name)

@@ -1,4 +1,48 @@
 import type { ConsensusStatus } from '../../../consensus/client.ts'
+import type { Membership } from '../../../discovery/membership/types.ts'
+import { type Finding, finding } from '../finding.ts'
+import { argument, listed } from '../words.ts'
+
+/** Tells whether this node can reach a Raft peer. */
+export function answering(
+  status: ConsensusStatus,
+  membership: Pick<Membership, 'get'>,
+): (id: string) => boolean {
+  const connected = new Set(status.peers.filter((peer) => peer.connected).map(({ id }) => id))
+  const isGone = (id: string) => ['failed', 'left'].includes(membership.get(id)?.status ?? '')
+  return (id) => connected.has(id) && (id === status.id || !isGone(id))
+}
+
+/** Missing voters and a missing majority. The arguments are those of `raftProblem`. */
+export function raftFindings(
+  status: ConsensusStatus,
+  nameOf: (id: string) => string,
+  answers: (id: string) => boolean,
+): readonly Finding[] {
+  const { id, leader, role } = status
+  if (status.failure !== null || status.supersededBy !== null || status.clusterId === null) return []
+  const silent = [...new Set(votersOf(status).flat())].filter((voter) => !answers(voter)).map(nameOf)
+  const lacking = lackingMajorities(status, nameOf, answers)
+  // A leader notices only after a while that it is alone. Another one that answers may reach voters that this node does not.
+  const isLed = leader !== null && leader !== id && (role === 'client' || answers(leader))
+  if (lacking !== '' && !isLed)
+    return [finding('no-quorum', { node: null, affects: [nameOf(id), ...silent], seen: lacking })]
+  if (role === 'none' && leader !== null)
+    return [finding('not-in-raft', { node: nameOf(id), seen: 'this node is no member of the Raft group' })]
+  const voters = status.peers.filter(({ voter }) => voter).map((peer) => nameOf(peer.id))
+  const able = status.peers.filter((peer) => !peer.cordoned && answers(peer.id))
+  if (voters.length < 3 && able.length >= 3)
+    return [
+      finding('few-voters', {
+        node: null,
+        seen: `only ${listed(voters.sort())} of ${able.length} hosts can vote so far`,
+      }),
+    ]
+  return silent.map((node) => {
+    const remedy = `Start its agent. If it is gone for good: \`constellation raft remove ${argument(node, 'NAME')}\`.`
+    return finding('voter-silent', { node, seen: `the voter ${node} does not answer`, remedy })
+  })
+}
 
 /**
  * What is wrong with Raft as this node sees it, in one line; null if nothing is. `nameOf`: the name of a node by its id.
@@ -45,15 +89,25 @@ function noLeader(
   const halves = votersOf(status)
   if (halves.every((voters) => voters.length === 0))
     return 'no leader: this node has not heard from its cluster yet'
-  const sentences = halves.flatMap((voters) => {
-    const count = voters.filter(answers).length
-    const needed = Math.floor(voters.length / 2) + 1
-    if (count >= needed) return []
-    const silent = namesOf(voters, (id) => !answers(id), nameOf)
-    return [`${count} of ${voters.length} voters answer, ${needed} are needed; silent: ${silent}`]
-  })
-  if (sentences.length > 0) return `no leader: ${sentences.join('; and ')}`
+  const lacking = lackingMajorities(status, nameOf, answers)
+  if (lacking !== '') return `no leader: ${lacking}`
   const [voters = []] = halves
   const count = voters.filter(answers).length
   return `no leader: ${count} of ${voters.length} voters answer, which is enough: an election is under way`
+}
+
+/** Says which majorities do not answer; empty if all do. */
+function lackingMajorities(
+  status: ConsensusStatus,
+  nameOf: (id: string) => string,
+  answers: (id: string) => boolean,
+): string {
+  const sentences = votersOf(status).flatMap((voters) => {
+    const count = voters.filter(answers).length
+    const needed = Math.floor(voters.length / 2) + 1
+    if (voters.length === 0 || count >= needed) return []
+    const silent = namesOf(voters, (id) => !answers(id), nameOf)
+    return [`${count} of ${voters.length} voters answer, ${needed} are needed; silent: ${silent}`]
+  })
+  return sentences.join('; and ')
 }

@@ -1,11 +1,12 @@
 import { Type } from 'typebox'
 import { badRequest } from '../base/errors.ts'
+import { eventText, KEEP_ALIVE_MS, KEEP_ALIVE_TEXT, sendEventStream, WakeUp } from '../base/event-stream.ts'
 import { firstParam, parseBoolean } from '../base/query.ts'
-import { sendJson } from '../base/replies.ts'
+import { clientSignal, sendJson } from '../base/replies.ts'
 import { nullable } from '../base/schemas.ts'
 import type { HttpContext } from '../collaborators.ts'
 import type { RouteTable } from '../route-table.ts'
-import { FAILURES } from './failures.ts'
+import { FAILURES, Failure } from './failures.ts'
 
 const FINDING = {
   id: Type.String({ description: 'The same on every node, for as long as the thing is wrong' }),
@@ -44,11 +45,53 @@ export function addFindingRoutes(routes: RouteTable, context: HttpContext): void
         Type.String({ description: 'Also try connections, disks and resolvers, which may take seconds' }),
       ),
     }),
-    responses: { 200: { description: 'OK', json: FindingsSchema }, ...FAILURES },
+    responses: {
+      200: { description: 'OK', json: FindingsSchema },
+      400: { description: 'A parameter is wrong', json: Failure },
+      ...FAILURES,
+    },
     handler: async (request, reply) => {
       const probe = parseBoolean((firstParam(request.query, 'probe') ?? 'false') || 'true')
       if (probe === null) throw badRequest('probe must be true or false')
       return sendJson(request, reply, await context.findings.examine({ probe }))
     },
   })
+  routes.add({
+    method: 'GET',
+    url: '/api/v1/findings/watch',
+    permission: 'operator:read',
+    tag: 'api',
+    summary: 'All findings as a server-sent event, at once and after each change.',
+    responses: {
+      200: { description: 'Events', media: 'text/event-stream' },
+      429: { description: 'Too many streams are open on this node', json: Failure },
+      ...FAILURES,
+    },
+    handler: (request, reply) => {
+      if (request.method === 'HEAD') return reply.header('content-type', 'text/event-stream').send()
+      const client = clientSignal(reply)
+      context.parking.enterStream(reply, client)
+      return sendEventStream(reply, findingTexts(context, AbortSignal.any([client, context.parking.closing])))
+    },
+  })
+}
+
+/** Each event holds the whole state, so a slow client gets only the latest. */
+async function* findingTexts({ findings }: HttpContext, signal: AbortSignal): AsyncGenerator<string> {
+  const wakeUp = new WakeUp()
+  let next = KEEP_ALIVE_TEXT
+  const stop = findings.subscribe((data) => {
+    next = eventText({ event: 'findings', data })
+    wakeUp.wake()
+  })
+  try {
+    while (!signal.aborted) {
+      const text = next
+      next = KEEP_ALIVE_TEXT
+      yield text
+      await wakeUp.wait(KEEP_ALIVE_MS, signal)
+    }
+  } finally {
+    stop()
+  }
 }

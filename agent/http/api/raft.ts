@@ -1,5 +1,5 @@
 import { Type } from 'typebox'
-import { raftProblem } from '../../findings/rules/raft.ts'
+import { answering, raftProblem } from '../../findings/rules/raft.ts'
 import { knownNode } from '../base/known-node.ts'
 import { nullable } from '../base/schemas.ts'
 import type { HttpContext } from '../collaborators.ts'
@@ -58,9 +58,6 @@ export function raftJson(context: HttpContext) {
   const status = context.consensus.status()
   const { leader, peers, lastContactMs, joint, cordoned, draining, feed, followers, ...rest } = status
   const nameOf = (id: string) => nodeName(context, id) ?? id
-  const isFailed = (id: string) => ['failed', 'left'].includes(context.membership.get(id)?.status ?? '')
-  const connected = new Set(peers.filter((peer) => peer.connected).map(({ id }) => id))
-  const answers = (id: string) => connected.has(id) && (id === status.id || !isFailed(id))
   return {
     ...rest,
     ...feedJson(context, { feed }),
@@ -69,7 +66,7 @@ export function raftJson(context: HttpContext) {
     leader: nodeName(context, leader),
     leaderId: leader,
     lastContactMs: Number.isFinite(lastContactMs) ? lastContactMs : null,
-    problem: raftProblem(status, nameOf, answers),
+    problem: raftProblem(status, nameOf, answering(status, context.membership)),
     joint:
       joint === null ? null : { incoming: joint.incoming.map(nameOf), outgoing: joint.outgoing.map(nameOf) },
     cordoned: cordoned.map(nameOf),

@@ -4,7 +4,7 @@ import { zoneOf } from '../plan/names.ts'
 import { WRITER_LEASE } from './memory.ts'
 import { DnsMetrics } from './metrics.ts'
 import type { ReconcilerCollaborators } from './reconciler.ts'
-import { DnsOrderError, type Order, type Report } from './reports.ts'
+import { type Answers, DnsOrderError, type Order, type Report } from './reports.ts'
 import { ZoneKeeper, type ZoneOptions } from './zone-keeper.ts'
 
 interface PublicDnsCollaborators extends ReconcilerCollaborators {
@@ -37,7 +37,7 @@ export class PublicDns {
     this.#node = options.node
     this.#with = collaborators
     const metrics = new DnsMetrics(collaborators.metrics, () =>
-      this.writer === this.#node ? this.#zones.map((zone) => zone.status()) : [],
+      this.writer === this.#node ? this.statuses() : [],
     )
     this.#zones = options.zones.map((zone) => new ZoneKeeper(zone, { ...collaborators, metrics }))
   }
@@ -45,6 +45,11 @@ export class PublicDns {
   /** Name of the holder of the lease; null while it is free. */
   get writer(): string | null {
     return this.#with.leases.list().find(({ name }) => name === WRITER_LEASE)?.holder ?? null
+  }
+
+  /** The state of each zone. Only that of the writer counts. */
+  statuses(): readonly Answers['status'][] {
+    return this.#zones.map((zone) => zone.status())
   }
 
   /** Waits for no DNS service. Without zones it does nothing. */

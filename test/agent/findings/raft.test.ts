@@ -1,6 +1,6 @@
 import t from 'tap'
-import { raftProblem } from '../../../agent/findings/rules/raft.ts'
-import type { ConsensusStatus } from '../../../consensus/client.ts'
+import { raftFindings, raftProblem } from '../../../agent/findings/rules/raft.ts'
+import type { ConsensusStatus, RaftPeer } from '../../../consensus/client.ts'
 import { FakeConsensus } from '../http/fake-consensus.ts'
 
 /** The problem of a cluster with the voters a, b, c …, of which only the `answering` ones answer. */
@@ -46,4 +46,15 @@ t.test('what this node is not part of', async (t) => {
   t.match(problem('abc', 'abc', { leader: 'a', role: 'none' }), /no member of the Raft group/)
   t.match(problem('abc', 'abc', { failure: 'disk full' }), /has stopped on this node: disk full/)
   t.match(problem('abc', 'abc', { supersededBy: 'x+1-0' }), /recovered without it as x\+1-0/)
+})
+
+t.test('three hosts are not well while only one votes, unless an operator wants that', async (t) => {
+  const codes = (cordoned: string) => {
+    const peers = [...'abc'].map((id) => ({ id, voter: id === 'a', cordoned: id === cordoned }) as RaftPeer)
+    return raftFindings({ ...new FakeConsensus().status(), peers }, String, () => true).map(
+      ({ code }) => code,
+    )
+  }
+  t.same(codes(''), ['few-voters'])
+  t.same(codes('c'), [])
 })

@@ -165,7 +165,10 @@ export function harness(
         complete: true,
         whenComplete: async () => true,
       },
-      findings: { examine: async () => ({ node: 'n1', findings: [], hidden: [], checks: [] }) },
+      findings: {
+        examine: async () => ({ node: 'n1', findings: [], hidden: [], checks: [] }),
+        subscribe: () => () => {},
+      },
       hosts,
       log: pino({ level: 'silent' }),
       metrics,

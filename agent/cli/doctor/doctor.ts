@@ -1,0 +1,130 @@
+import { existsSync } from 'node:fs'
+import { formatHostPort } from '../../../discovery/host-port.ts'
+import { suggest } from '../../config/suggest.ts'
+import { CATALOGUE, kindOf } from '../../findings/catalogue.ts'
+import { diagnose } from '../../findings/diagnosis.ts'
+import { type Finding, finding, ok, type Summary, skipped } from '../../findings/finding.ts'
+import type { Examination } from '../../findings/findings.ts'
+import { dialable } from '../../findings/probes/addresses.ts'
+import { VERSION } from '../../version.ts'
+import type { ApiClient } from '../api-client.ts'
+import { type ClientOptions, connect, DEFAULT_ADDRESS, namesAgent } from '../client-command.ts'
+import { CliError } from '../errors.ts'
+import type { CliIo } from '../io.ts'
+import { askAgent, isAbsent } from './ask-agent.ts'
+import { type Installation, readInstallation } from './installation.ts'
+import { exitCodeOf, linesOf, rowsOf, verdict } from './lines.ts'
+import { examineSystem } from './system.ts'
+
+/** The flags of `doctor`. */
+export interface DoctorOptions extends ClientOptions {
+  readonly config?: string
+  readonly root?: string
+  readonly installed?: boolean
+  readonly quiet?: boolean
+}
+
+/** Examines the files of this host, and has the agent examine the rest. Without an agent it does what it can by itself. */
+export async function runDoctor(options: DoctorOptions, io: CliIo): Promise<void> {
+  const { root = '', installed = false } = options
+  const file = options.config ?? (io.env.CONSTELLATION_CONFIG || undefined)
+  // An agent that is named may be on another host, or be one of several. The files here then say nothing about it.
+  const isLocal = !namesAgent(options, io) || file !== undefined || installed || root !== ''
+  const host = isLocal ? await readInstallation({ file, root, installed }, io.env) : null
+  const client = await clientFor(host, options, io)
+  const answer = await askAgent(client).catch((error: unknown) => {
+    if (error instanceof CliError) return error
+    throw error
+  })
+  const remote = answer instanceof CliError ? null : answer
+  const results = [
+    ok('binary', `constellation ${VERSION}`),
+    ...(host?.results ?? []),
+    ...(host === null ? [] : await examineSystem(host.node, { root, installed })),
+    ...(answer instanceof CliError
+      ? await withoutAgent(client, answer, host)
+      : [ok('http', `${client.address} answers`)]),
+  ]
+  const examination = merged(results, remote)
+  const rows = rowsOf(examination)
+  io.exitCode = exitCodeOf(examination.findings)
+  if (options.json === true) io.writeJson(rows)
+  else if (options.quiet === true) io.print(rows.filter((row) => 'code' in row).flatMap(linesOf))
+  else io.print([...rows.flatMap(linesOf), verdict(examination.findings)])
+}
+
+/** The agent that was named, or else the one of the configuration. */
+async function clientFor(host: Installation | null, options: DoctorOptions, io: CliIo): Promise<ApiClient> {
+  if (namesAgent(options, io) || !host?.http?.port) return connect(options, io)
+  const usual =
+    options.root === undefined && (options.config === undefined || options.installed === true)
+      ? await connect(options, io)
+      : null
+  // The socket of the service needs no token, so it goes before the port.
+  if (usual !== null && usual.address !== DEFAULT_ADDRESS) return usual
+  const socket = host.config?.socket
+  const httpAddr = socket && existsSync(socket) ? `unix://${socket}` : formatHostPort(dialable(host.http))
+  return connect({ ...options, httpAddr }, io)
+}
+
+async function withoutAgent(
+  client: ApiClient,
+  error: CliError,
+  host: Installation | null,
+): Promise<readonly (Finding | Summary)[]> {
+  const what = isAbsent(error)
+    ? { seen: `no agent answers at ${client.address}` }
+    : {
+        seen: error.message.replace(/; a write .*/, ''),
+        remedy:
+          'Check the address, or run this with sudo. If the agent hangs: `systemctl restart constellation`.',
+      }
+  const down = [
+    finding('agent-down', { node: host?.node ?? null, ...what }),
+    skipped('health', 'members, leader and services are not checked without an agent'),
+  ]
+  if (!host?.config) return down
+  const { examineHost } = await import('./without-agent.ts')
+  const mayRun = !isAbsent(error) && !error.message.includes('no Constellation agent')
+  return [...down, ...(await examineHost(host.config, mayRun))]
+}
+
+function merged(
+  results: readonly (Finding | Summary)[],
+  remote: Examination | null,
+): Omit<Examination, 'node'> {
+  const { findings, hidden } = diagnose([
+    ...(remote?.findings ?? []),
+    ...results.filter((each) => 'code' in each),
+  ])
+  const checks = results.filter((each) => 'status' in each)
+  return {
+    findings,
+    hidden: [...hidden, ...(remote?.hidden ?? [])],
+    checks: [...checks, ...(remote?.checks ?? [])],
+  }
+}
+
+/** Prints the entry of the catalogue. @throws CliError `CLI_USAGE` for an unknown code */
+export function explainCode(code: string, { json }: DoctorOptions, io: CliIo): void {
+  const kind = kindOf(code)
+  if (kind === undefined) {
+    const codes = Object.keys(CATALOGUE).sort()
+    const meant = suggest(code, codes)
+    throw new CliError(
+      'CLI_USAGE',
+      `no finding has the code ${JSON.stringify(code)}; ${meant === null ? `the codes: ${codes.join(', ')}` : `did you mean ${meant}?`}`,
+    )
+  }
+  const { severity, check, meaning, remedy, dependsOn = [] } = kind
+  const causes = dependsOn.length === 0 ? [] : ['', `Hidden by its causes: ${dependsOn.join(', ')}`]
+  if (json === true) io.writeJson({ code, severity, check, meaning, remedy, dependsOn })
+  else
+    io.print([
+      `${code} (${severity === 'fail' ? 'FAIL' : severity}, ${check})`,
+      '',
+      meaning,
+      remedy,
+      ...causes,
+    ])
+}

@@ -1,0 +1,124 @@
+import type { ConsensusClient } from '../../../consensus/client.ts'
+import { hostOf } from '../../../discovery/catalog/node-view.ts'
+import type { Member, Membership } from '../../../discovery/membership/types.ts'
+import { parseHostPort } from '../../config/host-port.ts'
+import type { Config } from '../../config/types.ts'
+import { ok, skipped } from '../../findings/finding.ts'
+import { readAddresses } from '../../findings/probes/addresses.ts'
+import { Dials } from '../../findings/probes/dials.ts'
+import { addressFindings } from '../../findings/rules/addresses.ts'
+import { clockFindings } from '../../findings/rules/host.ts'
+import { memberFindings } from '../../findings/rules/members.ts'
+import { answering, raftFindings } from '../../findings/rules/raft.ts'
+import { reachFindings } from '../../findings/rules/reach.ts'
+import { standingFindings } from '../../findings/rules/standing.ts'
+import type { FindingSource } from '../../findings/source.ts'
+import type { PeerNames } from '../../peer-names/peer-names.ts'
+import type { AgentReadiness } from '../../readiness.ts'
+import type { Facts } from '../facts.ts'
+
+/** The parts that know how this node stands in the cluster. */
+export interface ClusterParts {
+  readonly readiness: AgentReadiness
+  readonly peerNames: PeerNames
+}
+
+/** The members besides this node that count as alive. */
+export function livingOthers(membership: Membership): readonly Member[] {
+  return membership
+    .members()
+    .filter(({ id, status }) => id !== membership.local().id && ['alive', 'suspect'].includes(status))
+}
+
+/** Readiness, members, Raft and clocks. */
+export function clusterSources(
+  node: string,
+  { membership, mesh }: Facts,
+  client: ConsensusClient,
+  { readiness, peerNames }: ClusterParts,
+): readonly FindingSource[] {
+  const nameOf = (id: string) => (membership.get(id) ?? peerNames.get(id))?.name ?? id
+  return [
+    {
+      find: () => standingFindings(node, readiness.standing()),
+      summaries: () => (readiness.ready() ? [ok('ready', `${node} is ready`)] : []),
+      onChange: (listener) => client.onStatus(listener),
+    },
+    {
+      isShared: true,
+      find: () => memberFindings(membership.members(), client.status().peers.length),
+      summaries: () => [ok('members', `${livingOthers(membership).length + 1} alive`)],
+      onChange: (listener) => membership.onChange(listener),
+    },
+    {
+      isShared: true,
+      find: (views) => {
+        const status = client.status()
+        // Only the leader needs a connection to every voter. In a large cluster the others have none.
+        const goesByGossip = status.role === 'client' || (status.leader !== null && status.role !== 'leader')
+        const isAlive = (id: string) => membership.get(id)?.status === 'alive'
+        const reaches = goesByGossip ? isAlive : answering(status, membership)
+        // A node that is cut off keeps its connections, and is slow to call the others failed.
+        const isMute = (id: string) =>
+          status.leader === null && id !== status.id && (!isAlive(id) || views.get(nameOf(id)) === null)
+        return raftFindings(status, nameOf, (id) => reaches(id) && !isMute(id))
+      },
+      summaries: () => {
+        const { leader } = client.status()
+        return leader === null ? [] : [ok('leader', `the leader is ${nameOf(leader)}`)]
+      },
+      onChange: (listener) => mesh.onPeer(listener),
+    },
+    {
+      isShared: true,
+      find: (views) => {
+        const others = [...views].flatMap(([name, view]) =>
+          view === null ? [] : [[name, view.clockAheadMs] as const],
+        )
+        return clockFindings(new Map([[node, 0], ...others]))
+      },
+      summaries: () => [ok('clock', new Date().toISOString().replace(/\.\d+/, ''))],
+    },
+  ]
+}
+
+/** The addresses of this node, and the ways between it and the others. */
+export function meshSources(config: Config, facts: Facts, client: ConsensusClient): readonly FindingSource[] {
+  const { membership, mesh, ring } = facts
+  if (ring.keys().length === 0)
+    return [{ summaries: () => [skipped('mesh', 'without a cluster key the mesh does not listen')] }]
+  const node = config.node.name
+  const dials = new Dials(facts)
+  const hasLeader = () => client.status().leader !== null
+  const needsSeeds = () => !hasLeader() || livingOthers(membership).length === 0
+  return [
+    {
+      probe: async () => {
+        const members = livingOthers(membership).map(({ address }) => hostOf(address))
+        const join = needsSeeds() ? config.cluster.join : []
+        return addressFindings(
+          await readAddresses({
+            node,
+            members,
+            join,
+            listen: config.mesh.listen,
+            advertise: parseHostPort(mesh.advertise),
+          }),
+        )
+      },
+    },
+    {
+      isShared: true,
+      probe: async () =>
+        reachFindings({
+          ...(await dials.gather(needsSeeds())),
+          self: node,
+          clusterName: config.cluster.name,
+          hasLeader: hasLeader(),
+        }),
+      summaries: () => [
+        ok('mesh', `the others dial ${mesh.advertise}; ${mesh.connected().length} connected`),
+      ],
+    },
+  ]
+}

@@ -1,0 +1,45 @@
+import type { DnsServer } from '../../../discovery/dns/server.ts'
+import { formatHostPort } from '../../../discovery/host-port.ts'
+import type { Config } from '../../config/types.ts'
+import { ok } from '../../findings/finding.ts'
+import { readDisk, SyncTimer } from '../../findings/probes/disk.ts'
+import { askResolvers } from '../../findings/probes/resolvers.ts'
+import {
+  type Disk,
+  diskFindings,
+  diskSummary,
+  loadFindings,
+  resolverFindings,
+  slowDiskFindings,
+} from '../../findings/rules/host.ts'
+import type { FindingSource } from '../../findings/source.ts'
+import { VERSION } from '../../version.ts'
+import type { Facts } from '../facts.ts'
+
+/** Processor, disk and resolvers of this host. */
+export function hostSources(config: Config, { membership }: Facts, dns: DnsServer): readonly FindingSource[] {
+  const node = config.node.name
+  const syncTimer = new SyncTimer(config.dataDir)
+  let reading: Promise<Disk> | null = null
+  // Questions to a file system that hangs must not use up the threads of the pool.
+  const disk = (): Promise<Disk> =>
+    (reading ??= readDisk(config).finally(() => {
+      reading = null
+    }))
+  return [
+    {
+      find: () => loadFindings(node, membership.lateMs),
+      summaries: () => [ok('health', `the agent of ${node}, version ${VERSION}, answers in time`)],
+    },
+    {
+      find: async () => diskFindings(node, await disk()),
+      probe: async () => slowDiskFindings(node, await syncTimer.measure()),
+      summaries: async () => [diskSummary(await disk())],
+    },
+    {
+      probe: async () =>
+        dns.isListening ? resolverFindings(node, await askResolvers(node, config.dns.domain, dns)) : [],
+      summaries: () => (dns.isListening ? [ok('dns', `listens on ${formatHostPort(dns.address())}`)] : []),
+    },
+  ]
+}

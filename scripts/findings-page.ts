@@ -1,0 +1,27 @@
+import { CATALOGUE, CHECKS } from '../agent/findings/catalogue.ts'
+import { lasting } from '../agent/findings/words.ts'
+
+const BEGIN = '<!-- codes: the rest is written by scripts/docs.ts -->'
+
+/** The text of docs/findings.md with a section for each code of the catalogue. */
+export function withCodes(text: string): string {
+  const link = (code: string): string => `[${code}](#${code})`
+  const groups = CHECKS.map((check) => Object.entries(CATALOGUE).filter(([, kind]) => kind.check === check))
+  const index = groups.flatMap((kinds, i) =>
+    kinds.length === 0 ? [] : `| \`${CHECKS[i]}\` | ${kinds.map(([code]) => link(code)).join(', ')} |`,
+  )
+  const sections = groups.flat().map(([code, { severity, meaning, remedy, afterMs }]) => {
+    const delay =
+      afterMs === undefined ? '' : ` Subscribers hear of it after ${lasting(afterMs).replace('.0', '')}.`
+    return `### ${code}\n\n\`${severity === 'fail' ? 'FAIL' : severity}\` ${meaning}${delay}\n\n${remedy}\n`
+  })
+  return [
+    `${text.split(BEGIN)[0]}${BEGIN}`,
+    '',
+    '| Check | Codes |',
+    '|---|---|',
+    ...index,
+    '',
+    ...sections,
+  ].join('\n')
+}

@@ -1,0 +1,110 @@
+import { chmodSync, rmSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import t from 'tap'
+import { finding } from '../../../agent/findings/finding.ts'
+import { EXAMINE, examined, installedHost } from './doctor-host.ts'
+import { inProcess } from './run.ts'
+
+type Host = Awaited<ReturnType<typeof installedHost>>
+
+const answering = (answers: Host['answers']) => (host: Host) => Object.assign(host.answers, answers)
+const OLDER = { [EXAMINE]: { status: 404 } }
+const FAULTS: readonly (readonly [line: RegExp, inflict: (host: Host) => unknown])[] = [
+  [/^FAIL +unit .*unit-missing/, ({ root }) => rmSync(join(root, 'etc/systemd'), { recursive: true })],
+  [/^FAIL +config .*yaml:1: .*broken/, ({ configure }) => configure({ broken: 1 })],
+  [/^FAIL +key .*mode 644/, ({ key }) => chmodSync(key, 0o644)],
+  [/^FAIL +key .*mode 660/, ({ key }) => chmodSync(key, 0o660)],
+  [/^FAIL +key .*holds no cluster key/, ({ key }) => writeFileSync(key, '')],
+  [
+    /^FAIL +key .*no such file.*\n.*constellation init/,
+    ({ key, agent }) => agent.close().then(() => rmSync(key)),
+  ],
+  [/^FAIL +http +no agent answers.*\n.*systemctl start/, ({ agent }) => agent.close()],
+  [
+    new RegExp(`^FAIL +http .*\\(pid ${process.pid}\\) listens on port`),
+    answering({ 'GET /readyz': { status: 404 } }),
+  ],
+  [/^warn +health .*older release/, answering(OLDER)],
+  [
+    /^FAIL +health .*not ready: joining/,
+    answering({ ...OLDER, 'GET /readyz': { status: 503, body: 'joining' } }),
+  ],
+  [/^FAIL +health .*403.*\n.*token/, answering({ [EXAMINE]: { status: 403 } })],
+  [
+    /^warn +members +a\S+b\./,
+    answering({ [EXAMINE]: examined(finding('two-hosts', { node: null, seen: 'a\nb' })) }),
+  ],
+  [
+    /^warn +config .*web\.yaml/,
+    ({ root, configure }) => {
+      writeFileSync(join(root, 'web.yaml'), 'name: [')
+      configure({ providers: { files: { directory: root } } })
+    },
+  ],
+]
+
+for (const [i, [line, inflict]] of FAULTS.entries()) {
+  t.test(`fault ${i} is one finding, and only a failure changes the exit code`, async (t) => {
+    const host = await installedHost(t)
+    await inflict(host)
+    const { code, out } = await inProcess('doctor', '--installed', '--quiet', '--root', host.root)
+    t.match(out, line)
+    t.equal(out.split('\n').length, 3, out)
+    t.equal(code, line.source.startsWith('^FAIL') ? 1 : 0)
+  })
+}
+
+t.test('a sound host is well, and a finding takes the place of its check', async (t) => {
+  const { root, answers } = await installedHost(t)
+  t.match(await inProcess('doctor', '--root', root), { code: 0, out: /^(ok .*\n){6}all well\n$/ })
+  const lost = finding('no-quorum', { node: null, seen: 'seen' })
+  answers[EXAMINE] = examined(lost)
+  const rows: { check: string }[] = JSON.parse((await inProcess('doctor', '--root', root, '--json')).out)
+  t.same(
+    rows.filter(({ check }) => check === 'leader'),
+    [{ ...lost, status: 'fail', message: `seen. ${lost.remedy}` }],
+  )
+})
+
+t.test('without an agent it tries the way into the cluster', async (t) => {
+  const { root, agent, configure } = await installedHost(t)
+  await agent.close()
+  configure({
+    cluster: { join: [agent.address] },
+    providers: { docker: { socket: '/nonexistent/docker.sock' } },
+  })
+  const { out } = await inProcess('doctor', '--root', root)
+  t.same(out.match(/\[[a-z-]+\]$/gm), ['[agent-down]', '[docker-missing]', '[nobody-listens]'])
+})
+
+t.test('a code is explained', async (t) => {
+  t.match(await inProcess('doctor', 'port-closed'), {
+    code: 0,
+    out: /^port-closed \(FAIL, mesh\)\n.*firewall/s,
+  })
+  t.match(JSON.parse((await inProcess('doctor', 'mtu', '--json')).out), { code: 'mtu', remedy: /MTU/ })
+  t.match(await inProcess('doctor', 'port-close'), { code: 64, err: /did you mean port-closed\?/ })
+  t.match(await inProcess('doctor', 'constructor'), { code: 64, err: /the codes: / })
+})
+
+t.test('the status of sixty hosts fits one screen, with the failed ones on it', async (t) => {
+  const { agent, answers } = await installedHost(t)
+  const hosts = Array.from({ length: 60 }, (_, i) => ({ name: `n${i}`, status: i < 55 ? 'alive' : 'failed' }))
+  answers[EXAMINE] = examined(
+    ...hosts.slice(55).map(({ name }) => finding('host-failed', { node: name, seen: name })),
+  )
+  answers['GET /api/v1/status'] = { body: '{"cluster":"home","leader":"n1"}' }
+  answers['GET /api/v1/nodes'] = { body: JSON.stringify(hosts) }
+  answers['GET /api/v1/services'] = { body: '[{"name":"web","instances":[{"status":"critical"}]}]' }
+  const { code, out } = await inProcess('status', '--http-addr', agent.address)
+  t.equal(code, 1)
+  t.ok(out.trimEnd().split('\n').length <= 24)
+  t.match(
+    out,
+    /55 of 60 alive.*down: web.*n59 +failed.*and 2 more: constellation doctor\n\nstatus: 5 failed\n$/s,
+  )
+  t.equal(
+    JSON.parse((await inProcess('status', '--json', '--http-addr', agent.address)).out).hosts.length,
+    60,
+  )
+})

@@ -1,0 +1,127 @@
+import { setImmediate as turn } from 'node:timers/promises'
+import { pino } from 'pino'
+import t from 'tap'
+import type { Code } from '../../../agent/findings/catalogue.ts'
+import { type Finding, finding } from '../../../agent/findings/finding.ts'
+import { Findings } from '../../../agent/findings/findings.ts'
+import { PeerViews } from '../../../agent/findings/views.ts'
+import { FakeTimers } from '../../discovery/health/fixtures.ts'
+
+const on = (code: Code, node: string) => finding(code, { node, seen: 'seen' })
+
+/** n1 with one source, and n2, which answers `state.view`. */
+function bench() {
+  const timers = new FakeTimers()
+  const state = {
+    found: [] as Finding[],
+    view: { findings: [], wallMs: 0 } as unknown,
+    version: '1',
+    asked: 0,
+  }
+  const listeners = new Set<() => void>()
+  const ask = async () => {
+    state.asked++
+    return state.view
+  }
+  const views = new PeerViews({
+    reports: { offer: () => {}, ask },
+    others: () => [{ id: 'b', name: 'n2' }],
+    versionOf: () => state.version,
+    unpolledMs: () => null,
+    clock: { now: () => timers.now(), wall: () => 0 },
+  })
+  const findings = new Findings({ node: 'n1' }, { views, timers, log: pino({ level: 'silent' }) })
+  findings.add({
+    find: () => state.found,
+    onChange: (listener) => {
+      listeners.add(listener)
+      return () => listeners.delete(listener)
+    },
+  })
+  const told: string[] = []
+  const subscribe = () =>
+    findings.subscribe((diagnosis) => told.push(diagnosis.findings.map(({ id }) => id).join()))
+  const pass = async (ms: number, change: Partial<typeof state> = {}) => {
+    Object.assign(state, change)
+    for (const listener of listeners) listener()
+    await turn()
+    for (let passed = 0; passed < ms; passed += 100) {
+      timers.advance(100)
+      await turn()
+    }
+    return told.splice(0)
+  }
+  return { findings, state, timers, listeners, subscribe, pass }
+}
+
+t.test('a finding is told once it has lasted, and its effects wait for it', async (t) => {
+  const { subscribe, pass } = bench()
+  subscribe()
+  t.same(
+    await pass(0, { found: [on('no-leader', 'n1')] }),
+    ['no-leader:n1'],
+    'what is wrong already is told at once',
+  )
+  t.same(await pass(200, { found: [] }), [''])
+  t.same(await pass(4000, { found: [on('no-leader', 'n1')] }), [], 'an election is no news')
+  t.same(await pass(4000, { found: [on('docker-missing', 'n1'), on('check-failing', 'n1')] }), [])
+  t.same(await pass(60_000), ['docker-missing:n1'])
+})
+
+t.test('what was told does not seem to end while its cause is new', async (t) => {
+  const { subscribe, pass } = bench()
+  subscribe()
+  await pass(0, { found: [on('check-failing', 'n1')] })
+  t.same(await pass(6000, { found: [on('docker-missing', 'n1'), on('check-failing', 'n1')] }), [
+    'docker-missing:n1',
+  ])
+})
+
+t.test('another node is asked when its services change, and one that hangs delays nothing', async (t) => {
+  const { subscribe, pass } = bench()
+  subscribe()
+  await pass(0)
+  t.same(await pass(500, { version: '2', view: { findings: [on('container-label', 'n2')], wallMs: 0 } }), [
+    'container-label:n2',
+  ])
+  t.same(await pass(500, { version: '3', view: null }), [], 'a lost answer ends nothing')
+  t.same(await pass(300, { version: '4', view: new Promise(() => {}), found: [on('mtu', 'n1')] }), [
+    'mtu:n1,container-label:n2',
+  ])
+})
+
+t.test('without a subscriber nothing runs', async (t) => {
+  const { subscribe, pass, state, timers, listeners } = bench()
+  const stop = subscribe()
+  await pass(1000)
+  stop()
+  await pass(0)
+  t.same([timers.pending(), listeners.size, state.asked], [[], 0, 1])
+  subscribe()
+  t.same(await pass(0), [''])
+})
+
+t.test('the view of another node may be missing, garbled or of a later release', async (t) => {
+  const { findings, state } = bench()
+  state.view = { findings: [null, { id: 1 }, { ...on('mtu', 'n2'), code: 'constructor' }], wallMs: 0 }
+  t.same(
+    (await findings.examine({ probe: false })).findings.map(({ code, toldBy }) => [code, toldBy]),
+    [['constructor', 'n2']],
+  )
+  state.view = 'nonsense'
+  t.match((await findings.examine({ probe: false })).checks, [{ status: 'skip', message: /no view from n2/ }])
+})
+
+t.test('callers share a probe, and one that hangs is a finding beside the others', async (t) => {
+  const { findings, pass } = bench()
+  let probes = 0
+  findings.add({ probe: () => new Promise(() => probes++) })
+  const both = Promise.all([findings.examine({ probe: true }), findings.examine({ probe: true })])
+  await pass(20_000, { found: [on('mtu', 'n1')] })
+  for (const each of await both)
+    t.same(
+      each.findings.map(({ code }) => code),
+      ['mtu', 'not-examined'],
+    )
+  t.equal(probes, 1)
+})
