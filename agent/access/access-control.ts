@@ -160,7 +160,7 @@ export class AccessControl implements Callers {
 
   #judge(): Standing {
     const { basis, directory } = this.#copy
-    if (directory.onSince('access') !== null || this.#options.isRequired || basis === 'damaged') {
+    if (directory.onSince('access') !== null || this.#options.isRequired || basis === 'unusable') {
       // A new node that is half-way through the log would accept tokens that were revoked later.
       return basis === 'leader' || basis === 'file' ? 'on' : 'behind'
     }

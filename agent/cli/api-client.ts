@@ -6,6 +6,7 @@ import { type ClientTls, tlsAdvice } from './client-tls.ts'
 import { CliError } from './errors.ts'
 
 const BODY_BYTES_MAX = 64 * 1024 * 1024
+const FILTERED_HEADER = 'x-consul-results-filtered-by-acls'
 /** What to do about a refusal for lack of a token. */
 export const TOKEN_HINT = 'give a token with --token-file or CONSTELLATION_HTTP_TOKEN'
 
@@ -47,7 +48,7 @@ export class ApiClient {
   readonly address: string
   /** The secret of the token that every request carries. */
   secret: string | null = null
-  /** Called when the agent says that it left something out of a list. */
+  /** Called when the agent may have left something out of a list. */
   onFiltered: (() => void) | null = null
 
   /**
@@ -85,8 +86,12 @@ export class ApiClient {
       const indexText = typeof header === 'string' ? header : ''
       const index = Number(indexText)
       const status = incoming.statusCode ?? 0
-      if (incoming.headers['x-consul-results-filtered-by-acls'] === 'true') this.onFiltered?.()
       const deniesByDefault = incoming.headers['x-consul-default-acl-policy'] === 'deny'
+      const isAnonymous = deniesByDefault && this.secret === null && !this.address.startsWith('unix:')
+      // The agent does not tell anonymous callers what it left out, so an empty list is all there is to go by.
+      const isEmpty =
+        indexText !== '' && body.length <= 2 && (status === 404 || /^(\[\]|\{\})$/.test(String(body)))
+      if (FILTERED_HEADER in incoming.headers || (isAnonymous && isEmpty)) this.onFiltered?.()
       return { status, body, deniesByDefault, index: Number.isSafeInteger(index) ? index : 0, indexText }
     } catch (error) {
       throw this.#explain(error as Error, timeoutMs, signal)

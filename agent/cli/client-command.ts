@@ -46,7 +46,9 @@ export async function connect(options: ClientOptions, io: CliIo): Promise<ApiCli
   const api = await clientFor(options, io)
   if (options.isWithoutToken !== true) api.secret = await findSecret(options.tokenFile, io)
   api.onFiltered = () => {
-    io.note('warning: what this token may not read is left out')
+    io.note(
+      `warning: what you may not read ${api.secret === null ? 'without a' : 'with this'} token is left out`,
+    )
     api.onFiltered = null
   }
   return api

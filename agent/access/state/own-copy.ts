@@ -12,11 +12,11 @@ import { KeptFile } from '../../../discovery/kept-file.ts'
 import { Directory } from './directory.ts'
 import { type Entry, isLike } from './records.ts'
 
-const FILE_EXAMPLE: readonly Entry[] = [{ key: '', text: '', createIndex: 0, modifyIndex: 0 }]
+const FILE_EXAMPLE = { clusterId: '', entries: [{ key: '', text: '', createIndex: 0, modifyIndex: 0 }] }
 const SAVE_THROTTLE_MS = 100
 
 interface CopyCollaborators {
-  readonly client: Pick<ConsensusClient, 'read' | 'watch'>
+  readonly client: Pick<ConsensusClient, 'read' | 'watch' | 'status'>
   readonly log: Logger
   readonly onChange: () => void
 }
@@ -28,7 +28,7 @@ interface CopyCollaborators {
 export class OwnCopy {
   directory = new Directory([])
   /** `leader`: it has been current once in this run. Until then: what became of the file of the last run. */
-  basis: 'nothing' | 'damaged' | 'file' | 'leader' = 'nothing'
+  basis: 'nothing' | 'unusable' | 'file' | 'leader' = 'nothing'
   /** The log index up to which it has every change. */
   seenIndex = 0
   readonly #with: CopyCollaborators
@@ -88,13 +88,14 @@ export class OwnCopy {
       return { key, text: Buffer.from(value).toString(), createIndex, modifyIndex }
     })
     this.directory = new Directory(entries, before)
-    const isUsed = entries.length + before.entries.size > 0 || basis === 'damaged'
+    const isUsed = entries.length + before.entries.size > 0 || basis === 'unusable'
     if (isUsed && (this.basis === 'leader' || this.basis === 'file')) this.#save(entries, before)
     this.#with.onChange()
   }
 
   #save(entries: readonly Entry[], before: Directory): void {
-    this.#file.save(() => JSON.stringify(entries))
+    const { clusterId } = this.#with.client.status()
+    this.#file.save(() => JSON.stringify({ clusterId, entries }))
     if (before.onSince('access') === this.directory.onSince('access')) return
     this.#file.flush().catch(() => {
       // The file logs the failure and tries again.
@@ -104,16 +105,18 @@ export class OwnCopy {
   async #load(): Promise<void> {
     const { path } = this.#file
     try {
-      const entries = JSON.parse(await readFile(path, 'utf8')) as readonly Entry[]
-      if (!isLike(FILE_EXAMPLE, entries)) throw new Error('it holds no list of keys')
-      this.directory = new Directory(entries)
+      const kept = JSON.parse(await readFile(path, 'utf8')) as typeof FILE_EXAMPLE
+      if (!isLike(FILE_EXAMPLE, kept)) throw new Error('it holds no list of keys')
+      if (kept.clusterId !== this.#with.client.status().clusterId)
+        throw new Error('it is from another cluster')
+      this.directory = new Directory(kept.entries)
       this.basis = 'file'
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code === 'ENOENT') return
-      this.basis = 'damaged'
+      this.basis = 'unusable'
       this.#with.log.warn(
         { err: error },
-        `cannot read ${path}: requests are refused until a leader is reached`,
+        `cannot use ${path}: requests are refused until a leader is reached`,
       )
     }
   }

@@ -55,6 +55,7 @@ export function addSettingsRoutes(routes: RouteTable, context: HttpContext): voi
     method: 'GET',
     url: '/api/v1/config',
     permission: 'agent:read',
+    resource: 'own-node',
     tag: 'api',
     summary: 'Every setting of this node, and where its value comes from.',
     responses: {

@@ -41,6 +41,7 @@ export function addTlsRoutes(routes: RouteTable, { https }: HttpContext): void {
     method: 'GET',
     url: '/api/v1/tls',
     permission: 'agent:read',
+    resource: 'own-node',
     tag: 'api',
     summary: 'The certificate that this node serves.',
     responses: { 200: { description: 'OK', json: TlsSchema }, ...FAILURES },

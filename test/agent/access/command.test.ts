@@ -40,6 +40,7 @@ t.test('from an open cluster to a closed one and back', async (t) => {
     { code: 1, out: /^$/, err: 'CONSTELLATION_HTTP_TOKEN' },
     'no empty backup for lack of a token',
   )
+  t.match(await run('kv list'), { err: 'without a token is left out' })
   await run('kv put other 1', operator)
   t.match(await run(`kv export --token-file ${file}`), { code: 0, out: 'app/a', err: 'left out' })
   t.match(await run(`access whoami --token-file ${file}`, operator), { out: /Roles: +apps\nExpires:/ })

@@ -3,6 +3,7 @@ import { Socket } from 'node:net'
 import { join } from 'node:path'
 import t from 'tap'
 import { TestCluster } from '../../consensus/cluster.ts'
+import { FakeConsensus } from '../http/fake-consensus.ts'
 import { clientOf, closedServer, openServer, rules } from './fixtures.ts'
 
 const cluster = new TestCluster()
@@ -40,7 +41,9 @@ t.test('a node that restarts without state or leader decides as before', async (
   const [kept, revoked] = [await grant(rules('agent n1 read')), await grant(rules('agent n1 read'))]
   await revoked.revoke()
   await access.stop()
-  const { app } = await openServer(t, { consensus }, { dataDir })
+  const restarted = Object.assign(new FakeConsensus(), { leader: null, read: consensus.read.bind(consensus) })
+  const { app } = await openServer(t, { consensus: restarted }, { dataDir })
+  const standing = async () => (await openServer(t, { consensus: restarted }, { dataDir })).access.standing
   for (const [secret, status] of [
     [kept.secret, 200],
     [revoked.secret, 403],
@@ -48,7 +51,10 @@ t.test('a node that restarts without state or leader decides as before', async (
   ] as const) {
     t.equal((await clientOf(app, secret)('GET /v1/agent/self')).statusCode, status)
   }
+  restarted.extra = { clusterId: 'another' }
+  t.equal(await standing(), 'behind', 'the tokens of one cluster do not open the next')
+  restarted.extra = {}
   writeFileSync(join(dataDir, 'access.json'), '[{"key"')
-  t.equal((await openServer(t, { consensus }, { dataDir })).access.standing, 'behind')
+  t.equal(await standing(), 'behind')
   t.equal((await openServer(t, {}, { dataDir })).access.standing, 'off', 'a leader mends a damaged copy')
 })
