@@ -3,6 +3,10 @@ import { closeSync, openSync, readFileSync } from 'node:fs'
 import type { LeaseRow, NodeRow, Status } from './cluster.ts'
 import { type Answer, type Ask, ask, askJson } from './http.ts'
 
+const ANSWER_MS = 2000
+/** An agent that hears no member holds requests for 3 s, because access control may be on. */
+const FIRST_ANSWER_MS = ANSWER_MS + 3000
+
 /** How to run one agent. */
 export interface AgentSettings {
   readonly name: string
@@ -38,6 +42,8 @@ interface LogLine {
 export class AgentProcess {
   readonly #settings: AgentSettings
   #child: ChildProcess | null = null
+  /** How long a question about its state may take. Only the first answer of a run may be late. */
+  #quickMs = FIRST_ANSWER_MS
   #exited: Promise<Ended> = Promise.resolve({ code: null, signal: null })
 
   constructor(settings: AgentSettings) {
@@ -109,6 +115,7 @@ export class AgentProcess {
     closeSync(log)
     child.stdin?.on('error', () => {})
     this.#child = child
+    this.#quickMs = FIRST_ANSWER_MS
     this.#exited = new Promise((resolve) => {
       const end = (ended: Ended): void => {
         if (this.#child === child) this.#child = null
@@ -141,20 +148,22 @@ export class AgentProcess {
     return ask(this.ports.http, path, { host: this.host, ...options })
   }
 
-  json<T>(path: string, options?: Ask): Promise<T> {
-    return askJson<T>(this.ports.http, path, { host: this.host, ...options })
+  async json<T>(path: string, options?: Ask): Promise<T> {
+    const answer = await askJson<T>(this.ports.http, path, { host: this.host, ...options })
+    this.#quickMs = ANSWER_MS
+    return answer
   }
 
   status(): Promise<Status> {
-    return this.json('/api/v1/status', { timeoutMs: 2000 })
+    return this.json('/api/v1/status', { timeoutMs: this.#quickMs })
   }
 
   nodes(): Promise<readonly NodeRow[]> {
-    return this.json('/api/v1/nodes', { timeoutMs: 2000 })
+    return this.json('/api/v1/nodes', { timeoutMs: this.#quickMs })
   }
 
   leases(): Promise<readonly LeaseRow[]> {
-    return this.json('/api/v1/leases', { timeoutMs: 2000 })
+    return this.json('/api/v1/leases', { timeoutMs: this.#quickMs })
   }
 
   /** Writes a key: true if the agent said so. */
