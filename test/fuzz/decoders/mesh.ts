@@ -2,6 +2,8 @@ import { isDeepStrictEqual } from 'node:util'
 import { checkAnswer, type FollowAnswer } from '../../../consensus/feed/feed-messages.ts'
 import { CodecError, decodeRecord, encodeRecord } from '../../../consensus/state/codec.ts'
 import { DamagedEntryError, encodeEntry } from '../../../consensus/storage/entry-codec.ts'
+import { PeerWire } from '../../../consensus/transport/peer-wire.ts'
+import { clusterTag, encodeShort } from '../../../consensus/transport/short-form.ts'
 import {
   decodeMessage as decodeConsensus,
   encodeMessage as encodeConsensus,
@@ -141,6 +143,7 @@ const APPEND = message({
   entries: entriesOf([6, 7], 4),
 })
 const CONSENSUS = [
+  encodeShort(clusterTag('home'), APPEND),
   encodeConsensus('home', APPEND),
   encodeConsensus('home', message({ type: 'vote', from: 'a', to: 'b', term: 2 ** 53 - 1, transfer: true })),
   encodeConsensus('home', {
@@ -267,7 +270,7 @@ export const MESH_PROPERTIES: readonly NamedProperty[] = [
     name: 'consensus: a message is refused as such, or is one that could have been sent',
     property: fc.property(hostile(CONSENSUS, 'bytes'), (bytes) => {
       const read = attempt(
-        () => decodeConsensus(bytes),
+        () => new PeerWire('b').decode('home', 'a', bytes),
         (error) => error instanceof WireError || error instanceof DamagedEntryError,
       )
       if (read === undefined) return true
