@@ -24,9 +24,8 @@ export function completionCommand(io: CliIo): Command {
 /** The hidden command that the completion scripts run at each Tab. */
 export function completeCommand(io: CliIo, program: Command): Command {
   return new Command('__complete').action(async () => {
-    const { text } = await import('node:stream/consumers')
     const { answerShell } = await import('../completion/answer.ts')
-    const lines = await answerShell(program, await text(io.stdin), io)
+    const lines = await answerShell(program, Buffer.concat(await io.stdin.toArray()).toString(), io)
     io.write(`${lines.join('\n')}\n`)
   })
 }

@@ -1,5 +1,6 @@
 import type { Command } from 'commander'
 import { type ClientOptions, clientCommand, connect, printBody, record } from '../client-command.ts'
+import { CliError } from '../errors.ts'
 import type { CliIo } from '../io.ts'
 
 const EXIT_CONFIG = 78
@@ -25,6 +26,12 @@ async function reload(io: CliIo, options: ClientOptions): Promise<void> {
     io.note([...String(message).split('\n'), 'constellation: not reloaded; the agent runs on as before'])
     io.exitCode = EXIT_CONFIG
     return
+  }
+  if (response.status === 404) {
+    throw new CliError(
+      'CLI_FAILED',
+      `the agent at ${api.address} runs an older release; use \`systemctl reload constellation\``,
+    )
   }
   if (response.status !== 200) throw api.refusal(response)
   const { changed, needsRestart, problems } = api.parse(response.body) as Reloaded

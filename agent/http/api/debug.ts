@@ -57,10 +57,6 @@ export function addDebugRoutes(routes: RouteTable, context: HttpContext): void {
 
 function whyMissing(error: unknown): { readonly missing: string } {
   if (!(error instanceof MeshError)) throw error
-  return {
-    missing:
-      error.code === 'MSH_REMOTE'
-        ? `it may run an older release (${error.message})`
-        : `it cannot be reached (${error.message})`,
-  }
+  const isOlder = /could not negotiate|no such report/.test(error.message)
+  return { missing: isOlder ? 'it runs an older release' : `it gave no answer (${error.message})` }
 }

@@ -17,6 +17,7 @@ export function addReloadRoute(routes: RouteTable, { operations, files }: HttpCo
     method: 'PUT',
     url: '/api/v1/reload',
     permission: 'agent:write',
+    resource: 'own-node',
     tag: 'api',
     summary: 'Read the configuration and the service files again.',
     responses: {

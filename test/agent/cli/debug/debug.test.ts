@@ -7,7 +7,7 @@ import { join } from 'node:path'
 import t from 'tap'
 import { until } from '../../../until.ts'
 import { type LocalNode, localCluster } from '../../local-cluster.ts'
-import { startConstellation } from '../run.ts'
+import { runInProcess, startConstellation } from '../run.ts'
 
 /** The files of an archive whose paths match, as tar reads them. */
 function read(archive: string, pattern: string): string {
@@ -56,8 +56,15 @@ t.test('a report of two nodes', { timeout: 90_000 }, async (t) => {
     return leases[0].session && leases
   })
   await n1.run('kv', 'get', 'app/password')
+  const { secret: token } = await until(async () => {
+    const answer = await fetch(`http://${n1.address}/api/v1/access/enable`, { method: 'PUT' })
+    return answer.ok && ((await answer.json()) as { secret: string })
+  })
+  const debug = (...args: string[]) =>
+    runInProcess(['debug', ...args], { env: { ...n1.env, CONSTELLATION_HTTP_TOKEN: token } })
   const file = join(folder, 'all.tar.gz')
-  const { code, out } = await n1.run('debug', '--interval', '0s', '-o', file)
+  t.equal((await fetch(`http://${n1.address}/api/v1/nodes/n2/debug/log?token=PLANTED-token`)).status, 403)
+  const { code, out } = await debug('--interval', '0s', '-o', file)
   t.equal(code, 0)
   t.notMatch(out, 'missing')
   t.ok(out.startsWith(read(file, 'contents.txt')), 'it says what is inside')
@@ -72,7 +79,7 @@ t.test('a report of two nodes', { timeout: 90_000 }, async (t) => {
   t.has(JSON.parse(read(file, 'n2/services.json')), [{ name: 'web' }])
   const lines = read(file, '*').split('\n')
   const clusterKey = readFileSync(join(folder, 'cluster.key'), 'utf8')
-  for (const secret of ['PLANTED', btoa('PLANTE'), clusterKey, session, process.env.PATH]) {
+  for (const secret of ['PLANTED', btoa('PLANTE'), clusterKey, token, session, process.env.PATH]) {
     t.strictSame(
       lines.filter((line) => line.includes(secret)),
       [],
@@ -83,7 +90,7 @@ t.test('a report of two nodes', { timeout: 90_000 }, async (t) => {
 
   await n2.stop()
   const rest = join(folder, 'rest.tar.gz')
-  t.match(await n1.run('debug', '--interval', '0s', '-o', rest), { code: 0, out: /^missing from n2: /m })
+  t.match(await debug('--interval', '0s', '-o', rest), { code: 0, out: /^missing from n2: /m })
   t.match(read(rest, 'keys.tsv'), 'app/password', 'without a quorum too')
 })
 
