@@ -106,6 +106,12 @@ export class RebootTurns {
     return this.state(order.ignored, order.ticket)
   }
 
+  /** What this node still waits for although its turn has run out. Needs no leader. */
+  async overdue(): Promise<readonly string[]> {
+    const { absence, holdsTurn } = await this.#read('stale')
+    return absence?.phase === 'returning' && !holdsTurn ? this.#toReturn(absence) : []
+  }
+
   async #begin(keys: TurnKeys, { ticket, timeoutMs, ignored }: TurnOrder): Promise<void> {
     if ((await this.#waitingFor(keys, null, ignored)).length > 0) return
     if (!(await this.#write(keys.hold(timeoutMs)))) return

@@ -1,5 +1,7 @@
 import type { Logger } from 'pino'
 import type { Config } from '../config/types.ts'
+import { finding } from '../findings/finding.ts'
+import type { FindingSource } from '../findings/source.ts'
 import type { PeerNames } from '../peer-names/peer-names.ts'
 import type { AgentReadiness } from '../readiness.ts'
 import { bootIdOf } from '../reboot/boot-id.ts'
@@ -36,4 +38,15 @@ export function composeTurns(
   })
   const pauseMs = PROXY_PAUSE_MS + (config.publicDns?.ttlSeconds ?? 0) * 1000
   return new RebootTurns({ bootId: bootIdOf(process.env), pauseMs }, { client, membership, conditions, log })
+}
+
+/** Tells of a turn that this node could not finish. After a timer has begun it, nobody else would. */
+export function turnFindings({ node: { name } }: Config, turns: RebootTurns): FindingSource {
+  return {
+    async find() {
+      const reasons = await turns.overdue()
+      const seen = `${name} stays drained after its turn to reboot: ${reasons.join('; ')}`
+      return reasons.length === 0 ? [] : [finding('reboot-unfinished', { node: name, seen })]
+    },
+  }
 }

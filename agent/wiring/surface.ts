@@ -36,7 +36,7 @@ import { joinThrough } from './join.ts'
 import { composeKeyring } from './keyring.ts'
 import { composeProtection, type Protection, protectionFindings } from './protection.ts'
 import { composePublicDns, type PublicDnsParts } from './public-dns.ts'
-import { composeTurns } from './reboot.ts'
+import { composeTurns, turnFindings } from './reboot.ts'
 import { allLeases } from './run-once-leases.ts'
 import { addSettingFindings, composeSettings } from './settings.ts'
 
@@ -147,6 +147,7 @@ export function composeSurface(
   }
   const turns = composeTurns(config, facts, decisions, parts, logger('reboot'))
   const shown = { ...parts, turns, findings: composeFindings(config, facts, decisions, parts, collaborators) }
+  shown.findings.add(turnFindings(config, turns))
   shown.findings.add(protectionFindings(config, parts.protection))
   addSettingFindings(shown.findings, collaborators.settings, facts)
   return { ...shown, http: composeHttp(config, facts, decisions, shown, collaborators) }

@@ -154,6 +154,7 @@ const SCENARIOS: Record<string, (t: Test, nodes: Record<'n1' | 'n2' | 'n3', Loca
     t.match(await reboot(n3, 'true', '--reboots'), { code: 0, err: /rebooting: / })
     await n3.stop()
     await n3.start({ boots: false })
+    await until(async () => (await stateOf(n3)).holder === 'n3')
     t.match(await reboot(n3, 'true', '--wait', '1s'), { code: 75, err: /not run: n3 has the turn/ })
     t.has(await stateOf(n3), { phase: 'running' })
     await n3.stop()
@@ -179,6 +180,9 @@ const SCENARIOS: Record<string, (t: Test, nodes: Record<'n1' | 'n2' | 'n3', Loca
     command.end()
     t.match(await run, { code: 1, err: /web does not pass yet; n3 stays drained/ })
     await until(async () => (await stateOf(n1)).waitingFor.join().includes('n3 is not back in service'))
+    await until(async () =>
+      (await (await fetch(`http://${n3.address}/api/v1/findings`)).text()).includes('reboot-unfinished:n3'),
+    )
     await n1.run('uncordon', 'n3')
     await until(async () => (await stateOf(n3)).phase === null)
   },
