@@ -1,19 +1,20 @@
 // Prints where three agents spend their CPU time under load, and what an empty server costs. Needs wrk and perf.
 import { execFile, spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { rmSync } from 'node:fs'
+import { readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { createServer as httpServer } from 'node:http'
 import { type AddressInfo, type Server, createServer as tcpServer } from 'node:net'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { table } from './report/figures.ts'
-import { type Call, consulApi, keyOf, TXN_OPERATIONS } from './stores/apis.ts'
+import { consulApi, keyOf, TXN_OPERATIONS } from './stores/apis.ts'
 import { Cluster } from './stores/cluster.ts'
 import { wrk } from './stores/generators.ts'
 import { ours } from './stores/programs.ts'
-import { puts } from './stores/sides.ts'
+import { gets, puts } from './stores/sides.ts'
 
 const HERTZ = 1000
+const CODE_ALIGNMENT = 32
 const SECONDS = 4
 /** V8 optimises code by how often it ran, so a slow machine needs longer. */
 const WARM_UP = { writes: 80_000, roundsMax: 12 }
@@ -21,8 +22,8 @@ const WARM_UP = { writes: 80_000, roundsMax: 12 }
 /** A sample counts for the innermost function of its stack that one of these names. */
 const PARTS: Readonly<Record<string, RegExp>> = {
   'kernel, for the main thread': /do_syscall|el0_svc/,
-  "Node's HTTP server": /node:_http|llhttp/,
-  fastify: /node_modules\/(fastify|find-my-way)/,
+  "Node's sockets": /node:net|stream_base_commons/,
+  "Node's HTTP server, fastify": /node:_http|llhttp|node_modules\/(fastify|find-my-way)/,
   '`agent/http`': /agent\/http/,
   'encoding of commands': /state\/codec/,
   'state machine': /consensus\/state\/(?!slab)/,
@@ -41,8 +42,27 @@ function partOf(sample: string): string {
   return REST
 }
 
+/** V8 gives the place of dead code to other code and lists both, and perf may take either name. This keeps the later one. */
+function forgetDeadCode(pid: number): void {
+  const file = `/tmp/perf-${pid}.map`
+  const taken = new Set<number>()
+  const isAlive = (line: string): boolean => {
+    const [start = 0, size = 0] = line.split(' ', 2).map((hex) => Number.parseInt(hex, 16))
+    const blocks = Array.from(
+      { length: Math.ceil(size / CODE_ALIGNMENT) },
+      (_, i) => Math.floor(start / CODE_ALIGNMENT) + i,
+    )
+    const isFree = !blocks.some((block) => taken.has(block))
+    for (const block of blocks) taken.add(block)
+    return isFree
+  }
+  const lines = readFileSync(file, 'utf8').replaceAll('\0', '').trim().split('\n')
+  writeFileSync(file, `${lines.reverse().filter(isAlive).reverse().join('\n')}\n`)
+}
+
 /** One column: the share of each part in percent, and µs for each answer. */
 async function shares(file: string, pid: number, answered: number): Promise<string[]> {
+  forgetDeadCode(pid)
   const args = ['script', '-i', file, '--pid', `${pid}`, '-F', 'comm,ip,sym', '--no-inline']
   const { stdout } = await promisify(execFile)('perf', args, { maxBuffer: 1 << 28 })
   const parts = stdout.trim().split('\n\n').map(partOf)
@@ -56,7 +76,7 @@ async function floor(server: Server, folder: string): Promise<string> {
   await once(server.listen(0, '127.0.0.1'), 'listening')
   const load = {
     port: (server.address() as AddressInfo).port,
-    calls: reads(true),
+    calls: gets(true)(consulApi),
     clients: 64,
     seconds: 2,
     folder,
@@ -69,17 +89,13 @@ async function floor(server: Server, folder: string): Promise<string> {
   return ((user + system) / answered).toFixed(0)
 }
 
-function reads(stale: boolean): Call[] {
-  return Array.from({ length: 1000 }, (_, i) => consulApi.get(keyOf(i), stale))
-}
-
 const writes = puts()(consulApi)
 const keys = Array.from({ length: TXN_OPERATIONS }, (_, i) => keyOf(i))
 const works = [
   { title: 'write', calls: writes, clients: 64, roles: ['leader', 'follower'] },
   { title: 'write, 1 client', calls: writes, clients: 1, roles: ['leader'] },
-  { title: 'read', calls: reads(false), clients: 64, roles: ['leader'] },
-  { title: 'stale read', calls: reads(true), clients: 64, roles: ['leader'] },
+  { title: 'read', calls: gets(false)(consulApi), clients: 64, roles: ['leader'] },
+  { title: 'stale read', calls: gets(true)(consulApi), clients: 64, roles: ['leader'] },
   {
     title: 'txn',
     calls: Array.from({ length: 64 }, () => consulApi.txn(keys)),
@@ -90,7 +106,13 @@ const works = [
 
 // From source, because the executable has no file names. Code that is flushed would leave its name to other code.
 const source = ours(join(import.meta.dirname, '../../agent/main.ts'))
-const flags = ['--perf-basic-prof', '--no-flush-bytecode', '--no-logfile-per-isolate', '--logfile=/dev/null']
+const flags = [
+  '--perf-basic-prof',
+  '--no-flush-bytecode',
+  '--max-semi-space-size=8',
+  '--no-logfile-per-isolate',
+  '--logfile=/dev/null',
+]
 await using cluster = new Cluster({
   ...source,
   command: (...args) => [process.execPath, ...flags, ...source.command(...args)],

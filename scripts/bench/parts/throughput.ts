@@ -10,7 +10,7 @@ import {
   table,
 } from '../report/figures.ts'
 import { type Api, fill, keyOf, TXN_OPERATIONS } from '../stores/apis.ts'
-import { foundSides, puts, type Turn, turn, type Work } from '../stores/sides.ts'
+import { foundSides, gets, puts, type Turn, turn, type Work, withHeader } from '../stores/sides.ts'
 
 const KEYS = 1000
 const NEEDS: Part['needs'] = ['etcd', 'wrk', 'h2load']
@@ -43,11 +43,14 @@ async function measure(options: Options, cases: readonly Case[]): Promise<readon
     await fill((await cluster.roles()).leader.port, api, 0, KEYS)
   const compared: Comparison[] = []
   const details: (string | number)[][] = []
-  const warm = new Set<string>()
+  let last: Case | undefined
   for (const work of cases) {
-    if (!warm.has(work.role))
-      for (const side of sides) await turn(side, { ...work, clients: 16 }, options.warmUp)
-    warm.add(work.role)
+    if (work.role !== last?.role || work.calls !== last.calls) {
+      // Only our side compiles its code while it runs.
+      for (const side of sides)
+        await turn(side, { ...work, clients: 16 }, side === sides[0] ? options.warmUp : 1)
+    }
+    last = work
     const results = await alternate(sides, options.rounds, (side) => turn(side, work, options.seconds))
     const [own = [], gateway = [], gRPC = []] = results
     const pair: Pair = (key, through) => [medianOf(own, key), medianOf({ gateway, gRPC }[through], key)]
@@ -98,6 +101,16 @@ function grid(
   )
 }
 
+/** The case of a client that does not get the lean path, for an unknown header or for other requests on its connection. */
+function general(options: Options, prefix: string, calls: Work['calls']): Case[] {
+  const only = {
+    ...options,
+    roles: options.roles.slice(0, 1),
+    clients: options.clients.filter((count) => count === 64),
+  }
+  return grid(only, `general path, ${prefix}`, withHeader(calls, 'X-Other: 1'), () => undefined)
+}
+
 const WRITE_AIMS: Readonly<Record<number, Aim>> = { 64: ['ratio', '≥', 3], 256: ['ratio', '≥', 4] }
 
 /** Durable writes of single keys. */
@@ -105,14 +118,10 @@ export const writes: Part = {
   needs: NEEDS,
   uses: USES,
   run: (options) =>
-    measure(
-      options,
-      grid(options, '', puts(), (clients) => WRITE_AIMS[clients]),
-    ),
-}
-
-function gets(stale: boolean): Work['calls'] {
-  return (api) => Array.from({ length: KEYS }, (_, i) => api.get(keyOf(i), stale))
+    measure(options, [
+      ...grid(options, '', puts(), (clients) => WRITE_AIMS[clients]),
+      ...general(options, '', puts()),
+    ]),
 }
 
 /** Linearizable and stale reads of single keys. */
@@ -123,6 +132,7 @@ export const reads: Part = {
     measure(options, [
       ...grid(options, 'linearizable, ', gets(false), () => ['ratio', '≥', 4]),
       ...grid(options, 'stale, ', gets(true), () => ['ratio', '≥', 6]),
+      ...general(options, 'linearizable, ', gets(false)),
     ]),
 }
 

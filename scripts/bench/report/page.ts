@@ -7,7 +7,8 @@ section of it; \`--help\` lists the options. It needs Linux and Debian's \`etcd-
 **Method.** Each store has three nodes on loopback with default settings, and its data in \`TMPDIR\`. The nodes and the load share
 the cores, so a rate says what these cores pay for, and CPU time per request is the steadier figure. The sides take turns, each
 round begins with another side, and the cluster that waits is idle. A figure is the median of the rounds. A ratio is our figure
-divided by the peer's. Values have 100 random bytes unless a table says otherwise.
+divided by the peer's. Values have 100 random bytes unless a table says otherwise. Requests for one key take our
+[lean path](performance.md#the-lean-path) unless a row says "general path".
 
 | | constellation | etcd, gateway | etcd, gRPC |
 |---|---|---|---|

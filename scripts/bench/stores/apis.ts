@@ -6,6 +6,8 @@ export interface Call {
   readonly method: 'GET' | 'PUT' | 'POST'
   readonly path: string
   readonly body: Buffer
+  /** One more line for `wrk` to send. */
+  readonly header?: string
 }
 
 /** The same operations in the words of one interface. */
@@ -74,10 +76,11 @@ export const grpcApi: Api = {
 }
 
 /** The bytes of a call in HTTP/1.1. */
-export function wire(port: number, { method, path, body }: Call): Buffer {
+export function wire(port: number, { method, path, body, header }: Call): Buffer {
+  const more = header === undefined ? '' : `${header}\r\n`
   const length = method === 'GET' ? '' : `Content-Length: ${body.length}\r\n`
   return Buffer.concat([
-    Buffer.from(`${method} ${path} HTTP/1.1\r\nHost: 127.0.0.1:${port}\r\n${length}\r\n`),
+    Buffer.from(`${method} ${path} HTTP/1.1\r\nHost: 127.0.0.1:${port}\r\n${more}${length}\r\n`),
     body,
   ])
 }

@@ -58,3 +58,13 @@ export function puts({ count = 1000, apart = 1, bytes = 100 } = {}): Work['calls
   return (api) =>
     Array.from({ length: 2 * count }, (_, i) => api.put(keyOf((i % count) * apart), newValue(bytes)))
 }
+
+/** Reads of the first 1,000 keys. */
+export function gets(stale: boolean): Work['calls'] {
+  return (api) => Array.from({ length: 1000 }, (_, i) => api.get(keyOf(i), stale))
+}
+
+/** The same calls with one more header. */
+export function withHeader(calls: Work['calls'], header: string): Work['calls'] {
+  return (api) => calls(api).map((call) => ({ ...call, header }))
+}
