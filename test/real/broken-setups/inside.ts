@@ -26,6 +26,8 @@ async function allWell(host: Host): Promise<void> {
   })
 }
 
+// The first process of a namespace ends only by signals that it handles.
+process.on('SIGINT', () => process.exit(130))
 const lab = new Lab()
 try {
   const setup = SETUPS[process.argv[2] ?? '']

@@ -9,7 +9,11 @@ if (!names.every((name) => all.includes(name))) {
   process.exit(64)
 }
 const counts = { passed: 0, failed: 0, skipped: 0 }
+// Ctrl-C ends the lab too. This process stays to remove its folder.
+const interrupted = new AbortController()
+process.on('SIGINT', () => interrupted.abort())
 for (const name of names) {
+  if (interrupted.signal.aborted) break
   const reason = setupUnavailable(name)
   const ended = reason === null ? await trial(name) : null
   const result = ended === null ? 'skipped' : ended.code === 0 ? 'passed' : 'failed'
