@@ -53,7 +53,7 @@ export const CLUSTER_CODES = {
   'host-suspect': {
     check: 'members',
     severity: 'warn',
-    dependsOn: SILENCED,
+    dependsOn: [...SILENCED, 'host-failed'],
     afterMs: 1000,
     meaning: 'A member has missed its probes. It still counts as alive.',
     remedy: 'If this comes back, look at the load and the network of that host.',

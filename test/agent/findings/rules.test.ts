@@ -138,5 +138,6 @@ t.test('floating addresses, zones and conflicts of routes', async (t) => {
 
 t.test('an agent that hangs is named before the membership suspects it', async (t) => {
   t.same(shown(dials(['n4', 'n1', 'no_agent'])), ['warn host-suspect:n1'])
+  t.same(shown(dials(['n4', 'n1', 'no_agent']), silent('n1')), ['fail host-failed:n1'], 'and only once')
   t.same(shown(dials(['n4', 'n1', 'no_agent'], ['n1', 'n4', 'ok'])), [], 'one that answers was only busy')
 })
