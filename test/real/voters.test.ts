@@ -6,7 +6,7 @@ import { raftStatus, shape, shaped } from './raft-peers.ts'
 const GRACE_MS = 3000
 const env = {
   CONSTELLATION_CLUSTER_VOTERS: '3',
-  CONSTELLATION_CLUSTER_DEAD_VOTER_GRACE: `${GRACE_MS / 1000}s`,
+  CONSTELLATION_CLUSTER_DEAD_VOTER_GRACE: '1h',
 }
 
 clusterTest(
@@ -24,6 +24,8 @@ clusterTest(
     const learner = cluster.agent(peers.find(({ voter }) => !voter)?.name ?? '')
     const [victim, other] = cluster.others(leader, learner)
     if (victim === undefined || other === undefined) throw new Error('two voters that follow')
+    // The leader must go by the cluster's value, and not by the hour in its own configuration.
+    t.match(await run('settings', 'set', 'cluster.dead_voter_grace', `${GRACE_MS}ms`), { code: 0 })
     t.equal(await other.put('before', '1'), true)
     t.match(await run('raft', 'remove', victim.name), { code: 1, err: /answers: stop it first/ })
 

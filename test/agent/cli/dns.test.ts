@@ -26,6 +26,8 @@ async function serve(t: Test) {
   const address = await app.listen({ host: '127.0.0.1', port: 0 })
   return {
     app,
+    keeper,
+    zones,
     z,
     y,
     metrics,
@@ -45,6 +47,13 @@ t.test('plan names the command that confirms one zone', async (t) => {
   t.match((await dns()).out, /z.test +webhook +n1 +changing/)
   t.equal((await dns('export', 'y.test')).out, '; y.test (webhook)\ny.test. 60 IN A 192.0.2.2 ; lb\n')
   t.match(await metrics.metrics(), 'changes_total{zone="z.test",action="create",result="applied"} 1')
+})
+
+t.test('new settings reach a confirmed zone without a restart', async (t) => {
+  const { dns, keeper, zones } = await serve(t)
+  await dns('apply')
+  keeper.configure(zones.map((zone) => ({ ...zone, policy: { ...zone.policy, ttlSeconds: 5 } })))
+  t.match((await dns('plan', 'z.test')).out, /192.0.2.2 \(60s\) +192.0.2.2 \(5s\)/)
 })
 
 t.test('adopt replaces only the names that it is given', async (t) => {

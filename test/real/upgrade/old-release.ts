@@ -1,0 +1,34 @@
+import { execFileSync, spawnSync } from 'node:child_process'
+import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+
+/** The commit of release 0.1.0. */
+export const OLD_COMMIT = 'd3eb4e1'
+const ROOT = join(import.meta.dirname, '../../..')
+
+/** Why the history cannot give this commit; false if it can. */
+export function lacksCommit(commit: string): string | false {
+  const { status } = spawnSync('git', ['cat-file', '-e', `${commit}^{commit}`], { cwd: ROOT })
+  return status !== 0 && `the git history has no commit ${commit}`
+}
+
+/** Unpacks a commit into an empty folder, with its `own` libraries from npm or with `ours`. */
+export function unpack(commit: string, folder: string, libraries: 'own' | 'ours'): void {
+  const archive = join(folder, 'source.tar')
+  execFileSync('git', ['archive', '--output', archive, commit], { cwd: ROOT })
+  execFileSync('tar', ['-xf', archive], { cwd: folder })
+  if (libraries === 'ours') lendLibraries(folder)
+  else {
+    // Later commits bundle their libraries, and list them all as tools.
+    const omit = commit === OLD_COMMIT ? ['--omit=dev'] : []
+    execFileSync('npm', ['ci', ...omit, '--ignore-scripts', '--no-audit', '--no-fund'], { cwd: folder })
+  }
+}
+
+/** 0.1.0 starts with one library that we no longer have. It only checks requests, so a stand-in accepts them all. */
+function lendLibraries(folder: string): void {
+  symlinkSync(join(ROOT, 'node_modules'), join(folder, 'node_modules'))
+  const standIn = join(folder, 'agent/node_modules/@fastify/type-provider-typebox')
+  mkdirSync(standIn, { recursive: true })
+  writeFileSync(join(standIn, 'index.js'), 'exports.TypeBoxValidatorCompiler = () => () => true')
+}

@@ -1,0 +1,189 @@
+import { join } from 'node:path'
+import type { Test } from 'tap'
+import { byKey } from '../../linearizability/history.ts'
+import { checkAndReport } from '../../linearizability/report.ts'
+import { Workload } from '../../nemesis/workload.ts'
+import { Random } from '../../sim/random.ts'
+import { until } from '../../until.ts'
+import { runCli } from '../cli.ts'
+import { Cluster } from '../cluster.ts'
+import { Installation } from './installation.ts'
+import { Ledger } from './ledger.ts'
+
+interface UpgradeOptions {
+  /** Folder with the source and the libraries of the old release. */
+  readonly old: string
+  /** Rounds of the ledger that each node must serve under each leader. */
+  readonly rounds: number
+  /** Also let each release catch up from a snapshot of the other, and kill all nodes at the end. */
+  readonly isThorough: boolean
+}
+
+const PATIENCE = { within: 120_000 }
+
+/** Upgrades three agents in place, one after the other and under load. In each mixed phase both releases lead. */
+export async function upgrade(t: Test, options: UpgradeOptions): Promise<void> {
+  const cluster = await Cluster.create(t)
+  const hosts = await Installation.three(t, cluster)
+  let load: readonly [Ledger, Workload] | readonly [] = []
+  try {
+    for (const host of hosts) host.install([process.execPath, join(options.old, 'agent/main.ts')])
+    await start(...hosts)
+    const session = await seed(hosts)
+    const before = await viewsOf(hosts)
+    load = [
+      new Ledger(
+        hosts.map(({ agent }) => agent),
+        session,
+      ),
+      new Workload(hosts, new Random(1), 'shared'),
+    ]
+    const [ledger, workload] = load
+    workload.start()
+    await replaceAll(t, { ...options, hosts, ledger, program: cluster.program })
+    await Promise.all(load.map((each) => each.stop()))
+    if (options.isThorough) {
+      await Promise.all(hosts.map((host) => host.kill()))
+      await start(...hosts)
+    }
+    t.strictSame(await viewsOf(hosts), before, 'identities, services, routes and a held lock are as before')
+    for (const host of hosts) {
+      t.strictSame(
+        await ledger.check(host.agent),
+        [],
+        `${host.name} has all ${ledger.writes} confirmed writes`,
+      )
+      await host.compareSettings(t, options.old)
+      t.strictSame(
+        host.agent.log().filter(({ level }) => level >= 50),
+        [],
+        `${host.name} logged no error`,
+      )
+    }
+    const violations = [...byKey(workload.history)].flatMap(
+      ([key, calls]) => checkAndReport(key, calls)?.text ?? [],
+    )
+    t.strictSame(violations, [], `${workload.counts.ok} calls on shared keys are linearizable`)
+    t.match(
+      (await runCli(hosts[0].agent, ['settings', 'adopt'])).out,
+      'set dns.node_ttl to 1s',
+      'the cluster takes settings now',
+    )
+  } catch (error) {
+    for (const { agent } of hosts) t.comment(`${agent.name}: …${agent.logText().slice(-2000)}`)
+    throw error
+  } finally {
+    await Promise.all([...load.map((each) => each.stop()), ...hosts.map((host) => host.kill())])
+  }
+}
+
+async function replaceAll(
+  t: Test,
+  {
+    hosts,
+    ledger,
+    program,
+    rounds,
+    isThorough,
+  }: UpgradeOptions & { hosts: readonly Installation[]; ledger: Ledger; program: string },
+): Promise<void> {
+  const [n1, n2, n3] = hosts
+  const serve = async (leader: Installation, phase: string): Promise<void> => {
+    // An election on a busy machine would let the wrong release pass, so the phase is then run again.
+    for (let term = -1; term !== (await leader.raft()).term; ) {
+      term = await lead(leader)
+      const from = new Map(ledger.rounds)
+      await until(
+        () => hosts.every(({ name }) => (ledger.rounds.get(name) ?? 0) > (from.get(name) ?? 0) + rounds),
+        {
+          ...PATIENCE,
+          why: () => [`${phase}: every node serves`, ledger.failures.slice(-5)],
+        },
+      )
+    }
+    t.pass(`${phase}: every node serves`)
+  }
+  const replace = async (host: Installation, meanwhile?: () => Promise<void>): Promise<void> => {
+    t.equal(await host.stop(), 0, `${host.name} stops in order`)
+    if (isThorough) await meanwhile?.()
+    host.install([program])
+    await start(host)
+  }
+  await serve(n3, 'three old nodes')
+  await replace(n1, () => outrun(n3))
+  await serve(n3, 'one new node, an old leader')
+  await serve(n1, 'one new node, which leads')
+  await replace(n2)
+  await serve(n2, 'two new nodes, a new leader')
+  if (isThorough) {
+    await n3.kill()
+    await outrun(n2)
+    await start(n3)
+    await serve(n2, 'the old node has caught up from a new snapshot')
+    for (const { agent } of [n1, n3])
+      t.ok(agent.logText().includes('took over a snapshot'), `${agent.name} did need a snapshot`)
+  }
+  await serve(n3, 'two new nodes, the old one leads')
+  t.match(
+    (await runCli(n1.agent, ['settings', 'adopt'])).err,
+    /the voter n3 .* upgrade it first/,
+    'settings wait for the old voter',
+  )
+  await replace(n3)
+  await serve(n3, 'three new nodes')
+}
+
+async function start(...hosts: readonly Installation[]): Promise<void> {
+  for (const host of hosts) host.start()
+  for (const { agent } of hosts) await until(async () => (await agent.status()).ready, PATIENCE)
+}
+
+/** Makes this host the leader, and answers its term. */
+function lead(host: Installation): Promise<number> {
+  return until(async () => {
+    const { role, term } = await host.raft()
+    if (role === 'leader') return term
+    throw new Error((await runCli(host.agent, ['raft', 'transfer', host.name])).err)
+  }, PATIENCE)
+}
+
+/** Writes until the log of the leader no longer reaches back to now, so that a node that is away needs a snapshot. */
+async function outrun(leader: Installation): Promise<void> {
+  const { lastLogIndex } = await leader.raft()
+  await until(async () => {
+    await Promise.all(Array.from({ length: 64 }, () => leader.agent.put('filler', 'x'.repeat(16_000))))
+    return (await leader.raft()).firstLogIndex > lastLogIndex + 1
+  }, PATIENCE)
+}
+
+/** Stores one of each kind of thing. Answers a session that holds a lock. */
+async function seed(hosts: readonly Installation[]): Promise<string> {
+  const put = async (path: string, body: object, { agent } = hosts[0]) => {
+    const answer = await agent.ask(`/v1/${path}`, { method: 'PUT', body: JSON.stringify(body) })
+    if (answer.status !== 200) throw new Error(`${path}: ${answer.text}`)
+    return answer
+  }
+  for (const [i, host] of hosts.entries())
+    await put('agent/service/register', { Name: 'web', Port: 8080 + i, Tags: ['traefik.enable=true'] }, host)
+  await put('catalog/register', { Node: 'nas', Address: '192.0.2.1', Service: { Service: 'web', Port: 80 } })
+  await put('operator/autopilot/configuration', { MinQuorum: 3 })
+  const { ID } = (await put('session/create', { TTL: '60s', NodeChecks: [] })).json()
+  await put(`kv/kept/lock?acquire=${ID}&flags=42`, { held: true })
+  return ID
+}
+
+/** The views of all hosts, once each shows the four instances, and a router for the service and for each host. */
+function viewsOf(hosts: readonly Installation[]): Promise<unknown> {
+  const all = () => Promise.all(hosts.map((host) => host.views()))
+  return until(
+    async () => {
+      const views = await all()
+      return (
+        views.every(
+          ({ instances, routers }) => instances.length === 4 && Object.keys(routers).length === 4,
+        ) && views
+      )
+    },
+    { why: all },
+  )
+}
