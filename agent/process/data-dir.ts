@@ -36,5 +36,8 @@ export async function makeDirectory(path: string): Promise<void> {
   if (found?.isDirectory()) return
   if (found !== null) throw new Error(`${path} is not a directory`)
   if (dirname(path) !== path) await makeDirectory(dirname(path))
-  await mkdir(path, { mode: 0o700 })
+  await mkdir(path, { mode: 0o700 }).catch(async (error: NodeJS.ErrnoException) => {
+    // Another process may have made it meanwhile.
+    if (error.code !== 'EEXIST' || !(await stat(path)).isDirectory()) throw error
+  })
 }

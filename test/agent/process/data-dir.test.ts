@@ -14,6 +14,14 @@ t.test('missing directories are made, readable by this user only; existing ones 
   await prepareDataDir(path)
 })
 
+t.test(
+  'several may make the same directory at once, as nodes do with a shared folder of snapshots',
+  async (t) => {
+    const path = join(t.testdir(), 'a', 'b')
+    await t.resolves(Promise.all(Array.from({ length: 8 }, () => prepareDataDir(path))))
+  },
+)
+
 t.test('what cannot be used is refused in a sentence', async (t) => {
   const base = await mkdtemp(join(tmpdir(), 'data-dir-'))
   t.teardown(() => rm(base, { recursive: true }))
