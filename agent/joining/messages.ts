@@ -1,5 +1,6 @@
 import type { RingJson } from '../../discovery/keyring/ring-codec.ts'
 import type { ProbeResult } from '../../discovery/mesh/guests/probe.ts'
+import type { SeenRecord } from '../settings/record.ts'
 
 /** The purpose of a guest that proves the secret of an invitation. */
 export const NEWCOMER = 'newcomer'
@@ -96,6 +97,8 @@ export interface Reply {
 /** What a newcomer needs to become a member. */
 export interface Welcome {
   readonly ring: RingJson
+  /** Some settings of the cluster are read only at the start of an agent. */
+  readonly settings: SeenRecord | null
   /** host:port of members, the voters first. */
   readonly join: readonly string[]
   /** How many hosts the cluster has with it. */

@@ -4,7 +4,7 @@ import { type ConsensusClient, SETTINGS_KEY, type StateView } from '../../consen
 import { isConsensusError } from '../../consensus/errors.ts'
 import { KeptFile } from '../../discovery/kept-file.ts'
 import type { NodeSettings } from './node-settings.ts'
-import { decodeRecord, type SeenRecord, seenFile } from './record.ts'
+import { type SeenRecord, seenFile, seenIn } from './record.ts'
 
 interface FollowerCollaborators {
   readonly client: Pick<ConsensusClient, 'read' | 'watch' | 'status' | 'onStatus'>
@@ -67,17 +67,17 @@ export class RecordFollower {
   }
 
   #take(view: StateView, clusterId: string | null): void {
-    const settings = decodeRecord(view.kvGet(SETTINGS_KEY)?.value)
-    if (settings === null) {
+    const seen = seenIn(view, clusterId)
+    if (seen === null) {
       this.#with.log.warn(
         `${SETTINGS_KEY} holds no settings; the last ones stay, and \`constellation settings set\` replaces it`,
       )
       return
     }
-    const isNew = !isDeepStrictEqual(settings, this.#seen.settings)
+    const isNew = !isDeepStrictEqual(seen.settings, this.#seen.settings)
     if (!isNew && [null, clusterId].includes(this.#seen.clusterId)) return
-    this.#seen = { clusterId, index: view.appliedIndex, settings }
+    this.#seen = seen
     this.#file.save(() => JSON.stringify(this.#seen))
-    if (isNew) this.#with.settings.follow(settings)
+    if (isNew) this.#with.settings.follow(seen.settings)
   }
 }

@@ -1,5 +1,6 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { SETTINGS_KEY, type StateView } from '../../consensus/client.ts'
 
 /** One value that the cluster has decided. */
 interface Decision {
@@ -38,6 +39,12 @@ export function decodeRecord(bytes: Uint8Array | undefined): SettingsRecord | nu
   } catch {
     return null
   }
+}
+
+/** The record in this state; null if its key holds something else. */
+export function seenIn(view: StateView, clusterId: string | null): SeenRecord | null {
+  const settings = decodeRecord(view.kvGet(SETTINGS_KEY)?.value)
+  return settings && { clusterId, index: view.appliedIndex, settings }
 }
 
 /** Where a node keeps its `SeenRecord`, as JSON. */

@@ -7,6 +7,7 @@ import type { AgentReadiness } from '../readiness.ts'
 import { bootIdOf } from '../reboot/boot-id.ts'
 import { TurnConditions } from '../reboot/conditions.ts'
 import { RebootTurns } from '../reboot/turns.ts'
+import type { NodeSettings } from '../settings/node-settings.ts'
 import type { Decisions } from './decisions.ts'
 import type { DockerParts } from './docker.ts'
 import type { Facts } from './facts.ts'
@@ -16,7 +17,7 @@ const PROXY_PAUSE_MS = 10_000
 
 /** Builds what lets this node take its turn to reboot. */
 export function composeTurns(
-  config: Config,
+  settings: NodeSettings,
   { membership, catalog, health }: Facts,
   { consensus: { client }, leases }: Decisions,
   {
@@ -36,8 +37,13 @@ export function composeTurns(
     readiness,
     knowsContainers: () => docker.report?.().engine.connected === true,
   })
-  const pauseMs = PROXY_PAUSE_MS + (config.publicDns?.ttlSeconds ?? 0) * 1000
-  return new RebootTurns({ bootId: bootIdOf(process.env), pauseMs }, { client, membership, conditions, log })
+  const options = {
+    bootId: bootIdOf(process.env),
+    get pauseMs(): number {
+      return PROXY_PAUSE_MS + (settings.running.publicDns?.ttlSeconds ?? 0) * 1000
+    },
+  }
+  return new RebootTurns(options, { client, membership, conditions, log })
 }
 
 /** Tells of a turn that this node could not finish. After a timer has begun it, nobody else would. */

@@ -145,7 +145,7 @@ export function composeSurface(
       },
     ),
   }
-  const turns = composeTurns(config, facts, decisions, parts, logger('reboot'))
+  const turns = composeTurns(collaborators.settings, facts, decisions, parts, logger('reboot'))
   const shown = { ...parts, turns, findings: composeFindings(config, facts, decisions, parts, collaborators) }
   shown.findings.add(turnFindings(config, turns))
   shown.findings.add(protectionFindings(config, parts.protection))

@@ -64,10 +64,16 @@ t.test('init founds a cluster, and changes nothing the second time', async (t) =
 })
 
 t.test('the second host joins, is warned, and may repeat it', async (t) => {
+  await n1.client('settings', 'set', 'dns.domain', 'home')
   const joined = await runInProcess(['join', '-', '--config', n2.file], { input: `${first}\r\n` })
   t.match(joined, { code: 0, out: /neither may die.*needs no Docker/ })
   t.match(n2.read('constellation.yaml'), '# Mine.')
   await n2.start()
+  t.match(
+    (await n2.client('config', 'show')).out,
+    /dns.domain +cluster +home\n/,
+    'it needs no restart for that',
+  )
   await until(() => !n2.footprint().join().includes('joining-'))
   writeFileSync(join(base, 'invitation.txt'), `Run this:\n  sudo constellation join ${first}\n`)
   t.match(await n2.run('join', join(base, 'invitation.txt')), {

@@ -100,6 +100,7 @@ async function enter(
   const aside = await moveIn(installation, {
     identity,
     ring: parseRing(welcome.ring),
+    settings: welcome.settings,
     changes: changesFor(welcome.join),
   })
   if (aside !== null) say(`What this host had before is in ${aside}.`)

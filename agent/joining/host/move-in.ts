@@ -9,6 +9,7 @@ import { RingFile } from '../../../discovery/keyring/ring-file.ts'
 import { base64 } from '../../../discovery/mesh/guests/visit.ts'
 import { formatIdentity, IDENTITY_FILE, parseIdentity } from '../../../discovery/mesh/identity.ts'
 import { makeDirectory } from '../../process/data-dir.ts'
+import { type SeenRecord, seenFile } from '../../settings/record.ts'
 import { refusal } from '../errors.ts'
 import { pendingIdentityFile } from '../messages.ts'
 import { ownershipIn, readIfThere } from './files.ts'
@@ -37,6 +38,13 @@ export async function keepIdentity(
   )
 }
 
+interface Belongings {
+  readonly identity: Ed25519PrivateKey
+  readonly ring: Ring
+  readonly settings: SeenRecord | null
+  readonly changes: Changes
+}
+
 /**
  * Writes what makes this host a member, and returns the folder with its former data, if it had any. It may be repeated after a
  * crash. An agent that starts between two steps does no harm: with `cluster.join` it founds no cluster, and it gets the key
@@ -44,11 +52,7 @@ export async function keepIdentity(
  */
 export async function moveIn(
   installation: Installation,
-  {
-    identity,
-    ring,
-    changes,
-  }: { readonly identity: Ed25519PrivateKey; readonly ring: Ring; readonly changes: Changes },
+  { identity, ring, settings, changes }: Belongings,
 ): Promise<string | null> {
   const { dataDir } = installation.config
   const [primary] = installed(ring)
@@ -63,6 +67,7 @@ export async function moveIn(
   const ownership = await ownershipIn(dataDir)
   await replaceFile(identityFile, formatIdentity(identity), ownership)
   if (!isUntouched(ring)) await new RingFile({ dataDir }).save(ring, ownership)
+  if (settings) await replaceFile(seenFile(dataDir), JSON.stringify(settings), ownership)
   await installation.writeKey(base64(primary.key))
   return aside
 }

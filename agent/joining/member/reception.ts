@@ -8,6 +8,7 @@ import { probe } from '../../../discovery/mesh/guests/probe.ts'
 import { bytesOf, type Message, textOf, type Visit } from '../../../discovery/mesh/guests/visit.ts'
 import { Keyring } from '../../../discovery/mesh/handshake/cluster-key.ts'
 import { integer, name as nodeName, type ScalarKind } from '../../config/values.ts'
+import { seenIn } from '../../settings/record.ts'
 import { JoinError, refusal } from '../errors.ts'
 import { answerCall } from '../exchange.ts'
 import {
@@ -122,7 +123,7 @@ export class Reception {
     })
     for (const host of replaced) await this.#remove(host)
     this.#with.log.info({ invitation: id, peer, address }, `${name} has redeemed an invitation`)
-    return { ...reply, dialBack, welcome: this.#welcome(name) }
+    return { ...reply, dialBack, welcome: await this.#welcome(name) }
   }
 
   async #remove({ id }: Host): Promise<void> {
@@ -140,11 +141,18 @@ export class Reception {
     if (membership.get(id) !== undefined) membership.forceLeave(id, { prune: true })
   }
 
-  #welcome(newcomer: string): Welcome {
+  async #welcome(newcomer: string): Promise<Welcome> {
     const { ring } = this.#with.ring
     if (ring === null) throw refusal('the member has no cluster key')
     const others = roster(this.#with).filter(({ name }) => name !== newcomer)
-    return { ring: ringJson(ring), join: addressesOf(others, JOIN_ADDRESSES_MAX), hosts: others.length + 1 }
+    const { client } = this.#with
+    const settings = seenIn((await client.read('stale')).view, client.status().clusterId)
+    return {
+      ring: ringJson(ring),
+      settings,
+      join: addressesOf(others, JOIN_ADDRESSES_MAX),
+      hosts: others.length + 1,
+    }
   }
 
   /** Says why the cluster cannot decide now, and which voters are silent. */
