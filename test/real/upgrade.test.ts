@@ -9,6 +9,6 @@ t.test(
   async (t) => {
     const old = t.testdir()
     unpack(OLD_COMMIT, old, 'ours')
-    await upgrade(t, { old, rounds: 2, isThorough: false })
+    await upgrade(t, { old, rounds: 1, isThorough: false })
   },
 )

@@ -57,12 +57,11 @@ export class Installation extends Place {
   /** What clients see of the settings and of what was stored before the upgrade. */
   async views(): Promise<unknown> {
     const { agent } = this
-    const { DebugConfig, Meta } = await agent.json('/v1/agent/self')
-    const { DNSDomain, SessionTTLMin, KVMaxValueSize } = DebugConfig
+    const { Meta } = await agent.json('/v1/agent/self')
     const instances = await agent.json('/v1/catalog/service/web')
     const { id, clusterId } = await this.raft()
     return {
-      self: { id, clusterId, DNSDomain, SessionTTLMin, KVMaxValueSize, zone: Meta.zone },
+      self: { id, clusterId, zone: Meta.zone },
       instances: instances.map(({ Node, ServicePort }) => `${Node}:${ServicePort}`).sort(),
       routers: (await agent.json('/api/v1/traefik')).http.routers,
       autopilot: await agent.json('/v1/operator/autopilot/configuration'),

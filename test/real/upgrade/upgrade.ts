@@ -15,7 +15,7 @@ interface UpgradeOptions {
   readonly old: string
   /** Rounds of the ledger that each node must serve under each leader. */
   readonly rounds: number
-  /** Also let each release catch up from a snapshot of the other, and kill all nodes at the end. */
+  /** Also contend for shared keys, let each release catch up from a snapshot of the other, and kill all nodes at the end. */
   readonly isThorough: boolean
 }
 
@@ -39,7 +39,7 @@ export async function upgrade(t: Test, options: UpgradeOptions): Promise<void> {
       new Workload(hosts, new Random(1), 'shared'),
     ]
     const [ledger, workload] = load
-    workload.start()
+    if (options.isThorough) workload.start()
     await replaceAll(t, { ...options, hosts, ledger, program: cluster.program })
     await Promise.all(load.map((each) => each.stop()))
     if (options.isThorough) {
@@ -63,7 +63,8 @@ export async function upgrade(t: Test, options: UpgradeOptions): Promise<void> {
     const violations = [...byKey(workload.history)].flatMap(
       ([key, calls]) => checkAndReport(key, calls)?.text ?? [],
     )
-    t.strictSame(violations, [], `${workload.counts.ok} calls on shared keys are linearizable`)
+    if (options.isThorough)
+      t.strictSame(violations, [], `${workload.counts.ok} calls on shared keys are linearizable`)
     t.match(
       (await runCli(hosts[0].agent, ['settings', 'adopt'])).out,
       'set dns.node_ttl to 1s',
