@@ -5,7 +5,7 @@ import type { CliIo } from '../io.ts'
 
 const EXIT_CONFIG = 78
 
-type Reloaded = Readonly<Record<'changed' | 'needsRestart' | 'problems', readonly string[]>>
+type Reloaded = Readonly<Record<'changed' | 'needsRestart' | 'warnings' | 'problems', readonly string[]>>
 
 /** `constellation reload`: like SIGHUP, but it waits for the result. */
 export function reloadCommand(io: CliIo): Command {
@@ -34,11 +34,11 @@ async function reload(io: CliIo, options: ClientOptions): Promise<void> {
     )
   }
   if (response.status !== 200) throw api.refusal(response)
-  const { changed, needsRestart, problems } = api.parse(response.body) as Reloaded
+  const { changed, needsRestart, warnings, problems } = api.parse(response.body) as Reloaded
   if (problems.length > 0) io.exitCode = 1
   if (options.json === true) return printBody(io, response.body)
   const applied = changed.filter((name) => !needsRestart.includes(name))
   io.print(`reloaded: ${applied.join(', ') || 'no setting in force has changed'}`)
   if (needsRestart.length > 0) io.print(`needs a restart: ${needsRestart.join(', ')}`)
-  io.note(problems)
+  io.note([...warnings.map((line) => `warning: ${line}`), ...problems])
 }

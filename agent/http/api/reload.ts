@@ -1,4 +1,5 @@
 import { Type } from 'typebox'
+import { warningsOf } from '../../settings/effective.ts'
 import { HttpError } from '../base/errors.ts'
 import { sendJson } from '../base/replies.ts'
 import type { HttpContext } from '../collaborators.ts'
@@ -8,11 +9,12 @@ import { FAILURES, Failure } from './failures.ts'
 const ReloadSchema = Type.Object({
   changed: Type.Array(Type.String({ description: 'A setting that differed from the one in force' })),
   needsRestart: Type.Array(Type.String({ description: 'One of those that changes only with a restart' })),
+  warnings: Type.Array(Type.String({ description: 'An overridden line, or a value that is not applied' })),
   problems: Type.Array(Type.String({ description: 'What is wrong with a service file' })),
 })
 
 /** A reload that tells what came of it, which the route of Consul does not. */
-export function addReloadRoute(routes: RouteTable, { operations, files }: HttpContext): void {
+export function addReloadRoute(routes: RouteTable, { operations, files, settings }: HttpContext): void {
   routes.add({
     method: 'PUT',
     url: '/api/v1/reload',
@@ -32,7 +34,13 @@ export function addReloadRoute(routes: RouteTable, { operations, files }: HttpCo
       const { changed, needsRestart } = await operations.reload().catch((error: Error) => {
         throw new HttpError('HTTP_REFUSED', 409, error.message)
       })
-      return sendJson(request, reply, { changed, needsRestart, problems: files?.()?.problems ?? [] })
+      const warnings = warningsOf(settings.node.effective)
+      return sendJson(request, reply, {
+        changed,
+        needsRestart,
+        warnings,
+        problems: files?.()?.problems ?? [],
+      })
     },
   })
 }

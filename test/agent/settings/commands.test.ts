@@ -25,6 +25,7 @@ t.test('the cluster outweighs the file until the value is unset, and says so eve
   const warning = `${file}:1: ${DOMAIN}: old.example is overridden by the cluster's example.com, set by 127.0.0.1 on n1 at 1970-01-01T00:00:00Z`
   settings.reload(settings.own)
   t.strictSame(lines, [warning, warning])
+  t.equal((await run('reload')).err, `warning: ${warning}\n`)
   await follower.stop()
   t.strictSame(await inProcess('validate', file), {
     code: 0,
