@@ -193,6 +193,7 @@ export class Agent {
     await parts.start('the Docker source', surface.docker.source)
     await this.#startServiceFiles(facts)
     await parts.start('events', facts.events)
+    await parts.start('the timeline', surface.journal)
     await parts.start('cluster events', surface.eventSource)
     parts.add('the audit record', () => record.close())
     const closeHttp = () => surface.http.close()

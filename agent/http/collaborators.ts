@@ -25,6 +25,7 @@ import type { ClusterSettings } from '../settings/cluster-settings.ts'
 import type { Applied } from '../settings/node-settings.ts'
 import type { Backups } from '../snapshot/backups.ts'
 import type { LogFeed } from '../telemetry/log-feed.ts'
+import type { Timeline } from '../timeline/timeline.ts'
 import type { Https } from '../tls/https.ts'
 import type { KnownHosts } from './base/known-hosts.ts'
 import type { StoreQuota } from './consul/store/quota.ts'
@@ -105,6 +106,7 @@ export interface HttpCollaborators {
   readonly publicDns: Pick<DnsOrders, 'ask'>
   /** What happened in the cluster, as this node saw it. */
   readonly clusterEvents: Pick<ClusterEventLog, 'sequence' | 'after' | 'latest' | 'onEvent'>
+  readonly timeline: Pick<Timeline, 'read'>
   readonly leases: { list(): readonly LeaseInfo[] }
   readonly reports: Pick<NodeReports, 'offer' | 'ask'>
   readonly turns: Pick<RebootTurns, 'state' | 'order'>

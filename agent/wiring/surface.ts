@@ -25,6 +25,8 @@ import type { Applied, NodeSettings } from '../settings/node-settings.ts'
 import type { Backups } from '../snapshot/backups.ts'
 import { BackupMetrics } from '../snapshot/metrics.ts'
 import type { LogFeed } from '../telemetry/log-feed.ts'
+import type { Journal } from '../timeline/journal.ts'
+import type { Timeline } from '../timeline/timeline.ts'
 import { ReloadableTraefik } from '../traefik/reloadable-traefik.ts'
 import { VERSION } from '../version.ts'
 import { composeAccess } from './access.ts'
@@ -39,6 +41,7 @@ import { composePublicDns, type PublicDnsParts } from './public-dns.ts'
 import { composeTurns, turnFindings } from './reboot.ts'
 import { allLeases } from './run-once-leases.ts'
 import { addSettingFindings, composeSettings } from './settings.ts'
+import { composeTimeline } from './timeline.ts'
 
 /**
  * The parts that stand on facts and decisions: the interfaces, what they show, and what acts on containers. None is
@@ -58,6 +61,8 @@ export interface Surface {
   readonly backupMetrics: BackupMetrics
   readonly clusterEvents: ClusterEventLog
   readonly eventSource: ClusterEventSource
+  readonly journal: Journal
+  readonly timeline: Timeline
   readonly protection: Protection
   readonly turns: RebootTurns
   readonly docker: DockerParts
@@ -127,6 +132,7 @@ export function composeSurface(
       userEvents: events,
       caughtUpIndex: () => readiness.caughtUpIndex,
     }),
+    ...composeTimeline(config, facts, { events: clusterEvents, readiness, log: logger('events') }),
     hosts: new KnownHosts(config, isMachineName),
     protection: composeProtection(config, facts, decisions, collaborators),
     docker: composeDocker(config, facts, { logger, metrics, client, events: clusterEvents }),
@@ -196,6 +202,7 @@ function composeHttp(
       keyring,
       ...surface.protection,
       clusterEvents,
+      timeline: surface.timeline,
       leases: {
         list: () =>
           allLeases(leases, docker.runOnce?.leases ?? null).map((each) => loadBalancer.describe(each)),

@@ -15,7 +15,8 @@ import { FAILURES, Failure } from './failures.ts'
 
 const BATCH = 64
 
-const EventsQuery = Type.Object({
+/** The parameters of /api/v1/events. */
+export const EventsQuery = Type.Object({
   recent: Type.Optional(
     Type.String({
       description: 'Begin with this many of the remembered events (up to 1,024) that match `type`',
@@ -59,7 +60,7 @@ async function stream(
   const client = clientSignal(reply)
   const signal = AbortSignal.any([client, parking.closing])
   const recent = recentOf(request)
-  const types = typesOf(request)
+  const types = typesOf(request, 'type')
   if (request.method === 'HEAD') return reply.header('content-type', 'text/event-stream').send()
   parking.enterStream(reply, client)
   const position = positionOf(lastEventId(request), run)
@@ -152,8 +153,9 @@ function recentOf(request: FastifyRequest): number {
   return Number(text)
 }
 
-function typesOf(request: FastifyRequest): ReadonlySet<string> {
-  const types = allParams(request.query, 'type')
+/** The types of events that a repeatable parameter names. @throws HttpError 400 for an unknown one */
+export function typesOf(request: FastifyRequest, parameter: string): ReadonlySet<string> {
+  const types = allParams(request.query, parameter)
   const unknown = types.find((type) => !isClusterEventType(type))
   if (unknown === undefined) return new Set(types)
   const known = CLUSTER_EVENT_TYPES.join(', ')
@@ -167,7 +169,7 @@ function positionOf(id: string | undefined, run: string): ClusterStreamOptions['
 }
 
 /** The right that an event needs on everything of its kind. */
-function rightToSee(type: string): Right {
+export function rightToSee(type: string): Right {
   if (type.startsWith('node-')) return 'node:read'
   if (type === 'user-event') return 'event:read'
   return /^(service|container|run-once)-/.test(type) ? 'service:read' : 'operator:read'

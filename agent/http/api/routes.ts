@@ -26,6 +26,7 @@ import { addReloadRoute } from './reload.ts'
 import { ServicesSchema, servicesJson } from './services.ts'
 import { addSettingsRoutes } from './settings.ts'
 import { StatusSchema, statusJson } from './status.ts'
+import { addTimelineRoute } from './timeline.ts'
 import { addTlsRoutes } from './tls.ts'
 import { addTraefikRoutes } from './traefik.ts'
 
@@ -101,6 +102,7 @@ export function addApiRoutes(routes: RouteTable, context: HttpContext): void {
   addDnsRoutes(routes, context)
   addKvWatchRoutes(routes, context)
   addClusterEventRoutes(routes, context)
+  addTimelineRoute(routes, context)
 }
 
 function addView(routes: RouteTable, { path, summary, json, value, ...access }: View): void {

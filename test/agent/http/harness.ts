@@ -152,6 +152,7 @@ export function harness(
       keyring: new FakeKeyring(),
       ...unprotected(metrics),
       publicDns: { ask: async () => ({ node: 'n1', writer: null, zones: [] }) },
+      timeline: { read: async () => ({ entries: [], missing: [] }) },
       clusterEvents: new ClusterEventLog({ wall: () => 0, log: pino({ level: 'silent' }) }),
       leases: { list: () => [] },
       reports: new NodeReports({ mesh }),

@@ -71,6 +71,7 @@ t.test('every route is described, with its permission', async (t) => {
     'GET /api/v1/tls/ca',
     'PUT /api/v1/tls/rotate',
     'GET /api/v1/audit',
+    'GET /api/v1/timeline',
     'GET /v1/operator/keyring',
     'POST /v1/operator/keyring',
     'PUT /v1/operator/keyring',

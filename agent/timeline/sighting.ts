@@ -1,0 +1,77 @@
+import type { ClusterEvent } from '../cluster-events/event-log.ts'
+import { type ClusterEventType, isClusterEventType } from '../cluster-events/event-types.ts'
+
+/** A happening as one node saw it. */
+export interface Sighting {
+  /** Unix milliseconds on the clock of that node. */
+  readonly atMs: number
+  readonly kind: ClusterEventType
+  readonly text: string
+  /** The node that it is about. */
+  readonly node: string | null
+  readonly service: string | null
+  /** Equal on all nodes that saw the happening. With `#` in front, no other happening has it. */
+  readonly key: string
+}
+
+const TEXT_CHARS_MAX = 300
+
+const SENTENCES: Record<ClusterEventType, (data: ClusterEvent['data']) => string> = {
+  'node-joined': ({ node }) => `${node} joined`,
+  'node-suspected': ({ node }) => `${node} does not answer`,
+  'node-recovered': ({ node }) => `${node} answers again`,
+  'node-failed': ({ node }) => `${node} has failed`,
+  'node-left': ({ node }) => `${node} left`,
+  'node-cordoned': ({ node }) => `${node} was cordoned`,
+  'node-draining': ({ node }) => `${node} is being drained`,
+  'node-uncordoned': ({ node }) => `${node} was uncordoned`,
+  'service-up': ({ service, node }) => `${service} is up on ${node}`,
+  'service-down': ({ service, node }) => `${service} is down on ${node}`,
+  'leader-changed': ({ leader, previous }) => (leader ? `${leader} leads` : `${previous} no longer leads`),
+  'lease-moved': ({ lease, holder, previous }) =>
+    holder ? `${holder} holds the lease ${lease}` : `${previous} no longer holds the lease ${lease}`,
+  'container-restarted': ({ container, node }) => `${node} restarted ${container}`,
+  'container-restart-failed': ({ container, node }) => `${node} could not restart ${container}`,
+  'container-restart-held': ({ container, node }) => `${node} holds back the restart of ${container}`,
+  'run-once-started': ({ service, node }) => `${service} started on ${node}`,
+  'run-once-stopped': ({ service, node }) => `${service} stopped on ${node}`,
+  'run-once-failed': ({ service, node }) => `${service} failed on ${node}`,
+  'user-event': ({ name }) => `the event ${name} was fired`,
+}
+
+/** Puts an event into words. The payload of a user event is left out. */
+export function sightingOf({ type, time, data }: Omit<ClusterEvent, 'sequence'>): Sighting {
+  const node = data.node ?? data.leader ?? data.holder ?? data.previous
+  const text = `${SENTENCES[type](data)}${data.reason ? `: ${data.reason}` : ''}`
+  return {
+    atMs: Date.parse(time),
+    kind: type,
+    text: text.length > TEXT_CHARS_MAX ? `${text.slice(0, TEXT_CHARS_MAX - 1).toWellFormed()}…` : text,
+    node: typeof node === 'string' ? node : null,
+    service: typeof data.service === 'string' ? data.service : null,
+    key: keyOf(type, node, data),
+  }
+}
+
+function keyOf(type: ClusterEventType, node: unknown, data: ClusterEvent['data']): string {
+  if (type === 'user-event') return `#event ${data.id}`
+  if (data.leader) return `#term ${data.term}`
+  if (data.holder) return `#lease ${data.fencingToken} ${data.lease}`
+  // An agent that starts after a crash notes that it joined, while the others see it recover.
+  if (type.startsWith('node-')) return `${type === 'node-recovered' ? 'node-joined' : type} ${node}`
+  return `${type} ${node} ${data.id ?? data.container ?? data.lease ?? ''}`
+}
+
+/** The sightings in a list from a file or from another node. It skips the rest, such as kinds of a later release. */
+export function readSightings(list: unknown): Sighting[] {
+  if (!Array.isArray(list)) throw new Error('it holds no list')
+  return list.filter((item) => {
+    const { atMs, kind, text, node, service, key } = Object(item)
+    return (
+      Number.isInteger(atMs) &&
+      isClusterEventType(kind) &&
+      [text, key].every((field) => typeof field === 'string') &&
+      [node, service].every((field) => field === null || typeof field === 'string')
+    )
+  })
+}
