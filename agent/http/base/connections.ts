@@ -9,6 +9,9 @@ const CONNECTION_ERRORS: Readonly<Record<string, string>> = {
   HPE_HEADER_OVERFLOW: '431 Request Header Fields Too Large',
 }
 
+/** How long a client has to read an error and close its end. */
+const GOODBYE_MS = 1000
+
 interface Pending {
   readonly request: IncomingMessage
   readonly response: ServerResponse
@@ -18,15 +21,34 @@ interface Pending {
 export class Connections {
   /** The request each connection is busy with. */
   readonly #pending = new WeakMap<Socket, Pending>()
+  /** The answers that wait behind another one. */
+  readonly #queued = new WeakMap<Socket, Set<ServerResponse>>()
   readonly #ending = new WeakSet<Socket>()
 
   /** Follows the requests of a server. Call it once, before the server listens. */
   follow(server: Server): void {
-    server.on('request', (request, response) => this.#pending.set(request.socket, { request, response }))
+    server.on('request', (request, response) => this.#began(request, response))
     // RFC 9110 §10.1.1: an expectation other than 100-continue may be ignored; Node's own 417 has no text.
     server.on('checkExpectation', (request, response) => server.emit('request', request, response))
     // CONNECT makes no sense here. Without this, Node would close the connection with no answer.
-    server.on('connect', (_request, socket) => this.failed(new Error('CONNECT'), socket as Socket))
+    server.on('connect', (_request, socket) => this.#refuseTunnel(socket as Socket))
+  }
+
+  #began(request: IncomingMessage, response: ServerResponse): void {
+    this.#pending.set(request.socket, { request, response })
+    if (response.socket !== null) return
+    const queued = this.#queued.get(request.socket) ?? new Set()
+    this.#queued.set(request.socket, queued.add(response))
+    response.once('socket', () => queued.delete(response))
+  }
+
+  /** Node has taken all its listeners off this socket. An error without a listener would end the agent. */
+  #refuseTunnel(socket: Socket): void {
+    socket.on('error', () => socket.destroy()).on('end', () => socket.destroySoon())
+    socket.once('close', () => {
+      for (const response of this.#queued.get(socket) ?? []) response.destroy()
+    })
+    this.failed(new Error('CONNECT'), socket.resume())
   }
 
   /**
@@ -54,6 +76,7 @@ export class Connections {
     const body = `${status.slice(4)}\n`
     socket.end(
       `HTTP/1.1 ${status}\r\nContent-Type: text/plain; charset=utf-8\r\nContent-Length: ${body.length}\r\nConnection: close\r\n\r\n${body}`,
+      () => setTimeout(() => socket.destroy(), GOODBYE_MS).unref(),
     )
   }
 }

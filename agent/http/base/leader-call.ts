@@ -24,6 +24,7 @@ const connectionSignals = new WeakMap<Socket, AbortSignal>()
  * costly. So whoever listens to it must stop listening when done.
  */
 function connectionSignal(reply: FastifyReply): AbortSignal {
+  if (reply.raw.destroyed) return AbortSignal.abort()
   // This request waits behind another one. Thousands may, and each new listener of a signal walks past all the others.
   if (reply.raw.socket === null) return clientSignal(reply)
   const { raw } = reply.request

@@ -45,6 +45,8 @@ export function sendEmpty(reply: FastifyReply): FastifyReply {
 
 /** Aborts when the client closes its connection before the answer is out. */
 export function clientSignal(reply: FastifyReply): AbortSignal {
+  // The client may have gone while its request was held, and `close` does not come twice.
+  if (reply.raw.destroyed) return AbortSignal.abort()
   const controller = new AbortController()
   // Nobody reads the body of a GET, and a socket with unread bytes does not report that its other end has closed.
   reply.request.raw.resume()

@@ -37,7 +37,7 @@ export function limitTransfers(
     done()
   })
   app.addHook('onSend', (_request, { raw }, payload, done) => {
-    if (Buffer.isBuffer(payload) && payload.length >= LARGE_BYTES) answers.add(raw, payload)
+    if (Buffer.isBuffer(payload) && payload.length >= LARGE_BYTES && !raw.destroyed) answers.add(raw, payload)
     done()
   })
 }
