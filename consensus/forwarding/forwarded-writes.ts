@@ -49,7 +49,11 @@ export class ForwardedWrites {
     const joined: Write[] = []
     for (const write of writes) {
       if (mayJoin && isSmall(write.record.command) && !write.deadline.signal?.aborted) joined.push(write)
-      else this.#sendAlone(leader, write)
+      else {
+        // A client that sends several writes without waiting expects them in that order.
+        void this.#sendJoined(leader, joined.splice(0))
+        this.#sendAlone(leader, write)
+      }
     }
     void this.#sendJoined(leader, joined)
   }

@@ -70,7 +70,18 @@ t.test('small writes of one turn share a request, and each has its own outcome',
     ),
   )
   t.same(outcomes, [true, false, 'CST_PROPOSAL_DROPPED', true, ...many.map(() => true)])
-  t.same(sent, ['propose', 'proposeAll', 'proposeAll'])
+  t.same(sent, ['proposeAll', 'propose', 'proposeAll', 'proposeAll'])
+})
+
+t.test('a write that travels alone does not overtake the shared ones before it', async (t) => {
+  const { cluster: c, follower } = await cluster(t)
+  const values = ['1', '2', 'x'.repeat(5000), '4', '5', 'y'.repeat(5000)]
+  const results = await Promise.all(values.map((value) => c.client(follower).propose(set('k', value))))
+  const indexes = results.map(({ index }) => index)
+  t.same(
+    indexes,
+    indexes.toSorted((a, b) => a - b),
+  )
 })
 
 t.test('shared writes whose answer was lost with their leader are applied once', async (t) => {
