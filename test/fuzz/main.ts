@@ -3,11 +3,13 @@ import { fc } from '../fast-check.ts'
 import { CATALOG_PROPERTIES, floodCatalog, hurtCatalog } from './decoders/catalog.ts'
 import { DNS_WRITER_PROPERTIES } from './decoders/dns-writers.ts'
 import { FILE_PROPERTIES } from './decoders/files.ts'
+import { JOINING_PROPERTIES } from './decoders/joining.ts'
 import { MESH_PROPERTIES } from './decoders/mesh.ts'
 import { FACT_PROPERTIES } from './decoders/node-facts.ts'
 import type { NamedProperty } from './decoders/property.ts'
 import { hurtLeader } from './decoders/proposals.ts'
 import { REGISTRATOR_PROPERTIES } from './decoders/registrator.ts'
+import { RULE_PROPERTIES } from './decoders/rules.ts'
 import { STATE_PROPERTIES } from './decoders/state.ts'
 import { TEXT_PROPERTIES } from './decoders/texts.ts'
 import { TRAEFIK_PROPERTIES } from './decoders/traefik.ts'
@@ -48,6 +50,8 @@ const DECODER_PROPERTIES: readonly NamedProperty[] = [
   ...TEXT_PROPERTIES,
   ...FILE_PROPERTIES,
   ...MESH_PROPERTIES,
+  ...JOINING_PROPERTIES,
+  ...RULE_PROPERTIES,
   ...DNS_WRITER_PROPERTIES,
   ...TRAEFIK_PROPERTIES,
   ...REGISTRATOR_PROPERTIES,

@@ -6,7 +6,7 @@ import type { RingStore } from '../../../discovery/keyring/ring-store.ts'
 import { MembershipError } from '../../../discovery/membership/errors.ts'
 import { probe } from '../../../discovery/mesh/guests/probe.ts'
 import { bytesOf, type Message, textOf, type Visit } from '../../../discovery/mesh/guests/visit.ts'
-import { Keyring } from '../../../discovery/mesh/handshake/cluster-key.ts'
+import { CLUSTER_KEY_BYTES, Keyring } from '../../../discovery/mesh/handshake/cluster-key.ts'
 import { integer, name as nodeName, type ScalarKind } from '../../config/values.ts'
 import { seenIn } from '../../settings/record.ts'
 import { JoinError, refusal } from '../errors.ts'
@@ -113,9 +113,12 @@ export class Reception {
     const reply = { member: this.#options.node, clusterName: this.#options.clusterName, name, seenAs: ip }
     if (application.step === 'ask') return reply
     const address = textOf(application.address)
+    const probeKey = bytesOf(application.probeKey)
+    if (probeKey.length !== CLUSTER_KEY_BYTES)
+      throw refusal('the member cannot read this request: run the same release on both hosts')
     const dialBack = await probe(
       { address, peer, timeoutMs: DIAL_BACK_STEP_MS },
-      { clusterName: DIAL_BACK_NAME, keys: new Keyring([bytesOf(application.probeKey)]) },
+      { clusterName: DIAL_BACK_NAME, keys: new Keyring([probeKey]) },
     )
     if (application.step !== 'redeem' || dialBack.outcome !== 'ok') return { ...reply, dialBack }
     await this.#invitations.redeem(id, newcomer, ({ usedBy }) => {

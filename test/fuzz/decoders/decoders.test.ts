@@ -3,10 +3,12 @@ import { fc } from '../../fast-check.ts'
 import { CATALOG_PROPERTIES, floodCatalog, hurtCatalog } from './catalog.ts'
 import { DNS_WRITER_PROPERTIES } from './dns-writers.ts'
 import { FILE_PROPERTIES } from './files.ts'
+import { JOINING_PROPERTIES } from './joining.ts'
 import { MESH_PROPERTIES } from './mesh.ts'
 import { FACT_PROPERTIES } from './node-facts.ts'
 import { hurtLeader } from './proposals.ts'
 import { REGISTRATOR_PROPERTIES } from './registrator.ts'
+import { RULE_PROPERTIES } from './rules.ts'
 import { STATE_PROPERTIES } from './state.ts'
 import { TEXT_PROPERTIES } from './texts.ts'
 import { TRAEFIK_PROPERTIES } from './traefik.ts'
@@ -20,6 +22,8 @@ for (const { name, property } of [
   ...STATE_PROPERTIES,
   ...TEXT_PROPERTIES,
   ...MESH_PROPERTIES,
+  ...JOINING_PROPERTIES,
+  ...RULE_PROPERTIES,
   ...DNS_WRITER_PROPERTIES,
   ...FACT_PROPERTIES,
   ...FILE_PROPERTIES,

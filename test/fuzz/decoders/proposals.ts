@@ -24,9 +24,19 @@ export async function hurtLeader(options: {
       acknowledged: fc.constantFrom(0, 1, 1_000_000),
       command,
     })
+    const several = fc.array(record, { minLength: 1, maxLength: 4 }).map((records) => ({
+      origin: 'y',
+      acknowledged: records[0]?.acknowledged,
+      sequences: records.map((each) => each.sequence),
+      commands: records.map((each) => each.command),
+    }))
+    const proposals = fc.oneof(
+      spoiled(record).map((one) => ({ op: 'propose', record: one })),
+      spoiled(several).map((fields) => ({ ...(fields as object), op: 'proposeAll' })),
+    )
     await fc.assert(
-      fc.asyncProperty(spoiled(record), async (proposal) => {
-        const request = encodeRecord({ op: 'propose', record: proposal })
+      fc.asyncProperty(proposals, async (proposal) => {
+        const request = encodeRecord(proposal)
         // A refusal may also be that the connection is cut.
         await peer.request('a', request, { timeoutMs: CALL_MS }).then(decodeRecord, () => null)
         const [fatal] = cluster.fatal
