@@ -13,6 +13,7 @@ import {
 import { createRequire } from 'node:module'
 import { dirname, join, resolve } from 'node:path'
 import { type BuildOptions as BundleOptions, build, type Plugin } from 'esbuild'
+import { buildPage } from '../agent/ui/bundle.ts'
 import { dropLibatomic } from './bundled-node/libatomic.ts'
 import { cacheName, PROGRAM_ASSET } from './program/assets.ts'
 import { recorderOf, rehearseAgents, rehearseCommand } from './program/rehearsal.ts'
@@ -124,7 +125,7 @@ export function bundleOptions(entry: string, plugins: readonly Plugin[]): Bundle
     minifyWhitespace: true,
     legalComments: 'inline',
     logLevel: 'warning',
-    plugins: [...plugins, leaveOut(), shakeCloudflare()],
+    plugins: [...plugins, embedPage(), leaveOut(), shakeCloudflare()],
   }
 }
 
@@ -188,6 +189,18 @@ function embedAddon(): Plugin {
         contents: `module.exports = require(${loader}).loadEmbeddedAddon(${JSON.stringify(ADDON_ASSET)})`,
         resolveDir: import.meta.dirname,
         loader: 'js',
+      }))
+    },
+  }
+}
+
+/** Replaces the module that builds the page by its result, so that a release needs neither esbuild nor the sources. */
+function embedPage(): Plugin {
+  return {
+    name: 'embed-page',
+    setup(context) {
+      context.onLoad({ filter: /agent[\\/]ui[\\/]bundle\.ts$/ }, async () => ({
+        contents: `export const buildPage = async () => (${JSON.stringify(await buildPage())})`,
       }))
     },
   }

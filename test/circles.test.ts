@@ -12,10 +12,11 @@ t.test('no file of the program imports itself through others, not even for a typ
     if (path.includes(file)) circles.push([...path.slice(path.indexOf(file)), file].join(' → '))
     if (seen.has(file)) return
     seen.add(file)
-    for (const [, target] of readFileSync(join(ROOT, file), 'utf8').matchAll(/ from '(\.[^']+\.ts)'$/gm))
+    for (const [, target] of readFileSync(join(ROOT, file), 'utf8').matchAll(/ from '(\.[^']+\.tsx?)'$/gm))
       visit(join(dirname(file), target), [...path, file])
   }
-  for (const file of globSync('{agent,consensus,discovery,providers}/**/*.ts', { cwd: ROOT })) visit(file, [])
+  for (const file of globSync('{agent,consensus,discovery,providers}/**/*.{ts,tsx}', { cwd: ROOT }))
+    visit(file, [])
   t.ok(seen.has('agent/agent.ts'))
   t.strictSame(circles, [])
 })

@@ -12,6 +12,7 @@ import type { DnsOrders } from '../../providers/dns/keeper/orders.ts'
 import type { DockerReport } from '../../providers/docker/report.ts'
 import type { ServiceFilesReport } from '../../providers/files/service-files.ts'
 import type { PollLog } from '../../providers/traefik/polls.ts'
+import type { Rendered } from '../../providers/traefik/render.ts'
 import type { AccessControl } from '../access/access-control.ts'
 import type { AuditRecord } from '../audit/audit-record.ts'
 import type { ClusterAudit } from '../audit/cluster-audit.ts'
@@ -52,6 +53,8 @@ export interface TraefikView {
     readonly withoutServer: readonly { readonly service: string; readonly why: string }[]
     readonly instances?: readonly unknown[]
   }
+  /** The latest document with all that led to it. */
+  current(): Rendered & { readonly etag: string }
   /** Who polled last. */
   readonly polls: Pick<PollLog, 'note' | 'list'>
 }
@@ -124,7 +127,7 @@ export interface HttpCollaborators {
   /** Where the DNS server listens, as host:port; null while it does not. */
   readonly dnsAddress?: () => string | null
   readonly readiness: Readiness
-  readonly findings: Pick<Findings, 'examine' | 'subscribe'>
+  readonly findings: Pick<Findings, 'examine' | 'subscribe' | 'subscribe'>
   readonly log: Logger
   readonly metrics: Registry
   /** The lines of the log as they are written. */

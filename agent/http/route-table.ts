@@ -9,7 +9,12 @@ export type ResponseSpec =
   | { readonly description: string; readonly json: TSchema }
   | {
       readonly description: string
-      readonly media: 'text/plain' | 'text/event-stream' | 'application/gzip' | 'application/octet-stream'
+      readonly media:
+        | 'text/plain'
+        | 'text/html'
+        | 'text/event-stream'
+        | 'application/gzip'
+        | 'application/octet-stream'
     }
   | { readonly description: string }
 

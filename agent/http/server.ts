@@ -2,6 +2,7 @@ import { fastifySwagger } from '@fastify/swagger'
 import { type FastifyInstance, fastify, LogController } from 'fastify'
 import type { Config } from '../config/types.ts'
 import { HTTP_CLIENTS_MAX } from '../process/descriptors.ts'
+import { addPageRoutes } from '../ui/routes.ts'
 import { addAccessRoutes } from './access/routes.ts'
 import { addApiRoutes } from './api/routes.ts'
 import { hasBody, installBodyReader } from './base/body.ts'
@@ -168,6 +169,7 @@ export function buildHttpServer(options: HttpOptions, collaborators: HttpCollabo
   addConsulRoutes(routes, context)
   addApiRoutes(routes, context)
   addAccessRoutes(routes, context)
+  addPageRoutes(routes, context)
   addRootRoutes(routes, context, () => app.swagger() as unknown as Record<string, unknown>)
   routes.close()
   return app

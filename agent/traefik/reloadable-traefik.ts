@@ -71,6 +71,10 @@ export class ReloadableTraefik implements ServedView {
     return this.#view.document(local)
   }
 
+  current() {
+    return this.#view.current()
+  }
+
   explain(service?: string) {
     const document = this.#view.current()
     const { etag, counts, problems, held } = document

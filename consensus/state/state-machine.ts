@@ -130,6 +130,10 @@ export class StateMachine implements StateView {
     return this.#sessions.get(id)
   }
 
+  lockedKeys(session: string): ByteKey[] {
+    return [...(this.#held.get(session) ?? [])].sort()
+  }
+
   sessions(): Session[] {
     return [...this.#sessions.values()]
   }

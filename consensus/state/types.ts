@@ -203,6 +203,8 @@ export interface StateView {
   readTransaction(operations: readonly KvOperation[]): TransactionOutcome
   session(id: string): Session | undefined
   sessions(): Session[]
+  /** The keys that a session holds, in bytewise order. */
+  lockedKeys(session: string): ByteKey[]
   /** Index of the last change of the sessions table. At least 1. */
   readonly sessionsIndex: number
 }

@@ -97,7 +97,8 @@ export function explainEmpty({
   return empty.sort((a, b) => compareText(a.service, b.service))
 }
 
-function whyNoServer({ problems, lost }: Contribution): string {
+/** Why an instance that may get traffic is no server of a load balancer. */
+export function whyNoServer({ problems, lost }: Contribution): string {
   const unreachable = problems.find(({ code }) => code === 'unreachable')
   if (unreachable !== undefined) return sentence(unreachable)
   const [loss] = lost.values()
@@ -160,7 +161,7 @@ function routersTo(document: JsonObject, balancers: readonly string[]): readonly
 }
 
 /** The message without the instance and the label at its beginning. */
-function sentence({ message, label }: TraefikProblem): string {
+export function sentence({ message, label }: TraefikProblem): string {
   const at = message.indexOf(`: ${label} `)
   return at === -1 ? message : message.slice(at + label.length + 3)
 }

@@ -1,6 +1,7 @@
 import { globSync } from 'node:fs'
 import { join } from 'node:path'
 import { build } from 'esbuild'
+import { buildPage } from '../../agent/ui/bundle.ts'
 import { bundleOptions } from '../build.ts'
 import { ROOT, source } from './files.ts'
 
@@ -11,7 +12,7 @@ const LICENCES = '{.,deps/*/*}/{LICEN[CS]E,Licen[cs]e,licen[cs]e,NOTICE,COPYING}
 export async function libraryNotices(): Promise<string> {
   const options = bundleOptions(join(ROOT, 'agent/main.ts'), [])
   const { metafile } = await build({ ...options, absWorkingDir: ROOT, write: false, metafile: true })
-  const folders = Object.keys(metafile.inputs).flatMap(
+  const folders = [...Object.keys(metafile.inputs), ...(await buildPage()).libraries].flatMap(
     (file) => /^.*node_modules\/(?:@[^/]+\/)?[^/]+/.exec(file) ?? [],
   )
   return [...new Set([...new Set(folders)].map(noticeOf))].sort().join('\n')

@@ -9,6 +9,7 @@ import type { Clock } from '../../consensus/clock.ts'
 import { LocalRecord } from '../../discovery/catalog/local-record.ts'
 import { CatalogStore } from '../../discovery/catalog/store.ts'
 import { CheckRunner } from '../../discovery/health/runner.ts'
+import { renderContributions } from '../../providers/traefik/render.ts'
 import { FakeMembership } from '../agent/http/fake-discovery.ts'
 import { type Harness, harness, listen } from '../agent/http/harness.ts'
 import { TestCluster } from '../consensus/cluster.ts'
@@ -93,6 +94,7 @@ export class Subject {
       health: checks,
       log,
       traefik: {
+        current: () => ({ ...renderContributions([], {}), etag: '"0"' }),
         document: () => ({ body: '{}', etag: '"1"' }),
         reason: () => null,
         explain: () => ({

@@ -179,6 +179,8 @@ async function describe(
     '',
     ...table,
     '',
+    `The page: ${url(0)}/ui`,
+    '',
     'Try:',
     `  curl -X PUT -d hello ${url(0)}/v1/kv/greeting`,
     `  curl '${url(1)}/v1/kv/greeting?raw'`,

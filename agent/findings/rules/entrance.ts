@@ -37,7 +37,7 @@ export function routeFindings(
 }
 
 /** Puts the field that was probably meant in the place of the list of all. */
-function withGuess(message: string): string {
+export function withGuess(message: string): string {
   return message.replace(
     /no field "(\w+)"; allowed are ([\w, ]+)\./,
     (whole, field: string, allowed: string) => {

@@ -17,6 +17,7 @@ import { addFindingRoutes } from './findings.ts'
 import { addKeyringRoutes } from './keyring.ts'
 import { addKvWatchRoutes } from './kv-watch.ts'
 import { addLeaseOperations, LeaseSchema } from './lease-operations.ts'
+import { addRemoteMaintenance } from './maintenance.ts'
 import { addNodeOperations } from './node-operations.ts'
 import { NodesSchema, nodesJson } from './nodes.ts'
 import { RaftSchema, raftJson } from './raft.ts'
@@ -88,6 +89,7 @@ export function addApiRoutes(routes: RouteTable, context: HttpContext): void {
   for (const view of views) addView(routes, view)
   addFindingRoutes(routes, context)
   addNodeOperations(routes, context)
+  addRemoteMaintenance(routes, context)
   addRebootRoutes(routes, context)
   addReloadRoute(routes, context)
   addDebugRoutes(routes, context)

@@ -29,6 +29,8 @@ const PUBLIC = [
   '/healthz',
   '/openapi.json',
   '/readyz',
+  '/ui',
+  '/ui/',
   '/v1/acl/bootstrap',
   '/v1/acl/replication',
   '/v1/acl/x',

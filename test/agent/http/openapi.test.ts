@@ -217,6 +217,12 @@ t.test('every route is described, with its permission', async (t) => {
     'GET /readyz',
     'GET /metrics',
     'GET /openapi.json',
+    'GET /ui',
+    'GET /ui/',
+    'GET /api/v1/ui/overview',
+    'GET /api/v1/ui/keys',
+    'GET /api/v1/ui/locks',
+    'PUT /api/v1/nodes/*/maintenance',
   ]
   t.same(described.toSorted(), expected.toSorted())
 })

@@ -70,12 +70,32 @@ async function set(
   reply: FastifyReply,
   serviceId: string,
 ): Promise<FastifyReply> {
-  const { local, log } = context
+  await setMaintenance(context, serviceId, maintenanceOrder(request))
+  return sendEmpty(reply)
+}
+
+interface MaintenanceOrder {
+  readonly enable: boolean
+  readonly reason: string
+}
+
+/** Reads `?enable` and `?reason`. @throws HttpError 400 */
+export function maintenanceOrder(request: FastifyRequest): MaintenanceOrder {
   const enable = wanted(request)
   const reason = firstParam(request.query, 'reason') ?? ''
   if (reason.length > REASON_LENGTH_MAX) {
     throw badRequest(`the reason has ${reason.length} characters, the limit is ${REASON_LENGTH_MAX}`)
   }
+  return { enable, reason }
+}
+
+/** Begins or ends the maintenance of an instance of this node, or with '' of the node. @throws HttpError if it cannot be saved */
+export async function setMaintenance(
+  context: HttpContext,
+  serviceId: string,
+  { enable, reason }: MaintenanceOrder,
+): Promise<void> {
+  const { local, log } = context
   const id = serviceId === '' ? NODE_MAINTENANCE : serviceMaintenanceId(serviceId)
   const known = local.record().checks.get(id)
   if (enable) local.putCheck(maintenanceCheck(serviceId, reason))
@@ -84,7 +104,6 @@ async function set(
     log.info({ service: serviceId, reason }, enable ? 'maintenance mode begins' : 'maintenance mode ends')
   }
   await keepRegistrations(context)
-  return sendEmpty(reply)
 }
 
 function wanted({ query }: FastifyRequest): boolean {

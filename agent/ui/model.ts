@@ -1,0 +1,134 @@
+/* What the agent tells its page. Both sides import this file, so it imports nothing. Times are Unix milliseconds. */
+
+/** The stream says something at least this often, so that the page notices a node that hangs. */
+export const BEAT_MS = 2000
+
+/** The steps from a label to a router. The last step, the poll of Traefik, is the same for all services. */
+export const LINKS = ['label', 'instance', 'check', 'router'] as const
+
+/** The first step that fails. */
+export interface Break {
+  readonly link: (typeof LINKS)[number]
+  readonly why: string
+}
+
+/** A check that does not pass. */
+export interface Check {
+  readonly name: string
+  readonly output: string
+}
+
+/** An instance of a service. */
+export interface Copy {
+  readonly id: string
+  readonly node: string
+  /** `host:port`, or only the host. */
+  readonly address: string
+  /** Its container or file. */
+  readonly source: string | null
+  /** `out`: an operator took it or its host out of service. */
+  readonly state: 'passing' | 'warning' | 'critical' | 'silent' | 'out'
+  readonly inMaintenance: boolean
+  readonly checks: readonly Check[]
+  /** Null unless its labels ask for a route. `targets`: those of its service's routers that can lead to it. */
+  readonly route: { readonly targets: readonly string[]; readonly broken: Break | null } | null
+}
+
+/** A router of the document for Traefik. */
+export interface Router {
+  readonly name: string
+  readonly rule: string
+  readonly entryPoints: readonly string[]
+  readonly middlewares: readonly string[]
+  /** Such as `http.services.web`. */
+  readonly target: string
+}
+
+export interface Service {
+  readonly name: string
+  readonly copies: readonly Copy[]
+  readonly routers: readonly Router[]
+}
+
+/** A container that is no instance of a service. */
+export interface IdleContainer {
+  readonly name: string
+  readonly state: string
+  readonly why: string
+}
+
+export interface Host {
+  readonly id: string
+  readonly name: string
+  readonly address: string
+  /** As in /api/v1/nodes, or `declared` for a host without an agent. */
+  readonly status: string
+  readonly role: string
+  readonly cordoned: boolean
+  readonly draining: boolean
+  /** The reason; null outside of maintenance. */
+  readonly maintenance: string | null
+  readonly services: number
+  readonly checks: readonly Check[]
+  readonly facts: readonly (readonly [name: string, text: string])[]
+  /** Ids of the hosts that it does not hear; null if it has not told. */
+  readonly misses: readonly string[] | null
+  readonly containers: readonly IdleContainer[]
+}
+
+export interface Lease {
+  readonly name: string
+  readonly holder: string | null
+  readonly fencingToken: number | null
+  readonly address?: string
+}
+
+/** What the page shows of a finding. */
+export interface Trouble {
+  readonly id: string
+  readonly code: string
+  readonly severity: 'warn' | 'fail'
+  readonly node: string | null
+  readonly service: string | null
+  readonly seen: string
+  readonly remedy: string
+  readonly toldBy?: string
+}
+
+/** Everything but the services. */
+export interface Overview {
+  readonly self: { readonly node: string; readonly cluster: string; readonly hasTraefik: boolean }
+  readonly raft: { readonly leader: string | null; readonly problem: string | null }
+  readonly hosts: readonly Host[]
+  readonly leases: readonly Lease[]
+  /** Null until the first look has ended. */
+  readonly findings: readonly Trouble[] | null
+  /** The latest answered poll of a Traefik at any node. `isCurrent`: the routes have not changed since. */
+  readonly poll: { readonly at: number; readonly node: string; readonly isCurrent: boolean } | null
+  /** These two rise with each write and each event, and tell the page when to read its other data again. */
+  readonly storeIndex: number
+  readonly eventCount: number
+}
+
+/** One event of the stream: the parts and services that have changed. The first one has all. */
+export interface Update {
+  readonly parts: Partial<Overview>
+  readonly services: readonly Service[]
+  readonly removed: readonly string[]
+}
+
+/** One level of the tree of keys. A folder has the number of `keys` below it, and a key has null there. */
+export interface KeyLevel {
+  readonly entries: readonly { key: string; keys: number | null; bytes: number; locked: boolean }[]
+  readonly more: boolean
+}
+
+/** A session with the keys that it has locked. */
+export interface LockHolder {
+  readonly id: string
+  readonly name: string
+  readonly node: string
+  readonly ttl: string
+  readonly behavior: string
+  readonly keys: readonly string[]
+}

@@ -1,0 +1,92 @@
+import { NODE_CORDON, SERF_HEALTH } from '../../../discovery/catalog/shapes.ts'
+import type { Catalog, CatalogInstance, HealthCheck, NodeRecord } from '../../../discovery/catalog/types.ts'
+import {
+  isMaintenance,
+  NODE_MAINTENANCE,
+  serviceMaintenanceId,
+} from '../../../discovery/health/maintenance.ts'
+import { formatHostPort } from '../../../discovery/host-port.ts'
+import type { Rendered } from '../../../providers/traefik/render.ts'
+import { nodesJson } from '../../http/api/nodes.ts'
+import type { HttpContext } from '../../http/collaborators.ts'
+import type { Check, Copy, Host, Service } from '../model.ts'
+import { type Routing, routingIn } from './routing.ts'
+import type { Witnesses } from './witnesses.ts'
+
+/** Every service with its copies and routers. `document` is null without the provider for Traefik. */
+export function serviceRows(
+  catalog: Pick<Catalog, 'services' | 'instances'>,
+  document: Rendered | null,
+): readonly Service[] {
+  const routingOf = document === null ? (): Routing => ({ routers: [], route: null }) : routingIn(document)
+  return [...catalog.services().keys()].map((name) => {
+    const all = catalog.instances(name).map((instance) => ({ instance, ...routingOf(instance) }))
+    return {
+      name,
+      copies: all.map((each) => copyOf(each.instance, each)),
+      routers: [...new Set(all.flatMap(({ routers }) => routers))],
+    }
+  })
+}
+
+function copyOf({ node, service, checks, status }: CatalogInstance, { route, isDrained }: Routing): Copy {
+  const host = service.address || node.record.address
+  const isOut = isDrained || node.cordoned || checks.some(isMaintenance)
+  return {
+    id: service.id,
+    node: node.record.name,
+    address: service.port === 0 ? host : formatHostPort({ host, port: service.port }),
+    source: service.source?.name ?? null,
+    state: isOut ? 'out' : node.alive ? status : 'silent',
+    inMaintenance: checks.some(({ id }) => id === serviceMaintenanceId(service.id)),
+    checks: failing(checks),
+    route,
+  }
+}
+
+function failing(checks: readonly HealthCheck[]): readonly Check[] {
+  return checks
+    .filter(({ id, status }) => status !== 'passing' && id !== SERF_HEALTH && id !== NODE_CORDON)
+    .map(({ name, output, notes }) => ({ name, output: output || notes }))
+}
+
+/** The nodes of the cluster, and the declared ones. */
+export function hostRows(context: HttpContext, witnesses: Witnesses): readonly Host[] {
+  const { catalog } = context
+  const agents = nodesJson(context)
+  const names = new Set(agents.map(({ name }) => name))
+  const declared = catalog
+    .nodes()
+    .filter(({ record }) => !names.has(record.name))
+    .map(({ record }) => ({ ...record, status: 'declared', role: 'none', cordoned: false, draining: false }))
+  return [...agents, ...declared].map(({ id, name, address, status, role, cordoned, draining }) => {
+    const named = catalog.node(name)?.record
+    // A member that is gone may share its name with the one that replaced it.
+    const record = named?.id === id ? named : undefined
+    const account = witnesses.of(id)
+    const version = context.membership.get(id)?.meta.version
+    return {
+      id,
+      name,
+      address,
+      status,
+      role,
+      cordoned,
+      draining,
+      maintenance: record?.checks.get(NODE_MAINTENANCE)?.notes ?? null,
+      services: new Set([...(record?.services.values() ?? [])].map((service) => service.name)).size,
+      checks: failing([...(record?.checks.values() ?? [])].filter(({ serviceId }) => serviceId === '')),
+      facts: [...(version === undefined ? [] : [['version', version] as const]), ...factsOf(record)],
+      misses: account?.misses ?? null,
+      containers: account?.containers ?? [],
+    }
+  })
+}
+
+function factsOf(record: NodeRecord | undefined): Host['facts'] {
+  const facts = Object.entries(record?.facts ?? {}).map(([name, { status, addresses, output }]) => {
+    const parts = [addresses.join(', '), status === 'passing' ? '' : status, output]
+    return [name, parts.filter(Boolean).join(' · ')] as const
+  })
+  return [...facts, ...Object.entries(record?.meta ?? {}).filter(([, value]) => value !== '')]
+}

@@ -1,0 +1,93 @@
+import type { HttpContext } from '../../http/collaborators.ts'
+import { BEAT_MS, type IdleContainer } from '../model.ts'
+
+const REPORT = 'page'
+const STALE_MS = 10_000
+const NODES_MAX = 128
+const CONTAINERS_MAX = 200
+
+/** What a node knows and gossip does not carry. */
+interface Account {
+  /** Ids of the members that it does not hear. */
+  readonly misses: readonly string[]
+  readonly containers: readonly IdleContainer[]
+  /** Time since it last gave routes to a Traefik. A duration stays right when the clocks differ. */
+  readonly polledAgoMs: number | null
+}
+
+interface Heard extends Account {
+  /** Unix milliseconds. */
+  readonly heardAt: number
+}
+
+/** Asks the living nodes for their own accounts, while a page is open. */
+export class Witnesses {
+  readonly #context: HttpContext
+  readonly #asked = new Map<string, { heard: Heard | null; stamp: string; atMs: number; isAsking: boolean }>()
+
+  constructor(context: HttpContext) {
+    this.#context = context
+    context.reports.offer(REPORT, () => ownAccount(context))
+  }
+
+  /** The last account of a node; null if it gave none, as a node of an older release does. */
+  of(id: string): Heard | null {
+    if (id === this.#context.membership.local().id)
+      return { ...ownAccount(this.#context), heardAt: Date.now() }
+    return this.#asked.get(id)?.heard ?? null
+  }
+
+  /** Asks those whose account may be outdated, and calls `onAnswer` for each. */
+  refresh(onAnswer: () => void): void {
+    const { membership, catalog } = this.#context
+    for (const id of this.#asked.keys()) if (membership.get(id)?.status !== 'alive') this.#asked.delete(id)
+    const ours = missedIds(this.#context).join()
+    const others = membership
+      .members()
+      .filter(({ id, status }) => status === 'alive' && id !== membership.local().id)
+    for (const { id, name } of others.slice(0, NODES_MAX)) {
+      const entry = this.#asked.get(id) ?? { heard: null, stamp: '', atMs: 0, isAsking: false }
+      this.#asked.set(id, entry)
+      const stamp = `${ours} ${catalog.node(name)?.modifyIndex} ${catalog.node(name)?.record.version.sequence}`
+      // Most disagreements end within a moment.
+      const freshMs = (entry.heard?.misses.join() ?? ours) === ours ? STALE_MS : BEAT_MS / 2
+      if (entry.isAsking || (entry.stamp === stamp && performance.now() - entry.atMs < freshMs)) continue
+      Object.assign(entry, { stamp, atMs: performance.now(), isAsking: true })
+      void this.#ask(id).then((heard) => {
+        Object.assign(entry, { heard, isAsking: false })
+        onAnswer()
+      })
+    }
+  }
+
+  async #ask(id: string): Promise<Heard | null> {
+    const answer = await this.#context.reports.ask(id, REPORT, null, { timeoutMs: BEAT_MS }).catch(() => null)
+    const { misses, containers, polledAgoMs } = Object(answer)
+    if (!Array.isArray(misses) || !Array.isArray(containers)) return null
+    return { misses, containers, polledAgoMs: polledAgoMs ?? null, heardAt: Date.now() }
+  }
+}
+
+function ownAccount(context: HttpContext): Account {
+  const poll = context.traefik?.polls.list().find(({ status }) => status === 200)
+  const idle = context.docker?.().containers.filter(({ instance }) => instance === null) ?? []
+  return {
+    misses: missedIds(context),
+    containers: idle
+      .slice(0, CONTAINERS_MAX)
+      .map(({ name, state, reason }) => ({ name, state, why: reason })),
+    polledAgoMs: poll === undefined ? null : Date.now() - Date.parse(poll.time),
+  }
+}
+
+function missedIds({ membership, consensus, config }: HttpContext): readonly string[] {
+  const members = membership.members().filter(({ id }) => id !== membership.local().id)
+  const { peers, role } = consensus.status()
+  // A member stays alive while others reach it. Where all are connected to all, a missing connection shows the broken path.
+  const dialsAll = role !== 'client' && members.length <= config.mesh.connectionsMax
+  const apart = new Set(peers.filter(({ connected }) => dialsAll && !connected).map(({ id }) => id))
+  return members
+    .filter(({ id, status }) => (status === 'alive' ? apart.has(id) : status !== 'left'))
+    .map(({ id }) => id)
+    .sort()
+}

@@ -1,0 +1,63 @@
+const ANSWER_MS_MAX = 30_000
+
+/** A refusal of the agent, or with the status 0 its silence. */
+export class ApiError extends Error {
+  readonly status: number
+
+  constructor(status: number, message: string) {
+    super(message)
+    this.status = status
+  }
+}
+
+/** Asks the agent that served the page. Paths are relative to `base`, so that a proxy may put the agent below a path. */
+export class Api {
+  readonly #base: string
+  readonly #secret: string | null
+
+  constructor(base: string, secret: string | null) {
+    this.#base = base
+    this.#secret = secret
+  }
+
+  /** @throws ApiError with a sentence for people, unless the status is 2xx */
+  async send(path: string, init: RequestInit = {}): Promise<Response> {
+    const answer = await fetch(this.#base + path, {
+      // `Authorization` stays free for a proxy with a login of its own.
+      headers: this.#secret === null ? {} : { 'x-consul-token': this.#secret },
+      cache: 'no-store',
+      redirect: 'error',
+      signal: AbortSignal.timeout(ANSWER_MS_MAX),
+      ...init,
+    }).catch(() => {
+      const doubt =
+        init.method === undefined ? '' : ' It may have made the change: look before you repeat it.'
+      throw new ApiError(0, `The agent does not answer.${doubt}`)
+    })
+    if (answer.ok) return answer
+    throw new ApiError(answer.status, messageOf(await answer.text()) || `The agent answers ${answer.status}.`)
+  }
+
+  async get<T>(path: string): Promise<T> {
+    return (await this.send(path)).json() as Promise<T>
+  }
+
+  async put<T>(path: string, json?: unknown): Promise<T> {
+    const body = json === undefined ? null : JSON.stringify(json)
+    return (await this.send(path, { method: 'PUT', body })).json() as Promise<T>
+  }
+}
+
+function messageOf(body: string): string {
+  try {
+    const { error, Errors } = JSON.parse(body)
+    return error?.message ?? Errors[0].What
+  } catch {
+    return body.slice(0, 600)
+  }
+}
+
+/** A template whose values are encoded for a URL. */
+export function url(parts: TemplateStringsArray, ...values: readonly (string | number | boolean)[]): string {
+  return String.raw(parts, ...values.map((value) => encodeURIComponent(String(value).toWellFormed())))
+}

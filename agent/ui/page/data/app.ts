@@ -1,0 +1,41 @@
+import type { ReadonlySignal, Signal } from '@preact/signals'
+import { type ComponentChildren, createContext } from 'preact'
+import { useContext } from 'preact/hooks'
+import type { Api } from './api.ts'
+import type { Live } from './live.ts'
+import type { ServiceRow } from './services.ts'
+
+/** What the page asks before it changes something. */
+export interface Question {
+  readonly title: string
+  /** What will happen. */
+  readonly says: string
+  /** The word on the button. Without it and `run`, the dialog only tells something. */
+  readonly verb?: string
+  readonly fields?: ComponentChildren
+  /** Makes the change and answers what has happened, or the next question. An error is shown, and the fields keep their values. */
+  run?(field: (name: string) => string, form: FormData): Promise<string | Question>
+}
+
+/** What all screens share. Each sign-in makes a new one, so nothing that was read with one token shows under the next. */
+export interface App {
+  readonly api: Api
+  readonly live: Live
+  readonly rows: ReadonlySignal<readonly ServiceRow[]>
+  readonly question: Signal<Question | null>
+  /** What the last action did. */
+  readonly notice: Signal<string>
+  /** Counts the actions, after which the screens read their data again. */
+  readonly actions: Signal<number>
+  readonly hasToken: boolean
+  /** Signs in, or with null out. @throws ApiError if the agent does not know the secret */
+  signIn(secret: string | null): Promise<void>
+}
+
+export const AppContext = createContext<App | null>(null)
+
+export function useApp(): App {
+  const app = useContext(AppContext)
+  if (app === null) throw new Error('a screen is drawn outside of the page')
+  return app
+}

@@ -1,0 +1,77 @@
+import type { Host, Lease, Overview, Trouble } from '../../model.ts'
+import { findingStanding } from './services.ts'
+import { joined, listed, type Standing, worstFirst } from './words.ts'
+
+/** A host with what the lists say about it. */
+export interface HostRow extends Host, Standing {
+  /** Such as "leads, writes DNS". */
+  readonly duties: string
+  /** Who does not hear it; empty if all do. */
+  readonly doubts: string
+  readonly finding: Trouble | undefined
+}
+
+const ROLES: Readonly<Record<string, string>> = { leader: 'leads', voter: 'votes' }
+const STATUSES: Readonly<Record<string, Standing>> = {
+  failed: { tone: 'bad', word: 'silent' },
+  suspect: { tone: 'warn', word: 'suspected' },
+  unknown: { tone: 'warn', word: 'unknown' },
+  left: { tone: 'off', word: 'left' },
+}
+
+/** All hosts, failures first. */
+export function judgeHosts({
+  hosts,
+  leases,
+  findings,
+  raft,
+}: Pick<Overview, 'raft' | 'hosts' | 'leases' | 'findings'>): readonly HostRow[] {
+  const witnesses = hosts.filter(({ misses }) => misses !== null)
+  // Without a leader nobody can renew a lease, so its last holder has stopped its work.
+  const inForce = raft.leader === null ? [] : leases
+  const rows = hosts.map((host) => {
+    const finding = findings?.find(({ node, service }) => node === host.name && service === null)
+    const doubts = doubtsAbout(host, witnesses)
+    const held = inForce
+      .filter(({ holder }) => holder === host.name)
+      .map((lease) => describeLease(lease).duty)
+    const duties =
+      host.status === 'alive'
+        ? joined([ROLES[host.role], ...held], ', ')
+        : host.status === 'declared'
+          ? 'has no agent'
+          : ''
+    return { ...host, ...standingOf(host, doubts, finding), finding, doubts, duties }
+  })
+  return rows.sort(worstFirst)
+}
+
+function standingOf(host: Host, doubts: string, finding: Trouble | undefined): Standing {
+  const gone = STATUSES[host.status]
+  if (gone !== undefined) return gone
+  if (finding?.severity === 'fail') return findingStanding(finding)
+  if (host.maintenance !== null) return { tone: 'off', word: 'maintenance' }
+  if (host.cordoned) return { tone: 'off', word: host.draining ? 'drained' : 'cordoned' }
+  if (doubts !== '') return { tone: 'warn', word: 'suspected' }
+  return finding === undefined ? { tone: 'good', word: 'well' } : findingStanding(finding)
+}
+
+function doubtsAbout({ id }: Host, witnesses: readonly Host[]): string {
+  const others = witnesses.filter((each) => each.id !== id)
+  const { deaf, hearing } = Object.groupBy(others, ({ misses }) =>
+    misses?.includes(id) ? 'deaf' : 'hearing',
+  )
+  const who = (hosts: readonly Host[]): string =>
+    `${listed(hosts.map(({ name }) => name))} ${hosts.length === 1 ? 'does' : 'do'}`
+  return deaf === undefined ? '' : joined([`${who(deaf)} not hear it`, hearing && who(hearing)], '; ')
+}
+
+/** What a lease is for, what its holder does, and whether an operator can move it. */
+export function describeLease({ name, address }: Lease): { what: string; duty: string; moves: boolean } {
+  if (address !== undefined)
+    return { what: `address ${address}`, duty: `has the address ${address}`, moves: true }
+  if (name === 'lb_leader') return { what: 'load balancer', duty: 'takes the visitors', moves: true }
+  if (name === 'dns_writer') return { what: 'writer of DNS', duty: 'writes DNS', moves: true }
+  const what = name.replace(/^run-once\//, '')
+  return { what, duty: `${what === name ? 'holds' : 'runs'} ${what}`, moves: what === name }
+}

@@ -1,0 +1,65 @@
+import { effect, type ReadonlySignal } from '@preact/signals'
+import { useEffect, useState } from 'preact/hooks'
+import type { Api } from './api.ts'
+import { useApp } from './app.ts'
+
+/** A read that took long is repeated seldom, however busy the cluster is. */
+const REST_FACTOR = 20
+const REST_MS_MAX = 15_000
+
+/** The last answer stays beside a later error, unless that is a denial. */
+export interface Loaded<T> {
+  readonly data?: T | undefined
+  readonly error?: Error & { readonly status?: number }
+}
+
+interface LoadOptions<T> {
+  /** Read again when this changes. */
+  readonly on?: ReadonlySignal<unknown>
+  /** Least time between two such reads. */
+  readonly restMs?: number
+  /** Default: GET of the subject. */
+  readonly read?: (api: Api) => Promise<T>
+}
+
+/** Reads `subject` now, after each action, and when the agent is back. */
+export function useLoad<T>(subject: string, { on, restMs = 500, read }: LoadOptions<T> = {}): Loaded<T> {
+  const { api, actions, live } = useApp()
+  const [state, setState] = useState<Loaded<T> & { subject?: string }>({})
+  const isLost = live.lost.value !== null
+  useEffect(() => {
+    let isOver = isLost
+    let isDue = false
+    let isBusy = false
+    const load = async (_change: unknown): Promise<void> => {
+      isDue = true
+      if (isBusy) return
+      isBusy = true
+      while (isDue && !isOver) {
+        isDue = false
+        const startMs = performance.now()
+        const loaded: Loaded<T> = await (read?.(api) ?? api.get<T>(subject)).then(
+          (data) => ({ data }),
+          (error) => ({ error }),
+        )
+        if (isOver) return
+        const isDenied = loaded.error?.status === 403
+        setState((old) => ({
+          data: old.subject === subject && !isDenied ? old.data : undefined,
+          ...loaded,
+          subject,
+        }))
+        if (isDenied) return
+        const earnedMs = Math.min(REST_MS_MAX, (performance.now() - startMs) * REST_FACTOR)
+        await new Promise((resolve) => setTimeout(resolve, Math.max(restMs, earnedMs)))
+      }
+      isBusy = false
+    }
+    const stop = effect(() => void load(on?.value))
+    return () => {
+      isOver = true
+      stop()
+    }
+  }, [subject, actions.value, isLost])
+  return state.subject === subject ? state : {}
+}

@@ -1,0 +1,88 @@
+import type { Copy, Service, Trouble } from '../../model.ts'
+import { joined, listed, needsLook, type Standing, worstFirst } from './words.ts'
+
+export const COPY_STANDINGS: Readonly<Record<Copy['state'], Standing>> = {
+  passing: { tone: 'good', word: 'well' },
+  warning: { tone: 'warn', word: 'warning' },
+  critical: { tone: 'bad', word: 'failing' },
+  silent: { tone: 'bad', word: 'silent' },
+  out: { tone: 'off', word: 'taken out' },
+}
+
+/** A service with what the lists say about it. */
+export interface ServiceRow extends Service, Standing {
+  /** The copy that explains its state best; undefined if no copy is at fault. */
+  readonly culprit: Copy | undefined
+  readonly finding: Trouble | undefined
+}
+
+/** All services, failures first. */
+export function judgeServices(
+  services: Iterable<Service>,
+  findings: readonly Trouble[],
+): readonly ServiceRow[] {
+  const about = Map.groupBy(findings, ({ service }) => service)
+  const isUnpolled = findings.some(({ code }) => code === 'traefik-not-polling')
+  const rows = [...services].map((service) => {
+    const finding = about.get(service.name)?.[0]
+    const row = { ...service, finding, ...judge(service) }
+    if (row.tone !== 'good') return row
+    if (finding !== undefined) return { ...row, ...findingStanding(finding) }
+    const culprit = isUnpolled ? service.copies.find(({ route }) => route?.broken === null) : undefined
+    return culprit === undefined ? row : { ...row, culprit, tone: 'warn' as const, word: 'not fetched' }
+  })
+  return rows.sort(worstFirst)
+}
+
+function judge({ copies }: Service): Standing & Pick<ServiceRow, 'culprit'> {
+  const wanted = copies.filter(({ state }) => state !== 'out')
+  const usable = wanted.filter(isUsable)
+  const serving = usable.filter(({ route }) => !route?.broken)
+  const culprit = wanted.find(({ state, route }) => needsLook(COPY_STANDINGS[state]) || route?.broken)
+  if (wanted.length === 0) return { ...COPY_STANDINGS.out, culprit }
+  if (usable.length === 0) return { tone: 'bad', word: 'down', culprit }
+  if (serving.length === 0) return { tone: 'bad', word: 'no route', culprit: usable[0] }
+  if (serving.length < wanted.length)
+    return { tone: 'warn', word: `${serving.length} of ${wanted.length}`, culprit }
+  return { ...COPY_STANDINGS[culprit?.state ?? 'passing'], culprit }
+}
+
+export function findingStanding({ severity }: Trouble): Standing {
+  return severity === 'fail' ? { tone: 'bad', word: 'failure' } : { tone: 'warn', word: 'warning' }
+}
+
+export function isUsable({ state }: Copy): boolean {
+  return state === 'passing' || state === 'warning'
+}
+
+/** "blog.example.com · n1:80 and n2:80". */
+export function whereabouts({ routers, copies }: Service): string {
+  const names = routers.flatMap(({ rule }) =>
+    [...rule.matchAll(/Host(?:SNI)?\([`"]([^`"*]+)/g)].map(([, name = '']) => name),
+  )
+  return joined([
+    listed(names),
+    listed(copies.map(({ node, address }) => node + (/(?:^[^:]*|\])(:\d+)$/.exec(address)?.[1] ?? ''))),
+  ])
+}
+
+/** All that the search looks at. */
+export function searchText({ name, word, copies, routers }: ServiceRow): string {
+  const places = copies.flatMap(({ id, node, address, source }) => [id, node, address, source])
+  return [name, word, ...places, ...routers.map(({ rule }) => rule)].join('\n')
+}
+
+/** One line for each copy. */
+export function servicesCsv(services: readonly Service[]): string {
+  const lines = services.flatMap(({ name, copies, routers }) => {
+    const rules = routers.map(({ rule }) => rule).join(' || ')
+    return copies.map(({ node, address, source, state }) => [name, node, address, source ?? '', state, rules])
+  })
+  const head = ['service', 'host', 'address', 'container', 'state', 'rules']
+  return [head, ...lines].map((cells) => `${cells.map(csvCell).join()}\r\n`).join('')
+}
+
+/** Spreadsheets run a cell that begins like a formula. Some begin a cell after each semicolon or tab, whatever the quotes say. */
+function csvCell(text: string): string {
+  return `"${text.replace(/(^|[;\t\r\n])(?=[ "]*[=+@-])/g, "$1'").replaceAll('"', '""')}"`
+}

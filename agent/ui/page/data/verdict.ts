@@ -1,0 +1,91 @@
+import type { Overview, Trouble } from '../../model.ts'
+import type { HostRow } from './hosts.ts'
+import { isUsable, type ServiceRow } from './services.ts'
+import { counted, joined, listed, needsLook } from './words.ts'
+
+/** The answer to "is all well?". */
+interface Verdict {
+  readonly headline: string
+  readonly detail?: string
+  /** Commands stand between backticks. */
+  readonly remedy?: string
+  /** The findings that neither the headline nor the row of a service is about. */
+  readonly others: readonly Trouble[]
+}
+
+/** Chooses the one thing to say first. */
+export function verdictOf(
+  { findings, raft }: Pick<Overview, 'findings' | 'raft'>,
+  hosts: readonly HostRow[],
+  services: readonly ServiceRow[],
+): Verdict {
+  const [first, ...rest] = (findings ?? []).toSorted((a, b) => weight(b) - weight(a))
+  const explained = new Set(services.filter(needsLook).map(({ name }) => name))
+  const others = rest.filter(({ service }) => service === null || !explained.has(service))
+  if (first !== undefined) {
+    const [headline, detail] = wordsFor(first, hosts, services)
+    return {
+      headline,
+      detail: joined([detail, first.toldBy && `Seen by ${first.toldBy}.`], ' '),
+      remedy: first.remedy,
+      others,
+    }
+  }
+  // A finding is told only when it has lasted. Until then the headline must not contradict the rows below it.
+  if (raft.leader === null)
+    return {
+      headline: 'The cluster has no leader.',
+      detail: raft.problem?.replace(/^no leader: /, '') ?? '',
+      others,
+    }
+  const ill = [...hosts, ...services].filter(needsLook).map(({ name }) => name)
+  if (ill.length > 0)
+    return { headline: `${listed(ill)} ${ill.length === 1 ? 'needs' : 'need'} a look.`, others }
+  if (findings === null) return { headline: 'Asking the hosts…', others }
+  const present = hosts.filter(({ status }) => status !== 'left')
+  const out = [...present, ...services].filter(({ tone }) => tone === 'off').map(({ name }) => name)
+  const census = `${counted(present.length, 'host')} and ${counted(services.length, 'service')}. ${raft.leader} leads.`
+  return {
+    headline: 'All is well.',
+    detail: joined([census, out.length > 0 && `Taken out on purpose: ${listed(out)}.`], ' '),
+    others,
+  }
+}
+
+/** Failures before warnings. Within each, a missing leader comes before a missing host, and that before the rest. */
+function weight({ severity, code, service }: Trouble): number {
+  const reach = /^no-(quorum|leader)$/.test(code)
+    ? 3
+    : /^host-(failed|suspect)$/.test(code)
+      ? 2
+      : Number(service === null)
+  return (severity === 'fail' ? 4 : 0) + reach
+}
+
+function wordsFor(
+  { code, node, service, seen }: Trouble,
+  hosts: readonly HostRow[],
+  services: readonly ServiceRow[],
+): readonly [headline: string, detail: string] {
+  const [, start = seen, rest = ''] = /^((?:"[^"]*"|[^"])+?): (.+)$/s.exec(seen) ?? []
+  if (code === 'no-quorum') return ['The cluster has no leader: too few voters answer.', `${seen}.`]
+  if (code === 'host-failed')
+    return [joined([`${node} does not answer.`, fateOfServices(node, services)], '\n'), '']
+  if (code === 'route-label' || code === 'container-label')
+    return [
+      `A label of ${service ?? 'a container'} on ${node} has a mistake.`,
+      service === null ? seen : rest,
+    ]
+  const [word = ''] = start.split(/,? /)
+  const isName = !/^[a-z]+$/.test(word) || hosts.some(({ name }) => name === word)
+  const plain = service === null ? start : start.replace(`"${service}"`, () => service)
+  return [`${isName ? plain : plain.charAt(0).toUpperCase() + plain.slice(1)}.`, rest]
+}
+
+function fateOfServices(host: string | null, services: readonly ServiceRow[]): string {
+  const ran = services.filter(({ copies }) => copies.some(({ node }) => node === host))
+  const down = ran.filter(({ copies }) => !copies.some(isUsable)).map(({ name }) => name)
+  if (down.length > 0) return `${listed(down)} ${down.length === 1 ? 'is' : 'are'} down with it.`
+  const heirs = ran.flatMap(({ copies }) => copies.filter(isUsable).map(({ node }) => node))
+  return ran.length === 0 ? '' : `Everything it ran is served by ${listed(heirs)}.`
+}

@@ -1,0 +1,86 @@
+import type { VNode } from 'preact'
+import type { Host } from '../../model.ts'
+import { useApp } from '../data/app.ts'
+import { judgeHosts } from '../data/hosts.ts'
+import type { Cluster } from '../data/live.ts'
+import { counted, joined, listed, tally } from '../data/words.ts'
+import { Action } from '../parts/dialog.tsx'
+import { Findings } from '../parts/findings.tsx'
+import { HostTable } from '../parts/host-table.tsx'
+import { Facts, Head, Section } from '../parts/layout.tsx'
+import { IdleContainers, ServiceTable } from '../parts/service-table.tsx'
+import { Outputs, State } from '../parts/text.tsx'
+import { hostOrder, maintenance } from '../questions/hosts.tsx'
+
+export function HostsScreen({ cluster }: { readonly cluster: Cluster }): VNode {
+  const rows = judgeHosts(cluster)
+  const mute = rows
+    .filter(({ status, misses }) => status === 'alive' && misses === null)
+    .map(({ name }) => name)
+  const note = [
+    cluster.raft.problem ?? `${cluster.raft.leader} leads`,
+    mute.length > 0 && `no view from ${listed(mute)}`,
+  ]
+  return (
+    <>
+      <Head title="Hosts" note={joined(note)} />
+      <Section title={counted(rows.length, 'host')} note={tally(rows)}>
+        <HostTable rows={rows} />
+      </Section>
+    </>
+  )
+}
+
+export function HostScreen({ cluster, name }: { readonly cluster: Cluster; readonly name: string }): VNode {
+  const services = useApp().rows.value.filter(({ copies }) => copies.some(({ node }) => node === name))
+  const named = judgeHosts(cluster).filter((each) => each.name === name)
+  const host = named.find(({ status }) => status === 'alive') ?? named[0]
+  if (host === undefined) return <Head title={name} note="The cluster knows no host of this name." />
+  const order = (verb: Parameters<typeof hostOrder>[1]): VNode => (
+    <Action label={verb} ask={(api) => hostOrder(api, verb, host, services)} />
+  )
+  const isInService = host.maintenance === null
+  return (
+    <>
+      <Head
+        title={name}
+        note={
+          <>
+            <State of={host} /> · {joined([host.doubts, host.duties]) || host.address}
+          </>
+        }
+      >
+        {host.status !== 'declared' && order(host.cordoned ? 'Uncordon' : 'Cordon')}
+        {host.status !== 'declared' && !host.draining && order('Drain')}
+        {host.status === 'alive' && (
+          <Action
+            label={isInService ? 'Maintenance' : 'End maintenance'}
+            ask={(api) => maintenance(api, isInService, { node: name }, services)}
+          />
+        )}
+      </Head>
+      <Findings
+        title="To do"
+        findings={cluster.findings?.filter(({ node, service }) => node === name && service === null)}
+      />
+      {host.checks.length > 0 && (
+        <Section title="Checks that do not pass">
+          <Outputs checks={host.checks} />
+        </Section>
+      )}
+      <Section title="Facts">
+        <Facts facts={factsOf(host, cluster.hosts)} />
+      </Section>
+      <Section title="Services" note={tally(services)}>
+        <ServiceTable rows={services} first={20} empty="It runs no service." />
+      </Section>
+      <IdleContainers hosts={[host]} />
+    </>
+  )
+}
+
+function factsOf({ id, address, role, misses, facts }: Host, hosts: readonly Host[]): Host['facts'] {
+  const missed = listed(hosts.filter((other) => misses?.includes(other.id)).map(({ name }) => name))
+  const hears = misses === null ? 'not known' : missed === '' ? 'all other hosts' : `all but ${missed}`
+  return [['address', address], ['part in Raft', role], ['hears', hears], ...facts, ['id', id]]
+}

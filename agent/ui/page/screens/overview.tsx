@@ -1,0 +1,68 @@
+import type { VNode } from 'preact'
+import { useApp } from '../data/app.ts'
+import { describeLease, judgeHosts } from '../data/hosts.ts'
+import type { Cluster } from '../data/live.ts'
+import { verdictOf } from '../data/verdict.ts'
+import { joined, tally } from '../data/words.ts'
+import { Findings } from '../parts/findings.tsx'
+import { HostTable } from '../parts/host-table.tsx'
+import { Section, Table } from '../parts/layout.tsx'
+import { ServiceTable } from '../parts/service-table.tsx'
+import { Named, Prose } from '../parts/text.tsx'
+
+const ROWS = 8
+
+export function OverviewScreen({ cluster }: { readonly cluster: Cluster }): VNode {
+  const { rows, live } = useApp()
+  const hosts = judgeHosts(cluster)
+  const { headline, detail, remedy, others } = verdictOf(cluster, hosts, rows.value)
+  const voters = hosts.filter(({ role }) => role === 'leader' || role === 'voter')
+  const votes = `${voters.filter(({ status }) => status === 'alive').length} of ${voters.length} voters answer`
+  const { plain = [], notable = [] } = Object.groupBy(hosts, ({ tone, duties }) =>
+    tone === 'good' && duties === '' ? 'plain' : 'notable',
+  )
+  return (
+    <>
+      <div class="head">
+        <h1 aria-live="polite">{live.lost.value === null ? headline : `Last known: ${headline}`}</h1>
+        {detail && <p>{detail}</p>}
+        {remedy && (
+          <p>
+            <Prose text={remedy} />
+          </p>
+        )}
+        {cluster.raft.leader === null && !headline.includes('no leader') && <p>{cluster.raft.problem}</p>}
+      </div>
+      <Section title="Hosts" note={joined([hosts.length > ROWS && tally(hosts), voters.length > 1 && votes])}>
+        <HostTable rows={[...notable, ...plain]} first={ROWS} />
+      </Section>
+      <Section title="Services" note={tally(rows.value)}>
+        <ServiceTable rows={rows.value} first={ROWS} />
+      </Section>
+      <Findings title="Also to do" findings={others} />
+      <div class="two">
+        <Section
+          title="Held by one"
+          note={
+            cluster.raft.leader === null ? 'last known: there is no leader' : <a href="#/locks">all locks</a>
+          }
+        >
+          <Table
+            kind="pairs"
+            columns={['Lease', 'Holder']}
+            rows={cluster.leases}
+            first={ROWS}
+            empty="No lease is held."
+          >
+            {(lease) => (
+              <tr key={lease.name}>
+                <td>{describeLease(lease).what}</td>
+                <td>{lease.holder === null ? 'nobody' : <Named kind="hosts" name={lease.holder} />}</td>
+              </tr>
+            )}
+          </Table>
+        </Section>
+      </div>
+    </>
+  )
+}

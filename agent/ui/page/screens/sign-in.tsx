@@ -1,0 +1,44 @@
+import type { VNode } from 'preact'
+import { useState } from 'preact/hooks'
+import { useApp } from '../data/app.ts'
+import { Field } from '../parts/dialog.tsx'
+import { Head } from '../parts/layout.tsx'
+
+export function SignInScreen(): VNode {
+  const { signIn, live, hasToken } = useApp()
+  const [error, setError] = useState('')
+  const submit = (event: Event): void => {
+    event.preventDefault()
+    const secret = String(new FormData(event.target as HTMLFormElement).get('secret')).trim()
+    signIn(secret).catch(({ message }: Error) => setError(message))
+  }
+  const problem = error || (hasToken ? live.denial.value : null)
+  return (
+    <>
+      <Head
+        title="Sign in"
+        note="This cluster asks for a token. The page keeps it until you close this tab."
+      />
+      <form class="sign-in" onSubmit={submit}>
+        <Field label="Secret of the token">
+          <input type="password" name="secret" autocomplete="current-password" pattern="[ -~]+" required />
+        </Field>
+        {!isSecureContext && (
+          <p class="warn">This connection has no TLS, so the network can read the secret.</p>
+        )}
+        {problem && (
+          <p class="bad" role="alert">
+            {problem === 'ACL not found' ? 'This token is unknown, revoked or expired.' : problem}
+          </p>
+        )}
+        <div class="actions">
+          <button type="submit">Sign in</button>
+        </div>
+      </form>
+      <p class="empty">
+        To see hosts and services:{' '}
+        <code>constellation access token create --policy builtin/global-read-only</code>
+      </p>
+    </>
+  )
+}

@@ -1,0 +1,128 @@
+import type { VNode } from 'preact'
+import { useEffect, useLayoutEffect, useRef } from 'preact/hooks'
+import { useApp } from './data/app.ts'
+import { Header } from './header.tsx'
+import { Dialog } from './parts/dialog.tsx'
+import { Head } from './parts/layout.tsx'
+import { Time } from './parts/text.tsx'
+import { type Place, usePlace } from './place.ts'
+import { DnsScreen } from './screens/dns.tsx'
+import { HostScreen, HostsScreen } from './screens/hosts.tsx'
+import { KeyScreen, KeysScreen } from './screens/keys.tsx'
+import { LocksScreen } from './screens/locks.tsx'
+import { OverviewScreen } from './screens/overview.tsx'
+import { ServiceScreen } from './screens/service.tsx'
+import { ServicesScreen } from './screens/services.tsx'
+import { SettingsScreen } from './screens/settings.tsx'
+import { SignInScreen } from './screens/sign-in.tsx'
+import { TokensScreen } from './screens/tokens.tsx'
+
+const NOTICE_MS = 8000
+
+/** All that surrounds a screen. */
+export function Shell(): VNode {
+  const { live, question } = useApp()
+  const place = usePlace()
+  const main = useRef<HTMLElement>(null)
+  const key = `${place.screen}/${place.name}`
+  const shown = useRef(key)
+  useLayoutEffect(() => {
+    if (shown.current === key) return
+    shown.current = key
+    scrollTo(0, 0)
+    if (!document.activeElement?.matches('header input')) main.current?.focus({ preventScroll: true })
+  }, [key])
+  const lost = live.lost.value
+  return (
+    <>
+      <Header place={place} />
+      {lost && (
+        <p class="lost" role="alert">
+          <b>
+            {live.cluster.value?.self.node ?? 'The agent'}{' '}
+            {lost.why ? `cannot answer: ${lost.why}` : 'does not answer'}.
+          </b>{' '}
+          {live.identity.value && (
+            <>
+              What you see is from <Time at={lost.since} />.{' '}
+            </>
+          )}
+          The page keeps trying, and each other host serves it too.
+        </p>
+      )}
+      <main ref={main} tabIndex={-1} class={lost ? 'old' : ''}>
+        <Screen key={key} {...place} />
+      </main>
+      <Footer />
+      <Notice />
+      {question.value && <Dialog key={question.value.title} asked={question.value} />}
+    </>
+  )
+}
+
+function Screen({ screen, name, search }: Place): VNode {
+  const { live } = useApp()
+  const without =
+    live.denial.value === null ? (
+      <p class="empty" aria-busy="true">
+        Reading…
+      </p>
+    ) : (
+      <SignInScreen />
+    )
+  if (live.identity.value === null) return without
+  // These need rights of their own, so they also serve a token that may not see the whole cluster.
+  if (screen === 'sign-in') return <SignInScreen />
+  if (screen === 'keys') return <KeysScreen folder={name} />
+  if (screen === 'key') return <KeyScreen name={name} />
+  if (screen === 'locks') return <LocksScreen />
+  if (screen === 'dns') return <DnsScreen />
+  if (screen === 'settings') return <SettingsScreen />
+  if (screen === 'tokens') return <TokensScreen />
+  const cluster = live.cluster.value
+  if (cluster === null) return without
+  if (screen === '' || screen === 'overview') return <OverviewScreen cluster={cluster} />
+  if (screen === 'hosts')
+    return name ? <HostScreen cluster={cluster} name={name} /> : <HostsScreen cluster={cluster} />
+  if (screen === 'services')
+    return name ? (
+      <ServiceScreen cluster={cluster} name={name} />
+    ) : (
+      <ServicesScreen cluster={cluster} search={search} />
+    )
+  return <Head title="There is no such screen." />
+}
+
+function Footer(): VNode {
+  const { live, hasToken, signIn } = useApp()
+  const node = live.cluster.value?.self.node
+  const identity = live.identity.value
+  return (
+    <footer>
+      <span>{node && `As ${node} sees it`}</span>
+      {hasToken && identity?.enabled && <span>Signed in as {identity.description || identity.name}</span>}
+      {hasToken ? (
+        <button type="button" onClick={() => signIn(null)}>
+          Sign out
+        </button>
+      ) : (
+        identity?.enabled && <a href="#/sign-in">Sign in</a>
+      )}
+    </footer>
+  )
+}
+
+function Notice(): VNode {
+  const { notice } = useApp()
+  useEffect(() => {
+    const timer = setTimeout(() => {
+      notice.value = ''
+    }, NOTICE_MS)
+    return () => clearTimeout(timer)
+  }, [notice.value])
+  return (
+    <div class="notice" role="status">
+      {notice.value && <p>{notice.value}</p>}
+    </div>
+  )
+}

@@ -1,0 +1,65 @@
+import { gunzipSync } from 'node:zlib'
+import type { FastifyReply, FastifyRequest } from 'fastify'
+import { FAILURES, Failure } from '../http/api/failures.ts'
+import { sendEventStream } from '../http/base/event-stream.ts'
+import { clientSignal } from '../http/base/replies.ts'
+import type { HttpContext } from '../http/collaborators.ts'
+import type { RouteTable } from '../http/route-table.ts'
+import type { BuiltPage } from './bundle.ts'
+import { OverviewFeed } from './overview/feed.ts'
+import { addStoreRoutes } from './store-routes.ts'
+
+/** The page, /ui, and what only it reads, /api/v1/ui. */
+export function addPageRoutes(routes: RouteTable, context: HttpContext): void {
+  let page: Promise<BuiltPage> | undefined
+  for (const url of ['/ui', '/ui/']) {
+    routes.add({
+      method: 'GET',
+      url,
+      permission: 'public',
+      tag: 'ui',
+      summary: 'The page. It holds no data of the cluster.',
+      responses: { 200: { description: 'The page', media: 'text/html' }, 304: { description: 'Unchanged' } },
+      handler: async (request, reply) => {
+        page ??= import('./bundle.ts').then(({ buildPage }) => buildPage())
+        return sendPage(request, reply, await page)
+      },
+    })
+  }
+  const feed = new OverviewFeed(context)
+  routes.add({
+    method: 'GET',
+    url: '/api/v1/ui/overview',
+    permission: 'operator:read',
+    andPermissions: ['node:read', 'service:read', 'agent:read'],
+    tag: 'ui',
+    summary: 'Hosts, services and findings, and then their changes, as server-sent events.',
+    responses: {
+      200: { description: 'Events', media: 'text/event-stream' },
+      429: { description: 'Too many streams are open on this node', json: Failure },
+      ...FAILURES,
+    },
+    handler: async (request, reply) => {
+      if (request.method === 'HEAD') return reply.header('content-type', 'text/event-stream').send()
+      const client = clientSignal(reply)
+      context.parking.enterStream(reply, client)
+      return sendEventStream(reply, feed.texts(AbortSignal.any([client, context.parking.closing])))
+    },
+  })
+  addStoreRoutes(routes, context)
+}
+
+function sendPage({ headers }: FastifyRequest, reply: FastifyReply, page: BuiltPage): FastifyReply {
+  reply.headers({
+    'content-security-policy': page.policy,
+    'referrer-policy': 'same-origin',
+    'cache-control': 'no-cache',
+    vary: 'accept-encoding',
+    etag: page.etag,
+  })
+  if (headers['if-none-match'] === page.etag) return reply.code(304).send()
+  const packed = Buffer.from(page.gzipBase64, 'base64')
+  const takesGzip = /\bgzip\b(?!\s*;\s*q=0(\.0*)?\s*(,|$))/.test(headers['accept-encoding'] ?? '')
+  if (takesGzip) reply.header('content-encoding', 'gzip')
+  return reply.type('text/html; charset=utf-8').send(takesGzip ? packed : gunzipSync(packed))
+}

@@ -1,0 +1,77 @@
+import t from 'tap'
+import { finding } from '../../../agent/findings/finding.ts'
+import { serviceRows } from '../../../agent/ui/overview/rows.ts'
+import { judgeHosts } from '../../../agent/ui/page/data/hosts.ts'
+import { judgeServices } from '../../../agent/ui/page/data/services.ts'
+import { verdictOf } from '../../../agent/ui/page/data/verdict.ts'
+import { failing, routed, scene } from './scene.ts'
+
+const { catalog, traefik, membership, run } = scene(3)
+const rows = (findings = []) => judgeServices(serviceRows(catalog, traefik.current()), findings)
+const RULE = 'traefik.http.routers.web.rule'
+const raft = { leader: 'n1', problem: null }
+
+t.test('the chain breaks at its first broken link', async (t) => {
+  const web = routed('web')
+  const down = [failing('web', 'refused')]
+  const closed = {
+    name: '',
+    protocol: 'tcp',
+    containerPort: 8080,
+    address: '',
+    port: 0,
+    problem: 'it is not published',
+  }
+  const cases = [
+    [web, [], 'well', /^whole$/],
+    [routed('web', { 'constellation.weight': '3' }), [], 'well', /^whole$/],
+    [routed('web', { 'traefik.http.routers.web.service': 'api@internal' }), [], 'well', /^whole$/],
+    [routed('web', { 'traefik.enable': 'false' }), [], 'well', /^unasked$/],
+    [{ ...web, labels: { [RULE]: 'Host(`a`)' } }, [], 'well', /^whole$/],
+    [routed('web', { [`${RULE}e`]: 'x' }), down, 'down', /^label: .*did you mean "rule"/],
+    [{ ...web, port: 0 }, [], 'no route', /^label: .*no port/],
+    [{ ...web, endpoints: [closed] }, [], 'no route', /^instance: .*not published/],
+    [web, down, 'down', /^check: HTTP check: refused/],
+    [routed('web', { [RULE]: 'Host(`a`,`b`)' }), [], 'no route', /^router: .*Host takes one/],
+    [routed('web', { 'traefik.http.routers.web.middlewares': 'nope' }), [], 'no route', /^router: .*nope/],
+    [routed('web', { 'constellation.drain': 'true' }), [], 'taken out', /^router: constellation.drain/],
+  ] as const
+  for (const [instance, checks, word, chain] of cases) {
+    run('n1', [instance], checks)
+    const [row] = rows()
+    const { route } = row.copies[0]
+    t.match(route?.broken ? `${route.broken.link}: ${route.broken.why}` : route ? 'whole' : 'unasked', chain)
+    t.equal(row.word, word, String(chain))
+  }
+  run('n1', [web])
+  t.equal(rows([finding('traefik-not-polling', { node: null, seen: '' })])[0].word, 'not fetched')
+})
+
+t.test('the headline names a dead host before a check, and what went down with it', async (t) => {
+  run('n1', [routed('web')])
+  run('n2', [routed('web'), routed('db')])
+  membership.set('n2', { status: 'failed' })
+  const findings = [
+    finding('check-failing', { node: 'n1', service: 'web', severity: 'fail', seen: '' }),
+    finding('host-failed', { node: 'n2', seen: '' }),
+  ]
+  t.equal(verdictOf({ findings, raft }, [], rows()).headline, 'n2 does not answer.\ndb is down with it.')
+  t.equal(verdictOf({ findings: [], raft }, [], rows()).headline, 'db and web need a look.')
+  t.equal(verdictOf({ findings: null, raft }, [], []).headline, 'Asking the hosts…')
+})
+
+t.test('hosts that disagree are named, and one without a view is on neither side', async (t) => {
+  const views = { n1: [], n2: ['n4'], n3: null, n4: [] }
+  const hosts = Object.entries(views).map(([id, misses]) => ({
+    id,
+    name: id,
+    misses,
+    status: 'alive',
+    maintenance: null,
+  }))
+  t.has(judgeHosts({ raft, hosts, leases: [], findings: [] })[0], {
+    name: 'n4',
+    word: 'suspected',
+    doubts: 'n2 does not hear it; n1 does',
+  })
+})

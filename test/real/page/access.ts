@@ -1,0 +1,51 @@
+import type { Test } from 'tap'
+import type { Cluster } from '../cluster.ts'
+import type { Visitor } from './visitor.ts'
+
+export async function signingIn(t: Test, cluster: Cluster, visitor: Visitor): Promise<void> {
+  const { page } = visitor
+  const n1 = cluster.agent('n1')
+  const signIn = async (secret: string): Promise<void> => {
+    await page.fill('[name=secret]', secret)
+    await page.keyboard.press('Enter')
+  }
+  await visitor.go('hosts')
+  const { secret } = await n1.json<{ secret: string }>('/api/v1/access/enable', {
+    method: 'PUT',
+    timeoutMs: 20_000,
+  })
+  await signIn('wrong')
+  await visitor.sees('This token is unknown')
+  await visitor.inspect(t, 'sign-in')
+  await signIn(secret)
+  await visitor.sees('3 hosts')
+  await visitor.go('tokens')
+  await visitor.press('New token')
+  await page.getByLabel('builtin/global-read-only').press('Space')
+  await visitor.inspect(t, 'new-token')
+  await visitor.confirm('Create', { description: 'wall screen', ttl: '8h' })
+  const reader = await page.inputValue('dialog [readonly]')
+  await visitor.confirm('Close')
+  await visitor.sees(/wall screen\s+builtin\/global-read-only/)
+  await visitor.inspect(t, 'tokens')
+  await n1.ask(`/v1/acl/token?token=${secret}`, { method: 'PUT', body: '{"Description":"spare"}' })
+  await visitor.press('Revoke spare')
+  await visitor.confirm('Revoke')
+  await visitor.sees(/^(?!.*spare)/)
+
+  await visitor.go('hosts/n2')
+  await visitor.press('Sign out')
+  await signIn(reader)
+  await visitor.sees('wall screen', 'footer')
+  await page.reload()
+  await visitor.press('Drain')
+  await visitor.confirm('Drain')
+  await visitor.sees("lacks permission 'operator:write'", 'dialog')
+  await page.keyboard.press('Escape')
+
+  const { name } = await n1.json<{ name: string }>(`/api/v1/access/whoami?token=${reader}`)
+  await n1.ask(`/v1/acl/token/${name}?token=${secret}`, { method: 'DELETE' })
+  await visitor.sees('This token is unknown, revoked or expired')
+  t.notMatch(await page.innerText('body'), 'wiki')
+  visitor.excuse(/status of 403|ERR_INCOMPLETE_CHUNKED_ENCODING/)
+}
