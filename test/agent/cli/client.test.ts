@@ -502,6 +502,6 @@ t.test('an agent that does not answer, or is none', async (t) => {
   t.strictSame(await runInProcess(['members'], { env: { CONSTELLATION_HTTP_ADDR: 'nonsense' } }), {
     code: 64,
     out: '',
-    err: 'constellation: CONSTELLATION_HTTP_ADDR: "nonsense" has no port; allowed: HOST:PORT or http(s)://HOST:PORT\n',
+    err: 'constellation: CONSTELLATION_HTTP_ADDR: "nonsense" has no port; allowed: HOST:PORT or http(s)://HOST:PORT or unix://PATH\n',
   })
 })

@@ -1,5 +1,9 @@
+import { randomUUID } from 'node:crypto'
 import { once } from 'node:events'
+import { rmSync } from 'node:fs'
 import { connect, type Socket } from 'node:net'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
 import type { FastifyInstance } from 'fastify'
 import { pino } from 'pino'
 import { Registry } from 'prom-client'
@@ -118,20 +122,22 @@ export function harness(
   const events = new GossipEvents({ mesh, local: catalog, log: pino({ level: 'silent' }) })
   const operations: string[] = []
   const hosts = new KnownHosts(options.config ?? CONFIG, (name) => name === 'n1.home.example')
+  // It is not started, so it stays off. It makes this folder once somebody stores a token.
+  const dataDir = join(tmpdir(), `constellation-access-${randomUUID()}`)
+  const access = new AccessControl(
+    { node: 'n1', dataDir, isRequired: false, joins: false },
+    {
+      client: overrides.consensus ?? consensus,
+      membership: new FakeMembership(),
+      log: pino({ level: 'silent' }),
+      wall: Date.now,
+    },
+  )
   const app = buildHttpServer(
     { config: CONFIG, version: '9.8.7', random: () => 0, ...options },
     {
       consensus,
-      // It is not started, so it stays off.
-      access: new AccessControl(
-        { node: 'n1', dataDir: CONFIG.dataDir, isRequired: false, joins: false },
-        {
-          client: overrides.consensus ?? consensus,
-          membership: new FakeMembership(),
-          log: pino({ level: 'silent' }),
-          wall: Date.now,
-        },
-      ),
+      access,
       backups: new Backups(
         { cluster: CONFIG.cluster.name, node: CONFIG.node.name },
         { keys: new KeyBackup(overrides.consensus ?? consensus), wall: () => Date.UTC(2026, 10, 21) },
@@ -184,6 +190,10 @@ export function harness(
       ...overrides,
     },
   )
+  app.addHook('onClose', async () => {
+    await access.stop()
+    rmSync(dataDir, { recursive: true, force: true })
+  })
   return { app, consensus, catalog, health, metrics, events, operations, hosts }
 }
 

@@ -8,7 +8,7 @@ import { harness } from '../../harness.ts'
 const KEPT = CLUSTER_KEYS.map((name) => {
   if (name === CATALOG_PREFIX) return `${name}node/x`
   return name.endsWith('/') ? `${name}x` : name
-})
+}).sort()
 
 function client(t: Test) {
   const made = harness()
