@@ -7,7 +7,7 @@ import { addAccessRoutes } from './access/routes.ts'
 import { addApiRoutes } from './api/routes.ts'
 import { hasBody, installBodyReader } from './base/body.ts'
 import { limitConnections } from './base/connection-limit.ts'
-import { Connections } from './base/connections.ts'
+import { Connections, keepWritesInOrder } from './base/connections.ts'
 import { answerFor } from './base/error-answers.ts'
 import { badRequest } from './base/errors.ts'
 import { installFailureReplies, sendFailure } from './base/failure-replies.ts'
@@ -154,6 +154,7 @@ export function buildHttpServer(options: HttpOptions, collaborators: HttpCollabo
   recordRequests(app, collaborators.record)
   keepOutWebPages(app, collaborators.hosts, collaborators.log)
   const open = limitConnections(app, limits, collaborators)
+  keepWritesInOrder(app)
   limitRequests(app, collaborators.requestLimits)
   limitTransfers(app, limits, collaborators)
   installClosing(app, parking)

@@ -1,6 +1,6 @@
 import type { IncomingMessage, Server, ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
-import type { FastifyReply } from 'fastify'
+import type { FastifyInstance, FastifyReply } from 'fastify'
 import { badRequest } from './errors.ts'
 
 /** Connection errors that are answered with another status than 400. */
@@ -79,6 +79,17 @@ export class Connections {
       () => setTimeout(() => socket.destroy(), GOODBYE_MS).unref(),
     )
   }
+}
+
+/**
+ * Gives each write that is sent behind another request a step of the event loop of its own. Otherwise a write without a body would
+ * overtake the one before it, whose body has arrived but is not read yet.
+ */
+export function keepWritesInOrder(app: FastifyInstance): void {
+  app.addHook('onRequest', ({ method }, { raw }, done) => {
+    if (raw.socket === null && method !== 'GET') setImmediate(done)
+    else done()
+  })
 }
 
 /** Refuses a request of HTTP/1.1 that names no host (RFC 9112 §3.2) and ends its connection. @throws HttpError 400. */
