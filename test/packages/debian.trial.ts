@@ -44,6 +44,7 @@ async function installs(t: Test, host: Host): Promise<void> {
     CONFIG,
     'no key, no data',
   )
+  t.match((await host.run('constellation doctor 2>&1')).out, 'constellation init')
   t.equal(await host.must('id -Gn constellation'), 'constellation')
   t.equal(await host.must(`stat -c '%a %U:%G' ${CONFIG}`), '640 root:constellation')
   t.equal(await host.must('dpkg --verify constellation'), '')

@@ -50,6 +50,8 @@ t.test('init prepares the volumes, and the agent answers on the loopback of the 
   })
   t.match(await said('exec agent constellation invite'), /constellation join \w+/)
   await shows('logs agent', /--group-add \$\(stat -c %g \/var\/run\/docker.sock\)/)
+  const doctor = await docker('exec agent constellation doctor')
+  t.match(doctor.out, '--group-add')
   await said('stop -t 15 agent')
   t.equal(await said('wait agent'), '0\n', 'it ends in order')
   await said('rm agent')

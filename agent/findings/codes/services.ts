@@ -7,7 +7,8 @@ export const SERVICE_CODES = {
     check: 'docker',
     severity: 'fail',
     meaning: 'The agent may not use the socket of the container engine.',
-    remedy: 'Run `usermod -aG docker constellation` and restart the agent. That group is as good as root.',
+    remedy:
+      'Run `usermod -aG docker constellation` and restart the agent; a container gets the group with `--group-add`. That group is as good as root.',
   },
   'docker-missing': {
     check: 'docker',
