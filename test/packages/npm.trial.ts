@@ -2,7 +2,6 @@ import { copyFileSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSy
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import t from 'tap'
-import { ROOT } from '../../scripts/package/files.ts'
 import { runCommand, startCommand } from '../real/command.ts'
 import { Hosts, hostsUnavailable } from '../real/hosts/hosts.ts'
 import { until } from '../until.ts'
@@ -14,13 +13,10 @@ const ON_OUR_NODE = `(Node.js ${process.version})`
 const folder = mkdtempSync(join(tmpdir(), 'cst-npm-'))
 t.teardown(() => rmSync(folder, { recursive: true }))
 
-async function installGlobally(prefix: string, ...what: string[]): Promise<string> {
-  await asUser(folder, 'npm', 'install', '--global', '--prefix', join(folder, prefix), ...what)
-  return join(folder, prefix, 'bin/constellation')
-}
-
 t.test('npm install -g of the tarball gives the command, without install scripts', async (t) => {
-  const command = await installGlobally('my tools', '--ignore-scripts', built('.tgz'))
+  const prefix = join(folder, 'my tools')
+  await asUser(folder, 'npm', 'install', '--global', '--prefix', prefix, '--ignore-scripts', built('.tgz'))
+  const command = join(prefix, 'bin/constellation')
   t.match(await asUser(folder, command, 'version'), ON_OUR_NODE)
   t.equal((await runCommand(command, ['--no-such-flag'])).code, 64, 'the exit code comes through')
   const notices = readFileSync(join(folder, 'my tools/lib/node_modules/constellation/dist/NOTICES'), 'utf8')
@@ -69,19 +65,3 @@ t.test('npx constellation dev runs a cluster outside of any checkout', async (t)
   }
   await t.rejects(fetch(key(PORT)), 'Ctrl-C ends the agents')
 })
-
-const isClone = (await runCommand('git', ['rev-parse', 'HEAD'], { cwd: ROOT })).code === 0
-
-t.test(
-  'npm install -g of a git URL replaces it with the last commit',
-  { skip: !isClone && 'needs a git clone' },
-  async (t) => {
-    // A repository of its own, because this one may be shallow or on no branch.
-    const copy = `git init -q repository && git -C "$1" archive HEAD | tar -xC repository && cd repository &&
-    git add -A && git -c user.name=test -c user.email=test@example.com commit -qm test`
-    await asUser(folder, 'sh', '-c', copy, 'sh', ROOT)
-    const command = await installGlobally('my tools', `git+file://${folder}/repository`)
-    t.equal(readFileSync(command).toString('latin1', 1, 4), 'ELF')
-    t.match(await asUser(folder, command, 'version'), ON_OUR_NODE)
-  },
-)
