@@ -97,7 +97,12 @@ export interface Trouble {
 
 /** Everything but the services. */
 export interface Overview {
-  readonly self: { readonly node: string; readonly cluster: string; readonly hasTraefik: boolean }
+  readonly self: {
+    readonly node: string
+    readonly cluster: string
+    readonly version: string
+    readonly hasTraefik: boolean
+  }
   readonly raft: { readonly leader: string | null; readonly problem: string | null }
   readonly hosts: readonly Host[]
   readonly leases: readonly Lease[]

@@ -55,6 +55,7 @@ t.test('npx constellation dev runs a cluster outside of any checkout', async (t)
   try {
     await until(() => dev.out().includes('leader'), { within: 90_000, why: () => dev.out() + dev.err() })
     await until(async () => (await fetch(key(PORT), { method: 'PUT', body: 'hello' })).ok)
+    t.match(await (await fetch(new URL('/ui', key(PORT)))).text(), 'All is well.', 'it carries the page')
     t.match(
       await asUser(cwd, ...npx, 'kv', 'get', 'greeting', '--http-addr', `127.0.0.1:${PORT + 20}`),
       'hello',

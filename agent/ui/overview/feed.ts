@@ -81,10 +81,10 @@ export class OverviewFeed {
   }
 
   #overview(findings: Overview['findings']): Overview {
-    const { config, traefik, leases, clusterEvents } = this.#context
+    const { config, version, traefik, leases, clusterEvents } = this.#context
     const { leader, problem, appliedIndex } = raftJson(this.#context)
     return {
-      self: { node: config.node.name, cluster: config.cluster.name, hasTraefik: traefik !== null },
+      self: { node: config.node.name, cluster: config.cluster.name, version, hasTraefik: traefik !== null },
       raft: { leader, problem },
       hosts: hostRows(this.#context, this.#witnesses),
       leases: leases.list(),

@@ -15,6 +15,7 @@ import { ServiceScreen } from './screens/service.tsx'
 import { ServicesScreen } from './screens/services.tsx'
 import { SettingsScreen } from './screens/settings.tsx'
 import { SignInScreen } from './screens/sign-in.tsx'
+import { TimelineScreen } from './screens/timeline.tsx'
 import { TokensScreen } from './screens/tokens.tsx'
 
 const NOTICE_MS = 8000
@@ -32,6 +33,7 @@ export function Shell(): VNode {
     scrollTo(0, 0)
     if (!document.activeElement?.matches('header input')) main.current?.focus({ preventScroll: true })
   }, [key])
+  useReloadAfterUpgrade()
   const lost = live.lost.value
   return (
     <>
@@ -60,6 +62,18 @@ export function Shell(): VNode {
   )
 }
 
+/** The page and its stream belong to one release. An open question is answered first, so that no typed text is lost. */
+function useReloadAfterUpgrade(): void {
+  const { live, question } = useApp()
+  const version = live.cluster.value?.self.version
+  const first = useRef(version)
+  first.current ??= version
+  const isDue = version !== undefined && version !== first.current && question.value === null
+  useEffect(() => {
+    if (isDue) location.reload()
+  }, [isDue])
+}
+
 function Screen({ screen, name, search }: Place): VNode {
   const { live } = useApp()
   const without =
@@ -77,6 +91,7 @@ function Screen({ screen, name, search }: Place): VNode {
   if (screen === 'key') return <KeyScreen name={name} />
   if (screen === 'locks') return <LocksScreen />
   if (screen === 'dns') return <DnsScreen />
+  if (screen === 'timeline') return <TimelineScreen about={name} />
   if (screen === 'settings') return <SettingsScreen />
   if (screen === 'tokens') return <TokensScreen />
   const cluster = live.cluster.value

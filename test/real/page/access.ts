@@ -47,5 +47,16 @@ export async function signingIn(t: Test, cluster: Cluster, visitor: Visitor): Pr
   await n1.ask(`/v1/acl/token/${name}?token=${secret}`, { method: 'DELETE' })
   await visitor.sees('This token is unknown, revoked or expired')
   t.notMatch(await page.innerText('body'), 'wiki')
+
+  const create = (what: string, body: object) =>
+    n1.json<{ SecretID: string }>(`/v1/acl/${what}?token=${secret}`, {
+      method: 'PUT',
+      body: JSON.stringify(body),
+    })
+  await create('policy', { Name: 'copy', Rules: 'key_prefix "copy/" { policy = "read" }' })
+  await signIn((await create('token', { Policies: [{ Name: 'copy' }] })).SecretID)
+  await visitor.sees('Your token may not see the whole cluster')
+  await visitor.press('Keys')
+  await visitor.sees(/^(?!.*backup).*copy\//)
   visitor.excuse(/status of 403|ERR_INCOMPLETE_CHUNKED_ENCODING/)
 }

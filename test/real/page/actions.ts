@@ -20,6 +20,7 @@ export async function oddNames(t: Test, cluster: Cluster, visitor: Visitor): Pro
   t.match(await visitor.download('Export as CSV'), `\r\n"'=cmd()","n2"`)
   await visitor.press(MARKUP)
   await visitor.sees(MARKUP, 'pre')
+  await visitor.sees(`${MARKUP} is down on n2`)
   await visitor.inspect(t, 'service')
   t.equal(await page.locator('img').count(), 0)
   for (const id of ['odd1', 'odd2']) await n2.ask(`/v1/agent/service/deregister/${id}`, { method: 'PUT' })

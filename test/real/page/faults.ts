@@ -67,4 +67,12 @@ export async function lostHosts(t: Test, cluster: Cluster, visitor: Visitor): Pr
   await visitor.inspect(t, 'old')
   await cluster.heal()
   await visitor.sees('3 of 3 voters answer', 'main:not(.old)')
+  await visitor.page
+    .locator('tr', { hasText: /^n3/ })
+    .getByRole('img', { name: /silent from .* to / })
+    .waitFor()
+  await visitor.press('Timeline')
+  await visitor.page.getByLabel('Only entries with').fill('n3')
+  await visitor.sees(/^(?!.*wiki).*n3 (joined|answers again).*n3 has failed/)
+  await visitor.inspect(t, 'timeline')
 }

@@ -9,7 +9,7 @@ import { unconfirmedZone } from './zone.ts'
 
 const HOSTS = 60
 const SERVICES = 1000
-/** For how long the CPU is measured; the suite does not. */
+/** For how long the CPU is measured. The suite measures nothing. */
 const MEASURE_S = Number(process.env.CONSTELLATION_TEST_PAGE_S ?? 0)
 
 export async function largeCluster(t: Test, browser: Browser): Promise<void> {
@@ -27,9 +27,9 @@ export async function largeCluster(t: Test, browser: Browser): Promise<void> {
   await app.inject({ method: 'HEAD', url: '/api/v1/traefik' })
   await visitor.go('')
   await visitor.sees(/^All is well.*60 hosts and 1,000 services/)
-  t.comment(`opened after ${ms(await page.evaluate(() => performance.now()))}`)
   t.ok((await page.locator('tr').count()) < 40, 'the overview draws only its first rows')
   if (MEASURE_S > 0) {
+    t.comment(`opened after ${await openingTimes(visitor)}`)
     t.comment(`at rest: ${await cpuShares(browser, () => {})}`)
     const own = shareOf(0, HOSTS, SERVICES)
     const flip = (second: number) => run('n1', own, second % 2 === 0 ? [failing('app1', 'refused')] : [])
@@ -51,6 +51,27 @@ export async function largeCluster(t: Test, browser: Browser): Promise<void> {
   await visitor.confirm('Apply')
   await visitor.sees(/in sync.*Nothing to change/)
   t.same(visitor.complaints, [])
+}
+
+/** From the request for the page to the frame with its verdict, five times, in a window that is open already. */
+async function openingTimes(visitor: Visitor): Promise<string> {
+  const { page } = visitor
+  await page.addInitScript(() => {
+    window.openedMs = new Promise((resolve) => {
+      const look = () =>
+        document.querySelector('h1')?.textContent === 'All is well.'
+          ? setTimeout(() => resolve(performance.now()))
+          : requestAnimationFrame(look)
+      look()
+    })
+  })
+  const times: string[] = []
+  while (times.length < 5) {
+    await page.goto('about:blank')
+    await visitor.go('')
+    times.push(ms(await page.evaluate(() => window.openedMs)))
+  }
+  return times.join(', ')
 }
 
 /** The shares of a core that all processes of the browser take, and the server in this process. */

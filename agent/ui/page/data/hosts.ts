@@ -72,6 +72,7 @@ export function describeLease({ name, address }: Lease): { what: string; duty: s
     return { what: `address ${address}`, duty: `has the address ${address}`, moves: true }
   if (name === 'lb_leader') return { what: 'load balancer', duty: 'takes the visitors', moves: true }
   if (name === 'dns_writer') return { what: 'writer of DNS', duty: 'writes DNS', moves: true }
+  if (name === 'notifier') return { what: 'sender of messages', duty: 'sends messages', moves: true }
   const what = name.replace(/^run-once\//, '')
   return { what, duty: `${what === name ? 'holds' : 'runs'} ${what}`, moves: what === name }
 }

@@ -4,6 +4,7 @@ import { type Api, ApiError } from './api.ts'
 
 const SILENCE_MS = 2.5 * BEAT_MS
 const RETRY_MS = 1000
+const NEWS_MS = 30_000
 
 /** The parts of the overview that are drawn. */
 export type Cluster = Omit<Overview, 'storeIndex' | 'eventCount'>
@@ -23,7 +24,8 @@ export class Live {
   readonly cluster = signal<Cluster | null>(null)
   readonly services = signal<ReadonlyMap<string, Service>>(new Map())
   readonly storeIndex = signal(0)
-  readonly eventCount = signal(0)
+  /** Rises when the timeline may have changed. */
+  readonly news = signal(0)
   /** Counts the signs of life of the agent. */
   readonly beats = signal(0)
   readonly identity = signal<Identity | null>(null)
@@ -32,6 +34,7 @@ export class Live {
   /** Set while the agent is not heard. `why`: its own words, if it answers with an error. */
   readonly lost = signal<{ readonly since: number; readonly why: string } | null>(null)
   #heardAt = Date.now()
+  #newsDueAt = 0
 
   /** Follows the stream until `stop` aborts, and connects again after each break. */
   async follow(api: Api, stop: AbortSignal): Promise<void> {
@@ -87,7 +90,11 @@ export class Live {
     this.#heard()
     this.denial.value = null
     if (storeIndex !== undefined) this.storeIndex.value = storeIndex
-    if (eventCount !== undefined) this.eventCount.value = eventCount
+    if (eventCount !== undefined || this.#heardAt >= this.#newsDueAt) {
+      this.news.value++
+      // The other nodes note an event a moment later, and some of their events never reach this one.
+      this.#newsDueAt = this.#heardAt + (eventCount === undefined || isFirst ? NEWS_MS : BEAT_MS)
+    }
     if (Object.keys(drawn).length > 0) this.cluster.value = { ...this.cluster.value, ...drawn } as Cluster
     if (!isFirst && services.length + removed.length === 0) return
     const all = new Map(isFirst ? [] : this.services.value)

@@ -7,7 +7,7 @@ import { Section, Table } from './layout.tsx'
 import { Named, Prose, State } from './text.tsx'
 
 const NONE =
-  'No service yet. Start a container that publishes a port, or see `constellation services register --help`.'
+  'No service yet. Containers become services with `providers.docker`. For other programs see `constellation services register --help`.'
 const OUTPUT_CHARS_MAX = 240
 
 interface ServiceTableProps {

@@ -3,16 +3,19 @@ import type { Host } from '../../model.ts'
 import { useApp } from '../data/app.ts'
 import { judgeHosts } from '../data/hosts.ts'
 import type { Cluster } from '../data/live.ts'
+import { useOutages } from '../data/timeline.ts'
 import { counted, joined, listed, tally } from '../data/words.ts'
 import { Action } from '../parts/dialog.tsx'
 import { Findings } from '../parts/findings.tsx'
 import { HostTable } from '../parts/host-table.tsx'
 import { Facts, Head, Section } from '../parts/layout.tsx'
+import { WhatMoved } from '../parts/moments.tsx'
 import { IdleContainers, ServiceTable } from '../parts/service-table.tsx'
 import { Outputs, State } from '../parts/text.tsx'
 import { hostOrder, maintenance } from '../questions/hosts.tsx'
 
 export function HostsScreen({ cluster }: { readonly cluster: Cluster }): VNode {
+  const outages = useOutages()
   const rows = judgeHosts(cluster)
   const mute = rows
     .filter(({ status, misses }) => status === 'alive' && misses === null)
@@ -24,8 +27,16 @@ export function HostsScreen({ cluster }: { readonly cluster: Cluster }): VNode {
   return (
     <>
       <Head title="Hosts" note={joined(note)} />
-      <Section title={counted(rows.length, 'host')} note={tally(rows)}>
-        <HostTable rows={rows} />
+      <Section
+        title={counted(rows.length, 'host')}
+        note={
+          <>
+            {tally(rows)}
+            <span class="wide"> · last 24 hours</span>
+          </>
+        }
+      >
+        <HostTable rows={rows} outages={outages} />
       </Section>
     </>
   )
@@ -75,6 +86,7 @@ export function HostScreen({ cluster, name }: { readonly cluster: Cluster; reado
         <ServiceTable rows={services} first={20} empty="It runs no service." />
       </Section>
       <IdleContainers hosts={[host]} />
+      <WhatMoved node={name} />
     </>
   )
 }

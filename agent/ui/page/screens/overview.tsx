@@ -2,11 +2,13 @@ import type { VNode } from 'preact'
 import { useApp } from '../data/app.ts'
 import { describeLease, judgeHosts } from '../data/hosts.ts'
 import type { Cluster } from '../data/live.ts'
+import { useOutages } from '../data/timeline.ts'
 import { verdictOf } from '../data/verdict.ts'
 import { joined, tally } from '../data/words.ts'
 import { Findings } from '../parts/findings.tsx'
 import { HostTable } from '../parts/host-table.tsx'
 import { Section, Table } from '../parts/layout.tsx'
+import { WhatMoved } from '../parts/moments.tsx'
 import { ServiceTable } from '../parts/service-table.tsx'
 import { Named, Prose } from '../parts/text.tsx'
 
@@ -14,6 +16,7 @@ const ROWS = 8
 
 export function OverviewScreen({ cluster }: { readonly cluster: Cluster }): VNode {
   const { rows, live } = useApp()
+  const outages = useOutages()
   const hosts = judgeHosts(cluster)
   const { headline, detail, remedy, others } = verdictOf(cluster, hosts, rows.value)
   const voters = hosts.filter(({ role }) => role === 'leader' || role === 'voter')
@@ -33,14 +36,23 @@ export function OverviewScreen({ cluster }: { readonly cluster: Cluster }): VNod
         )}
         {cluster.raft.leader === null && !headline.includes('no leader') && <p>{cluster.raft.problem}</p>}
       </div>
-      <Section title="Hosts" note={joined([hosts.length > ROWS && tally(hosts), voters.length > 1 && votes])}>
-        <HostTable rows={[...notable, ...plain]} first={ROWS} />
+      <Section
+        title="Hosts"
+        note={
+          <>
+            {joined([(hosts.length > ROWS || voters.length < 2) && tally(hosts), voters.length > 1 && votes])}
+            <span class="wide"> · last 24 hours</span>
+          </>
+        }
+      >
+        <HostTable rows={[...notable, ...plain]} outages={outages} first={ROWS} />
       </Section>
       <Section title="Services" note={tally(rows.value)}>
         <ServiceTable rows={rows.value} first={ROWS} />
       </Section>
       <Findings title="Also to do" findings={others} />
       <div class="two">
+        <WhatMoved />
         <Section
           title="Held by one"
           note={

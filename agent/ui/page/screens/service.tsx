@@ -12,6 +12,7 @@ import { Action } from '../parts/dialog.tsx'
 import { Findings } from '../parts/findings.tsx'
 import { Graph } from '../parts/graph.tsx'
 import { Await, Head, Section, Table } from '../parts/layout.tsx'
+import { WhatMoved } from '../parts/moments.tsx'
 import { Named, Outputs, Prose, State } from '../parts/text.tsx'
 import { maintenance } from '../questions/hosts.tsx'
 
@@ -30,7 +31,13 @@ export function ServiceScreen({
   readonly name: string
 }): VNode {
   const row = useApp().rows.value.find((each) => each.name === name)
-  if (row === undefined) return <Head title={name} note="No host runs a service of this name now." />
+  if (row === undefined)
+    return (
+      <>
+        <Head title={name} note="No host runs a service of this name now." />
+        <WhatMoved service={name} />
+      </>
+    )
   const wantsRoute = row.copies.some(({ route }) => route !== null)
   const unasked = cluster.self.hasTraefik
     ? 'The label `traefik.enable=true` asks for one.'
@@ -60,6 +67,7 @@ export function ServiceScreen({
           <Labels name={name} />
         </Section>
       )}
+      <WhatMoved service={name} />
     </>
   )
 }

@@ -83,7 +83,14 @@ function Settings({
     >
       {(setting) => (
         <tr key={setting.name}>
-          <th scope="row">{setting.name}</th>
+          <th scope="row">
+            {setting.name.split(/(?<=[._])/).map((part) => (
+              <>
+                {part}
+                <wbr />
+              </>
+            ))}
+          </th>
           <td>
             <span class={setting.from === 'default' ? 'quiet' : ''}>
               {valueText(setting.value) || 'none'}

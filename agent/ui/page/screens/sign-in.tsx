@@ -12,12 +12,17 @@ export function SignInScreen(): VNode {
     const secret = String(new FormData(event.target as HTMLFormElement).get('secret')).trim()
     signIn(secret).catch(({ message }: Error) => setError(message))
   }
+  const isPartial = hasToken && live.identity.value !== null && live.denial.value !== null
   const problem = error || (hasToken ? live.denial.value : null)
   return (
     <>
       <Head
         title="Sign in"
-        note="This cluster asks for a token. The page keeps it until you close this tab."
+        note={
+          isPartial
+            ? 'Your token may not see the whole cluster. Keys, Locks and Timeline show what it may read.'
+            : 'This cluster asks for a token. The page keeps it until you close this tab.'
+        }
       />
       <form class="sign-in" onSubmit={submit}>
         <Field label="Secret of the token">

@@ -1,0 +1,41 @@
+import t from 'tap'
+import { folded, outagesOf } from '../../../agent/ui/page/data/moments.ts'
+
+const at = (seconds: number, kind: string, text = kind) => ({
+  at: new Date(seconds * 1000).toJSON(),
+  kind,
+  text,
+  node: 'n2',
+  service: text,
+})
+
+t.test('services that go with their host are one entry', async (t) => {
+  const moments = [
+    ...['a', 'b', 'c'].map((name) => at(61, 'service-down', name)),
+    at(60, 'node-failed'),
+    at(1, 'service-down', 'd'),
+  ]
+  t.strictSame(
+    folded(moments).map(({ text }) => text),
+    ['a, b and c are down on n2', 'node-failed', 'd'],
+  )
+})
+
+t.test(
+  'an outage lasts until the next news of the host; a lone witness needs a confirmed return',
+  async (t) => {
+    const moments = [
+      at(9, 'node-left'),
+      at(7, 'node-failed', 'n2 has failed (seen by n3 only)'),
+      at(5, 'node-joined'),
+      at(2, 'node-failed', 'n2 has failed (seen by n1 only)'),
+    ]
+    t.strictSame(
+      outagesOf(moments).map(({ word, from, to }) => [word, from, to]),
+      [
+        ['away', 9000, null],
+        ['silent', 2000, 5000],
+      ],
+    )
+  },
+)
