@@ -234,6 +234,7 @@ export class Agent {
     )
     await parts.start('session checks', invalidation)
     await parts.start('turns to reboot', surface.turns)
+    await parts.start('messages', surface.notifier)
     await this.#startSnapshots(surface)
     this.#watchReadiness(decisions, surface)
   }

@@ -4,6 +4,7 @@ import { formatHostPort } from '../discovery/host-port.ts'
 import { announcement, KEYS_META } from '../discovery/keyring/announcement.ts'
 import type { RingStore } from '../discovery/keyring/ring-store.ts'
 import type { MemberMeta, Membership } from '../discovery/membership/types.ts'
+import { receiversMeta } from '../providers/notify/peers.ts'
 import { ACCESS_META, accessMeta } from './access/announcement.ts'
 import type { Config } from './config/types.ts'
 import type { Fitness } from './lease-eligibility/entry-placement.ts'
@@ -22,6 +23,7 @@ export class SelfDescription {
   fitness: Fitness | null = null
   readonly #bootstrapExpect: number
   readonly #ring: RingStore
+  readonly #receivers: MemberMeta
   /** How many DNS zones this node could write; null without DNS settings. */
   dnsZones: number | null = null
 
@@ -30,6 +32,7 @@ export class SelfDescription {
     this.configure(config)
     this.#bootstrapExpect = config.cluster.bootstrapExpect
     this.#ring = ring
+    this.#receivers = receiversMeta(config.notify.receivers)
     this.access = accessMeta(null, config.access.required)
   }
 
@@ -55,6 +58,7 @@ export class SelfDescription {
       // Only a client has this: the member that feeds it, or '' while it looks for one.
       ...(feed === undefined ? {} : { fed: feed.feeder ?? '' }),
       ...(this.dnsZones === null ? {} : { dns: String(this.dnsZones) }),
+      ...this.#receivers,
       ...(keys === null ? {} : { [KEYS_META]: keys }),
     }
   }

@@ -1,3 +1,4 @@
+import { Rounds } from './leases/rounds.ts'
 import { isAgentSession } from './leases/session-names.ts'
 import type { AutopilotConfig, AutopilotEntry } from './members/autopilot.ts'
 import { supersedes } from './members/cluster-id.ts'
@@ -14,6 +15,7 @@ import {
   INVITATION_PREFIX,
   keyToText,
   LEASE_PREFIX,
+  NOTIFY_PREFIX,
   REBOOT_PREFIX,
   RESTART_PREFIX,
   ROUTES_PREFIX,
@@ -55,9 +57,11 @@ export {
   isAgentSession,
   keyToText,
   LEASE_PREFIX,
+  NOTIFY_PREFIX,
   REBOOT_PREFIX,
   RESTART_PREFIX,
   ROUTES_PREFIX,
+  Rounds,
   SETTINGS_KEY,
   supersedes,
   textToKey,

@@ -31,6 +31,7 @@ import { logsCommand } from './commands/logs.ts'
 import { maintCommand } from './commands/maint.ts'
 import { manCommand } from './commands/man.ts'
 import { membersCommand } from './commands/members.ts'
+import { notifyCommand } from './commands/notify.ts'
 import { raftCommand } from './commands/raft.ts'
 import { rebootCommand } from './commands/reboot.ts'
 import { reloadCommand } from './commands/reload.ts'
@@ -95,6 +96,7 @@ function buildProgram(io: CliIo): Command {
     .addCommand(uncordonCommand(io))
     .addCommand(drainCommand(io))
     .addCommand(rebootCommand(io))
+    .addCommand(notifyCommand(io))
     .addCommand(reloadCommand(io))
     .addCommand(logsCommand(io))
     .addCommand(debugCommand(io))

@@ -13,6 +13,7 @@ import { lbConfig } from './sections/lb.ts'
 import { logConfig } from './sections/log.ts'
 import { meshConfig } from './sections/mesh.ts'
 import { nodeConfig } from './sections/node.ts'
+import { notifyConfig } from './sections/notify.ts'
 import { publicDnsConfig } from './sections/public-dns-config.ts'
 import { requestConfig } from './sections/requests.ts'
 import { kvConfig, sessionsConfig } from './sections/store.ts'
@@ -47,6 +48,7 @@ export function assemble(given: Given): Config {
     snapshots: snapshotsConfig(given, dataDir),
     providers: { docker: dockerConfig(given), files: filesConfig(given), traefik: traefikConfig(given) },
     publicDns: publicDnsConfig(given),
+    notify: notifyConfig(given),
     file: file === null ? null : resolve(file),
     origin: {
       found: given.found,

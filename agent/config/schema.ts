@@ -11,6 +11,7 @@ import { LB_SETTINGS } from './sections/lb.ts'
 import { LOG_SETTINGS } from './sections/log.ts'
 import { MESH_SETTINGS } from './sections/mesh.ts'
 import { NODE_SETTINGS } from './sections/node.ts'
+import { NOTIFY_SETTINGS } from './sections/notify.ts'
 import { PUBLIC_DNS_SETTINGS } from './sections/public-dns.ts'
 import { REQUEST_SETTINGS } from './sections/requests.ts'
 import { KV_SETTINGS, SESSIONS_SETTINGS } from './sections/store.ts'
@@ -40,6 +41,7 @@ const ALL = {
   ...TUNNEL_SETTINGS,
   ...TRAEFIK_SETTINGS,
   ...PUBLIC_DNS_SETTINGS,
+  ...NOTIFY_SETTINGS,
 }
 
 /** Dotted path of a setting, as written in the YAML file. */

@@ -4,6 +4,7 @@ import type { ZonePolicy } from '../../providers/dns/plan/desired.ts'
 import type { EngineAddress } from '../../providers/docker/types.ts'
 import type { TailscaleOptions } from '../../providers/node-facts/tailscale.ts'
 import type { WarpOptions } from '../../providers/node-facts/warp.ts'
+import type { NotifyOptions } from '../../providers/notify/options.ts'
 import type { ConfigProblem } from './errors.ts'
 
 /** An address to listen on or to dial. `host` may be a name, an IPv4 or an unbracketed IPv6 address. */
@@ -226,6 +227,7 @@ export interface Config {
   }
   /** Null = the cluster keeps its names in no outside zone; the default. */
   readonly publicDns: PublicDnsConfig | null
+  readonly notify: NotifyOptions
   /** The file the settings came from, for a reload; null = none. */
   readonly file: string | null
   readonly origin: Origin

@@ -1,6 +1,7 @@
 import { ACCESS_CODES } from './codes/access.ts'
 import { CLUSTER_CODES } from './codes/cluster.ts'
 import { HOST_CODES } from './codes/host.ts'
+import { MESSAGE_CODES } from './codes/messages.ts'
 import { NETWORK_CODES } from './codes/network.ts'
 import { PROTECTION_CODES } from './codes/protection.ts'
 import { SERVICE_CODES } from './codes/services.ts'
@@ -29,6 +30,7 @@ export const CHECKS = [
   'traefik',
   'entry',
   'zones',
+  'messages',
 ] as const
 
 export type Check = (typeof CHECKS)[number]
@@ -41,6 +43,7 @@ const CODES = {
   ...CLUSTER_CODES,
   ...SETTINGS_CODES,
   ...SERVICE_CODES,
+  ...MESSAGE_CODES,
 }
 
 /** Names one thing that can be wrong. A code is never reused for another meaning. */

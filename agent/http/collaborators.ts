@@ -11,6 +11,7 @@ import type { NodeReports } from '../../discovery/mesh/reports.ts'
 import type { DnsOrders } from '../../providers/dns/keeper/orders.ts'
 import type { DockerReport } from '../../providers/docker/report.ts'
 import type { ServiceFilesReport } from '../../providers/files/service-files.ts'
+import type { Notifier } from '../../providers/notify/notifier.ts'
 import type { PollLog } from '../../providers/traefik/polls.ts'
 import type { Rendered } from '../../providers/traefik/render.ts'
 import type { AccessControl } from '../access/access-control.ts'
@@ -113,6 +114,7 @@ export interface HttpCollaborators {
   readonly leases: { list(): readonly LeaseInfo[] }
   readonly reports: Pick<NodeReports, 'offer' | 'ask'>
   readonly turns: Pick<RebootTurns, 'state' | 'order'>
+  readonly notifier: Pick<Notifier, 'queue' | 'test' | 'retry'>
   readonly leaseMoves: {
     /** Passes a lease to the node of this name, or with null to any other. @throws ConsensusError */
     move(name: string, to: string | null, options: CallOptions): Promise<LeaseInfo>

@@ -21,6 +21,11 @@ export const GROUPS: readonly Group[] = [
     paths: /^(public_dns|providers\.(cloudflare|rfc2136|dns_webhook))\./,
     switches: ['providers.cloudflare.zone', 'providers.rfc2136.zone', 'providers.dns_webhook.zone'],
   },
+  {
+    name: 'messages',
+    paths: /^notify\./,
+    switches: SETTING_PATHS.filter((path) => /^notify\.\w+\.url/.test(path)),
+  },
   { name: 'limits and times', paths: /./, switches: [] },
 ]
 

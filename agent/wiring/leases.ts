@@ -3,6 +3,8 @@ import type { CallOptions, ConsensusClient, LeaseInfo } from '../../consensus/cl
 import { systemClock } from '../../consensus/clock.ts'
 import { refused } from '../../consensus/errors.ts'
 import { LeaseKeeper } from '../../consensus/leases/leases.ts'
+import { NOTIFIER_LEASE } from '../../providers/notify/outbox/ledger.ts'
+import { senders } from '../../providers/notify/peers.ts'
 import type { Config } from '../config/types.ts'
 import { bestDnsWriters, mayWriteDns } from '../lease-eligibility/dns-writers.ts'
 import { EntryPlacement } from '../lease-eligibility/entry-placement.ts'
@@ -32,14 +34,18 @@ export function composeLeases(
   const { membership, client, log } = collaborators
   const standing = { membership, status: () => client.status() }
   const entries = [...new Set(['lb_leader', ...config.lb.addresses.map(addressLease)])]
-  const names = ['dns_writer', ...entries]
+  const names = ['dns_writer', ...entries, ...(config.notify.receivers.length > 0 ? [NOTIFIER_LEASE] : [])]
   const entry = new EntryPlacement(
     { names: entries, minHoldMs: config.lb.minHoldMs },
     { ...standing, leases: () => leases.list(), now: systemClock.now },
   )
   collaborators.settings?.onChange(({ lb }) => entry.configure(lb))
-  const among = (name: string) => (name === 'dns_writer' ? bestDnsWriters(standing) : undefined)
-  const mayHold = (name: string) => (name === 'dns_writer' ? mayWriteDns : mayHoldLeases)(standing)
+  const among = (name: string) => {
+    if (name === NOTIFIER_LEASE) return new Set(senders(membership).map(({ id }) => id))
+    return name === 'dns_writer' ? bestDnsWriters(standing) : undefined
+  }
+  const mayHold = (name: string) =>
+    name === 'dns_writer' ? mayWriteDns(standing) : mayHoldLeases(standing, among(name))
   const leases: LeaseKeeper = new LeaseKeeper(
     {
       node: config.node.name,
@@ -56,7 +62,8 @@ export function composeLeases(
     if (member === undefined) return `${node} is not alive`
     if (client.status().draining.includes(member.id)) return `${node} is drained`
     if (entry.governs(name)) return entry.whyNot(name, node)
-    if (among(name)?.has(member.id) === false) return `${node} can write fewer DNS zones than another node`
+    if (among(name)?.has(member.id) === false)
+      return `${node} ${name === NOTIFIER_LEASE ? 'has no receivers' : 'can write fewer DNS zones than another node'}`
     const there = { ...standing, membership: { local: () => member, members: () => membership.members() } }
     return mayHoldLeases(there, among(name)) ? null : `${node} is cordoned`
   }

@@ -5,6 +5,7 @@ import { DnsServer } from '../../discovery/dns/server.ts'
 import { formatHostPort } from '../../discovery/host-port.ts'
 import type { ClusterKeyring } from '../../discovery/keyring/cluster-keyring.ts'
 import type { ServiceFilesReport } from '../../providers/files/service-files.ts'
+import type { Notifier } from '../../providers/notify/notifier.ts'
 import type { AccessControl } from '../access/access-control.ts'
 import { ClusterEventLog } from '../cluster-events/event-log.ts'
 import { ClusterEventSource } from '../cluster-events/event-source.ts'
@@ -36,6 +37,7 @@ import type { Facts } from './facts.ts'
 import { composeFindings } from './findings.ts'
 import { joinThrough } from './join.ts'
 import { composeKeyring } from './keyring.ts'
+import { composeNotifier } from './notify.ts'
 import { composeProtection, type Protection, protectionFindings } from './protection.ts'
 import { composePublicDns, type PublicDnsParts } from './public-dns.ts'
 import { composeTurns, turnFindings } from './reboot.ts'
@@ -65,6 +67,7 @@ export interface Surface {
   readonly timeline: Timeline
   readonly protection: Protection
   readonly turns: RebootTurns
+  readonly notifier: Notifier
   readonly docker: DockerParts
   readonly publicDns: PublicDnsParts
   /** Under which names `http` answers. */
@@ -112,7 +115,7 @@ export function composeSurface(
     now,
   })
   const clusterEvents = new ClusterEventLog({ wall, log: logger('events') })
-  const parts: Omit<Surface, 'http' | 'findings' | 'turns'> = {
+  const parts: Omit<Surface, 'http' | 'findings' | 'turns' | 'notifier'> = {
     keyring: composeKeyring(facts, { client, log: logger('keyring') }),
     declared,
     settings: composeSettings(collaborators.settings, facts, client),
@@ -156,7 +159,8 @@ export function composeSurface(
   shown.findings.add(turnFindings(config, turns))
   shown.findings.add(protectionFindings(config, parts.protection))
   addSettingFindings(shown.findings, collaborators.settings, facts)
-  return { ...shown, http: composeHttp(config, facts, decisions, shown, collaborators) }
+  const all = { ...shown, notifier: composeNotifier(facts, decisions, shown, collaborators) }
+  return { ...all, http: composeHttp(config, facts, decisions, all, collaborators) }
 }
 
 function composeTraefik(
@@ -211,6 +215,7 @@ function composeHttp(
       traefik,
       docker: docker.report,
       turns: surface.turns,
+      notifier: surface.notifier,
       reports,
       publicDns: surface.publicDns.orders,
       files,

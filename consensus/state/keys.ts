@@ -15,6 +15,9 @@ export const INVITATION_PREFIX = `${CLAIM_PREFIX}invitation/`
 /** Prefix of the turn to reboot (`agent/reboot`). As a claim it is in no backup. */
 export const REBOOT_PREFIX = `${CLAIM_PREFIX}reboot/`
 
+/** Prefix of the outbox of messages (`providers/notify`). As a claim it is in no backup, so a restore sends nothing again. */
+export const NOTIFY_PREFIX = `${CLAIM_PREFIX}notify/`
+
 /**
  * Prefix of the cordons. For each cordoned node there is one key, named by the id of the node. So a cordon is a
  * decision like any other: it is in the log and in every snapshot, can be watched like a key (`{kind: 'prefix'}`), and

@@ -20,6 +20,7 @@ import { addLeaseOperations, LeaseSchema } from './lease-operations.ts'
 import { addRemoteMaintenance } from './maintenance.ts'
 import { addNodeOperations } from './node-operations.ts'
 import { NodesSchema, nodesJson } from './nodes.ts'
+import { addNotifyRoutes } from './notify.ts'
 import { RaftSchema, raftJson } from './raft.ts'
 import { addRaftOperations } from './raft-operations.ts'
 import { addRebootRoutes } from './reboot.ts'
@@ -102,6 +103,7 @@ export function addApiRoutes(routes: RouteTable, context: HttpContext): void {
   addSettingsRoutes(routes, context)
   addDockerRoutes(routes, context)
   addDnsRoutes(routes, context)
+  addNotifyRoutes(routes, context)
   addKvWatchRoutes(routes, context)
   addClusterEventRoutes(routes, context)
   addTimelineRoute(routes, context)

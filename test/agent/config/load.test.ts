@@ -53,7 +53,7 @@ const CURLY = 'curly quotes (“ ”) are not quotes here; write "'
 const DIAL = 'HOST:PORT or [IPV6]:PORT, port 1-65535'
 const NAME = '1-63 of [A-Za-z0-9._-], starting with a letter or digit'
 const SECTIONS =
-  'node, cluster, data_dir, mesh, http, audit, limits, tls, access, dns, kv, sessions, checks, log, snapshots, lb, providers, public_dns'
+  'node, cluster, data_dir, mesh, http, audit, limits, tls, access, dns, kv, sessions, checks, log, snapshots, lb, providers, public_dns, notify'
 const KEY_FILE = 'a file made with `constellation keygen` that only this user or group can read'
 const FACTS: Config['facts'] = {
   publicIpv4: 'auto',
@@ -427,6 +427,21 @@ t.test('who writes what a message says is understood', (t) => {
   t.end()
 })
 
+const NO_MESSAGES = {
+  receivers: [],
+  policy: {
+    afterMs: 30_000,
+    hostAfterMs: 60_000,
+    endAfterMs: 60_000,
+    mute: [],
+    quietHours: 'off',
+    quietSeverity: 'warn',
+    timeZone: 'local',
+  },
+  relay: { events: [], nodes: [], services: [], batchMax: 50, batchWaitMs: 1000 },
+  heartbeatMs: 60_000,
+}
+
 t.test('an empty configuration is one node on loopback', (t) => {
   const expected = {
     node: { name: 'host1', priority: 100, meta: {} },
@@ -480,6 +495,7 @@ t.test('an empty configuration is one node on loopback', (t) => {
     checks: { scripts: 'off', dockerSocket: '/var/run/docker.sock', deregisterMinMs: 60_000 },
     providers: { docker: null, files: null, traefik: TRAEFIK },
     publicDns: null,
+    notify: NO_MESSAGES,
     file: null,
     origin: null,
   }
@@ -555,6 +571,7 @@ providers: { docker: { socket: "tcp://127.0.0.1:2375", expose_by_default: true, 
     node: { name: 'n1', priority: 5, meta: { zone: 'a', rack: '2' } },
     facts: FACTS,
     publicDns: null,
+    notify: NO_MESSAGES,
     cluster: {
       name: 'home',
       keyFile,

@@ -163,6 +163,11 @@ export function harness(
       leases: { list: () => [] },
       reports: new NodeReports({ mesh }),
       turns: { state: async () => NO_TURN, order: async () => NO_TURN },
+      notifier: {
+        queue: async () => ({ sender: null, receivers: [], messages: [] }),
+        test: async () => [],
+        retry: async () => 0,
+      },
       leaseMoves: { move: () => Promise.reject(new Error('there is no lease')), history: async () => [] },
       traefik: null,
       readiness: {

@@ -1,0 +1,23 @@
+/** What can be wrong with messages. */
+export const MESSAGE_CODES = {
+  'receiver-failing': {
+    check: 'messages',
+    severity: 'warn',
+    meaning: 'A receiver of messages has failed twice in a row, or has refused a message.',
+    remedy: 'Mend it until `constellation notify test` passes, then run `constellation notify retry`.',
+  },
+  'receiver-unusable': {
+    check: 'messages',
+    severity: 'warn',
+    meaning: 'The file with the URL, token or password of a receiver is missing or wrong on a node.',
+    remedy: 'Mend the file, and run `constellation notify test` on that node.',
+  },
+  'receivers-differ': {
+    check: 'messages',
+    severity: 'warn',
+    meaning:
+      'A node lacks a receiver that another one has. While this node sends, that receiver hears nothing.',
+    remedy: 'Give all nodes the same receivers below `notify`, and restart them.',
+    afterMs: 600_000,
+  },
+} as const

@@ -1,0 +1,49 @@
+import { type ConsensusClient, NOTIFY_PREFIX } from '../../../consensus/client.ts'
+import type { Notifier } from '../../../providers/notify/notifier.ts'
+import { whyUnusable } from '../../../providers/notify/receivers/deliver.ts'
+import type { Config } from '../../config/types.ts'
+import { type Finding, finding, ok } from '../../findings/finding.ts'
+import type { FindingSource } from '../../findings/source.ts'
+import { listed } from '../../findings/words.ts'
+
+/** Receivers that fail, and what would keep this node from sending when its turn comes. */
+export function messageSources(
+  { node: { name: node }, notify }: Config,
+  notifier: Notifier,
+  client: ConsensusClient,
+): readonly FindingSource[] {
+  const failing: FindingSource = {
+    isShared: true,
+    find: async () =>
+      (await notifier.queue()).receivers
+        .filter(({ state }) => state === 'failing' || state === 'stopped')
+        .map(({ name, error }) =>
+          finding('receiver-failing', {
+            node: null,
+            subject: name,
+            seen: `messages do not reach ${name}: ${error}`,
+          }),
+        ),
+    async summaries() {
+      const { sender, receivers } = await notifier.queue()
+      return sender === null
+        ? []
+        : [ok('messages', `${sender} sends to ${listed(receivers.map(({ name }) => name))}`)]
+    },
+    onChange: (listener) => client.watch({ kind: 'prefix', prefix: `${NOTIFY_PREFIX}breakers/` }, listener),
+  }
+  const own: FindingSource = {
+    async find() {
+      const found: Finding[] = []
+      for (const { name: subject } of (await notifier.queue()).receivers) {
+        const receiver = notify.receivers.find(({ name }) => name === subject)
+        const why = receiver ? await whyUnusable(receiver) : 'only other nodes have this receiver'
+        const seen = `${node} cannot send to ${subject}: ${why}`
+        if (why !== null)
+          found.push(finding(receiver ? 'receiver-unusable' : 'receivers-differ', { node, subject, seen }))
+      }
+      return found
+    },
+  }
+  return notify.receivers.length === 0 ? [failing] : [failing, own]
+}

@@ -1,0 +1,47 @@
+import type { Logger } from 'pino'
+import type { Registry } from 'prom-client'
+import { systemClock } from '../../consensus/clock.ts'
+import { Notifier } from '../../providers/notify/notifier.ts'
+import type { ClusterEventLog } from '../cluster-events/event-log.ts'
+import type { Findings } from '../findings/findings.ts'
+import { lookout } from '../findings/lookout.ts'
+import type { NodeSettings } from '../settings/node-settings.ts'
+import type { Decisions } from './decisions.ts'
+import type { Facts } from './facts.ts'
+import { messageSources } from './finding-sources/messages.ts'
+
+/** Builds what sends messages, and adds its findings. It is not started. */
+export function composeNotifier(
+  { membership, reports, catalog }: Facts,
+  { consensus: { client }, leases }: Decisions,
+  { findings, clusterEvents }: { readonly findings: Findings; readonly clusterEvents: ClusterEventLog },
+  {
+    settings,
+    logger,
+    metrics,
+  }: {
+    readonly settings: NodeSettings
+    readonly logger: (part: string) => Logger
+    readonly metrics: Registry
+  },
+): Notifier {
+  const { node, cluster } = settings.running
+  const notifier = new Notifier(
+    { node: node.name, cluster: cluster.name },
+    {
+      options: () => settings.running.notify,
+      client,
+      leases,
+      membership,
+      reports,
+      metrics,
+      clock: systemClock,
+      log: logger('notify'),
+      lookout: (toldBefore) => lookout({ findings, catalog: catalog.store, membership }, toldBefore),
+      onEvent: (listener) => clusterEvents.onEvent(() => clusterEvents.latest(1).forEach(listener)),
+    },
+  )
+  settings.onChange(() => notifier.reconsider())
+  for (const source of messageSources(settings.running, notifier, client)) findings.add(source)
+  return notifier
+}

@@ -1,0 +1,27 @@
+/**
+ * - `NTF_UNUSABLE`: a file with a secret is missing or wrong on this node.
+ * - `NTF_UNREACHABLE`: no connection was made.
+ * - `NTF_FAILED`: a later attempt may work. The message may have arrived.
+ * - `NTF_REJECTED`: the receiver will never take this message.
+ * - `NTF_GONE`: the receiver wants no more messages.
+ */
+type DeliveryErrorCode = 'NTF_UNUSABLE' | 'NTF_UNREACHABLE' | 'NTF_FAILED' | 'NTF_REJECTED' | 'NTF_GONE'
+
+/** A message was not delivered. The text is stored and logged, so it never holds a URL or another secret. */
+export class DeliveryError extends Error {
+  readonly code: DeliveryErrorCode
+  /** The pause that the receiver has asked for. */
+  readonly pauseMs: number
+
+  constructor(code: DeliveryErrorCode, message: string, pauseMs = 0) {
+    super(message)
+    this.code = code
+    this.pauseMs = pauseMs
+  }
+}
+
+/** Any error as a `DeliveryError`. The words of an unexpected one are left out, because they may quote a secret. */
+export function asDeliveryError(error: unknown): DeliveryError {
+  if (error instanceof DeliveryError) return error
+  return new DeliveryError('NTF_FAILED', `sending ended with an unexpected ${Object(error).name}`)
+}

@@ -1,0 +1,30 @@
+import type { Told } from '../outbox/records.ts'
+
+/** A finding that no other one explains. */
+export interface Cause extends Told {
+  readonly remedy: string
+  /** For how long it may still be found after it has ended. It is not told sooner than that. */
+  readonly lagMs: number
+  /** What suffers from it, one line each. */
+  readonly effects: readonly string[]
+}
+
+/** What is wrong at one moment. */
+export interface Situation {
+  readonly causes: readonly Cause[]
+  /** Ids of all findings, effects included. */
+  readonly present: ReadonlySet<string>
+  /**
+   * How the subject of a finding stands. `silenced`: an operator works on it. `unseen`: nobody can tell whether it is well.
+   * `removed`: it is no longer part of the cluster.
+   */
+  standing(finding: Told): 'watched' | 'silenced' | 'unseen' | 'removed'
+}
+
+/** Follows the findings for one sender. */
+export interface Lookout {
+  /** Null until the first look is done. */
+  situation(): Situation | null
+  /** Begins to look, and returns the way to stop. */
+  watch(listener: () => void): () => void
+}

@@ -1,0 +1,67 @@
+import { type Desk, IDLE_MS } from '../desk.ts'
+import type { Message, Notice } from '../message.ts'
+import type { ReceiverOptions } from '../options.ts'
+import { fresh, isWaiting, put, remove } from '../outbox/records.ts'
+import { isQuiet } from './local-time.ts'
+import type { Lookout } from './situation.ts'
+import { Tracker } from './tracker.ts'
+import { asDirect } from './wording.ts'
+
+/** Whether a receiver is told about findings at all. */
+export function takesNotices({ name }: ReceiverOptions): boolean {
+  return name !== 'relay' && name !== 'heartbeat'
+}
+
+/** Puts news into the outbox. The same transaction notes it as told, so the death of a sender neither loses nor doubles it. */
+export class Teller {
+  readonly #tracker = new Tracker()
+  readonly #isDirect: boolean
+  readonly #desk: Desk
+  readonly #lookout: Pick<Lookout, 'situation'>
+
+  constructor({ isDirect }: { readonly isDirect: boolean }, desk: Desk, lookout: Pick<Lookout, 'situation'>) {
+    this.#isDirect = isDirect
+    this.#desk = desk
+    this.#lookout = lookout
+  }
+
+  /** One round. Answers after how many milliseconds the next is due. */
+  async step(): Promise<number> {
+    const { ledger, clock, options, node, cluster } = this.#desk
+    const { incidents, outbox } = await ledger.read()
+    const situation = this.#lookout.situation()
+    if (situation === null) return IDLE_MS
+    const { policy, receivers } = options()
+    const wall = clock.wall()
+    const news = this.#tracker.next({
+      situation,
+      incidents: [...incidents.values()],
+      policy,
+      now: clock.now(),
+      wall,
+    })
+    if (typeof news === 'number') return Math.min(news, IDLE_MS)
+    const body = this.#isDirect ? asDirect(news.notice, node) : news.notice
+    const message = { id: news.id, time: new Date(wall).toISOString(), cluster, body }
+    const isHeld = (body.severity === 'warn' || policy.quietSeverity === 'fail') && isQuiet(policy, wall)
+    const entries = receivers
+      .filter((receiver) => wants(receiver, body))
+      // A program behind a webhook does not sleep.
+      .map(({ name }) =>
+        put({ ...fresh(name, message, wall), state: isHeld && name !== 'webhook' ? 'held' : 'due' }),
+      )
+    const outdated = [...outbox.values()].filter((entry) => isWaiting(entry) && replaces(body, entry.message))
+    await ledger.write([...news.changes, ...outdated.map(remove), ...entries])
+    return 0
+  }
+}
+
+function wants(receiver: ReceiverOptions, { severity, findings }: Notice): boolean {
+  const isAboutItself = findings.every((id) => id === `receiver-failing::${receiver.name}`)
+  return takesNotices(receiver) && !isAboutItself && (severity === 'fail' || receiver.severity === 'warn')
+}
+
+/** Nobody should be woken by a problem that ended before its message left. */
+function replaces({ type, thread }: Notice, { body }: Message): boolean {
+  return type !== 'update' && body.type === 'problem' && body.thread === thread
+}

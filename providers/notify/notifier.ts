@@ -1,0 +1,192 @@
+import type { Registry } from 'prom-client'
+import type { CallOptions, ConsensusClient, LeaseInfo, Rounds } from '../../consensus/client.ts'
+import type { Membership } from '../../discovery/membership/types.ts'
+import type { NodeReports } from '../../discovery/mesh/reports.ts'
+import { type Desk, IDLE_MS } from './desk.ts'
+import type { Lookout } from './incidents/situation.ts'
+import { testMessage } from './incidents/wording.ts'
+import { NotifyMetrics } from './metrics.ts'
+import { RECEIVERS } from './options.ts'
+import { MemoryLedger, NOTIFIER_LEASE, StoreLedger } from './outbox/ledger.ts'
+import { type QueueReport, queueOf, retryOf, type Selection } from './outbox/queue.ts'
+import { deliverWithPeers, receiversOf, senders } from './peers.ts'
+import { type Deliver, deliver } from './receivers/deliver.ts'
+import { Relay } from './relay.ts'
+import { startRounds, startShift } from './shift.ts'
+
+interface NotifierCollaborators extends Pick<Desk, 'options' | 'clock' | 'log'> {
+  readonly client: ConsensusClient
+  readonly leases: {
+    list(): readonly LeaseInfo[]
+    holds(name: string): boolean
+    onChange(listener: () => void): () => void
+  }
+  readonly membership: Pick<Membership, 'members' | 'local' | 'onChange'>
+  readonly reports: Pick<NodeReports, 'ask' | 'offer'>
+  readonly metrics: Registry
+  /** A sender without a quorum passes the ids of what the cluster had told before. */
+  readonly lookout: (toldBefore: ReadonlySet<string> | null) => Lookout
+  readonly onEvent: (listener: Relay['add']) => () => void
+}
+
+/**
+ * Decides whether this node sends. With a quorum the holder of the lease does, from the outbox in the store. Without one, the first
+ * node by name of each side does, from its memory, and moves its records into the store when the quorum is back.
+ */
+export class Notifier {
+  readonly #with: NotifierCollaborators
+  readonly #store: StoreLedger
+  readonly #desk: Desk
+  #own: Rounds[] = []
+  #shift: readonly Rounds[] = []
+  /** The fencing token under which the shift works; null without a shift. */
+  #duty: number | 'direct' | null = null
+  #held: StoreLedger | null = null
+  #memory: MemoryLedger | null = null
+  #cutOffAt: number | null = null
+
+  constructor(names: Pick<Desk, 'node' | 'cluster'>, collaborators: NotifierCollaborators) {
+    const { client, options, clock, log, leases } = collaborators
+    this.#with = collaborators
+    this.#store = new StoreLedger(client)
+    const metrics = new NotifyMetrics(collaborators.metrics, async () => (await this.queue()).receivers)
+    const attempt = deliverWithPeers(options().receivers, collaborators)
+    const counted: Deliver = async (to, message, signal) => {
+      const error = await attempt(to, message, signal)
+      const about = { receiver: to.name, id: message.id }
+      metrics.attempts.inc({ receiver: to.name, result: error === null ? 'sent' : 'failed' })
+      if (error === null) log.debug(about, 'a message was sent')
+      else if (!signal.aborted) log.warn({ ...about, reason: error.message }, 'a message could not be sent')
+      return error
+    }
+    const maySend = () => leases.holds(NOTIFIER_LEASE)
+    this.#desk = { ...names, options, clock, log, metrics, ledger: this.#store, deliver: counted, maySend }
+  }
+
+  async start(): Promise<void> {
+    const { options, client, leases, membership, onEvent } = this.#with
+    const { receivers } = options()
+    if (receivers.length === 0) return
+    const watches: Lookout['watch'][] = [
+      (ask) => client.onStatus(ask),
+      (ask) => leases.onChange(ask),
+      (ask) => membership.onChange(ask),
+    ]
+    this.#own = [startRounds(this.#desk, () => this.#step(), watches)]
+    if (!receivers.some(({ name }) => name === 'relay')) return
+    const relay = new Relay(this.#desk)
+    const collect = (ask: () => void) =>
+      onEvent((event) => {
+        relay.add(event)
+        ask()
+      })
+    this.#own.push(startRounds(this.#desk, () => relay.step(this.#held), [collect]))
+  }
+
+  async stop(): Promise<void> {
+    await Promise.all(this.#own.splice(0).map((rounds) => rounds.stop()))
+    await this.#endShift()
+  }
+
+  /** Call it when the settings have changed. */
+  reconsider(): void {
+    for (const rounds of [...this.#own, ...this.#shift]) rounds.ask()
+  }
+
+  /** The outbox as this node has it, with what it has sent directly. Needs no leader. */
+  async queue(): Promise<QueueReport> {
+    const used = new Set(senders(this.#with.membership).flatMap(receiversOf))
+    if (used.size === 0) return { sender: null, receivers: [], messages: [] }
+    const stored = await this.#store.read('stale')
+    const own = (await this.#memory?.read()) ?? stored
+    const records = { ...own, outbox: new Map([...stored.outbox, ...own.outbox]) }
+    const holder = this.#isCutOff() ? null : (this.#lease()?.holder ?? null)
+    return {
+      sender: this.#duty === 'direct' ? this.#desk.node : holder,
+      ...queueOf(
+        records,
+        RECEIVERS.filter((name) => used.has(name)),
+      ),
+    }
+  }
+
+  /** Sends a test from this node to one of its receivers or to all, past the outbox. A success closes the breaker. */
+  test(
+    only: string | undefined,
+    signal: AbortSignal,
+  ): Promise<readonly { readonly receiver: string; readonly error: string | null }[]> {
+    const { options, clock } = this.#with
+    const message = testMessage(this.#desk, clock.wall())
+    const chosen = options().receivers.filter(({ name }) => only === undefined || name === only)
+    return Promise.all(
+      chosen.map(async (receiver) => {
+        const error = await deliver(receiver, message, signal)
+        // The result of the test also holds if the store cannot be written.
+        if (error === null)
+          await (this.#memory ?? this.#store).write([['breakers', receiver.name, null]]).catch(() => {})
+        return { receiver: receiver.name, error: error?.message ?? null }
+      }),
+    )
+  }
+
+  /** Makes messages due now, and answers how many. @throws ConsensusError */
+  async retry(selection: Selection, options?: CallOptions): Promise<number> {
+    const { changes, count } = retryOf(await this.#store.read(), selection, this.#with.clock.wall())
+    for (const change of changes) await this.#store.write([change], options)
+    return count
+  }
+
+  async #step(): Promise<number> {
+    if (this.#isCutOff()) return this.#fallBack()
+    this.#cutOffAt = null
+    const { holder, session, fencingToken = null } = this.#lease() ?? {}
+    const duty = holder === this.#desk.node ? fencingToken : null
+    if (duty !== this.#duty) await this.#endShift()
+    await this.#memory?.moveTo(this.#store)
+    this.#memory = null
+    if (duty === this.#duty || !session) return IDLE_MS
+    this.#duty = duty
+    this.#held = new StoreLedger(this.#with.client, session)
+    this.#shift = startShift(false, { ...this.#desk, ledger: this.#held }, this.#with.lookout(null))
+    for (const rounds of this.#own) rounds.ask()
+    return IDLE_MS
+  }
+
+  async #fallBack(): Promise<number> {
+    const { clock, options, membership, lookout, log } = this.#with
+    if (this.#duty === 'direct') return IDLE_MS
+    this.#cutOffAt ??= clock.now()
+    const waitMs = this.#cutOffAt + options().policy.afterMs - clock.now()
+    if (waitMs > 0) return waitMs
+    await this.#endShift()
+    if (senders(membership)[0]?.id !== membership.local().id) return IDLE_MS
+    const { incidents } = await this.#store.read('stale')
+    const told = new Set([...incidents.values()].flatMap(({ findings }) => findings.map(({ id }) => id)))
+    log.info('the store cannot be written, so this node sends messages directly')
+    this.#duty = 'direct'
+    this.#memory ??= new MemoryLedger()
+    this.#shift = startShift(
+      true,
+      { ...this.#desk, ledger: this.#memory, maySend: () => true },
+      lookout(told),
+    )
+    return IDLE_MS
+  }
+
+  async #endShift(): Promise<void> {
+    this.#duty = null
+    this.#held = null
+    await Promise.all(this.#shift.map((rounds) => rounds.stop()))
+    this.#shift = []
+  }
+
+  /** The only voter keeps leading with a full disk, but writes nothing. */
+  #isCutOff(): boolean {
+    const { id, leader, diskFull, failure } = this.#with.client.status()
+    return leader === null || failure !== null || (diskFull !== null && leader === id)
+  }
+
+  #lease(): LeaseInfo | undefined {
+    return this.#with.leases.list().find(({ name }) => name === NOTIFIER_LEASE)
+  }
+}

@@ -1,0 +1,109 @@
+import { type Desk, IDLE_MS } from '../desk.ts'
+import type { DeliveryError } from '../errors.ts'
+import { isQuiet } from '../incidents/local-time.ts'
+import { summaryOf } from '../incidents/wording.ts'
+import type { ReceiverOptions } from '../options.ts'
+import { afterAttempt, pausedMs } from './breaker.ts'
+import { type Change, type Entry, entriesOf, fresh, isWaiting, keyOf, put, remove } from './records.ts'
+
+const WAITING_MAX = 500
+/** So many sent messages stay to be looked at and replayed, and as many that were given up. */
+const KEPT_MAX = 100
+const GIVE_UP_MS = 86_400_000
+/** Keeps a transaction small. */
+const CHANGES_MAX = 16
+/** The rates that these services allow for one channel. */
+const GAPS_MS: Readonly<Record<string, number>> = { slack: 1000, discord: 1000, telegram: 3000 }
+
+/** Takes the messages of one receiver out of the outbox, one at a time and in order, and notes what became of each. */
+export class Courier {
+  readonly #receiver: ReceiverOptions
+  readonly #desk: Desk
+  /** An attempt that is not noted yet. If the store fails, the note is repeated and not the message. */
+  #attempt: { readonly entry: Entry; readonly error: DeliveryError | null } | null = null
+  #nextAt = 0
+
+  constructor(receiver: ReceiverOptions, desk: Desk) {
+    this.#receiver = receiver
+    this.#desk = desk
+  }
+
+  /** One round. Answers after how many milliseconds the next is due. */
+  async step(signal: AbortSignal): Promise<number> {
+    const { ledger, clock, deliver, maySend } = this.#desk
+    const { name } = this.#receiver
+    await this.#note()
+    const records = await ledger.read()
+    const entries = entriesOf(records, name)
+    if ((await this.#release(entries)) || (await this.#tidy(entries))) return 0
+    const entry = entries.find(({ state }) => state === 'due')
+    if (entry === undefined) return entries.some(isWaiting) ? 60_000 - (clock.wall() % 60_000) : IDLE_MS
+    const waitMs = Math.max(pausedMs(records.breakers.get(name), clock.wall()), this.#nextAt - clock.now())
+    if (waitMs > 0) return waitMs
+    if (!maySend()) return 1000
+    const error = await deliver(this.#receiver, entry.message, signal)
+    if (error !== null && signal.aborted) return 0
+    this.#nextAt = clock.now() + (GAPS_MS[name] ?? 0)
+    this.#attempt = { entry, error }
+    await this.#note()
+    return 0
+  }
+
+  async #note(): Promise<void> {
+    if (this.#attempt === null) return
+    const { ledger, clock, metrics } = this.#desk
+    const { entry, error } = this.#attempt
+    const { receiver } = entry
+    const { breakers, outbox } = await ledger.read()
+    const now = clock.wall()
+    const state = error === null ? 'sent' : error.code === 'NTF_REJECTED' ? 'failed' : 'due'
+    const changes: Change[] = [['breakers', receiver, afterAttempt(breakers.get(receiver), error, now)]]
+    // Its end may have taken its place during the attempt.
+    if (state !== 'due' || outbox.has(keyOf(entry))) {
+      const since = state === 'due' ? entry.since : now
+      changes.push(
+        put({ ...entry, state, since, attempts: entry.attempts + 1, error: error?.message ?? null }),
+      )
+    }
+    await ledger.write(changes)
+    if (state === 'failed') metrics.dropped.inc({ receiver })
+    this.#attempt = null
+  }
+
+  /** After the quiet hours, what has waited becomes one message. Answers whether it changed something. */
+  async #release(entries: readonly Entry[]): Promise<boolean> {
+    const { ledger, clock, options } = this.#desk
+    const now = clock.wall()
+    const held = entries.filter(({ state }) => state === 'held')
+    const [first] = held
+    if (first === undefined || isQuiet(options().policy, now)) return false
+    const body = summaryOf(held.map(({ message }) => message))
+    const message = held.length === 1 ? first.message : { ...first.message, id: body.thread, body }
+    await ledger.write([...held.map(remove), put(fresh(first.receiver, message, now))])
+    return true
+  }
+
+  /** Gives up what is too old or too much, and forgets the oldest. Answers whether it changed something. */
+  async #tidy(entries: readonly Entry[]): Promise<boolean> {
+    const { ledger, clock, metrics, log } = this.#desk
+    const now = clock.wall()
+    const receiver = this.#receiver.name
+    const givenUp = entries
+      .filter(isWaiting)
+      .flatMap((entry, i, { length }) => {
+        const isOld = entry.state === 'due' && now - entry.since >= GIVE_UP_MS
+        const error = isOld ? 'it could not be sent for a day' : 'the queue was full'
+        return isOld || i < length - WAITING_MAX
+          ? [put({ ...entry, state: 'failed', since: now, error })]
+          : []
+      })
+      .slice(0, CHANGES_MAX)
+    const forgotten = ['sent', 'failed'].flatMap((done) =>
+      entries.filter(({ state }) => state === done).slice(0, -KEPT_MAX),
+    )
+    await ledger.write([...givenUp, ...forgotten.map(remove)])
+    metrics.dropped.inc({ receiver }, givenUp.length)
+    if (givenUp.length > 0) log.warn({ receiver, count: givenUp.length }, 'messages were given up')
+    return givenUp.length + forgotten.length > 0
+  }
+}

@@ -1,0 +1,111 @@
+import {
+  type CallOptions,
+  type ConsensusClient,
+  type Consistency,
+  type KvEntry,
+  type KvOperation,
+  LEASE_PREFIX,
+  NOTIFY_PREFIX,
+  type StateView,
+} from '../../../consensus/client.ts'
+import { refused } from '../../../consensus/errors.ts'
+import { parseJson } from '../../dns/writing/http.ts'
+import { type Change, fits, type Records } from './records.ts'
+
+/** The holder of this lease sends. */
+export const NOTIFIER_LEASE = 'notifier'
+
+/** Where a sender keeps its records. */
+export interface Ledger {
+  read(): Promise<Records>
+  /** Makes all changes or none. */
+  write(changes: readonly Change[]): Promise<void>
+  /** Returns the way to stop. */
+  watch(listener: () => void): () => void
+}
+
+/** The records in the store. Its methods throw `ConsensusError`. */
+export class StoreLedger implements Ledger {
+  readonly #client: ConsensusClient
+  readonly #fence: readonly KvOperation[]
+  readonly #parsed = new WeakMap<KvEntry, unknown>()
+
+  /** @param session if given, writes succeed only while it holds the lease */
+  constructor(client: ConsensusClient, session?: string) {
+    this.#client = client
+    this.#fence =
+      session === undefined ? [] : [{ verb: 'check-session', key: LEASE_PREFIX + NOTIFIER_LEASE, session }]
+  }
+
+  async read(consistency: Consistency = 'default'): Promise<Records> {
+    const { view } = await this.#client.read(consistency)
+    return {
+      outbox: this.#table(view, 'outbox'),
+      breakers: this.#table(view, 'breakers'),
+      incidents: this.#table(view, 'incidents'),
+    }
+  }
+
+  async write(changes: readonly Change[], options?: CallOptions): Promise<void> {
+    if (changes.length === 0) return
+    const writes = changes.map(([table, name, record]): KvOperation => {
+      const key = `${NOTIFY_PREFIX}${table}/${name}`
+      return record === null
+        ? { verb: 'delete', key }
+        : { verb: 'set', key, value: new TextEncoder().encode(JSON.stringify(record)), flags: 0n }
+    })
+    const { ok } = await this.#client.propose(
+      { type: 'kv.txn', operations: [...this.#fence, ...writes] },
+      options,
+    )
+    if (!ok) throw refused(`this node no longer holds ${NOTIFIER_LEASE}`)
+  }
+
+  watch(listener: () => void): () => void {
+    return this.#client.watch({ kind: 'prefix', prefix: NOTIFY_PREFIX }, listener)
+  }
+
+  #table<Row>(view: StateView, table: keyof Records): ReadonlyMap<string, Row> {
+    const prefix = `${NOTIFY_PREFIX}${table}/`
+    const rows = new Map<string, Row>()
+    for (const entry of view.kvList(prefix).toSorted((a, b) => a.createIndex - b.createIndex)) {
+      const value = this.#parsed.get(entry) ?? parseJson(new TextDecoder().decode(entry.value))
+      this.#parsed.set(entry, value)
+      if (fits(table, value)) rows.set(entry.key.slice(prefix.length), value as Row)
+    }
+    return rows
+  }
+}
+
+/** The records of a node that sends without a quorum. */
+export class MemoryLedger implements Ledger {
+  readonly #tables = { outbox: new Map(), breakers: new Map(), incidents: new Map() }
+  readonly #listeners = new Set<() => void>()
+
+  async read(): Promise<Records> {
+    return structuredClone(this.#tables)
+  }
+
+  async write(changes: readonly Change[]): Promise<void> {
+    for (const [table, name, record] of changes) {
+      if (record === null) this.#tables[table].delete(name)
+      else this.#tables[table].set(name, record)
+    }
+    if (changes.length > 0) for (const listener of this.#listeners) listener()
+  }
+
+  watch(listener: () => void): () => void {
+    this.#listeners.add(listener)
+    return () => this.#listeners.delete(listener)
+  }
+
+  /** Moves the messages and the open incidents, so that the holder of the lease sends what is left and tells the ends. */
+  async moveTo(store: Ledger): Promise<void> {
+    for (const table of ['outbox', 'incidents'] as const) {
+      for (const [name, record] of this.#tables[table]) {
+        await store.write([[table, name, record]])
+        this.#tables[table].delete(name)
+      }
+    }
+  }
+}

@@ -1,0 +1,75 @@
+import type { Message } from '../message.ts'
+import { type Change, type Entry, entriesOf, isWaiting, put, type Records } from './records.ts'
+
+/** How a receiver stands. `retrying`: one attempt has failed. `stopped`: it has answered 410. */
+export interface ReceiverReport {
+  readonly name: string
+  readonly state: 'ok' | 'retrying' | 'failing' | 'stopped'
+  readonly waiting: number
+  readonly retryAt: string | null
+  readonly error: string | null
+}
+
+/** The outbox, as operators see it. */
+export interface QueueReport {
+  readonly sender: string | null
+  readonly receivers: readonly ReceiverReport[]
+  readonly messages: readonly (Omit<Entry, 'message' | 'since'> & Omit<Message, 'cluster'>)[]
+}
+
+/** Narrows a retry. With an id, a message that was sent is sent again. */
+export interface Selection {
+  readonly receiver?: string | undefined
+  readonly id?: string | undefined
+}
+
+/** The receivers of these names and their messages, oldest first. */
+export function queueOf(records: Records, names: readonly string[]): Omit<QueueReport, 'sender'> {
+  const receivers = names.map((name): ReceiverReport => {
+    const waiting = entriesOf(records, name).filter(isWaiting).length
+    const breaker = records.breakers.get(name)
+    if (breaker === undefined) return { name, state: 'ok', waiting, retryAt: null, error: null }
+    const { retryAt, isFailing, error } = breaker
+    const state = retryAt === null ? 'stopped' : isFailing ? 'failing' : 'retrying'
+    return {
+      name,
+      state,
+      waiting,
+      retryAt: retryAt === null || waiting === 0 ? null : new Date(retryAt).toISOString(),
+      error,
+    }
+  })
+  const messages = [...records.outbox.values()]
+    .filter(({ receiver }) => names.includes(receiver))
+    .map(({ receiver, state, attempts, error, message: { id, time, body } }) => ({
+      id,
+      time,
+      receiver,
+      state,
+      attempts,
+      error,
+      body,
+    }))
+  return { receivers, messages }
+}
+
+/** What makes the selected messages due now, and how many they are. The pauses end last, so that the order is kept. */
+export function retryOf(
+  { outbox, breakers }: Records,
+  { receiver, id }: Selection,
+  now: number,
+): { readonly changes: readonly Change[]; readonly count: number } {
+  const chosen = [...outbox.values()]
+    .filter((entry) => receiver === undefined || entry.receiver === receiver)
+    .filter(({ message, state }) =>
+      id === undefined ? state === 'due' || state === 'failed' : message.id === id,
+    )
+  const changes = chosen
+    .filter(({ state }) => state !== 'due')
+    .map((entry) => put({ ...entry, state: 'due', since: now }))
+  for (const [name, breaker] of breakers) {
+    if (chosen.some((entry) => entry.receiver === name))
+      changes.push(['breakers', name, { ...breaker, retryAt: 0 }])
+  }
+  return { changes, count: chosen.length }
+}

@@ -1,0 +1,95 @@
+import type { Message, Severity } from '../message.ts'
+
+/** A message for one receiver. */
+export interface Entry {
+  readonly receiver: string
+  readonly message: Message
+  /** `held`: it waits for the end of the quiet hours. `failed`: it was given up. */
+  readonly state: 'held' | 'due' | 'sent' | 'failed'
+  /** When it got this state, in Unix milliseconds like all times here. */
+  readonly since: number
+  readonly attempts: number
+  readonly error: string | null
+}
+
+/** The breaker of a receiver. It exists from a failed attempt until one succeeds. */
+export interface Breaker {
+  readonly failures: number
+  /** True once the failure is more than a hiccup. */
+  readonly isFailing: boolean
+  /** Nothing is sent before this time; null = until an operator asks. */
+  readonly retryAt: number | null
+  readonly error: string
+}
+
+/** A finding that people were told. */
+export interface Told {
+  readonly id: string
+  readonly code: string
+  readonly severity: Severity
+  readonly node: string | null
+  readonly service: string | null
+  readonly seen: string
+}
+
+/** Findings that were told in one message and whose end is still to be told. */
+export interface Incident {
+  readonly thread: string
+  readonly severity: Severity
+  readonly since: number
+  readonly isFlapping: boolean
+  readonly findings: readonly Told[]
+}
+
+/** Everything that a sender must know. Each table has its oldest record first. */
+export interface Records {
+  /** By `RECEIVER/ID`. */
+  readonly outbox: ReadonlyMap<string, Entry>
+  /** By receiver. */
+  readonly breakers: ReadonlyMap<string, Breaker>
+  /** By thread. */
+  readonly incidents: ReadonlyMap<string, Incident>
+}
+
+/** Writes one record, or deletes it with null. */
+export type Change =
+  | readonly ['outbox', string, Entry | null]
+  | readonly ['breakers', string, Breaker | null]
+  | readonly ['incidents', string, Incident | null]
+
+export function keyOf({ receiver, message }: Entry): string {
+  return `${receiver}/${message.id}`
+}
+
+export function put(entry: Entry): Change {
+  return ['outbox', keyOf(entry), entry]
+}
+
+export function remove(entry: Entry): Change {
+  return ['outbox', keyOf(entry), null]
+}
+
+/** An entry that nobody has tried yet. */
+export function fresh(receiver: string, message: Message, now: number): Entry {
+  return { receiver, message, state: 'due', since: now, attempts: 0, error: null }
+}
+
+export function isWaiting({ state }: Entry): boolean {
+  return state === 'due' || state === 'held'
+}
+
+/** The entries of one receiver, oldest first. */
+export function entriesOf({ outbox }: Records, name: string): readonly Entry[] {
+  return [...outbox.values()].filter(({ receiver }) => receiver === name)
+}
+
+/** Whether a stored value has the outline of its table. A node of an older release lets anybody write these keys. */
+export function fits(table: keyof Records, value: unknown): boolean {
+  const { message, since, failures, retryAt, findings } = Object(value)
+  if (table === 'breakers') return Number.isFinite(failures) && (retryAt === null || Number.isFinite(retryAt))
+  if (!Number.isFinite(since)) return false
+  if (table === 'incidents')
+    return Array.isArray(findings) && findings.every((each) => typeof each?.id === 'string')
+  const { type, events, title } = Object(message?.body)
+  return type === 'events' ? Array.isArray(events) : typeof title === 'string'
+}

@@ -1,0 +1,54 @@
+import { asDeliveryError, type DeliveryError } from '../errors.ts'
+import type { Message, Notice } from '../message.ts'
+import type { ReceiverOptions } from '../options.ts'
+import { email } from './email.ts'
+import { send } from './request.ts'
+import { readUrl } from './secrets.ts'
+import { SERVICES } from './services.ts'
+import { webhook } from './webhook.ts'
+
+/** The time for one attempt. */
+export const ATTEMPT_MS = 15_000
+
+/** Makes one attempt, and answers null if the receiver took the message. Never rejects. */
+export type Deliver = (
+  receiver: ReceiverOptions,
+  message: Message,
+  signal: AbortSignal,
+) => Promise<DeliveryError | null>
+
+/** Delivers from this node. It reads the secrets each time, so a changed file needs no reload. */
+export const deliver: Deliver = async (receiver, message, signal) => {
+  const late = new AbortController()
+  const timer = setTimeout(() => late.abort(), ATTEMPT_MS)
+  try {
+    // Only the relay is given batches, and a webhook takes any body.
+    await (await open(receiver))(message as Message<Notice>, AbortSignal.any([signal, late.signal]))
+    return null
+  } catch (error) {
+    return asDeliveryError(error)
+  } finally {
+    clearTimeout(timer)
+  }
+}
+
+/** What is wrong with the files of a receiver; null if nothing is. Sends nothing. */
+export function whyUnusable(receiver: ReceiverOptions): Promise<string | null> {
+  return open(receiver).then(
+    () => null,
+    (error) => asDeliveryError(error).message,
+  )
+}
+
+async function open(
+  receiver: ReceiverOptions,
+): Promise<(message: Message<Notice>, signal: AbortSignal) => Promise<void>> {
+  const { name } = receiver
+  if (name === 'email') return email(receiver)
+  if (name === 'heartbeat') {
+    const url = await readUrl(receiver.urlFile)
+    return (_, signal) => send({ url, method: 'GET' }, signal)
+  }
+  const requestOf = await (name === 'webhook' || name === 'relay' ? webhook : SERVICES[name])(receiver)
+  return (message, signal) => send(requestOf(message), signal)
+}

@@ -1,0 +1,83 @@
+import { unescape as percentDecoded } from 'node:querystring'
+import { fieldsOf, parseJson } from '../../dns/writing/http.ts'
+import { DeliveryError } from '../errors.ts'
+
+const ANSWER_BYTES_MAX = 16 * 1024
+/** These failures come before the first byte of the request. */
+const NOT_CONNECTED = /^(ECONNREFUSED|ENOTFOUND|EAI_AGAIN|E(HOST|NET)UNREACH|UND_ERR_CONNECT_TIMEOUT)$/
+
+/** One request to a receiver. A login in the URL is sent as Basic authentication. */
+export interface Request {
+  readonly url: URL
+  readonly method?: 'GET' | 'PUT'
+  readonly headers?: Readonly<Record<string, string>>
+  readonly json?: object
+  /** A secret within `json`. */
+  readonly secret?: string
+}
+
+/** Sends it, by default as a POST. Follows no redirect, which could take a token elsewhere. @throws DeliveryError */
+export async function send(
+  { url, method, headers, json, secret = '' }: Request,
+  signal: AbortSignal,
+): Promise<void> {
+  const login = percentDecoded(`${url.username}:${url.password}`)
+  const own = {
+    ...(login === ':' ? {} : { authorization: `Basic ${Buffer.from(login).toString('base64')}` }),
+    ...headers,
+  }
+  const response = await fetch(url.origin + url.pathname + url.search, {
+    method: method ?? 'POST',
+    headers: { 'user-agent': 'constellation', ...(json && { 'content-type': 'application/json' }), ...own },
+    body: json === undefined ? null : JSON.stringify(json),
+    redirect: 'manual',
+    signal,
+  }).catch((error: Error) => {
+    if (signal.aborted) throw new DeliveryError('NTF_FAILED', 'it did not answer in time')
+    const code = String(fieldsOf(error.cause).code ?? 'its URL cannot be used')
+    throw new DeliveryError(
+      NOT_CONNECTED.test(code) ? 'NTF_UNREACHABLE' : 'NTF_FAILED',
+      `the connection failed (${code})`,
+    )
+  })
+  const text = await beginningOf(response).catch(() => '')
+  if (!response.ok) throw refusal(response, text, [url.href, login, secret, ...Object.values(own)])
+}
+
+async function beginningOf({ body }: Response): Promise<string> {
+  let bytes = Buffer.alloc(0)
+  for await (const chunk of body ?? []) {
+    bytes = Buffer.concat([bytes, chunk])
+    if (bytes.length > ANSWER_BYTES_MAX) break
+  }
+  return bytes.toString()
+}
+
+function refusal({ status, headers }: Response, text: string, secrets: readonly string[]): DeliveryError {
+  const fields = fieldsOf(parseJson(text))
+  const words = fields.description ?? fields.error ?? fields.message ?? text.trim()
+  const said = `it answered ${status}${isHarmless(words, secrets) ? ` "${words}"` : ''}`
+  if (status === 410) return new DeliveryError('NTF_GONE', `${said}: it wants no more messages`)
+  if ([400, 413, 422].includes(status)) return new DeliveryError('NTF_REJECTED', said)
+  if (status < 400) return new DeliveryError('NTF_FAILED', `${said}: use the URL that it redirects to`)
+  if (status <= 405) return new DeliveryError('NTF_FAILED', `${said}: check its URL and its token`)
+  const header = headers.get('retry-after') ?? ''
+  const pausesMs = [
+    /^[\d.]+$/.test(header) ? Number(header) * 1000 : Date.parse(header) - Date.now(),
+    // Discord, Telegram and Matrix name the pause in the body.
+    Number(fields.retry_after ?? fieldsOf(fields.parameters).retry_after) * 1000,
+    Number(fields.retry_after_ms),
+  ]
+  return new DeliveryError('NTF_FAILED', said, Math.max(0, ...pausesMs.filter(Number.isFinite)))
+}
+
+/** Servers repeat requests in their errors. So only a few plain words are quoted, and none that are part of a secret. */
+function isHarmless(words: unknown, secrets: readonly string[]): boolean {
+  if (typeof words !== 'string' || !/^[a-z_ :.,'-]{1,80}$/i.test(words)) return false
+  const pieces =
+    secrets
+      .join(' ')
+      .toLowerCase()
+      .match(/[a-z\d]{4,}/g) ?? []
+  return !pieces.some((piece) => words.toLowerCase().includes(piece))
+}

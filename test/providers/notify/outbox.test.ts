@@ -1,0 +1,105 @@
+import t from 'tap'
+import { NOTIFY_PREFIX } from '../../../consensus/client.ts'
+import { noLeader } from '../../../consensus/errors.ts'
+import { DeliveryError } from '../../../providers/notify/errors.ts'
+import { StoreLedger } from '../../../providers/notify/outbox/ledger.ts'
+import { queueOf, retryOf, type Selection } from '../../../providers/notify/outbox/queue.ts'
+import { fresh, put } from '../../../providers/notify/outbox/records.ts'
+import { Bench, cause, messageOf } from './fixtures.ts'
+
+const down = () => new DeliveryError('NTF_FAILED', 'down')
+const queue = async ({ desk }: Bench) => queueOf(await desk.ledger.read(), ['ntfy'])
+const tried = (bench: Bench) =>
+  bench.attempts
+    .splice(0)
+    .map(({ second, id }) => `${id}@${second}`)
+    .join(' ')
+const retry = async ({ desk: { ledger, clock } }: Bench, selection: Selection = {}) =>
+  ledger.write(retryOf(await ledger.read(), selection, clock.wall()).changes)
+
+async function benchWith(...ids: readonly string[]): Promise<Bench> {
+  const bench = new Bench()
+  for (const id of ids)
+    await bench.desk.ledger.write([put(fresh('ntfy', messageOf(id), bench.desk.clock.wall()))])
+  return bench
+}
+
+t.test(
+  'a failing receiver gets one attempt after each pause; after a day the messages wait for a replay',
+  async (t) => {
+    const bench = await benchWith('b', 'a')
+    bench.answer = down
+    await bench.run(1)
+    t.match((await queue(bench)).receivers, [{ state: 'retrying', waiting: 2 }])
+    bench.replaceSender()
+    await bench.run(7999)
+    t.equal(tried(bench), 'b@0 b@5 b@35 b@155 b@755 b@4355 b@7955')
+    await bench.run(82_000)
+    t.match(await queue(bench), {
+      receivers: [{ state: 'failing', waiting: 0 }],
+      messages: [{ state: 'failed' }, { state: 'failed' }],
+    })
+    tried(bench)
+    bench.answer = () => null
+    for (const selection of [{ receiver: 'slack' }, {}, {}, { id: 'a' }]) {
+      await retry(bench, selection)
+      await bench.run(1)
+    }
+    t.equal(tried(bench), 'b@90001 a@90001 a@90003')
+    t.match((await queue(bench)).receivers, [{ state: 'ok' }])
+  },
+)
+
+t.test('a pause is honoured, a refused message holds up no other, and 410 stops until a retry', async (t) => {
+  const bench = await benchWith('a', 'b')
+  const answers = [
+    new DeliveryError('NTF_FAILED', '429', 77_000),
+    new DeliveryError('NTF_REJECTED', '400'),
+    new DeliveryError('NTF_GONE', '410'),
+  ]
+  bench.answer = () => answers.shift() ?? null
+  await bench.run(9000)
+  await retry(bench, { id: 'b' })
+  await bench.run(1)
+  t.equal(tried(bench), 'a@0 a@77 b@77 b@9000')
+})
+
+t.test('an end takes the place of a beginning that never left', async (t) => {
+  const bench = new Bench({ slack: { url_file: '/unread' } })
+  bench.answer = (name) => (name === 'ntfy' && bench.nowMs < 180_000 ? down() : null)
+  await bench.run(100, [cause('web')])
+  await bench.run(900, [])
+  t.same(bench.heard().slice(2), ['65 Failure: web is down', '185 Resolved: web is down'])
+  t.same(bench.heard('slack'), ['30 Failure: web is down', '160 Resolved: web is down'])
+})
+
+t.test('if the note fails, the message is not sent again', async (t) => {
+  const bench = await benchWith('a')
+  bench.client.nextError = noLeader()
+  await t.rejects(bench.run(1))
+  await bench.run(100)
+  t.equal(tried(bench), 'a@0')
+  t.match((await queue(bench)).messages, [{ state: 'sent' }])
+})
+
+t.test('without the lease a node neither sends nor writes', async (t) => {
+  const bench = await benchWith('a')
+  bench.replaceSender({ maySend: () => false, ledger: new StoreLedger(bench.client, 'an ended session') })
+  await t.rejects(bench.run(40, [cause('web')]), /no longer holds notifier/)
+  t.same([tried(bench), (await queue(bench)).messages.length], ['', 1])
+})
+
+t.test('the outbox is bounded, and passes over keys that are no records', async (t) => {
+  const bench = await benchWith(...Array.from({ length: 650 }, (_, i) => `m${i}`))
+  for (const name of ['outbox/ntfy/x', 'breakers/ntfy', 'incidents/x'])
+    await bench.client.propose({
+      type: 'kv.set',
+      key: NOTIFY_PREFIX + name,
+      value: Buffer.from('{"since":1}'),
+      flags: 0n,
+    })
+  bench.answer = down
+  await bench.run(1)
+  t.same([tried(bench), (await queue(bench)).messages.length], ['m150@0', 600])
+  t.equal((await bench.desk.metrics.dropped.get()).values[0]?.value, 150)
+})

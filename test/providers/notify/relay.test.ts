@@ -1,0 +1,81 @@
+import t from 'tap'
+import { Relay } from '../../../providers/notify/relay.ts'
+import { Bench } from './fixtures.ts'
+
+function relays(settings: object = {}) {
+  const bench = new Bench({ relay: settings })
+  const { desk } = bench
+  const [n1, n2] = [new Relay(desk), new Relay({ ...desk, node: 'n2' })]
+  return {
+    n1,
+    n2,
+    ledger: desk.ledger,
+    happen(type: string, data = {}, on = [n1, n2]): void {
+      for (const relay of on) relay.add({ type, data, time: new Date(desk.clock.wall()).toISOString() })
+    },
+    /** All batches, a second later. */
+    async flush(relay: Relay, held: Parameters<Relay['step']>[0] = desk.ledger) {
+      bench.nowMs += 1000
+      await relay.step(held)
+      const { outbox } = await desk.ledger.read()
+      return [...outbox.values()].map(({ message: { body } }) =>
+        body.type === 'events' ? body.events.map(({ type }) => type) : [],
+      )
+    },
+  }
+}
+
+t.test('events are filtered, wait for each other and keep their order', async (t) => {
+  const { n1, ledger, happen, flush } = relays({
+    events: 'service-*,node-failed',
+    services: 'web*',
+    nodes: 'n1',
+    batch_max: 2,
+  })
+  happen('service-down', { service: 'web-2', node: 'n1' })
+  happen('service-down', { service: 'db', node: 'n1' })
+  happen('service-down', { service: 'web', node: 'n10' })
+  happen('node-left', { node: 'n1' })
+  t.equal(await n1.step(ledger), 1000)
+  happen('node-failed', { node: 'n1' })
+  happen('service-up', { service: 'web', node: 'n1' })
+  t.same(await flush(n1), [['service-down', 'node-failed'], ['service-up']])
+})
+
+t.test('large events make smaller batches', async (t) => {
+  const { n1, happen, flush } = relays()
+  for (let i = 0; i < 20; i++) happen('service-down', { reason: 'x'.repeat(50_000) })
+  t.same(
+    (await flush(n1)).map(({ length }) => length),
+    [16, 4],
+  )
+})
+
+t.test('the next holder adds what the last one missed, and nothing else', async (t) => {
+  const { n1, n2, happen, flush } = relays()
+  happen('service-down', { id: 'web' })
+  await flush(n1)
+  happen('service-up', { id: 'web' })
+  happen('service-down', { id: 'web' })
+  happen('container-restarted', {}, [n2])
+  happen('node-failed', { node: 'n1' }, [n2])
+  t.same(
+    await flush(n2, null),
+    [['service-down'], ['container-restarted']],
+    'what only one node knows needs no lease',
+  )
+  t.same((await flush(n2)).slice(2), [['service-up', 'service-down', 'node-failed']])
+})
+
+t.test('a write with an unknown outcome doubles no event', async (t) => {
+  const { n1, ledger, happen, flush } = relays()
+  happen('node-failed')
+  await t.rejects(
+    flush(n1, {
+      ...ledger,
+      write: (changes) => ledger.write(changes).then(() => Promise.reject(new Error('late'))),
+    }),
+  )
+  happen('node-left')
+  t.same(await flush(n1), [['node-failed'], ['node-left']])
+})
