@@ -27,7 +27,7 @@ export const storageMutants: readonly Mutant[] = [
       },
       {
         file: LEVEL,
-        from: "for (let index = last.index + 1; index <= lastIndex; index++)\n        operations.push({ type: 'del', key: logKey(index) })\n",
+        from: 'await this.#removeFrom(first.index, operations)',
         to: '',
       },
     ],
@@ -71,8 +71,8 @@ export const storageMutants: readonly Mutant[] = [
     edits: [
       {
         file: LEVEL,
-        from: "for (let i = this.#firstIndex; i <= this.#lastIndex; i++) operations.push({ type: 'del', key: logKey(i) })",
-        to: "const dropped: BatchOperation[] = []\n    for (let i = this.#firstIndex; i <= this.#lastIndex; i++) dropped.push({ type: 'del', key: logKey(i) })\n    await this.#commit(dropped, true)",
+        from: 'await this.#removeFrom(0, operations)',
+        to: 'const dropped: BatchOperation[] = []\n    await this.#removeFrom(0, dropped)\n    await this.#commit(dropped, true)',
       },
     ],
     foundBy: { test: 'test/consensus/storage/crash-boundaries.test.ts', slow: true },
@@ -97,8 +97,8 @@ export const storageMutants: readonly Mutant[] = [
     edits: [
       {
         file: LEVEL,
-        from: 'await this.#commit(operations, true)\n    if (bytes !== undefined) {',
-        to: 'await this.#commit(operations, false)\n    if (bytes !== undefined) {',
+        from: 'await this.#commit(operations, true)\n    if (start !== undefined) {',
+        to: 'await this.#commit(operations, false)\n    if (start !== undefined) {',
       },
     ],
     foundBy: { test: 'test/consensus/storage/crash-boundaries.test.ts', slow: true },
