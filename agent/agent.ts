@@ -19,6 +19,7 @@ import { type Applied, NodeSettings } from './settings/node-settings.ts'
 import { readSeen, type SeenRecord } from './settings/record.ts'
 import { RecordFollower } from './settings/record-follower.ts'
 import { SnapshotSchedule } from './snapshot/schedule.ts'
+import { collectClusterMetrics } from './telemetry/cluster-metrics.ts'
 import { setLevel } from './telemetry/log.ts'
 import type { LogFeed } from './telemetry/log-feed.ts'
 import { collectRuntimeMetrics } from './telemetry/runtime-metrics.ts'
@@ -28,6 +29,7 @@ import { composeFacts, type Facts } from './wiring/facts.ts'
 import { Parts } from './wiring/parts.ts'
 import { openReception } from './wiring/reception.ts'
 import { composeSurface, type Surface } from './wiring/surface.ts'
+import { startTracing } from './wiring/tracing.ts'
 
 const BEAT_MS = 1000
 /** Longest time for an orderly stop. */
@@ -109,12 +111,15 @@ export class Agent {
       facts.mesh.setKeys(facts.ring.keys())
       this.#announce()
     })
+    const tracing = await startTracing(this.#settings, facts, decisions, { log: logger('tracing'), metrics })
+    this.#parts.add('tracing', () => tracing?.stop())
     const surface = composeSurface(config, facts, decisions, {
       ...this.#collaborators,
       settings: this.#settings,
       logger,
       metrics,
       descriptors,
+      traceRequests: tracing?.traceRequests,
       onLeave: () => {
         this.#collaborators.onLeave()
         return this.#left.promise
@@ -122,6 +127,12 @@ export class Agent {
       files: () => this.#files?.report() ?? null,
     })
     this.#surface = surface
+    collectClusterMetrics(metrics, {
+      client: decisions.consensus.client,
+      catalog: facts.catalog.store,
+      mayNameServices: () => surface.access.standing === 'off',
+      routes: () => surface.traefik?.counts() ?? {},
+    })
     followAccess(config, facts, { ...surface, client: decisions.consensus.client, log: logger('access') })
     await this.#startInOrder(facts, decisions, surface)
     const { self, mesh } = facts

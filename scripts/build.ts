@@ -118,6 +118,8 @@ export function bundleOptions(entry: string, plugins: readonly Plugin[]): Bundle
     // CommonJS starts in half the time of ESM, because an ES module loads every built-in module it names at once. In return
     // the program can use neither top-level await nor import.meta; both are build errors.
     format: 'cjs',
+    // In the executable, `import()` of a built-in module prints an ExperimentalWarning. This turns it into `require`.
+    supported: { 'dynamic-import': false },
     logOverride: { 'empty-import-meta': 'error' },
     target: `node${NODE_MAJOR}`,
     // Names are kept, so that stack traces in bug reports are readable.

@@ -18,6 +18,7 @@ import { publicDnsConfig } from './sections/public-dns-config.ts'
 import { requestConfig } from './sections/requests.ts'
 import { kvConfig, sessionsConfig } from './sections/store.ts'
 import { tlsConfig } from './sections/tls.ts'
+import { tracingConfig } from './sections/tracing.ts'
 import { traefikConfig } from './sections/traefik.ts'
 import type { Config } from './types.ts'
 
@@ -45,6 +46,7 @@ export function assemble(given: Given): Config {
     checks: checksConfig(given),
     lb: lbConfig(given),
     log: logConfig(given),
+    tracing: tracingConfig(given),
     snapshots: snapshotsConfig(given, dataDir),
     providers: { docker: dockerConfig(given), files: filesConfig(given), traefik: traefikConfig(given) },
     publicDns: publicDnsConfig(given),

@@ -16,6 +16,7 @@ import { PUBLIC_DNS_SETTINGS } from './sections/public-dns.ts'
 import { REQUEST_SETTINGS } from './sections/requests.ts'
 import { KV_SETTINGS, SESSIONS_SETTINGS } from './sections/store.ts'
 import { TLS_SETTINGS } from './sections/tls.ts'
+import { TRACING_SETTINGS } from './sections/tracing.ts'
 import { TRAEFIK_SETTINGS } from './sections/traefik.ts'
 import type { Setting } from './setting.ts'
 
@@ -34,6 +35,7 @@ const ALL = {
   ...SESSIONS_SETTINGS,
   ...CHECKS_SETTINGS,
   ...LOG_SETTINGS,
+  ...TRACING_SETTINGS,
   ...SNAPSHOTS_SETTINGS,
   ...LB_SETTINGS,
   ...DOCKER_SETTINGS,

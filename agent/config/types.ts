@@ -206,6 +206,12 @@ export interface Config {
     readonly deregisterMinMs: number
   }
   readonly lb: LbConfig
+  readonly tracing: {
+    /** Where spans are posted; null = no traces. */
+    readonly url: string | null
+    readonly samplePercent: number
+    readonly headersFile: string | null
+  }
   readonly log: {
     readonly level: 'fatal' | 'error' | 'warn' | 'info' | 'debug' | 'trace'
     readonly format: 'auto' | 'json' | 'pretty'

@@ -232,3 +232,15 @@ export function labels(): MapKind<string> {
     }),
   }
 }
+
+/** The URL of an API, without login, query and last slash. */
+export function baseUrl(): ScalarKind<string> {
+  return text('an http or https URL', (value) => {
+    const parsed = URL.parse(value)
+    if (parsed === null || !/^https?:$/.test(parsed.protocol))
+      throw new Error('does not begin with http:// or https://')
+    if (parsed.href !== parsed.origin + parsed.pathname)
+      throw new Error('has more than a host, a port and a path')
+    return parsed.href.replace(/\/$/, '')
+  })
+}

@@ -1,3 +1,4 @@
+import type { FastifyInstance } from 'fastify'
 import type { Logger } from 'pino'
 import type { Registry } from 'prom-client'
 import type { CallOptions, ConsensusClient, LeaseInfo, LeaseTenure } from '../../consensus/client.ts'
@@ -134,6 +135,8 @@ export interface HttpCollaborators {
   readonly metrics: Registry
   /** The lines of the log as they are written. */
   readonly logFeed?: LogFeed
+  /** Adds the hooks that make spans; absent while tracing is off. */
+  readonly traceRequests?: ((app: FastifyInstance) => void) | undefined
   readonly operations: Operations
   /** The names under which this agent is reached. */
   readonly hosts: KnownHosts

@@ -151,6 +151,7 @@ export function buildHttpServer(options: HttpOptions, collaborators: HttpCollabo
     quota.configure({ keys: running.kv.keysMax, bytes: running.kv.storeBytesMax })
   })
   installFailureReplies(app, collaborators.log)
+  collaborators.traceRequests?.(app)
   recordRequests(app, collaborators.record)
   keepOutWebPages(app, collaborators.hosts, collaborators.log)
   const open = limitConnections(app, limits, collaborators)
@@ -161,7 +162,8 @@ export function buildHttpServer(options: HttpOptions, collaborators: HttpCollabo
   joinSmallAnswers(app)
   const counts = new RequestCounts(collaborators.metrics)
   countRequests(app, counts)
-  installLeanPath(app, limits, { context, connections: open, counts })
+  // The lean path makes no spans.
+  if (!collaborators.traceRequests) installLeanPath(app, limits, { context, connections: open, counts })
   installBodyReader(app)
   installConsulParams(app)
   enforcePermissions(app)

@@ -75,6 +75,13 @@ export class ReloadableTraefik implements ServedView {
     return this.#view.current()
   }
 
+  /** Routers, services, servers and problems. Empty where no Traefik polls, so that a scrape renders nothing there. */
+  counts(): Record<string, number> {
+    if (this.polls.list().length === 0 || this.reason() !== null) return {}
+    const { counts, problems } = this.#view.current()
+    return { ...counts, problems: problems.length }
+  }
+
   explain(service?: string) {
     const document = this.#view.current()
     const { etag, counts, problems, held } = document

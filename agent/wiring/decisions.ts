@@ -17,6 +17,7 @@ import { peerDirectory } from './peer-directory.ts'
 /** The parts that agree with the other nodes on decisions. None is started. */
 export interface Decisions extends ClusterLeases {
   readonly consensus: ConsensusNode
+  readonly replicaMetrics: ReplicaMetrics
   readonly loadBalancer: LoadBalancer
 }
 
@@ -34,6 +35,7 @@ export function composeDecisions(
 ): Decisions {
   const { cluster } = config
   const { logger, metrics, onFatal, settings } = collaborators
+  const replicaMetrics = new ReplicaMetrics(metrics)
   const consensus = new ConsensusNode(
     {
       nodeId: mesh.id,
@@ -51,7 +53,7 @@ export function composeDecisions(
       log: logger('consensus'),
       clock: systemClock,
       random: Math.random,
-      metrics: new ReplicaMetrics(metrics),
+      metrics: replicaMetrics,
       feedMetrics: new FeedMetrics(metrics),
       onFatal,
     },
@@ -66,5 +68,5 @@ export function composeDecisions(
   })
   const { leases, moveLease } = composeLeases(config, { membership, client, settings, log: logger('leases') })
   const entrance = { membership, catalog, self, client, leases, log: logger('lb'), metrics }
-  return { consensus, leases, moveLease, loadBalancer: new LoadBalancer(config, entrance) }
+  return { consensus, replicaMetrics, leases, moveLease, loadBalancer: new LoadBalancer(config, entrance) }
 }

@@ -13,6 +13,7 @@ import type { Config } from '../config/types.ts'
 import { DeclaredNodes } from '../declared/declared-nodes.ts'
 import type { Findings } from '../findings/findings.ts'
 import { KnownHosts } from '../http/base/known-hosts.ts'
+import type { HttpCollaborators } from '../http/collaborators.ts'
 import { buildHttpServer } from '../http/server.ts'
 import { ForeignCluster } from '../lease-eligibility/foreign-cluster.ts'
 import { PeerNames } from '../peer-names/peer-names.ts'
@@ -77,7 +78,7 @@ export interface Surface {
 }
 
 /** What the surface needs from the agent itself. */
-interface SurfaceCollaborators {
+interface SurfaceCollaborators extends Pick<HttpCollaborators, 'traceRequests'> {
   readonly log: Logger
   readonly logger: (part: string) => Logger
   readonly metrics: Registry
@@ -186,7 +187,7 @@ function composeHttp(
   { mesh, membership, catalog, health, events, reports }: Facts,
   { consensus, leases, moveLease, loadBalancer }: Decisions,
   surface: Omit<Surface, 'http'>,
-  { logger, metrics, descriptors, logFeed, files, onLeave, onReload }: SurfaceCollaborators,
+  { logger, metrics, descriptors, logFeed, traceRequests, files, onLeave, onReload }: SurfaceCollaborators,
 ): Entrances {
   const { backups, declared, keyring, clusterEvents, traefik, docker, readiness, hosts } = surface
   const http = buildHttpServer(
@@ -226,6 +227,7 @@ function composeHttp(
       metrics,
       ...(logFeed === undefined ? {} : { logFeed }),
       hosts,
+      traceRequests,
       operations: {
         leave: onLeave,
         reload: onReload,

@@ -7,9 +7,16 @@ import { SnapshotMetrics } from './snapshot-metrics.ts'
 /** Why a proposal was refused. */
 type DropReason = 'overloaded' | 'not-leader' | 'transferring' | 'malformed'
 
+/** Hears that `count` entries, up to the index `last`, have reached the disk or the state. It must not throw. */
+interface EntryObserver {
+  written(count: number, last: number, durationMs: number): void
+  applied(count: number, last: number): void
+}
+
 /** Metrics of the replica. */
 export class ReplicaMetrics {
   readonly snapshots: SnapshotMetrics
+  observer: EntryObserver | null = null
   readonly #term: Gauge
   readonly #isLeader: Gauge
   readonly #leaderChanges: Counter
@@ -103,7 +110,8 @@ export class ReplicaMetrics {
   }
 
   /** Entries were applied to the copy of the replica. */
-  applied(count: number): void {
+  applied(count: number, lastIndex: number): void {
+    this.observer?.applied(count, lastIndex)
     this.#appliedEntries.inc(count)
   }
 
@@ -128,7 +136,8 @@ export class ReplicaMetrics {
     this.#messages.inc({ direction, type })
   }
 
-  written(entries: number, durationMs: number): void {
+  written(entries: number, durationMs: number, lastIndex: number): void {
+    this.observer?.written(entries, lastIndex, durationMs)
     this.#writtenEntries.inc(entries)
     this.#writeSeconds.observe(durationMs / 1000)
   }

@@ -75,7 +75,7 @@ export class Applier {
       proposals.applied(entry.index, entry.term, result)
     }
     raft.applied(last.index)
-    metrics?.applied(entries.length)
+    metrics?.applied(entries.length, last.index)
     this.#waiters.applied(this.#state.appliedIndex)
     snapshots.takeIfDue(raft, this.#state, fail)
   }

@@ -111,7 +111,7 @@ export class LogWriter {
     }
     if (install === null || entries.length > 0) await store.write({ hardState, entries, sync: true })
     this.#queue.written()
-    metrics?.written(entries.length, clock.now() - started)
+    metrics?.written(entries.length, clock.now() - started, entries.at(-1)?.index ?? 0)
   }
 
   /** Writes what was not worth a write of its own. Must be the last call. @throws what the store throws */

@@ -6,6 +6,7 @@ import { parseHostPort } from '../host-port.ts'
 import { type Section, type Setting, settingsOf } from '../setting.ts'
 import type { HostPort } from '../types.ts'
 import {
+  baseUrl,
   duration,
   flag,
   integer,
@@ -52,15 +53,6 @@ const zoneId = text('32 of [0-9a-f]', (value) => {
 const address = text('IP addresses', (value) => {
   if (!isAddress(value)) throw new Error('is no IP address')
   return value
-})
-
-const url = text('an http or https URL', (value) => {
-  const parsed = URL.parse(value)
-  if (parsed === null || !/^https?:$/.test(parsed.protocol))
-    throw new Error('does not begin with http:// or https://')
-  if (parsed.href !== parsed.origin + parsed.pathname)
-    throw new Error('has more than a host, a port and a path')
-  return parsed.href.replace(/\/$/, '')
 })
 
 const server = text('HOST, HOST:PORT or [IPV6]:PORT', (value): HostPort => {
@@ -135,7 +127,7 @@ export const PUBLIC_DNS_SETTINGS = {
     (dns) => dns.cloudflare?.tokenFile,
   ),
   'providers.cloudflare.base_url': ofNode(
-    url,
+    baseUrl(),
     DNS_DEFAULTS.cloudflareUrl,
     'Where the API of Cloudflare is.',
     (dns) => dns.cloudflare?.baseUrl,
@@ -171,7 +163,7 @@ export const PUBLIC_DNS_SETTINGS = {
   'providers.rfc2136.lb_addresses': lbAddresses('rfc2136'),
   'providers.dns_webhook.zone': zones('dns_webhook', 'behind a webhook plugin of external-dns'),
   'providers.dns_webhook.url': ofNode(
-    url,
+    baseUrl(),
     DNS_DEFAULTS.webhookUrl,
     'Where the plugin listens.',
     (dns) => dns.dns_webhook?.url,

@@ -12,6 +12,13 @@ export const LEADER_WAIT_MS = 2_000
 /** An operation on the Raft group ends within an election or a commit. One that takes longer has gone wrong. */
 const OPERATION_MS = 5_000
 
+declare module 'fastify' {
+  interface FastifyRequest {
+    /** Set on a traced request. Call it when a proposal begins; its result also tells the trail. */
+    traceProposals?: () => CallOptions['onApplied']
+  }
+}
+
 interface RequestCall extends CallOptions {
   readonly signal: AbortSignal
   readonly timeoutMs: number
@@ -39,16 +46,20 @@ function connectionSignal(reply: FastifyReply): AbortSignal {
   return controller.signal
 }
 
+function appliedListener({ request }: FastifyReply): CallOptions['onApplied'] {
+  return request.traceProposals?.() ?? request.trail?.applied
+}
+
 /** Options for a read or a proposal that needs the leader. It is given up when its client disconnects. */
 export function leaderCall(reply: FastifyReply): RequestCall {
   return {
     signal: connectionSignal(reply),
     timeoutMs: LEADER_WAIT_MS,
-    onApplied: reply.request.trail?.applied,
+    onApplied: appliedListener(reply),
   }
 }
 
 /** Options for an operation on the Raft group. It is given up when its client disconnects. */
 export function operationCall(reply: FastifyReply): RequestCall {
-  return { signal: clientSignal(reply), timeoutMs: OPERATION_MS, onApplied: reply.request.trail?.applied }
+  return { signal: clientSignal(reply), timeoutMs: OPERATION_MS, onApplied: appliedListener(reply) }
 }

@@ -53,7 +53,7 @@ const CURLY = 'curly quotes (“ ”) are not quotes here; write "'
 const DIAL = 'HOST:PORT or [IPV6]:PORT, port 1-65535'
 const NAME = '1-63 of [A-Za-z0-9._-], starting with a letter or digit'
 const SECTIONS =
-  'node, cluster, data_dir, mesh, http, audit, limits, tls, access, dns, kv, sessions, checks, log, snapshots, lb, providers, public_dns, notify'
+  'node, cluster, data_dir, mesh, http, audit, limits, tls, access, dns, kv, sessions, checks, log, tracing, snapshots, lb, providers, public_dns, notify'
 const KEY_FILE = 'a file made with `constellation keygen` that only this user or group can read'
 const FACTS: Config['facts'] = {
   publicIpv4: 'auto',
@@ -487,6 +487,7 @@ t.test('an empty configuration is one node on loopback', (t) => {
       recursorTimeoutMs: 2_000,
     },
     log: { level: 'info', format: 'auto' },
+    tracing: { url: null, samplePercent: 100, headersFile: null },
     lb: { addresses: [], interface: null, checks: null, minHoldMs: 30_000 },
     snapshots: null,
     kv: { valueBytesMax: 524_288, keysMax: 2_000_000, storeBytesMax: 536_870_912 },
@@ -622,6 +623,7 @@ providers: { docker: { socket: "tcp://127.0.0.1:2375", expose_by_default: true, 
       recursorTimeoutMs: 2_000,
     },
     log: { level: 'debug', format: 'json' },
+    tracing: { url: null, samplePercent: 100, headersFile: null },
     lb: { addresses: [], interface: null, checks: null, minHoldMs: 30_000 },
     snapshots: { everyMs: 5_400_000, keep: 7, directory: join(dir, 'backups') },
     kv: { valueBytesMax: 4_194_304, keysMax: 5000, storeBytesMax: 8_589_934_592 },

@@ -46,6 +46,7 @@ export const CONFIG: Config = {
   http: { listen: { host: '127.0.0.1', port: 0 }, hosts: [] },
   tls: null,
   socket: null,
+  tracing: { url: null, samplePercent: 100, headersFile: null },
   audit: { to: 'off', file: '/nowhere/audit.jsonl', fileBytesMax: 4096, files: 2, whenFull: 'stop_record' },
   limits: { requestsPerSecond: null, burst: null },
   dns: {

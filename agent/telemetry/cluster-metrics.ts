@@ -1,0 +1,82 @@
+import { Gauge, type Registry } from 'prom-client'
+import type { ConsensusClient } from '../../consensus/client.ts'
+import type { Catalog, CatalogInstance, CheckStatus } from '../../discovery/catalog/types.ts'
+
+/** Most services with a series of their own. */
+const NAMED_MAX = 200
+
+type Counts = Record<CheckStatus | 'maintenance', number>
+
+interface Sources {
+  readonly client: Pick<ConsensusClient, 'status'>
+  readonly catalog: Pick<Catalog, 'services' | 'instances'>
+  /** False while a token for the metrics does not give the right to know the services. */
+  readonly mayNameServices: () => boolean
+  /** What the document for Traefik holds, by kind. */
+  readonly routes: () => Readonly<Record<string, number>>
+}
+
+/** Registers the metrics about leader, services and routes. They are worked out at each scrape. */
+export function collectClusterMetrics(
+  registry: Registry,
+  { client, catalog, mayNameServices, routes }: Sources,
+): void {
+  const gauge = (
+    name: string,
+    help: string,
+    labelNames: string[],
+    read: () => number | [string, number][],
+  ): Gauge =>
+    new Gauge({
+      name,
+      help,
+      labelNames,
+      registers: [registry],
+      collect() {
+        const reading = read()
+        this.reset()
+        if (typeof reading === 'number') this.set(reading)
+        else for (const [label, value] of reading) this.labels(label).set(value)
+      },
+    })
+  const names = (): string[] => [...catalog.services().keys()]
+  const troubled = (): (Counts & { name: string })[] =>
+    names()
+      .map((name) => ({ name, ...count(catalog.instances(name)) }))
+      .filter(({ critical }) => critical > 0)
+  gauge('constellation_raft_has_leader', '1 if this node knows a leader', [], () =>
+    Number(client.status().leader !== null),
+  )
+  gauge('constellation_catalog_instances', 'Instances in the cluster by status', ['status'], () =>
+    Object.entries(count(names().flatMap((name) => catalog.instances(name)))),
+  )
+  gauge(
+    'constellation_catalog_services_down',
+    'Services with a critical instance and no usable one',
+    [],
+    () => troubled().filter(({ passing, warning }) => passing + warning === 0).length,
+  )
+  gauge(
+    'constellation_catalog_critical_instances',
+    'Critical instances of each service that has some',
+    ['service'],
+    () =>
+      mayNameServices()
+        ? troubled()
+            .slice(0, NAMED_MAX)
+            .map(({ name, critical }) => [name, critical])
+        : [],
+  )
+  gauge('constellation_traefik_document_items', 'What the document for Traefik holds', ['kind'], () =>
+    Object.entries(routes()),
+  )
+}
+
+function count(instances: readonly CatalogInstance[]): Counts {
+  const counts = { passing: 0, warning: 0, critical: 0, maintenance: 0 }
+  for (const { status, node, checks } of instances) {
+    const isTakenOut = node.cordoned || checks.some(({ id }) => /^_(node|service)_maintenance/.test(id))
+    counts[isTakenOut ? 'maintenance' : status]++
+  }
+  return counts
+}

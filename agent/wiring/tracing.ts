@@ -1,0 +1,52 @@
+import type { FastifyInstance } from 'fastify'
+import type { Logger } from 'pino'
+import { Counter, type Registry } from 'prom-client'
+import type { NodeSettings } from '../settings/node-settings.ts'
+import { readHeadersFile } from '../tracing/headers-file.ts'
+import type { Decisions } from './decisions.ts'
+import type { Facts } from './facts.ts'
+
+/** The tracing of this node. */
+interface Tracing {
+  readonly traceRequests: (app: FastifyInstance) => void
+  stop(): Promise<void>
+}
+
+/** Begins to trace. While tracing is off it answers null and loads nothing. @throws ConfigError for the file of headers */
+export async function startTracing(
+  settings: NodeSettings,
+  { mesh, reports, catalog }: Facts,
+  { consensus, replicaMetrics }: Decisions,
+  { log, metrics }: { readonly log: Logger; readonly metrics: Registry },
+): Promise<Tracing | null> {
+  const counter = new Counter({
+    name: 'constellation_trace_spans_total',
+    help: 'Spans that were made, that were sent to the collector, and that failed to reach it',
+    labelNames: ['result'],
+    registers: [metrics],
+  })
+  const { tracing, cluster, node } = settings.running
+  const { url, samplePercent, headersFile } = tracing
+  if (url === null) return null
+  const headers = readHeadersFile(headersFile)
+  const { Spans } = await import('../tracing/spans.ts')
+  const { WriteTraces } = await import('../tracing/writes.ts')
+  const { DocumentTraces } = await import('../tracing/documents.ts')
+  const { traceRequests } = await import('../tracing/requests.ts')
+  const spans = new Spans(
+    { url, headers, samplePercent, cluster: cluster.name, node: node.name },
+    { counter, log },
+  )
+  const writes = new WriteTraces({ spans, reports, client: consensus.client })
+  replicaMetrics.observer = writes
+  const settleMs = (): number => settings.running.providers.traefik?.settleMs ?? 0
+  const documents = new DocumentTraces({ ownId: mesh.id }, { spans, catalog: catalog.store, settleMs })
+  return {
+    traceRequests: (app) => traceRequests(app, { spans, writes, documents }),
+    stop() {
+      writes.stop()
+      documents.stop()
+      return spans.stop()
+    },
+  }
+}
