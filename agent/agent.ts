@@ -180,6 +180,7 @@ export class Agent {
     // The store comes first: it fails if another process uses the same data, and nobody must hear of this node before that.
     parts.add('the store', () => consensus.stop())
     await consensus.open()
+    await parts.start('revoked hosts', surface.revoked)
     await parts.start('mesh', facts.mesh)
     await parts.start('membership', facts.membership)
     // Before the node names its cluster in gossip: from then on others believe what it says about access control.

@@ -36,6 +36,7 @@ import { raftCommand } from './commands/raft.ts'
 import { rebootCommand } from './commands/reboot.ts'
 import { reloadCommand } from './commands/reload.ts'
 import { resolveCommand } from './commands/resolve.ts'
+import { revokeCommand } from './commands/revoke.ts'
 import { rttCommand } from './commands/rtt.ts'
 import { servicesCommand } from './commands/services.ts'
 import { sessionCommand } from './commands/session.ts'
@@ -121,6 +122,7 @@ function buildProgram(io: CliIo): Command {
     .addCommand(validateCommand(io))
     .addCommand(keygenCommand(io))
     .addCommand(keyringCommand(io))
+    .addCommand(revokeCommand(io))
     .addCommand(tlsCommand(io))
     .addCommand(auditCommand(io))
     .addCommand(accessCommand(io))

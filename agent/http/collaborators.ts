@@ -24,6 +24,7 @@ import type { Findings } from '../findings/findings.ts'
 import type { RequestLimits } from '../limits/request-limits.ts'
 import type { PeerNames } from '../peer-names/peer-names.ts'
 import type { RebootTurns } from '../reboot/turns.ts'
+import type { Revocations } from '../revocation/revocations.ts'
 import type { ClusterSettings } from '../settings/cluster-settings.ts'
 import type { Applied } from '../settings/node-settings.ts'
 import type { Backups } from '../snapshot/backups.ts'
@@ -116,6 +117,7 @@ export interface HttpCollaborators {
   readonly reports: Pick<NodeReports, 'offer' | 'ask'>
   readonly turns: Pick<RebootTurns, 'state' | 'order'>
   readonly notifier: Pick<Notifier, 'queue' | 'test' | 'retry'>
+  readonly revocations: Pick<Revocations, 'list' | 'revoke'>
   readonly leaseMoves: {
     /** Passes a lease to the node of this name, or with null to any other. @throws ConsensusError */
     move(name: string, to: string | null, options: CallOptions): Promise<LeaseInfo>

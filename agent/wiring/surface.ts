@@ -22,6 +22,8 @@ import { Entrances } from '../process/entrances.ts'
 import { isMachineName } from '../process/machine-names.ts'
 import { AgentReadiness } from '../readiness.ts'
 import type { RebootTurns } from '../reboot/turns.ts'
+import type { Revocations } from '../revocation/revocations.ts'
+import type { RevokedList } from '../revocation/revoked-list.ts'
 import type { ClusterSettings } from '../settings/cluster-settings.ts'
 import type { Applied, NodeSettings } from '../settings/node-settings.ts'
 import type { Backups } from '../snapshot/backups.ts'
@@ -37,7 +39,7 @@ import { composeDocker, type DockerParts } from './docker.ts'
 import type { Facts } from './facts.ts'
 import { composeFindings } from './findings.ts'
 import { joinThrough } from './join.ts'
-import { composeKeyring } from './keyring.ts'
+import { composeKeyring, composeRevocations } from './keyring.ts'
 import { composeNotifier } from './notify.ts'
 import { composeProtection, type Protection, protectionFindings } from './protection.ts'
 import { composePublicDns, type PublicDnsParts } from './public-dns.ts'
@@ -53,6 +55,8 @@ import { composeTimeline } from './timeline.ts'
 export interface Surface {
   readonly access: AccessControl
   readonly keyring: ClusterKeyring
+  readonly revoked: RevokedList
+  readonly revocations: Revocations
   readonly declared: DeclaredNodes
   readonly settings: ClusterSettings
   readonly peerNames: PeerNames
@@ -116,7 +120,7 @@ export function composeSurface(
     now,
   })
   const clusterEvents = new ClusterEventLog({ wall, log: logger('events') })
-  const parts: Omit<Surface, 'http' | 'findings' | 'turns' | 'notifier'> = {
+  const parts: Omit<Surface, 'http' | 'findings' | 'turns' | 'notifier' | 'revoked' | 'revocations'> = {
     keyring: composeKeyring(facts, { client, log: logger('keyring') }),
     declared,
     settings: composeSettings(collaborators.settings, facts, client),
@@ -160,7 +164,8 @@ export function composeSurface(
   shown.findings.add(turnFindings(config, turns))
   shown.findings.add(protectionFindings(config, parts.protection))
   addSettingFindings(shown.findings, collaborators.settings, facts)
-  const all = { ...shown, notifier: composeNotifier(facts, decisions, shown, collaborators) }
+  const notifier = composeNotifier(facts, decisions, shown, collaborators)
+  const all = { ...shown, notifier, ...composeRevocations(config, facts, shown, { client, log }) }
   return { ...all, http: composeHttp(config, facts, decisions, all, collaborators) }
 }
 
@@ -217,6 +222,7 @@ function composeHttp(
       docker: docker.report,
       turns: surface.turns,
       notifier: surface.notifier,
+      revocations: surface.revocations,
       reports,
       publicDns: surface.publicDns.orders,
       files,

@@ -18,6 +18,9 @@ export const REBOOT_PREFIX = `${CLAIM_PREFIX}reboot/`
 /** Prefix of the outbox of messages (`providers/notify`). As a claim it is in no backup, so a restore sends nothing again. */
 export const NOTIFY_PREFIX = `${CLAIM_PREFIX}notify/`
 
+/** Prefix of the revoked hosts (`agent/revocation`). It is below the claims, so that no restore lets one in again. */
+export const REVOKED_PREFIX = `${CLAIM_PREFIX}revoked/`
+
 /**
  * Prefix of the cordons. For each cordoned node there is one key, named by the id of the node. So a cordon is a
  * decision like any other: it is in the log and in every snapshot, can be watched like a key (`{kind: 'prefix'}`), and

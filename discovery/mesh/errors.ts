@@ -19,6 +19,8 @@ export type MeshErrorCode =
   | 'MSH_LISTEN'
   /** Another process with the identity of this node is already connected. */
   | 'MSH_IDENTITY_IN_USE'
+  /** One of the two ends has revoked the identity of the other. */
+  | 'MSH_REVOKED'
 
 /** An expected failure of the mesh; the message is a sentence for the operator. */
 export class MeshError extends Error {

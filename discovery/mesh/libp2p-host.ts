@@ -4,8 +4,10 @@ import { tcp } from '@libp2p/tcp'
 import { yamux } from '@libp2p/yamux'
 import { createLibp2p } from 'libp2p'
 import type { Logger } from 'pino'
+import { formatHostPort } from '../host-port.ts'
 import { resolveHost, toMultiaddr } from './address.ts'
 import { leanMuxer } from './channels/lean-muxer.ts'
+import { MeshError } from './errors.ts'
 import { gossipsubOptions } from './gossip.ts'
 import { GuestDoor, type GuestHandler } from './guests/guest-door.ts'
 import type { Keyring } from './handshake/cluster-key.ts'
@@ -13,6 +15,7 @@ import { HandshakeTurns } from './handshake/handshake-turns.ts'
 import { InboundGate } from './handshake/inbound-gate.ts'
 import { MemberProtocols, type MemberProtocolsComponents } from './handshake/member-protocols.ts'
 import { MembershipProof, type ProofRuns } from './handshake/proof.ts'
+import type { RevokedPeers } from './handshake/revoked-peers.ts'
 import { quietLogger } from './libp2p-logger.ts'
 import type { MeshLimits } from './limits.ts'
 import type { Refusals } from './refusals.ts'
@@ -27,6 +30,7 @@ interface HostOptions {
   /** Whether there is room for an inbound connection of this peer. */
   readonly admit: (peer: string, connection: MessageStream) => boolean
   readonly runs: ProofRuns
+  readonly revoked: RevokedPeers
   readonly guests: ReadonlyMap<string, GuestHandler>
 }
 
@@ -80,6 +84,7 @@ export async function createHost(
             timeoutMs: options.limits.handshakeTimeoutMs,
             admit: options.admit,
             runs: options.runs,
+            isRevoked: (peer) => options.revoked.has(peer),
           },
           { components, refusals, turns },
         ),
@@ -126,8 +131,16 @@ export function listeningPort(host: MeshHost): number | undefined {
   return undefined
 }
 
+/** The error for a host that did not start. */
+export function listenError(listen: HostOptions['listen'], cause: unknown): MeshError {
+  const why = explainListen(cause instanceof Error ? cause.message : String(cause))
+  return new MeshError('MSH_LISTEN', `cannot listen on mesh address ${formatHostPort(listen)}: ${why}`, {
+    cause,
+  })
+}
+
 /** Says why a host cannot listen, given the message of libp2p. */
-export function explainListen(text: string): string {
+function explainListen(text: string): string {
   if (text.includes('EADDRINUSE')) return 'the port is used by another program'
   if (text.includes('EADDRNOTAVAIL')) return 'the address belongs to no network interface of this machine'
   if (text.includes('EACCES')) return 'permission denied'

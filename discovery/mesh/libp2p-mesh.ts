@@ -14,10 +14,11 @@ import type { GuestHandler } from './guests/guest-door.ts'
 import { answerProbe, PROBE, type ProbeResult, type ProbeTarget, probe } from './guests/probe.ts'
 import { Keyring } from './handshake/cluster-key.ts'
 import { IdentityGuard } from './handshake/identity-guard.ts'
+import { RevokedPeers } from './handshake/revoked-peers.ts'
 import { drawRun } from './handshake/run-note.ts'
 import { loadIdentity } from './identity.ts'
 import { IdleConnections } from './idle-connections.ts'
-import { createHost, explainListen, listeningPort, type MeshHost } from './libp2p-host.ts'
+import { createHost, listenError, listeningPort, type MeshHost } from './libp2p-host.ts'
 import { DEFAULT_LIMITS, type MeshLimits } from './limits.ts'
 import { MeshMetrics } from './metrics.ts'
 import { Refusals } from './refusals.ts'
@@ -72,6 +73,7 @@ export class Libp2pMesh implements Mesh {
   readonly id: PeerId
   /** Who talks with a guest of the mesh port, by the purpose that the guest names. */
   readonly guests = new Map<string, GuestHandler>()
+  readonly revoked = new RevokedPeers()
   readonly #options: Libp2pMeshOptions
   readonly #privateKey: Ed25519PrivateKey
   readonly #keys: Keyring
@@ -155,6 +157,7 @@ export class Libp2pMesh implements Mesh {
     return this.#next(async () => {
       if (this.#running !== undefined || !this.#keys.usable) return
       const host = await this.#listen()
+      this.revoked.guard(host)
       const connections = new Connections(
         { ...this.#limits, self: this.id },
         {
@@ -183,7 +186,12 @@ export class Libp2pMesh implements Mesh {
         if (other !== undefined) this.#announce(host, connections, other)
       })
       this.#channels.start({ host, connections })
-      await this.#startHost(host)
+      try {
+        await host.start()
+      } catch (cause) {
+        await this.#channels.stop()
+        throw listenError(this.#options.listen, cause)
+      }
       this.#gossip.start(host.services.gossip)
       const port = listeningPort(host) ?? this.#options.listen.port
       const { keepAliveMs, idleMs } = this.#limits
@@ -333,6 +341,7 @@ export class Libp2pMesh implements Mesh {
         limits: this.#limits,
         admit: (peer, raw) => this.#connections?.admit(peer, raw) === true,
         guests: this.guests,
+        revoked: this.revoked,
         runs: {
           note: () => ({ run: this.#identityGuard.own, address: this.advertise }),
           admit: (candidate) => this.#identityGuard.admit(candidate),
@@ -355,17 +364,6 @@ export class Libp2pMesh implements Mesh {
       { self: this.id },
       { host, connections, move, metrics: this.#metrics, log: this.#log },
     )
-  }
-
-  async #startHost(host: MeshHost): Promise<void> {
-    try {
-      await host.start()
-    } catch (cause) {
-      await this.#channels.stop()
-      const text = cause instanceof Error ? cause.message : String(cause)
-      const where = `cannot listen on mesh address ${formatHostPort(this.#options.listen)}`
-      throw new MeshError('MSH_LISTEN', `${where}: ${explainListen(text)}`, { cause })
-    }
   }
 
   #opened(host: MeshHost, connections: Connections, connection: Connection): void {

@@ -11,6 +11,7 @@ export type RefusalReason =
   | 'too_many'
   | 'full'
   | 'identity_in_use'
+  | 'revoked'
 
 /** The metrics of the mesh. Without a registry they go to a private one, so callers need no conditions. */
 export class MeshMetrics {

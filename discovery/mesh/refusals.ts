@@ -28,6 +28,7 @@ const CODES: Readonly<Partial<Record<RefusalReason, MeshErrorCode>>> = {
   refused_us: 'MSH_WRONG_KEY',
   wrong_cluster: 'MSH_WRONG_CLUSTER',
   full: 'MSH_FULL',
+  revoked: 'MSH_REVOKED',
   identity_in_use: 'MSH_IDENTITY_IN_USE',
 }
 

@@ -191,14 +191,17 @@ async function readKey(file: string, io: CliIo): Promise<string> {
   }
 }
 
-async function generateInto(file: string): Promise<void> {
+/** Makes a key, writes it to a file that must not exist, and returns it in base64. @throws CliError */
+export async function generateInto(file: string): Promise<string> {
   if (file === '-') throw new CliError('CLI_USAGE', '--generate writes a file: give its name')
   const { generateClusterKey } = await import('../../../discovery/mesh/handshake/cluster-key.ts')
   try {
     const handle = await open(file, 'wx', 0o600)
     try {
-      await handle.writeFile(`${generateClusterKey()}\n`)
+      const key = generateClusterKey()
+      await handle.writeFile(`${key}\n`)
       await handle.sync()
+      return key
     } finally {
       await handle.close()
     }

@@ -14,6 +14,13 @@ export const ACCESS_CODES = {
       'Access control is on, but a node runs a release without it. Whoever reaches that node may do everything.',
     remedy: 'Upgrade or stop that node, then look through `constellation access token list`.',
   },
+  'revoked-holds-key': {
+    check: 'members',
+    severity: 'fail',
+    meaning:
+      'A revoked host holds a cluster key that is still valid, so it can come back under a new identity.',
+    remedy: 'Run `constellation revoke NODE --new-key FILE` again.',
+  },
   'service-not-allowed': {
     check: 'services',
     severity: 'warn',

@@ -25,6 +25,7 @@ import { RaftSchema, raftJson } from './raft.ts'
 import { addRaftOperations } from './raft-operations.ts'
 import { addRebootRoutes } from './reboot.ts'
 import { addReloadRoute } from './reload.ts'
+import { addRevokedRoutes } from './revoked.ts'
 import { ServicesSchema, servicesJson } from './services.ts'
 import { addSettingsRoutes } from './settings.ts'
 import { StatusSchema, statusJson } from './status.ts'
@@ -98,6 +99,7 @@ export function addApiRoutes(routes: RouteTable, context: HttpContext): void {
   addRaftOperations(routes, context)
   addTraefikRoutes(routes, context)
   addKeyringRoutes(routes, context)
+  addRevokedRoutes(routes, context)
   addTlsRoutes(routes, context)
   addAuditRoutes(routes, context)
   addSettingsRoutes(routes, context)

@@ -17,7 +17,7 @@ declare module 'fastify' {
   }
 }
 
-const RIGHTS = /^\/(v1\/(acl|agent\/token|operator\/keyring)|api\/v1\/(access|keyring|tls))/
+const RIGHTS = /^\/(v1\/(acl|agent\/token|operator\/keyring)|api\/v1\/(access|keyring|revoked|tls))/
 /** A renewal changes nothing that is stored. A transaction tells by itself whether it writes. */
 const NO_WRITE = /^\/v1\/(session\/renew\/|txn$)/
 const ACCESS = /^\/(v1\/acl|api\/v1\/access)\//

@@ -1,6 +1,5 @@
-import { setTimeout as sleep } from 'node:timers/promises'
 import type { Logger } from 'pino'
-import { ConsensusError, isConsensusError } from '../../../consensus/errors.ts'
+import { ConsensusError } from '../../../consensus/errors.ts'
 import { ringJson } from '../../../discovery/keyring/ring-codec.ts'
 import type { RingStore } from '../../../discovery/keyring/ring-store.ts'
 import { MembershipError } from '../../../discovery/membership/errors.ts'
@@ -22,10 +21,9 @@ import {
 } from '../messages.ts'
 import { ADDRESSES_MAX, clusterTag, formatToken, proofKey, secretOf } from '../token.ts'
 import { Invitations } from './invitations.ts'
-import { claimName, type Host, type RosterSources, roster } from './roster.ts'
+import { claimName, type Host, type RosterSources, removeHost, roster } from './roster.ts'
 
 const JOIN_ADDRESSES_MAX = 5
-const REMOVAL = { attempts: 20, pauseMs: 500 }
 const DIAL_BACK_STEP_MS = 4_000
 
 interface ReceptionOptions {
@@ -124,24 +122,9 @@ export class Reception {
     await this.#invitations.redeem(id, newcomer, ({ usedBy }) => {
       replaced = claimName(newcomer, roster(this.#with), usedBy)
     })
-    for (const host of replaced) await this.#remove(host)
+    for (const host of replaced) await removeHost(this.#with, host.id)
     this.#with.log.info({ invitation: id, peer, address }, `${name} has redeemed an invitation`)
     return { ...reply, dialBack, welcome: await this.#welcome(name) }
-  }
-
-  async #remove({ id }: Host): Promise<void> {
-    const { client, membership } = this.#with
-    // The leader takes some seconds longer than the membership to give a node up.
-    for (let attempt = 1; client.status().peers.some((peer) => peer.id === id); attempt++) {
-      try {
-        await client.removePeer(id)
-        break
-      } catch (error) {
-        if (attempt === REMOVAL.attempts || !isConsensusError(error, 'CST_REFUSED')) throw error
-        await sleep(REMOVAL.pauseMs, undefined, { ref: false })
-      }
-    }
-    if (membership.get(id) !== undefined) membership.forceLeave(id, { prune: true })
   }
 
   async #welcome(newcomer: string): Promise<Welcome> {

@@ -1,8 +1,12 @@
+import { setTimeout as sleep } from 'node:timers/promises'
 import type { ConsensusClient } from '../../../consensus/client.ts'
+import { isConsensusError } from '../../../consensus/errors.ts'
 import type { Membership } from '../../../discovery/membership/types.ts'
 import type { PeerNames } from '../../peer-names/peer-names.ts'
 import { refusal } from '../errors.ts'
 import type { Use } from '../messages.ts'
+
+const REMOVAL = { attempts: 20, pauseMs: 500 }
 
 /** A node that belongs to the cluster. */
 export interface Host {
@@ -22,15 +26,33 @@ export interface RosterSources {
 
 /** The members, and the nodes of the Raft group that the membership has forgotten. This node comes first, then the voters. */
 export function roster({ client, membership, peerNames }: RosterSources): readonly Host[] {
-  const peers = new Map(client.status().peers.map((peer) => [peer.id, peer]))
-  const voters = [...peers.values()].filter(({ voter }) => voter)
+  const { peers } = client.status()
+  const voters = peers.filter(({ voter }) => voter)
   const members = membership.members().filter(({ status }) => status !== 'left')
-  const ids = new Set([membership.local(), ...voters, ...peers.values(), ...members].map(({ id }) => id))
-  return [...ids].map((id) => {
-    const { name = id, address = '', status } = membership.get(id) ?? peerNames.get(id) ?? {}
-    const isAlive = status === 'alive' || status === 'suspect'
-    return { id, name, address, isAlive, isVoter: peers.get(id)?.voter === true }
-  })
+  const ids = new Set([membership.local(), ...voters, ...peers, ...members].map(({ id }) => id))
+  return [...ids].map((id) => hostOf({ client, membership, peerNames }, id))
+}
+
+/** What is known of the node with this id. */
+export function hostOf({ client, membership, peerNames }: RosterSources, id: string): Host {
+  const { name = id, address = '', status } = membership.get(id) ?? peerNames.get(id) ?? {}
+  const isVoter = client.status().peers.some((peer) => peer.id === id && peer.voter)
+  return { id, name, address, isAlive: status === 'alive' || status === 'suspect', isVoter }
+}
+
+/** Takes a dead node out of the Raft group and the members. @throws ConsensusError, MembershipError */
+export async function removeHost({ client, membership }: RosterSources, id: string): Promise<void> {
+  // The leader takes some seconds longer than the membership to give a node up.
+  for (let attempt = 1; client.status().peers.some((peer) => peer.id === id); attempt++) {
+    try {
+      await client.removePeer(id)
+      break
+    } catch (error) {
+      if (attempt === REMOVAL.attempts || !isConsensusError(error, 'CST_REFUSED')) throw error
+      await sleep(REMOVAL.pauseMs, undefined, { ref: false })
+    }
+  }
+  if (membership.get(id) !== undefined) membership.forceLeave(id, { prune: true })
 }
 
 /**

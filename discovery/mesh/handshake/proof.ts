@@ -49,6 +49,7 @@ interface ProofOptions {
   /** Whether there is room for an inbound connection of this peer. */
   readonly admit: (peer: string, connection: MessageStream) => boolean
   readonly runs: ProofRuns
+  readonly isRevoked: (peer: string) => boolean
 }
 
 type Wire = ReturnType<typeof lpStream<MessageStream>>
@@ -78,6 +79,7 @@ const FULL = 2
 // These two are followed by the address where the identity is in use: IN_USE means that of the receiver, STANDS_BACK that of the sender.
 const IN_USE = 3
 const STANDS_BACK = 4
+const REVOKED = 5
 
 /**
  * Encrypts a connection with noise, then has both sides prove their membership before libp2p sees the connection. So no other
@@ -206,6 +208,12 @@ export class MembershipProof implements ConnectionEncrypter {
     const otherRole = role === 'initiator' ? 'responder' : 'initiator'
     const stranger = this.#judge(hello, proofInput(context, otherRole), signatures)
     if (stranger !== undefined) return await this.#refuseStranger(wire, stranger, signal)
+    if (this.#options.isRevoked(remote))
+      return await this.#refuseStranger(
+        wire,
+        { reason: 'revoked', text: `its identity ${remote} is revoked` },
+        signal,
+      )
     // A member may send its first frames before this node has read its verdict.
     allowBytes(raw, null)
     const verdict = await this.#judgeRun({ peer: remote, note, raw })
@@ -266,6 +274,11 @@ export class MembershipProof implements ConnectionEncrypter {
         'it has as many connections as it may have (mesh.connections_max, mesh.on_demand_max there)'
       return { reason: 'full', text }
     }
+    if (theirs[0] === REVOKED)
+      return {
+        reason: 'revoked',
+        text: 'it has revoked this node, which can only join again with an empty data_dir',
+      }
     const at = readAddress(theirs.subarray(1))
     if (theirs[0] === STANDS_BACK) {
       const text = `its identity was in use at ${at} a moment ago, it stands back`
@@ -285,12 +298,12 @@ export class MembershipProof implements ConnectionEncrypter {
   }
 
   /**
-   * Sends our verdict to a peer that has proved nothing. Waits for its verdict, because closing at once would reset the
+   * Sends our verdict to a peer that is no member. Waits for its verdict, because closing at once would reset the
    * connection and the peer might never read our proof. But whatever it says, it does not count.
    */
   async #refuseStranger(wire: Wire, reason: Reason, signal: AbortSignal): Promise<Reason> {
     try {
-      await wire.write(Uint8Array.of(REFUSED), { signal })
+      await wire.write(Uint8Array.of(reason.reason === 'revoked' ? REVOKED : REFUSED), { signal })
       await wire.read({ signal })
     } catch {
       // It has closed the connection, or says nothing.

@@ -13,6 +13,7 @@ const COMMANDS = [
   ['doctor'],
   ['members'],
   ['rtt'],
+  ['revoke'],
   ['completion'],
   ['man'],
   ['leave'],

@@ -163,6 +163,7 @@ export function harness(
       clusterEvents: new ClusterEventLog({ wall: () => 0, log: pino({ level: 'silent' }) }),
       leases: { list: () => [] },
       reports: new NodeReports({ mesh }),
+      revocations: { list: () => [], revoke: async (id) => ({ id, name: id, unconfirmed: [] }) },
       turns: { state: async () => NO_TURN, order: async () => NO_TURN },
       notifier: {
         queue: async () => ({ sender: null, receivers: [], messages: [] }),

@@ -210,6 +210,8 @@ t.test('every route is described, with its permission', async (t) => {
     'GET /api/v1/notify',
     'PUT /api/v1/notify/test',
     'PUT /api/v1/notify/retry',
+    'GET /api/v1/revoked',
+    'PUT /api/v1/revoked/{node}',
     'PUT /api/v1/raft/transfer',
     'PUT /api/v1/raft/peers/*',
     'DELETE /api/v1/raft/peers/*',
