@@ -213,7 +213,8 @@ export class Agent {
     facts.self.http = await surface.http.open()
     this.#announce()
     await parts.start('dns', surface.dns)
-    const reception = { ...facts, client, peerNames: surface.peerNames, log: this.#logger('joining') }
+    const { access, peerNames } = surface
+    const reception = { ...facts, client, access, peerNames, log: this.#logger('joining') }
     parts.add('reception', openReception(config, reception))
     await parts.start('consensus', consensus)
     // Writes under way need consensus to end. A client that is slow to send or read must not keep it from stopping.

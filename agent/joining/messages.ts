@@ -99,6 +99,7 @@ export interface Welcome {
   readonly ring: RingJson
   /** Some settings of the cluster are read only at the start of an agent. */
   readonly settings: SeenRecord | null
+  readonly hasAccessControl: boolean
   /** host:port of members, the voters first. */
   readonly join: readonly string[]
   /** How many hosts the cluster has with it. */

@@ -12,6 +12,8 @@ import {
 import { runInProcess } from '../agent/cli/run.ts'
 import { MEMORY_DIR } from '../memory-dir.ts'
 import { until } from '../until.ts'
+import { startCommand } from './command.ts'
+import { executable } from './executable.ts'
 import { Host } from './invitations/host.ts'
 import { reservePorts } from './ports.ts'
 
@@ -221,6 +223,19 @@ t.test('with access control on, the three commands need no token of it', async (
   t.equal((await host.run('join', await n2.invite())).code, 0)
   await host.start()
   t.match(await host.client('kv', 'put', 'k', 'v'), { code: 1, err: /denied/ })
+})
+
+t.test('a host that has joined stays closed while it hears no member', async (t) => {
+  const host = await newHost('f')
+  t.equal((await host.run('join', await n1.invite())).code, 0)
+  const args = ['agent', '--config', host.file, '--join', `127.0.0.1:${await ports.next()}`]
+  host.agent = startCommand(await executable(), args)
+  const body = JSON.stringify({ key: generateClusterKey() })
+  const answer = await until(() =>
+    fetch(`http://${host.http}/api/v1/keyring/install`, { method: 'PUT', body }),
+  )
+  t.match(await answer.text(), /who may do what/)
+  await host.kill()
 })
 
 t.test('without a quorum the silent voters are named', async (t) => {

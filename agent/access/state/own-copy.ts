@@ -8,10 +8,12 @@ import {
   type StateView,
 } from '../../../consensus/client.ts'
 import { isConsensusError } from '../../../consensus/errors.ts'
-import { KeptFile } from '../../../discovery/kept-file.ts'
+import { KeptFile, type Ownership, replaceFile } from '../../../discovery/kept-file.ts'
 import { Directory } from './directory.ts'
 import { type Entry, isLike } from './records.ts'
 
+const FILE = 'access.json'
+const AWAITED = '"awaited"'
 const FILE_EXAMPLE = { clusterId: '', entries: [{ key: '', text: '', createIndex: 0, modifyIndex: 0 }] }
 const SAVE_THROTTLE_MS = 100
 
@@ -19,6 +21,11 @@ interface CopyCollaborators {
   readonly client: Pick<ConsensusClient, 'read' | 'watch' | 'status'>
   readonly log: Logger
   readonly onChange: () => void
+}
+
+/** Tells a node before its first start that there are rules, so that it refuses requests until a leader has sent them. */
+export function awaitRules(dataDir: string, ownership: Ownership): Promise<void> {
+  return replaceFile(join(dataDir, FILE), AWAITED, ownership)
 }
 
 /**
@@ -37,10 +44,7 @@ export class OwnCopy {
 
   constructor(dataDir: string, collaborators: CopyCollaborators) {
     this.#with = collaborators
-    this.#file = new KeptFile(
-      { path: join(dataDir, 'access.json'), throttleMs: SAVE_THROTTLE_MS },
-      collaborators,
-    )
+    this.#file = new KeptFile({ path: join(dataDir, FILE), throttleMs: SAVE_THROTTLE_MS }, collaborators)
   }
 
   async start(): Promise<void> {
@@ -105,7 +109,12 @@ export class OwnCopy {
   async #load(): Promise<void> {
     const { path } = this.#file
     try {
-      const kept = JSON.parse(await readFile(path, 'utf8')) as typeof FILE_EXAMPLE
+      const text = await readFile(path, 'utf8')
+      if (text === AWAITED) {
+        this.basis = 'unusable'
+        return
+      }
+      const kept = JSON.parse(text) as typeof FILE_EXAMPLE
       if (!isLike(FILE_EXAMPLE, kept)) throw new Error('it holds no list of keys')
       if (kept.clusterId !== this.#with.client.status().clusterId)
         throw new Error('it is from another cluster')

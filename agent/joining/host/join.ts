@@ -101,6 +101,7 @@ async function enter(
     identity,
     ring: parseRing(welcome.ring),
     settings: welcome.settings,
+    hasAccessControl: welcome.hasAccessControl,
     changes: changesFor(welcome.join),
   })
   if (aside !== null) say(`What this host had before is in ${aside}.`)

@@ -8,6 +8,7 @@ import { installed, isUntouched, type Ring } from '../../../discovery/keyring/ri
 import { RingFile } from '../../../discovery/keyring/ring-file.ts'
 import { base64 } from '../../../discovery/mesh/guests/visit.ts'
 import { formatIdentity, IDENTITY_FILE, parseIdentity } from '../../../discovery/mesh/identity.ts'
+import { awaitRules } from '../../access/state/own-copy.ts'
 import { makeDirectory } from '../../process/data-dir.ts'
 import { type SeenRecord, seenFile } from '../../settings/record.ts'
 import { refusal } from '../errors.ts'
@@ -42,6 +43,7 @@ interface Belongings {
   readonly identity: Ed25519PrivateKey
   readonly ring: Ring
   readonly settings: SeenRecord | null
+  readonly hasAccessControl?: boolean
   readonly changes: Changes
 }
 
@@ -52,7 +54,7 @@ interface Belongings {
  */
 export async function moveIn(
   installation: Installation,
-  { identity, ring, settings, changes }: Belongings,
+  { identity, ring, settings, hasAccessControl, changes }: Belongings,
 ): Promise<string | null> {
   const { dataDir } = installation.config
   const [primary] = installed(ring)
@@ -68,6 +70,7 @@ export async function moveIn(
   await replaceFile(identityFile, formatIdentity(identity), ownership)
   if (!isUntouched(ring)) await new RingFile({ dataDir }).save(ring, ownership)
   if (settings) await replaceFile(seenFile(dataDir), JSON.stringify(settings), ownership)
+  if (hasAccessControl) await awaitRules(dataDir, ownership)
   await installation.writeKey(base64(primary.key))
   return aside
 }

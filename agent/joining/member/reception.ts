@@ -5,7 +5,14 @@ import type { RingStore } from '../../../discovery/keyring/ring-store.ts'
 import { MembershipError } from '../../../discovery/membership/errors.ts'
 import { probe } from '../../../discovery/mesh/guests/probe.ts'
 import { bytesOf, type Message, textOf, type Visit } from '../../../discovery/mesh/guests/visit.ts'
+
+
 import { CLUSTER_KEY_BYTES, Keyring } from '../../../discovery/mesh/handshake/cluster-key.ts'
+
+
+import type { AccessControl } from '../../access/access-control.ts'
+
+
 import { integer, name as nodeName, type ScalarKind } from '../../config/values.ts'
 import { seenIn } from '../../settings/record.ts'
 import { JoinError, refusal } from '../errors.ts'
@@ -34,6 +41,7 @@ interface ReceptionOptions {
 /** What the reception works with. */
 export interface ReceptionCollaborators extends RosterSources {
   readonly ring: RingStore
+  readonly access: Pick<AccessControl, 'standing'>
   readonly log: Logger
 }
 
@@ -136,6 +144,7 @@ export class Reception {
     return {
       ring: ringJson(ring),
       settings,
+      hasAccessControl: this.#with.access.standing !== 'off',
       join: addressesOf(others, JOIN_ADDRESSES_MAX),
       hosts: others.length + 1,
     }
