@@ -40,6 +40,8 @@ interface LogLine {
 
 /** One `constellation agent`, which may be ended and started again with the same data. */
 export class AgentProcess {
+  /** The token of the test's own requests, unless they bring headers. */
+  secret: string | null = null
   readonly #settings: AgentSettings
   #child: ChildProcess | null = null
   /** How long a question about its state may take. Only the first answer of a run may be late. */
@@ -145,13 +147,21 @@ export class AgentProcess {
   }
 
   ask(path: string, options?: Ask): Promise<Answer> {
-    return ask(this.ports.http, path, { host: this.host, ...options })
+    return ask(this.ports.http, path, this.#asking(options))
   }
 
   async json<T>(path: string, options?: Ask): Promise<T> {
-    const answer = await askJson<T>(this.ports.http, path, { host: this.host, ...options })
+    const answer = await askJson<T>(this.ports.http, path, this.#asking(options))
     this.#quickMs = ANSWER_MS
     return answer
+  }
+
+  #asking(options?: Ask): Ask {
+    return {
+      host: this.host,
+      headers: this.secret === null ? {} : { 'x-consul-token': this.secret },
+      ...options,
+    }
   }
 
   status(): Promise<Status> {

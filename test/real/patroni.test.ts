@@ -7,11 +7,12 @@ import { findPrograms } from './patroni/programs.ts'
 import { judgeEnd, runFault } from './patroni/round.ts'
 import { Scene } from './patroni/scene.ts'
 import { SCOPE, type Timing } from './patroni/settings.ts'
+import { documentedRules, Operator } from './tokens/operator.ts'
 
 /** The shortest ttl that Patroni takes with the other two. A failover may take loopWait longer than that. */
 const TIMING: Timing = { ttl: 14, loopWait: 4, retryTimeout: 5 }
 /** Half of that ttl is below the shortest that sessions may have by default. */
-const ENV = { CONSTELLATION_SESSIONS_TTL_MIN: '1s' }
+const ENV = { CONSTELLATION_SESSIONS_TTL_MIN: '1s', CONSTELLATION_AUDIT_TO: 'file' }
 const FAULTS = ['switchover', 'kill-primary', 'pause-agent-of-primary', 'restart-agents']
 
 const programs = findPrograms()
@@ -41,6 +42,22 @@ async function rolesAreServed(t: Test, scene: Scene): Promise<void> {
   }
 }
 
+/** Switches access control off and on for a whole loop of every member. Each question makes a member read from its agent. */
+async function switchesUnnoticed(t: Test, scene: Scene, operator: Operator): Promise<void> {
+  const primary = await scene.settled()
+  const failed = await operator.recorded('failed', 'unknown')
+  const lengths = scene.members.map((member) => member.logText().length)
+  const said = () => scene.members.map((member, i) => member.logText().slice(lengths[i]))
+  await until(async () => {
+    for (const action of ['disable', 'enable'] as const)
+      await Promise.all([operator.turn(action), scene.states()])
+    return said().every((text) => text.includes('no action.'))
+  })
+  t.notMatch(said().join(''), /Traceback|Retry got exception/)
+  t.same(await operator.recorded('failed', 'unknown'), failed)
+  t.equal(await scene.settled(), primary)
+}
+
 /** Id of the service that Patroni registers for a member. */
 function id(member: Member): string {
   return `${SCOPE}/${member.name}`
@@ -54,9 +71,16 @@ void t.test('Patroni keeps one primary and every acknowledged row', { skip, time
     if (!t.passing()) process.stderr.write(scene.lastWords())
     await scene.close()
   })
-  await scene.start()
+  const operator = new Operator(scene.agents)
+  await scene.start(async () => {
+    for (const member of scene.members)
+      member.token = await operator.token(documentedRules('Patroni', scene.agentOf(member).name))
+    await operator.turn('enable')
+  })
   t.comment(`Patroni ${programs.patroni}, ${programs.postgres}: up after ${ms(performance.now() - started)}`)
   await rolesAreServed(t, scene)
+
+  await switchesUnnoticed(t, scene, operator)
 
   for (const name of FAULTS) {
     const { wrong, takenOverMs, gapMs, rows, primary } = await runFault(scene, faultNamed(name))
@@ -81,5 +105,6 @@ void t.test('Patroni keeps one primary and every acknowledged row', { skip, time
     })
     t.equal((await read()).length, 2, `${agent.name} has the other two`)
   }
+  t.same(await operator.recorded('denied', 'limited'), [], 'the policy of the docs was enough')
   t.comment(`took ${ms(performance.now() - started)}`)
 })

@@ -11,8 +11,9 @@ import {
 } from '../../../discovery/mesh/handshake/cluster-key.ts'
 import { until } from '../../until.ts'
 import type { AgentProcess } from '../agent-process.ts'
-import { clusterTest } from '../cluster.ts'
+import { type Cluster, clusterTest } from '../cluster.ts'
 import { type Running, startCommand } from '../command.ts'
+import { Operator } from '../tokens/operator.ts'
 
 const PAGE = join(import.meta.dirname, 'page.html')
 const KEYRING = '/v1/operator/keyring'
@@ -24,7 +25,18 @@ const [EVIL, REBOUND, HOME] = ['evil.example', 'rebound.example', 'n1']
 type Outcome = Readonly<Record<string, string>>
 
 clusterTest('web pages in Chromium', { nodes: 1, timeoutMs: 110_000 }, async (t, cluster) => {
+  const operator = new Operator(cluster.agents)
+  await t.test('without access control', (t) => pagesTry(t, cluster, true))
+  await operator.turn('enable')
+  await t.test('with access control', (t) => pagesTry(t, cluster, false))
+  await operator.run('access token update anonymous --policy global-management')
+  await t.test('other origins do not get the rights of anonymous callers', (t) => pagesTry(t, cluster, true))
+})
+
+/** `isOpen`: callers without a token may do everything, and so may a page with the agent's own origin. */
+async function pagesTry(t: Test, cluster: Cluster, isOpen: boolean): Promise<void> {
   const agent = cluster.agent('n1')
+  await agent.ask('/v1/kv/written/?recurse', { method: 'DELETE' })
   const names = [EVIL, REBOUND, HOME] as const
   await agent.put('secret', 'of the house')
   await agent.put('script', 'window.leaked = "by a script"')
@@ -45,14 +57,18 @@ clusterTest('web pages in Chromium', { nodes: 1, timeoutMs: 110_000 }, async (t,
 
   const nothing = { script: 'error', leaked: 'undefined', events: 'error', image: 'error', get: 'error' }
   t.match(outcomes[EVIL], { ...nothing, read: 'TypeError', put: 'TypeError', install: 'TypeError' })
-  t.match(outcomes[REBOUND], { ...nothing, read: /^403 /, put: /^403 /, delete: /^403 /, install: /^403 / })
-  t.match(outcomes[HOME], { read: '200 of the house', events: 'open', put: '200 true', install: '200 ' })
+  const refused = { ...nothing, read: /^403 /, put: /^403 /, delete: /^403 /, install: /^403 / }
+  t.match(outcomes[REBOUND], refused)
+  t.match(
+    outcomes[HOME],
+    !isOpen ? refused : { read: '200 of the house', events: 'open', put: '200 true', install: '200 ' },
+  )
   for (const name of [EVIL, REBOUND]) {
     t.equal(await agent.get(`written/${name}`), null, `${name} wrote no key`)
     t.equal(await agent.get(`kept/${name}`), 'x', `${name} deleted none`)
   }
-  t.equal(await agent.get(`written/${HOME}`), 'x')
-  t.equal(await agent.get(`kept/${HOME}`), null)
+  t.equal(await agent.get(`written/${HOME}`), isOpen ? 'x' : null)
+  t.equal(await agent.get(`kept/${HOME}`), isOpen ? null : 'x')
   const installed = async () => {
     const [ring] = await agent.json<readonly { Keys: Readonly<Record<string, number>> }[]>(KEYRING)
     const has = (key: string) => Object.hasOwn(ring?.Keys ?? {}, keyFingerprint(parseClusterKey(key)))
@@ -61,17 +77,17 @@ clusterTest('web pages in Chromium', { nodes: 1, timeoutMs: 110_000 }, async (t,
   t.strictSame(await installed(), [
     [false, false],
     [false, false],
-    [true, true],
+    [isOpen, isOpen],
   ])
-  for (const key of keys[2] ?? []) {
+  for (const key of isOpen ? (keys[2] ?? []) : []) {
     const body = JSON.stringify({ Key: key })
-    const headers = { 'content-length': String(body.length) }
+    const headers = { 'content-length': String(body.length), 'x-consul-token': agent.secret ?? '' }
     const removed = await agent.ask(KEYRING, { method: 'DELETE', body, headers })
     t.equal(removed.status, 200, removed.text)
   }
   t.match(await agent.json('/v1/agent/services'), { page: {} }, 'the service is still registered')
   t.equal((await agent.ask('/v1/agent/service/deregister/page')).status, 200, 'an old client may do that')
-})
+}
 
 /**
  * Lets Chromium open pages one after the other, and answers what they reported by their host. Whatever else is asked at `port` goes

@@ -19,19 +19,29 @@ export function playbook(
   { cluster, leader, follower }: Roles,
   env: Readonly<Record<string, string>>,
 ): Promise<Finished> {
-  const variables = {
-    ansible_python_interpreter: PYTHON,
-    leader: leader.ports.http,
-    follower: follower.ports.http,
-  }
-  const args = ['-i', 'localhost,', '-e', JSON.stringify(variables), join(import.meta.dirname, 'consul.yml')]
-  return runCommand(ANSIBLE_PLAYBOOK, args, { env: { ...env, HOME: cluster.folder }, timeoutMs: 90_000 })
+  const variables = { leader: leader.ports.http, follower: follower.ports.http }
+  return play(join(import.meta.dirname, 'consul.yml'), variables, { ...env, HOME: cluster.folder })
+}
+
+/** Plays a playbook on this host. */
+export function play(
+  file: string,
+  variables: object,
+  env: Readonly<Record<string, string>>,
+): Promise<Finished> {
+  const all = JSON.stringify({ ansible_python_interpreter: PYTHON, ...variables })
+  return runCommand(ANSIBLE_PLAYBOOK, ['-i', 'localhost,', '-e', all, file], { env, timeoutMs: 90_000 })
+}
+
+/** What each task gave, by its name. @throws Error if one failed */
+export function resultsOf(finished: Finished): Record<string, Readonly<Record<string, unknown>>> {
+  const tasks = printed<Played>(finished).plays[0]?.tasks ?? []
+  return Object.fromEntries(tasks.map(({ task, hosts }) => [task.name, hosts.localhost]))
 }
 
 /** Looks at what every task of the playbook gave. */
 export function ansibleModules(t: Test, { leader, follower }: Roles, finished: Finished): void {
-  const tasks = printed<Played>(finished).plays[0]?.tasks ?? []
-  const got = Object.fromEntries(tasks.map(({ task, hosts }) => [task.name, hosts.localhost]))
+  const got = resultsOf(finished)
   const first = String(got['make a session']?.session_id)
   const second = String(got['make another']?.session_id)
   t.match(first, UUID)
@@ -67,5 +77,5 @@ export function ansibleModules(t: Test, { leader, follower }: Roles, finished: F
   t.notOk('Session' in (deleted[1] ?? {}), 'the end of the session was the end of its lock')
   t.match(got['delete again'], { changed: false, data: null })
   t.equal(Object.values(got).filter(({ failed }) => failed === true).length, 0)
-  t.equal(tasks.length, 13)
+  t.equal(Object.keys(got).length, 13)
 }

@@ -220,6 +220,10 @@ export interface NpmConsul {
 }
 
 /** The client, unchanged, of the agent on this port. Call `destroy` at the end. */
-export function npmConsul(port: number): NpmConsul {
-  return new Consul({ host: '127.0.0.1', port }) as unknown as NpmConsul
+export function npmConsul(port: number, token?: string): NpmConsul {
+  return new Consul({
+    host: '127.0.0.1',
+    port,
+    ...(token === undefined ? {} : { defaults: { token } }),
+  }) as unknown as NpmConsul
 }

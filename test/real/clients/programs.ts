@@ -1,6 +1,8 @@
+import { execFile } from 'node:child_process'
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, renameSync, rmSync } from 'node:fs'
 import { tmpdir, userInfo } from 'node:os'
 import { join } from 'node:path'
+import { promisify } from 'node:util'
 import { type Finished, runCommand } from '../command.ts'
 
 /** The system's Python: the clients are packages of the system, which no other one finds. */
@@ -35,13 +37,20 @@ export async function findModule(
 export async function findConsul2(): Promise<Found> {
   const installed = await findModule('consul', '0.1.5')
   if ('env' in installed) return installed
+  const unpacked = await kept('python3-consul2', unpack)
+  if (typeof unpacked !== 'string') return unpacked
+  return findModule('consul', '0.1.5', { PYTHONPATH: join(unpacked, 'usr/lib/python3/dist-packages') })
+}
+
+/** The folder with the files of a package. The first call gets them with `fetch`. */
+async function kept(name: string, fetch: typeof unpack): Promise<string | { readonly missing: string }> {
   const folder = join(tmpdir(), `constellation-test-packages-${userInfo().uid}`)
-  const unpacked = join(folder, 'python3-consul2')
+  const unpacked = join(folder, name)
   if (!existsSync(unpacked)) {
     mkdirSync(folder, { recursive: true })
     const scratch = mkdtempSync(join(folder, 'unpacking-'))
     try {
-      const problem = await unpack('python3-consul2', scratch)
+      const problem = await fetch(name, scratch)
       if (problem !== null) return { missing: problem }
       renameSync(join(scratch, 'files'), unpacked)
     } catch (error) {
@@ -51,7 +60,7 @@ export async function findConsul2(): Promise<Found> {
       rmSync(scratch, { recursive: true, force: true })
     }
   }
-  return findModule('consul', '0.1.5', { PYTHONPATH: join(unpacked, 'usr/lib/python3/dist-packages') })
+  return unpacked
 }
 
 /** Puts the files of a package of Debian below `scratch/files`. Null, or why that could not be done. */
@@ -75,6 +84,32 @@ export async function findAnsible(): Promise<Found> {
   const collections = await findModule('ansible_collections.community.general')
   if ('missing' in collections) return collections
   return existsSync(ANSIBLE_PLAYBOOK) ? ANSIBLE : { missing: `there is no ${ANSIBLE_PLAYBOOK}` }
+}
+
+/** Ansible with modules for policies and tokens. Debian's lacks them, so they are taken from a release on PyPI. */
+export async function findNewerAnsible(): Promise<Found> {
+  const ansible = await findAnsible()
+  if ('missing' in ansible) return ansible
+  const folder = await kept('ansible==9.13.0', unpackModules)
+  return typeof folder === 'string' ? { env: { ...ansible.env, ANSIBLE_COLLECTIONS_PATH: folder } } : folder
+}
+
+/** As `unpack`, for the collection community.general in a wheel of Ansible. */
+async function unpackModules(name: string, cwd: string): Promise<string | null> {
+  // The variables of the user tell pip where its index and its proxy are.
+  const options = { cwd, timeout: 60_000 }
+  const download = ['-m', 'pip', 'download', '--no-deps', '--only-binary=:all:', '--retries=1', name]
+  try {
+    await promisify(execFile)(PYTHON, download, options)
+    await promisify(execFile)(
+      'unzip',
+      ['-q', '*.whl', 'ansible_collections/community/general/*', '-d', 'files'],
+      options,
+    )
+    return null
+  } catch (error) {
+    return `pip and unzip cannot fetch ${name}: ${String(error).trim().split('\n').at(-1)}`
+  }
 }
 
 const ANSIBLE = {

@@ -48,7 +48,7 @@ export async function pythonClients(t: Test, cluster: Cluster): Promise<void> {
 }
 
 /** A test that is skipped, with the reason, where the program is missing. */
-async function withProgram(
+export async function withProgram(
   t: Test,
   found: Found,
   name: string,

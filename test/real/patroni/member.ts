@@ -19,6 +19,8 @@ export interface ClusterRow {
 
 /** One Patroni with its PostgreSQL, which may be ended and started again with the same data. */
 export class Member {
+  /** The secret that it sends to its agent from its next start. */
+  token: string | undefined
   readonly #settings: MemberSettings
   readonly #user: Programs['user']
   #guard: ChildProcess | null = null
@@ -58,7 +60,7 @@ export class Member {
   /** Its processes end with the one that calls this, however that ends. */
   start(): void {
     if (this.#guard !== null) throw new Error(`${this.name} runs already`)
-    writeFileSync(this.#file, memberConfiguration(this.#settings), { mode: 0o600 })
+    writeFileSync(this.#file, memberConfiguration(this.#settings, this.token), { mode: 0o600 })
     if (this.#user !== null) chownSync(this.#file, this.#user.uid, this.#user.gid)
     const user = this.#user === null ? [] : ['--user', this.#user.name]
     const { folder } = this.#settings

@@ -82,9 +82,10 @@ export class Scene {
   }
 
   /** Starts the agents, then all members at once, which bootstrap one database; then observers and writers, until rows come. */
-  async start(): Promise<void> {
+  async start(beforeMembers?: () => Promise<void>): Promise<void> {
     for (const agent of this.agents) agent.start()
     await agentsSettled(this.agents)
+    await beforeMembers?.()
     for (const member of this.members) member.start()
     const primary = await this.settled()
     await primary.sql('create table rows (id text primary key, member text, timeline bigint)')

@@ -26,7 +26,7 @@ export interface MemberSettings {
 }
 
 /** Patroni's configuration of a member, as JSON, which is YAML. Keys are Patroni's. */
-export function memberConfiguration(settings: MemberSettings): string {
+export function memberConfiguration(settings: MemberSettings, token?: string): string {
   const { name, folder, ports, agentPort, binDir, timing } = settings
   const login = { username: USER.name, password: USER.password }
   return JSON.stringify(
@@ -34,7 +34,7 @@ export function memberConfiguration(settings: MemberSettings): string {
       scope: SCOPE,
       name,
       restapi: { listen: `127.0.0.1:${ports.rest}`, connect_address: `127.0.0.1:${ports.rest}` },
-      consul: { host: '127.0.0.1', port: agentPort, register_service: true },
+      consul: { host: '127.0.0.1', port: agentPort, register_service: true, token },
       bootstrap: {
         dcs: {
           ttl: timing.ttl,
