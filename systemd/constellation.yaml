@@ -27,7 +27,7 @@ mesh:
   # advertise: "10.0.0.2:7946"
   listen: "127.0.0.1:7946"
 
-# Whoever reaches these two can read and change the cluster: keep them on loopback or on a private network.
+# Until `constellation access enable`, whoever reaches HTTP can change the cluster. DNS answers anybody.
 http:
   listen: "127.0.0.1:8500"
 # HTTPS beside it, with certificates that the cluster makes. `constellation tls ca` prints their root.

@@ -5,14 +5,8 @@ import type { RingStore } from '../../../discovery/keyring/ring-store.ts'
 import { MembershipError } from '../../../discovery/membership/errors.ts'
 import { probe } from '../../../discovery/mesh/guests/probe.ts'
 import { bytesOf, type Message, textOf, type Visit } from '../../../discovery/mesh/guests/visit.ts'
-
-
 import { CLUSTER_KEY_BYTES, Keyring } from '../../../discovery/mesh/handshake/cluster-key.ts'
-
-
 import type { AccessControl } from '../../access/access-control.ts'
-
-
 import { integer, name as nodeName, type ScalarKind } from '../../config/values.ts'
 import { seenIn } from '../../settings/record.ts'
 import { JoinError, refusal } from '../errors.ts'

@@ -211,7 +211,7 @@ t.test('every route is described, with its permission', async (t) => {
     'PUT /api/v1/notify/test',
     'PUT /api/v1/notify/retry',
     'GET /api/v1/revoked',
-    'PUT /api/v1/revoked/{node}',
+    'PUT /api/v1/revoked/*',
     'PUT /api/v1/raft/transfer',
     'PUT /api/v1/raft/peers/*',
     'DELETE /api/v1/raft/peers/*',

@@ -70,6 +70,16 @@ void t.test('a living leader is revoked', { timeout: 110_000 }, async (t) => {
   await n1.start()
   await until(() => readFileSync(copy, 'utf8').includes('"n3"'), { why: 'a damaged copy is made again' })
   t.equal(await until(() => out(n1, 'tls ca')), root)
+
+  // The change of the key by hand, as docs/security.md gives it.
+  await Promise.all([n1.stop(), n2.stop()])
+  writeFileSync(oldKey, await out(n1, 'keygen'))
+  for (const node of [n1, n2]) {
+    rmSync(join(node.config.dataDir, 'keyring.json'))
+    await node.start()
+  }
+  t.equal(await knock(n2, join(folder, 'disguise'), newKey), 'MSH_WRONG_KEY')
+  t.not(await until(() => out(n1, 'tls rotate --force')), root)
 })
 
 void t.test('a node that is down holds the new key back', { timeout: 110_000 }, async (t) => {
