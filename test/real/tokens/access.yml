@@ -19,12 +19,14 @@
         { port: "{{ http }}", token: "{{ own.token.SecretID }}", name: shop, rules: "{{ shop_rules }}" }
     - name: policy again
       community.general.consul_policy: *policy
+      register: made
     - name: token
       community.general.consul_token: &token
         port: "{{ http }}"
         token: "{{ own.token.SecretID }}"
         accessor_id: 07a7de84-c9c7-448a-99cc-beaf682efd21
-        policies: [{ name: shop }]
+        # Given a name, this release of the module never finds the token unchanged.
+        policies: [{ id: "{{ made.policy.ID }}" }]
       register: shop
     - name: token again
       community.general.consul_token: *token
