@@ -3,7 +3,7 @@ import { createServer, type IncomingMessage, request, type ServerResponse } from
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
-import type { Test } from 'tap'
+import t, { type Test } from 'tap'
 import {
   generateClusterKey,
   keyFingerprint,
@@ -24,6 +24,7 @@ const [EVIL, REBOUND, HOME] = ['evil.example', 'rebound.example', 'n1']
 /** What a page found out, by what it tried. */
 type Outcome = Readonly<Record<string, string>>
 
+t.setTimeout(120_000)
 clusterTest('web pages in Chromium', { nodes: 1, timeoutMs: 110_000 }, async (t, cluster) => {
   const operator = new Operator(cluster.agents)
   await t.test('without access control', (t) => pagesTry(t, cluster, true))
