@@ -172,11 +172,10 @@ export class Agent {
   }
 
   async #startInOrder(facts: Facts, decisions: Decisions, surface: Surface): Promise<void> {
-    const { consensus, leases } = decisions
+    const { consensus } = decisions
     const config = this.#config
     const parts = this.#parts
     const { client } = consensus
-    const { store } = facts.catalog
     // The store comes first: it fails if another process uses the same data, and nobody must hear of this node before that.
     parts.add('the store', () => consensus.stop())
     await consensus.open()
@@ -220,6 +219,14 @@ export class Agent {
     // Writes under way need consensus to end. A client that is slow to send or read must not keep it from stopping.
     parts.add('requests', () => Promise.race([closeHttp(), sleep(LEADER_WAIT_MS, undefined, { ref: false })]))
     if (https.authority !== null) await parts.start('the certificate authority', https.authority)
+    await this.#startOnDecisions(facts, decisions, surface)
+  }
+
+  /** Starts what needs consensus to run. */
+  async #startOnDecisions(facts: Facts, decisions: Decisions, surface: Surface): Promise<void> {
+    const parts = this.#parts
+    const { client } = decisions.consensus
+    const { store } = facts.catalog
     const showCordons = () => store.setCordoned(new Set(client.status().cordoned))
     parts.add('cordons', client.watch(CORDONS, showCordons))
     showCordons()
@@ -229,9 +236,9 @@ export class Agent {
     await parts.start('ids of this agent', new OwnIds({ ...outlived, local: facts.catalog.local }))
     if (surface.traefik !== null) await parts.start('traefik', surface.traefik.memory)
     await parts.start('public DNS', surface.publicDns.zones)
-    await dropBackupOnceLeading(config.dataDir, { client, log: this.#log })
+    await dropBackupOnceLeading(this.#config.dataDir, { client, log: this.#log })
     await parts.start('the load balancer', decisions.loadBalancer)
-    await parts.start('leases', leases)
+    await parts.start('leases', decisions.leases)
     const { restarter, runOnce } = surface.docker
     if (restarter !== null) await parts.start('restarts of containers', restarter)
     if (runOnce !== null) await parts.start('what runs once', runOnce)

@@ -4,7 +4,7 @@ import type { AuditRecord } from './audit-record.ts'
 import { type Found, merge, type Search } from './search.ts'
 
 /** The lines of several nodes, and the nodes whose lines are not among them. */
-export interface ClusterFound extends Found {
+interface ClusterFound extends Found {
   readonly missing: readonly { readonly node: string; readonly why: string }[]
 }
 

@@ -97,37 +97,7 @@ const PARAM_LENGTH_MAX = 64 * 1024
  */
 export function buildHttpServer(options: HttpOptions, collaborators: HttpCollaborators): FastifyInstance {
   const limits = { ...DEFAULT_LIMITS, ...options.limits }
-  const connections = new Connections()
-  const app: FastifyInstance = fastify({
-    logger: false,
-    logController: new LogController({ disableRequestLogging: true }),
-    exposeHeadRoutes: false,
-    keepAliveTimeout: limits.keepAliveTimeoutMs,
-    requestTimeout: limits.requestTimeoutMs,
-    http: {
-      headersTimeout: limits.headersTimeoutMs,
-      maxHeaderSize: HEADER_BYTES_MAX,
-      connectionsCheckingInterval: limits.checkIntervalMs,
-      // `requireHost` refuses such a request with a text, which Node's own refusal lacks.
-      requireHostHeader: false,
-    },
-    // The types of this option allow only Ajv's own compilers.
-    schemaController: { compilersFactory: SCHEMA_COMPILERS as never },
-    routerOptions: { maxParamLength: PARAM_LENGTH_MAX },
-    rewriteUrl: (request) => routableUrl(request.url ?? '/'),
-    clientErrorHandler: (error, socket) => connections.failed(error, socket),
-    frameworkErrors: (_error, request, reply) => {
-      // The URL could not be decoded, so no hook has run.
-      closeToOthers(reply as never)
-      const refusal = hostRefusal(request as never, collaborators.hosts)
-      sendFailure(
-        request as never,
-        reply as never,
-        answerFor(refusal ?? badRequest('the path is not a valid URL')),
-      )
-    },
-  })
-  connections.follow(app.server)
+  const app = bareServer(limits, collaborators)
   const parking = new ParkingLot(
     { parkedMax: limits.parkedMax, random: options.random ?? Math.random },
     collaborators,
@@ -175,6 +145,42 @@ export function buildHttpServer(options: HttpOptions, collaborators: HttpCollabo
   addPageRoutes(routes, context)
   addRootRoutes(routes, context, () => app.swagger() as unknown as Record<string, unknown>)
   routes.close()
+  return app
+}
+
+/** The server without hooks and routes. It already answers what is not valid HTTP. */
+function bareServer(limits: HttpLimits, { hosts }: HttpCollaborators): FastifyInstance {
+  const connections = new Connections()
+  const app: FastifyInstance = fastify({
+    logger: false,
+    logController: new LogController({ disableRequestLogging: true }),
+    exposeHeadRoutes: false,
+    keepAliveTimeout: limits.keepAliveTimeoutMs,
+    requestTimeout: limits.requestTimeoutMs,
+    http: {
+      headersTimeout: limits.headersTimeoutMs,
+      maxHeaderSize: HEADER_BYTES_MAX,
+      connectionsCheckingInterval: limits.checkIntervalMs,
+      // `requireHost` refuses such a request with a text, which Node's own refusal lacks.
+      requireHostHeader: false,
+    },
+    // The types of this option allow only Ajv's own compilers.
+    schemaController: { compilersFactory: SCHEMA_COMPILERS as never },
+    routerOptions: { maxParamLength: PARAM_LENGTH_MAX },
+    rewriteUrl: (request) => routableUrl(request.url ?? '/'),
+    clientErrorHandler: (error, socket) => connections.failed(error, socket),
+    frameworkErrors: (_error, request, reply) => {
+      // The URL could not be decoded, so no hook has run.
+      closeToOthers(reply as never)
+      const refusal = hostRefusal(request as never, hosts)
+      sendFailure(
+        request as never,
+        reply as never,
+        answerFor(refusal ?? badRequest('the path is not a valid URL')),
+      )
+    },
+  })
+  connections.follow(app.server)
   return app
 }
 

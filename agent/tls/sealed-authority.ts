@@ -2,7 +2,7 @@ import { createCipheriv, createDecipheriv, hkdfSync, randomBytes } from 'node:cr
 import type { KeyPair } from './certificate-files.ts'
 
 /** The authority of a cluster as it is stored. */
-export interface SealedAuthority {
+interface SealedAuthority {
   readonly cert: string
   /** Version of the choice of the primary cluster key that encrypted it. */
   readonly keyVersion: number

@@ -80,21 +80,7 @@ export async function composeFacts(
     },
   )
   const { local, store } = catalog
-  const sources = factSources({
-    ...config.facts,
-    hasZone: config.publicDns !== null,
-    floating: config.lb.addresses,
-  })
-  const monitor = new FactMonitor(
-    { dataDir },
-    {
-      sources,
-      publish: (facts) => local.setFacts(facts),
-      timers: systemTimers,
-      log: logger('facts'),
-      metrics,
-    },
-  )
+  const monitor = composeMonitor(config, local, logger('facts'), metrics)
   const { dockerSocket, scripts } = config.checks
   const health = new CheckRunner(
     { dataDir, dockerSocket, scripts: scripts === 'on', queue: descriptors.checks },
@@ -112,4 +98,27 @@ export async function composeFacts(
     events,
     reports: new NodeReports({ mesh }),
   }
+}
+
+function composeMonitor(
+  config: Config,
+  local: GossipCatalog['local'],
+  log: Logger,
+  metrics: Registry,
+): FactMonitor {
+  const sources = factSources({
+    ...config.facts,
+    hasZone: config.publicDns !== null,
+    floating: config.lb.addresses,
+  })
+  return new FactMonitor(
+    { dataDir: config.dataDir },
+    {
+      sources,
+      publish: (facts) => local.setFacts(facts),
+      timers: systemTimers,
+      log,
+      metrics,
+    },
+  )
 }

@@ -11,7 +11,7 @@ import { statusJson } from './status.ts'
 const KEY_LIST_CHARS_MAX = 2_000_000
 
 /** One file of a bug report, or one page of it. */
-export interface DebugPart {
+interface DebugPart {
   readonly text: string
   /** Number of the page before this one. */
   readonly earlier?: number
