@@ -29,13 +29,15 @@ export class Api {
       redirect: 'error',
       signal: AbortSignal.timeout(ANSWER_MS_MAX),
       ...init,
-    }).catch(() => {
+    }).catch(() => null)
+    // With these two a proxy says that it got no answer.
+    if (answer === null || answer.status === 502 || answer.status === 504) {
       const doubt =
         init.method === undefined ? '' : ' It may have made the change: look before you repeat it.'
       throw new ApiError(0, `The agent does not answer.${doubt}`)
-    })
+    }
     if (answer.ok) return answer
-    throw new ApiError(answer.status, messageOf(await answer.text()) || `The agent answers ${answer.status}.`)
+    throw new ApiError(answer.status, messageOf(await answer.text()) || `HTTP status ${answer.status}`)
   }
 
   async get<T>(path: string): Promise<T> {
@@ -53,7 +55,7 @@ function messageOf(body: string): string {
     const { error, Errors } = JSON.parse(body)
     return error?.message ?? Errors[0].What
   } catch {
-    return body.slice(0, 600)
+    return body.startsWith('<') ? '' : body.slice(0, 600)
   }
 }
 
