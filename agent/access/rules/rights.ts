@@ -1,9 +1,18 @@
 import { hash } from 'node:crypto'
-import { ACCESS_PREFIX, CATALOG_PREFIX, clusterKeyOf, textToKey } from '../../../consensus/client.ts'
+import {
+  ACCESS_PREFIX,
+  CATALOG_PREFIX,
+  clusterKeyOf,
+  NOTIFY_PREFIX,
+  textToKey,
+} from '../../../consensus/client.ts'
 import { type Caller, RIGHTS, type Right } from '../caller.ts'
 import { LEVELS, type Rule, ruleText } from './parse.ts'
 
 const NONE: readonly Right[] = []
+
+/** The outbox holds findings and relayed events with their payloads, so its readers need these rights on everything. */
+export const QUOTED_IN_MESSAGES: readonly Right[] = ['node:read', 'service:read', 'event:read']
 
 /**
  * What a key of the cluster needs besides the right on the key. Otherwise `key_prefix ""` would show what other rules hide.
@@ -13,6 +22,9 @@ export function alsoNeeded(right: Right, resource: string): readonly Right[] {
   if (place === undefined) return NONE
   const level = right === 'key:read' ? 'read' : 'write'
   if (place === ACCESS_PREFIX) return [`acl:${level}`]
+  // The outbox lies below the claims, so a list of those has it too.
+  if (resource.startsWith(NOTIFY_PREFIX) || NOTIFY_PREFIX.startsWith(resource))
+    return [`operator:${level}`, ...QUOTED_IN_MESSAGES]
   return place === CATALOG_PREFIX ? [`node:${level}`, `service:${level}`] : [`operator:${level}`]
 }
 

@@ -25,7 +25,7 @@ export async function askAgent(client: ApiClient): Promise<Examination> {
     const remedy = isOlder
       ? 'Restart it with this release.'
       : answer.status === 403
-        ? 'Run this with sudo, or with a token that has operator:read.'
+        ? 'Run this with sudo, or with a token that has operator:read and may read all nodes and services.'
         : 'Try again.'
     const checks = ready.status === 200 ? [ok('ready', 'the agent is ready')] : []
     return {

@@ -8,6 +8,9 @@ import type { HttpContext } from '../collaborators.ts'
 import type { RouteTable } from '../route-table.ts'
 import { FAILURES, Failure } from './failures.ts'
 
+/** Findings name any node and service, and quote labels and the output of checks. */
+const ACCESS = { permission: 'operator:read', andPermissions: ['node:read', 'service:read'] } as const
+
 const FINDING = {
   id: Type.String({ description: 'The same on every node, for as long as the thing is wrong' }),
   code: Type.String(),
@@ -37,7 +40,7 @@ export function addFindingRoutes(routes: RouteTable, context: HttpContext): void
   routes.add({
     method: 'GET',
     url: '/api/v1/findings',
-    permission: 'operator:read',
+    ...ACCESS,
     tag: 'api',
     summary: 'What is wrong in the cluster, and what to do.',
     query: Type.Object({
@@ -59,7 +62,7 @@ export function addFindingRoutes(routes: RouteTable, context: HttpContext): void
   routes.add({
     method: 'GET',
     url: '/api/v1/findings/watch',
-    permission: 'operator:read',
+    ...ACCESS,
     tag: 'api',
     summary: 'All findings as a server-sent event, at once and after each change.',
     responses: {

@@ -1,5 +1,6 @@
 import { Type } from 'typebox'
 import { RECEIVERS } from '../../../providers/notify/options.ts'
+import { QUOTED_IN_MESSAGES } from '../../access/rules/rights.ts'
 import { badRequest, notFound } from '../base/errors.ts'
 import { leaderCall } from '../base/leader-call.ts'
 import { firstParam } from '../base/query.ts'
@@ -45,6 +46,7 @@ export function addNotifyRoutes(routes: RouteTable, { notifier }: HttpContext): 
     method: 'GET',
     url: '/api/v1/notify',
     permission: 'operator:read',
+    andPermissions: QUOTED_IN_MESSAGES,
     tag: 'api',
     summary: 'The receivers of messages, and the outbox.',
     responses: { 200: { description: 'OK', json: QueueSchema }, ...FAILURES },
