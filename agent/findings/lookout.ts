@@ -1,7 +1,13 @@
 import type { Catalog } from '../../discovery/catalog/types.ts'
 import { NODE_MAINTENANCE, serviceMaintenanceId } from '../../discovery/health/maintenance.ts'
 import type { Membership } from '../../discovery/membership/types.ts'
-import type { Cause, Lookout, Situation } from '../../providers/notify/incidents/situation.ts'
+import {
+  type Cause,
+  type Lookout,
+  newsAfter,
+  type Situation,
+} from '../../providers/notify/incidents/situation.ts'
+import type { Told } from '../../providers/notify/outbox/records.ts'
 import { visible } from '../visible-text.ts'
 import type { Diagnosis } from './diagnosis.ts'
 import type { Finding } from './finding.ts'
@@ -21,8 +27,9 @@ interface Cluster {
   readonly membership: Pick<Membership, 'members'>
 }
 
-/** The findings as a sender of messages needs them. @param toldBefore set without a quorum: ids that are no news */
-export function lookout(cluster: Cluster, toldBefore: ReadonlySet<string> | null): Lookout {
+/** The findings as a sender of messages needs them. @param toldBefore set without a quorum: what the cluster had told */
+export function lookout(cluster: Cluster, toldBefore: readonly Told[] | null): Lookout {
+  const isNews = newsAfter(toldBefore ?? [])
   let latest: Diagnosis | null = null
   return {
     watch: (listener) =>
@@ -37,7 +44,7 @@ export function lookout(cluster: Cluster, toldBefore: ReadonlySet<string> | null
       const unsaid = [...ABOUT_OTHERS, ...(present.has('no-quorum') ? WITHOUT_QUORUM : [])]
       const effects = Map.groupBy(hidden, ({ cause }) => cause)
       const causes = findings
-        .filter(({ id, code }) => toldBefore === null || !(toldBefore.has(id) || unsaid.includes(code)))
+        .filter((each) => toldBefore === null || (isNews(each) && !unsaid.includes(each.code)))
         .map((each) => causeOf(each, effects.get(each.id) ?? [], cluster))
       return { causes, present, standing: standingIn(cluster) }
     },

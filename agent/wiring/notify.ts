@@ -2,19 +2,26 @@ import type { Logger } from 'pino'
 import type { Registry } from 'prom-client'
 import { systemClock } from '../../consensus/clock.ts'
 import { Notifier } from '../../providers/notify/notifier.ts'
-import type { ClusterEventLog } from '../cluster-events/event-log.ts'
+import type { ClusterEvent, ClusterEventLog } from '../cluster-events/event-log.ts'
 import type { Findings } from '../findings/findings.ts'
 import { lookout } from '../findings/lookout.ts'
+import type { AgentReadiness } from '../readiness.ts'
 import type { NodeSettings } from '../settings/node-settings.ts'
 import type { Decisions } from './decisions.ts'
 import type { Facts } from './facts.ts'
 import { messageSources } from './finding-sources/messages.ts'
 
+interface WatchedParts {
+  readonly findings: Findings
+  readonly clusterEvents: ClusterEventLog
+  readonly readiness: AgentReadiness
+}
+
 /** Builds what sends messages, and adds its findings. It is not started. */
 export function composeNotifier(
   { membership, reports, catalog }: Facts,
   { consensus: { client }, leases }: Decisions,
-  { findings, clusterEvents }: { readonly findings: Findings; readonly clusterEvents: ClusterEventLog },
+  { findings, clusterEvents, readiness }: WatchedParts,
   {
     settings,
     logger,
@@ -26,6 +33,9 @@ export function composeNotifier(
   },
 ): Notifier {
   const { node, cluster } = settings.running
+  // A starting node finds members that joined or failed long ago.
+  const isNews = ({ type }: ClusterEvent): boolean =>
+    !type.startsWith('node-') || (readiness.caughtUpIndex !== null && catalog.store.synced)
   const notifier = new Notifier(
     { node: node.name, cluster: cluster.name },
     {
@@ -38,7 +48,8 @@ export function composeNotifier(
       clock: systemClock,
       log: logger('notify'),
       lookout: (toldBefore) => lookout({ findings, catalog: catalog.store, membership }, toldBefore),
-      onEvent: (listener) => clusterEvents.onEvent(() => clusterEvents.latest(1).forEach(listener)),
+      onEvent: (listener) =>
+        clusterEvents.onEvent(() => clusterEvents.latest(1).filter(isNews).forEach(listener)),
     },
   )
   settings.onChange(() => notifier.reconsider())

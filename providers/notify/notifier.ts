@@ -9,6 +9,7 @@ import { NotifyMetrics } from './metrics.ts'
 import { RECEIVERS } from './options.ts'
 import { MemoryLedger, NOTIFIER_LEASE, StoreLedger } from './outbox/ledger.ts'
 import { type QueueReport, queueOf, retryOf, type Selection } from './outbox/queue.ts'
+import type { Told } from './outbox/records.ts'
 import { deliverWithPeers, receiversOf, senders } from './peers.ts'
 import { type Deliver, deliver } from './receivers/deliver.ts'
 import { Relay } from './relay.ts'
@@ -24,8 +25,8 @@ interface NotifierCollaborators extends Pick<Desk, 'options' | 'clock' | 'log'> 
   readonly membership: Pick<Membership, 'members' | 'local' | 'onChange'>
   readonly reports: Pick<NodeReports, 'ask' | 'offer'>
   readonly metrics: Registry
-  /** A sender without a quorum passes the ids of what the cluster had told before. */
-  readonly lookout: (toldBefore: ReadonlySet<string> | null) => Lookout
+  /** A sender without a quorum passes what the cluster had told before. */
+  readonly lookout: (toldBefore: readonly Told[] | null) => Lookout
   readonly onEvent: (listener: Relay['add']) => () => void
 }
 
@@ -153,15 +154,17 @@ export class Notifier {
   }
 
   async #fallBack(): Promise<number> {
-    const { clock, options, membership, lookout, log } = this.#with
+    const { client, clock, options, membership, lookout, log } = this.#with
     if (this.#duty === 'direct') return IDLE_MS
     this.#cutOffAt ??= clock.now()
     const waitMs = this.#cutOffAt + options().policy.afterMs - clock.now()
     if (waitMs > 0) return waitMs
     await this.#endShift()
-    if (senders(membership)[0]?.id !== membership.local().id) return IDLE_MS
+    const { id, leader } = client.status()
+    // While this node leads with a full disk, the others see a leader and do not step in.
+    if (leader !== id && senders(membership)[0]?.id !== membership.local().id) return IDLE_MS
     const { incidents } = await this.#store.read('stale')
-    const told = new Set([...incidents.values()].flatMap(({ findings }) => findings.map(({ id }) => id)))
+    const told = [...incidents.values()].flatMap(({ findings }) => findings)
     log.info('the store cannot be written, so this node sends messages directly')
     this.#duty = 'direct'
     this.#memory ??= new MemoryLedger()

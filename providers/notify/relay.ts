@@ -2,10 +2,12 @@ import { randomUUID } from 'node:crypto'
 import { type Desk, IDLE_MS } from './desk.ts'
 import { cut, idOf, type RelayedEvent } from './message.ts'
 import { matches } from './options.ts'
+import { WAITING_MAX } from './outbox/courier.ts'
 import type { Ledger } from './outbox/ledger.ts'
-import { entriesOf, fresh, put, type Records } from './outbox/records.ts'
+import { entriesOf, fresh, isWaiting, put, type Records } from './outbox/records.ts'
 
 const BUFFERED_MAX = 10_000
+const FULL_LOOK_MS = 10_000
 /** Standard Webhooks asks for less than 20 kB. */
 const BATCH_BYTES_MAX = 19_000
 /** Two nodes see the same event within this time. */
@@ -54,17 +56,21 @@ export class Relay {
     const writes = held !== null || this.#buffer.some(isOwn)
     // A node that only keeps events need not ask the leader for each of them.
     if (!writes && this.#buffer.length < BUFFERED_MAX / 10) return IDLE_MS
-    const stored = storedEvents(await ledger.read())
+    const records = await ledger.read()
+    const stored = storedEvents(records)
     // A write with an unknown outcome may have stored some.
     this.#forget(stored)
     const shared = stored.filter((event) => !isOwn(event) && event.seenBy !== node)
     if (held === null) this.#forgetBefore(shared, 3 * SAME_MS)
     else if (held !== this.#held) this.#takeOver(shared)
     this.#held = held
+    let waiting = entriesOf(records, 'relay').filter(isWaiting).length
     for (const events of batches(
       this.#buffer.filter((event) => held !== null || isOwn(event)),
       options().relay.batchMax,
     )) {
+      // Only a holder with a relay gives up old messages, and there may be none.
+      if (held === null && waiting++ >= WAITING_MAX) return FULL_LOOK_MS
       const now = clock.wall()
       const message = {
         id: idOf(events),

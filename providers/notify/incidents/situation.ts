@@ -1,3 +1,4 @@
+import { worst } from '../message.ts'
 import type { Told } from '../outbox/records.ts'
 
 /** A finding that no other one explains. */
@@ -19,6 +20,15 @@ export interface Situation {
    * `removed`: it is no longer part of the cluster.
    */
   standing(finding: Told): 'watched' | 'silenced' | 'unseen' | 'removed'
+}
+
+/** Tells whether a finding is news to those who were told these: it is another one, or a warning that has become a failure. */
+export function newsAfter(told: readonly Told[]): (finding: Told) => boolean {
+  const byId = Map.groupBy(told, ({ id }) => id)
+  return ({ id, severity }) => {
+    const before = byId.get(id)
+    return before === undefined || (severity === 'fail' && worst(before) === 'warn')
+  }
 }
 
 /** Follows the findings for one sender. */

@@ -1,7 +1,7 @@
 import { cut, idOf, type Notice, worst } from '../message.ts'
 import type { Policy } from '../options.ts'
 import type { Change, Incident, Told } from '../outbox/records.ts'
-import type { Cause, Situation } from './situation.ts'
+import { type Cause, newsAfter, type Situation } from './situation.ts'
 import { endOf, problemOf } from './wording.ts'
 
 /** What returns within so many times `endAfterMs` is flapping, and must then stay away for as long. */
@@ -47,15 +47,8 @@ export class Tracker {
 
   #beginnings(look: Look): readonly ((() => News) | number)[] {
     const { situation, incidents, policy, now } = look
-    const told = incidents.flatMap(({ findings, severity }) => findings.map(({ id }) => ({ id, severity })))
-    const toldAs = Map.groupBy(told, ({ id }) => id)
-    const untold = situation.causes.filter(({ id, code, severity }) => {
-      const before = toldAs.get(id)
-      return (
-        !policy.mute.includes(code) &&
-        (before === undefined || (severity === 'fail' && worst(before) === 'warn'))
-      )
-    })
+    const isNews = newsAfter(incidents.flatMap(({ findings }) => findings))
+    const untold = situation.causes.filter((cause) => !policy.mute.includes(cause.code) && isNews(cause))
     const heard = untold.filter((cause) => situation.standing(cause) !== 'silenced')
     this.#wrongSince = carried(this.#wrongSince, heard, now)
     const steps = [...Map.groupBy(heard, ({ code }) => code)].map(([code, causes]) => {

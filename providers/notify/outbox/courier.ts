@@ -6,7 +6,8 @@ import type { ReceiverOptions } from '../options.ts'
 import { afterAttempt, pausedMs } from './breaker.ts'
 import { type Change, type Entry, entriesOf, fresh, isWaiting, keyOf, put, remove } from './records.ts'
 
-const WAITING_MAX = 500
+/** Most messages that wait for one receiver. */
+export const WAITING_MAX = 500
 /** So many sent messages stay to be looked at and replayed, and as many that were given up. */
 const KEPT_MAX = 100
 const GIVE_UP_MS = 86_400_000

@@ -11,7 +11,7 @@ const reboot = finding('reboot-unfinished', { node: 'n2', seen: 'n2 stays draine
 function situationOf(
   found: readonly Finding[],
   { status = 'alive', cordoned = false, checks = [''], ids = ['a', 'b'] } = {},
-  toldBefore: Set<string> | null = null,
+  toldBefore: readonly Finding[] | null = null,
 ) {
   const node = { cordoned, record: { name: 'n2', checks: new Set(checks), services: new Map() } }
   const looking = lookout(
@@ -56,5 +56,5 @@ t.test('effects go with their cause, each on one line', async (t) => {
 })
 
 t.test('without a quorum, dead hosts and what was told are no news', async (t) => {
-  t.same(situationOf([host, reboot], {}, new Set([reboot.id]))?.causes, [])
+  t.same(situationOf([host, reboot], {}, [reboot])?.causes, [])
 })

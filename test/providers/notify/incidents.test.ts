@@ -131,3 +131,10 @@ t.test('quiet hours span midnight and follow summer time', async (t) => {
     [true, false, true, true, true, false],
   )
 })
+
+t.test('a warning that shared its message with a failure is told again when it becomes one', async (t) => {
+  const bench = new Bench()
+  await bench.run(100, [web, warning('db')])
+  await bench.run(900, [web, cause('db')])
+  t.same(bench.heard(), ['30 Failure: web is down (and 1 more)', '130 Failure: db is down'])
+})

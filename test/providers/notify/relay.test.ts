@@ -1,4 +1,5 @@
 import t from 'tap'
+import { remove } from '../../../providers/notify/outbox/records.ts'
 import { Relay } from '../../../providers/notify/relay.ts'
 import { Bench } from './fixtures.ts'
 
@@ -78,4 +79,12 @@ t.test('a write with an unknown outcome doubles no event', async (t) => {
   )
   happen('node-left')
   t.same(await flush(n1), [['node-failed'], ['node-left']])
+})
+
+t.test('while nobody empties the outbox, events about containers wait in memory', async (t) => {
+  const { n1, ledger, happen, flush } = relays({ batch_max: 1 })
+  for (let i = 0; i < 510; i++) happen('container-restarted')
+  t.equal((await flush(n1, null)).length, 500)
+  await ledger.write([...(await ledger.read()).outbox.values()].map(remove))
+  t.equal((await flush(n1, null)).length, 10)
 })
