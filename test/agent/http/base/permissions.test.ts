@@ -5,13 +5,13 @@ import { harness } from '../harness.ts'
 t.test('a route without a permission cannot be added', async (t) => {
   const { app } = harness()
   t.teardown(() => app.close())
-  t.throws(() => app.get('/ui', async () => ''), /route GET \/ui declares no permission/)
+  t.throws(() => app.get('/new', async () => ''), /route GET \/new declares no permission/)
   t.throws(
-    () => app.get('/ui', { config: { permission: 'everything' as never } }, async () => ''),
+    () => app.get('/new', { config: { permission: 'everything' as never } }, async () => ''),
     /declares no permission/,
   )
-  app.get('/ui', { config: { permission: 'public' } }, async () => 'fine')
-  t.equal((await app.inject('/ui')).body, 'fine')
+  app.get('/new', { config: { permission: 'public' } }, async () => 'fine')
+  t.equal((await app.inject('/new')).body, 'fine')
 })
 
 t.test('the policy decides before the body is read', async (t) => {
