@@ -306,6 +306,7 @@ export class Agent {
   /** Tells the others what has changed about this node. */
   #announce(): void {
     if (this.#facts === null || this.#decisions === null) return
+    this.#facts.self.era = this.#decisions.consensus.provenEra
     this.#facts.self.announce(this.#facts.membership, this.#decisions.consensus.client.status())
   }
 

@@ -15,6 +15,8 @@ import { VERSION } from './version.ts'
 export class SelfDescription {
   /** Address of the HTTP interface: the setting, with the actual port in place of 0. */
   http: string
+  /** Which log of its cluster it follows. A release that does not tell this cannot move to another engine. */
+  era = 0
   #priority = 0
   #settings = ''
   /** Whether it enforces access control. */
@@ -55,6 +57,7 @@ export class SelfDescription {
       // With how many nodes it founds the cluster; 0 = it only joins.
       expect: String(this.#bootstrapExpect),
       cluster: clusterId ?? '',
+      era: String(this.era),
       // Only a client has this: the member that feeds it, or '' while it looks for one.
       ...(feed === undefined ? {} : { fed: feed.feeder ?? '' }),
       ...(this.dnsZones === null ? {} : { dns: String(this.dnsZones) }),

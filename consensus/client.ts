@@ -1,3 +1,4 @@
+import type { EngineName, EtcdSettings, EtcdStatus } from './engines/types.ts'
 import { Rounds } from './leases/rounds.ts'
 import { isAgentSession } from './leases/session-names.ts'
 import type { AutopilotConfig, AutopilotEntry } from './members/autopilot.ts'
@@ -44,6 +45,7 @@ export type {
   StoreSize,
   TransactionOutcome,
 } from './state/types.ts'
+export type { EngineName, EtcdSettings, EtcdStatus }
 export {
   ACCESS_PREFIX,
   AUTHORITY_KEY,
@@ -186,6 +188,10 @@ export interface ConsensusStatus {
   readonly failure: string | null
   /** Set while the disk is full: this node takes no writes, and does not lead unless it is the only voter. */
   readonly diskFull: string | null
+  /** Set if the log is in etcd. The leader then only keeps time, and a voter is a node that may become the leader. */
+  readonly etcd?: EtcdStatus
+  /** Set while this node moves to another engine: what it does or waits for. */
+  readonly moving?: string
   /** Set on a client: who feeds it and how well. */
   readonly feed?: FeedStatus
   /** Set on a member that feeds clients: how many entries each is behind. */
@@ -237,8 +243,7 @@ export interface RenewOptions extends CallOptions {
  * The door into consensus/ for the rest of the program. Only where the agent is put together does anybody use more of
  * it. A caller writes with `propose`, reads a view at a stated consistency with `read`, and learns of changes with
  * `watch`. It may ask any node: each has a copy of the state, answers stale reads and watches from it, and forwards
- * writes and the confirmation of reads to the leader. Another engine than our own Raft could stand behind this
- * interface.
+ * writes and the confirmation of reads to the leader. Our own Raft or etcd stands behind it.
  */
 export interface ConsensusClient {
   /**

@@ -38,6 +38,13 @@ export function noLeader(): ConsensusError {
   return new ConsensusError('CST_NO_LEADER', 'No cluster leader', { retryable: true })
 }
 
+/** The log has ended, because the cluster moves to another engine. Nothing was written. */
+export class LogSealed extends ConsensusError {
+  constructor() {
+    super('CST_NO_LEADER', 'No cluster leader', { retryable: true })
+  }
+}
+
 /** A proposal was sent and no result came back: it may or may not be in the log. */
 export function outcomeUnknown(cause?: unknown): ConsensusError {
   const why = isConsensusError(cause, 'CST_DISK_FULL') ? ` (${cause.message})` : ''

@@ -18,14 +18,14 @@ import type { LogStore } from './storage/log-store.ts'
 import { answerRpc, type RpcRequest, type RpcResponses } from './transport/rpc.ts'
 import type { Transport } from './transport/transport.ts'
 
-interface ConsensusNodeOptions extends ReplicaOptions {
+export interface ConsensusNodeOptions extends ReplicaOptions {
   /** Number of nodes that form the first cluster together: 1 = this node alone, 0 = never, it only joins. */
   readonly bootstrapExpect: number
   /** Limits for feeding clients, where they differ from the defaults. */
   readonly feed?: Partial<FeedOptions>
 }
 
-interface ConsensusNodeCollaborators {
+export interface ConsensusNodeCollaborators {
   readonly store: LogStore
   readonly transport: Transport
   readonly directory: PeerDirectory
@@ -71,6 +71,7 @@ export class ConsensusNode {
     this.#copy = new LocalCopy({ tickMs }, { ...collaborators, replica: this.#replica, feed: this.#feed })
     this.#raftClient = new RaftClient({
       replica: this.#copy,
+      group: this.#replica,
       transport,
       clock,
       log,
@@ -89,6 +90,14 @@ export class ConsensusNode {
         (request) => this.#handle(from, request),
       ),
     )
+  }
+
+  get state(): Replica['state'] {
+    return this.#copy.state
+  }
+
+  get identity(): Replica['identity'] {
+    return this.#replica.identity
   }
 
   /** Opens the store and locks it, so that a second process on the same data fails here. @throws ConsensusError */
@@ -164,11 +173,7 @@ export class ConsensusNode {
           index: await this.#afterCommitNews(from, this.#replica.confirmRead(request.mayUseLease === true)),
         }
       case 'renew':
-        if (request.unconfirmed === true && this.#raftClient.prolongHere(request.session)) return null
-        return {
-          session: await this.#raftClient.renewHere(request.session),
-          index: this.#replica.state.appliedIndex,
-        }
+        return this.#raftClient.answerRenewal(request)
       case 'report':
         return { report: await this.#raftClient.reportHere() }
       case 'transfer':

@@ -3,6 +3,7 @@ import { cell, paragraphs, renderTable } from './table.ts'
 
 type Fields = Readonly<Record<string, unknown>>
 
+const ON_ETCD = 'etcd decides; the leader only keeps time, and any one voter can take its place'
 const HEADERS = ['PEER', 'ROLE', 'ANSWERS', 'MATCH', 'LAG', 'STATE', 'HEARD', 'NOTES', 'ID']
 
 /** The answer of `/api/v1/raft` as lines. On other nodes, "-" stands for values that only the leader knows. */
@@ -22,6 +23,7 @@ export function raftStatusText(status: Fields): readonly string[] {
     ['snapshot index', cell(status.snapshotIndex)],
     ['log', `${cell(status.logEntries)} entries, ${cell(status.logBytes)} bytes`],
     ['cluster', cell(status.clusterId)],
+    ...(status.engine === 'etcd' ? [['engine', ON_ETCD] as const] : []),
     ...feedFields(status),
     ...(joint === null ? [] : [['change', jointText(joint)] as const]),
     ...(typeof status.problem === 'string' ? [['problem', status.problem] as const] : []),

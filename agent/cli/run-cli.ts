@@ -16,6 +16,7 @@ import { dnsCommand } from './commands/dns.ts'
 import { dockerCommand } from './commands/docker.ts'
 import { doctorCommand } from './commands/doctor.ts'
 import { drainCommand } from './commands/drain.ts'
+import { engineCommand } from './commands/engine.ts'
 import { eventCommand } from './commands/event.ts'
 import { eventsCommand } from './commands/events.ts'
 import { initCommand } from './commands/init.ts'
@@ -114,6 +115,7 @@ function buildProgram(io: CliIo): Command {
     .addCommand(dockerCommand(io))
     .addCommand(leasesCommand(io))
     .addCommand(raftCommand(io))
+    .addCommand(engineCommand(io))
     .addCommand(snapshotCommand(io))
     .addCommand(traefikCommand(io))
     .addCommand(composeCommand(io))

@@ -6,6 +6,7 @@ import { clusterConfig } from './sections/cluster.ts'
 import { dataDirConfig, snapshotsConfig } from './sections/disk.ts'
 import { dnsConfig } from './sections/dns.ts'
 import { dockerConfig } from './sections/docker.ts'
+import { etcdConfig } from './sections/etcd.ts'
 import { factsConfig } from './sections/facts.ts'
 import { filesConfig } from './sections/files.ts'
 import { httpConfig } from './sections/http.ts'
@@ -40,6 +41,7 @@ export function assemble(given: Given): Config {
     tls: tlsConfig(given, cluster.keyFile !== null),
     ...requestConfig(given, dataDir),
     access: accessConfig(given),
+    etcd: etcdConfig(given, cluster),
     dns: dnsConfig(given),
     kv: kvConfig(given),
     sessions: sessionsConfig(given),

@@ -4,6 +4,7 @@ import { CLUSTER_SETTINGS } from './sections/cluster.ts'
 import { DATA_SETTINGS, SNAPSHOTS_SETTINGS } from './sections/disk.ts'
 import { DNS_SETTINGS } from './sections/dns.ts'
 import { DOCKER_SETTINGS } from './sections/docker.ts'
+import { ETCD_SETTINGS } from './sections/etcd.ts'
 import { FACT_SETTINGS, TUNNEL_SETTINGS } from './sections/facts.ts'
 import { FILES_SETTINGS } from './sections/files.ts'
 import { HTTP_SETTINGS } from './sections/http.ts'
@@ -30,6 +31,7 @@ const ALL = {
   ...REQUEST_SETTINGS,
   ...TLS_SETTINGS,
   ...ACCESS_SETTINGS,
+  ...ETCD_SETTINGS,
   ...DNS_SETTINGS,
   ...KV_SETTINGS,
   ...SESSIONS_SETTINGS,

@@ -1,3 +1,4 @@
+import type { EngineName, EtcdSettings } from '../../consensus/client.ts'
 import type { DeletionLimits } from '../../providers/dns/keeper/brakes.ts'
 import type { ReconcilerOptions } from '../../providers/dns/keeper/reconciler.ts'
 import type { ZonePolicy } from '../../providers/dns/plan/desired.ts'
@@ -126,6 +127,7 @@ export interface Config {
     readonly join: readonly HostPort[]
     /** How many nodes found the cluster together. Default 1 without `join`, 0 (never) with it. */
     readonly bootstrapExpect: number
+    readonly engine: EngineName
     /** How many nodes vote, if the cluster has that many. Default 5. */
     readonly voters: 3 | 5
     readonly leaseReads: boolean
@@ -196,6 +198,7 @@ export interface Config {
   }
   /** `required`: this node denies by default, whatever the cluster says. */
   readonly access: { readonly required: boolean }
+  readonly etcd: EtcdSettings
   /** Checks of this node and its services. */
   readonly checks: {
     /** Whether services registered over HTTP may have checks that run programs, as scripts or in containers. Default off. */

@@ -1,5 +1,6 @@
 import { ACCESS_CODES } from './codes/access.ts'
 import { CLUSTER_CODES } from './codes/cluster.ts'
+import { ENGINE_CODES } from './codes/engine.ts'
 import { HOST_CODES } from './codes/host.ts'
 import { MESSAGE_CODES } from './codes/messages.ts'
 import { NETWORK_CODES } from './codes/network.ts'
@@ -21,6 +22,7 @@ export const CHECKS = [
   'clock',
   'mesh',
   'members',
+  'etcd',
   'leader',
   'ready',
   'settings',
@@ -41,6 +43,7 @@ const CODES = {
   ...ACCESS_CODES,
   ...NETWORK_CODES,
   ...CLUSTER_CODES,
+  ...ENGINE_CODES,
   ...SETTINGS_CODES,
   ...SERVICE_CODES,
   ...MESSAGE_CODES,

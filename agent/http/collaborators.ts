@@ -1,7 +1,13 @@
 import type { FastifyInstance } from 'fastify'
 import type { Logger } from 'pino'
 import type { Registry } from 'prom-client'
-import type { CallOptions, ConsensusClient, LeaseInfo, LeaseTenure } from '../../consensus/client.ts'
+import type {
+  CallOptions,
+  ConsensusClient,
+  EngineName,
+  LeaseInfo,
+  LeaseTenure,
+} from '../../consensus/client.ts'
 import type { DigestedCatalog } from '../../discovery/catalog/digest.ts'
 import type { Catalog, LocalCatalog } from '../../discovery/catalog/types.ts'
 import type { UserEvents } from '../../discovery/events/types.ts'
@@ -87,6 +93,15 @@ interface Operations {
   join(address: string): Promise<void>
 }
 
+/** What became of the order to move to another engine. */
+export interface Migrated {
+  readonly outcome: 'moved' | 'possible' | 'already'
+  /** How long this node could not decide anything; 0 without a move. */
+  readonly pauseMs: number
+  /** Names of the nodes that were not asked because they are down. */
+  readonly absent: readonly string[]
+}
+
 /** Everything the HTTP interface needs from the rest of the agent. */
 export interface HttpCollaborators {
   readonly consensus: ConsensusClient
@@ -118,6 +133,8 @@ export interface HttpCollaborators {
   readonly turns: Pick<RebootTurns, 'state' | 'order'>
   readonly notifier: Pick<Notifier, 'queue' | 'test' | 'retry'>
   readonly revocations: Pick<Revocations, 'list' | 'revoke'>
+  /** Moves the cluster to an engine; with `isDryRun` it only checks that it could. @throws ConsensusError */
+  readonly migration: { run(to: EngineName, isDryRun: boolean): Promise<Migrated> }
   readonly leaseMoves: {
     /** Passes a lease to the node of this name, or with null to any other. @throws ConsensusError */
     move(name: string, to: string | null, options: CallOptions): Promise<LeaseInfo>

@@ -125,7 +125,7 @@ export function buildHttpServer(options: HttpOptions, collaborators: HttpCollabo
   recordRequests(app, collaborators.record)
   keepOutWebPages(app, collaborators.hosts, collaborators.log)
   const open = limitConnections(app, limits, collaborators)
-  keepWritesInOrder(app)
+  keepWritesInOrder(app, () => context.consensus.status().etcd !== undefined)
   limitRequests(app, collaborators.requestLimits)
   limitTransfers(app, limits, collaborators)
   installClosing(app, parking)

@@ -82,6 +82,8 @@ export interface Application {
 
 /** What a member answers to a newcomer whose invitation and name are good. */
 export interface Reply {
+  /** The cluster decides in etcd, for which the host needs settings of its own. */
+  readonly isOnEtcd?: boolean
   /** Name of the member. */
   readonly member: string
   /** The name of the newcomer, which the invitation may have set. */

@@ -33,7 +33,10 @@ export class TurnConditions {
    */
   async toLeave(absent: readonly string[], ignored: readonly string[]): Promise<readonly string[]> {
     const { client, membership, peerNames, catalog, readiness } = this.#with
-    const { servers } = await client.report()
+    const report = await client.report()
+    const { draining, etcd } = client.status()
+    // On etcd no majority of the agents is needed.
+    const servers = report.servers.map((server) => ({ ...server, voter: server.voter && etcd === undefined }))
     const self = membership.local()
     const members = membership.members()
     const forgotten = servers
@@ -42,7 +45,6 @@ export class TurnConditions {
     const others = [...members, ...forgotten].filter(
       ({ id, name }) => id !== self.id && !ignored.includes(name),
     )
-    const { draining } = client.status()
     return [...readiness.reasons(), ...obstacles({ self, others, servers, absent, draining, catalog })]
   }
 
@@ -60,7 +62,8 @@ export class TurnConditions {
 
   /** Whether other nodes can write nothing while this one is down. */
   isNeededForWrites(): boolean {
-    const { id, peers } = this.#with.client.status()
+    const { id, peers, etcd } = this.#with.client.status()
+    if (etcd !== undefined) return false
     const voters = peers.filter(({ voter }) => voter)
     return peers.length > 1 && voters.length < VOTERS_MIN && voters.some((voter) => voter.id === id)
   }

@@ -2,9 +2,9 @@ import { join } from 'node:path'
 import type { Logger } from 'pino'
 import type { Registry } from 'prom-client'
 import { systemClock } from '../../consensus/clock.ts'
+import { EngineHost } from '../../consensus/engines/engine-host.ts'
 import { FeedMetrics } from '../../consensus/metrics/feed-metrics.ts'
 import { ReplicaMetrics } from '../../consensus/metrics/metrics.ts'
-import { ConsensusNode } from '../../consensus/node.ts'
 import { LevelStore } from '../../consensus/storage/level-store.ts'
 import type { Config } from '../config/types.ts'
 import type { NodeSettings } from '../settings/node-settings.ts'
@@ -12,19 +12,21 @@ import { meshTransport } from './consensus-transport.ts'
 import type { Facts } from './facts.ts'
 import { type ClusterLeases, composeLeases } from './leases.ts'
 import { LoadBalancer } from './load-balancer.ts'
-import { peerDirectory } from './peer-directory.ts'
+import { Migration } from './migration.ts'
+import { eraOf, peerDirectory } from './peer-directory.ts'
 
 /** The parts that agree with the other nodes on decisions. None is started. */
 export interface Decisions extends ClusterLeases {
-  readonly consensus: ConsensusNode
   readonly replicaMetrics: ReplicaMetrics
+  readonly consensus: EngineHost
+  readonly migration: Migration
   readonly loadBalancer: LoadBalancer
 }
 
 /** Builds these parts, and reports peers lost by the mesh and the membership to consensus. */
 export function composeDecisions(
   config: Config,
-  { mesh, membership, catalog, self }: Facts,
+  { mesh, membership, catalog, self, reports }: Facts,
   collaborators: {
     readonly logger: (part: string) => Logger
     readonly metrics: Registry
@@ -36,10 +38,12 @@ export function composeDecisions(
   const { cluster } = config
   const { logger, metrics, onFatal, settings } = collaborators
   const replicaMetrics = new ReplicaMetrics(metrics)
-  const consensus = new ConsensusNode(
+  const consensus = new EngineHost(
     {
       nodeId: mesh.id,
       bootstrapExpect: cluster.bootstrapExpect,
+      engine: cluster.engine,
+      etcd: config.etcd,
       leaseReads: cluster.leaseReads,
       limitsIn(state) {
         const { voters, learners, deadVoterGraceMs, deadLearnerGraceMs } = settings.votingIn(state)
@@ -47,7 +51,7 @@ export function composeDecisions(
       },
     },
     {
-      store: new LevelStore(join(config.dataDir, 'raft')),
+      newStore: () => new LevelStore(join(config.dataDir, 'raft')),
       transport: meshTransport(mesh),
       directory: peerDirectory(membership),
       log: logger('consensus'),
@@ -65,8 +69,17 @@ export function composeDecisions(
   })
   membership.onChange((member) => {
     if (member.status === 'failed' || member.status === 'left') consensus.peerLost(member.id)
+    if (member.meta.cluster && (eraOf(member) ?? 0) !== consensus.era) consensus.look()
   })
   const { leases, moveLease } = composeLeases(config, { membership, client, settings, log: logger('leases') })
   const entrance = { membership, catalog, self, client, leases, log: logger('lb'), metrics }
-  return { consensus, replicaMetrics, leases, moveLease, loadBalancer: new LoadBalancer(config, entrance) }
+  const migration = new Migration({ consensus, membership, reports, settings })
+  return {
+    consensus,
+    replicaMetrics,
+    migration,
+    leases,
+    moveLease,
+    loadBalancer: new LoadBalancer(config, entrance),
+  }
 }

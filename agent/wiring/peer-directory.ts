@@ -1,12 +1,18 @@
 import type { PeerDirectory, PeerInfo } from '../../consensus/members/formation.ts'
 import type { Member, Membership } from '../../discovery/membership/types.ts'
 
+/** The era that a member tells; null for a release that knows only Raft. */
+export function eraOf({ meta }: Member): number | null {
+  return /^\d{1,4}$/.test(meta.era ?? '') ? Number(meta.era) : null
+}
+
 function peerInfo(member: Member): PeerInfo {
   const expect = Number(member.meta.expect ?? '0')
   return {
     id: member.id,
     alive: member.status === 'alive' || member.status === 'suspect',
     clusterId: member.meta.cluster || null,
+    era: eraOf(member) ?? 0,
     bootstrapExpect: Number.isInteger(expect) && expect > 0 ? expect : 0,
   }
 }

@@ -190,7 +190,7 @@ function composeTraefik(
 function composeHttp(
   config: Config,
   { mesh, membership, catalog, health, events, reports }: Facts,
-  { consensus, leases, moveLease, loadBalancer }: Decisions,
+  { consensus, leases, moveLease, loadBalancer, migration }: Decisions,
   surface: Omit<Surface, 'http'>,
   { logger, metrics, descriptors, logFeed, traceRequests, files, onLeave, onReload }: SurfaceCollaborators,
 ): Entrances {
@@ -223,6 +223,7 @@ function composeHttp(
       turns: surface.turns,
       notifier: surface.notifier,
       revocations: surface.revocations,
+      migration,
       reports,
       publicDns: surface.publicDns.orders,
       files,

@@ -1,4 +1,4 @@
-import { isConsensusError, noLeader } from '../errors.ts'
+import { isConsensusError, LogSealed, noLeader } from '../errors.ts'
 import type { Command, Session } from '../state/types.ts'
 import type { Expiry, ExpiryCollaborators } from './expiry.ts'
 import { SessionTimers } from './session-timers.ts'
@@ -46,6 +46,8 @@ export class SessionExpiry implements Expiry {
    *   still counts.
    */
   renew(id: string): Session | null {
+    // The leader of the next log may be counting already.
+    if (this.#with.state().seal !== null) throw new LogSealed()
     const session = this.#with.state().session(id)
     if (session === undefined) return null
     if (this.#timers.isEnding(id)) throw noLeader()

@@ -1,7 +1,7 @@
 import type { CallOptions } from '../client.ts'
 import type { Clock } from '../clock.ts'
 
-const DEFAULT_TIMEOUT_MS = 2500
+export const DEFAULT_TIMEOUT_MS = 2500
 /** Most waits are over long before this. */
 const GRACE_MS = 20
 

@@ -5,7 +5,6 @@ import type { Feed } from '../feed/feed.ts'
 import { FeedFollower } from '../feed/feed-follower.ts'
 import type { FeedMembers } from '../feed/feed-messages.ts'
 import { cordonedNodes, drainingNodes } from '../members/cordon.ts'
-import type { MemberOrders } from '../members/member-orders.ts'
 import type { FeedMetrics } from '../metrics/feed-metrics.ts'
 import type { ReplicaMetrics } from '../metrics/metrics.ts'
 import type { Replica } from '../replica/replica.ts'
@@ -30,8 +29,6 @@ export type LocalReplica = Pick<
   | 'proposeLocal'
   | 'confirmRead'
   | 'renew'
-  | 'orders'
-  | 'members'
 >
 
 interface LocalCopyCollaborators {
@@ -267,12 +264,4 @@ export class LocalCopy implements LocalReplica {
   confirmRead: Replica['confirmRead'] = (mayUseLease) => this.#replica.confirmRead(mayUseLease)
 
   renew: Replica['renew'] = (id) => this.#replica.renew(id)
-
-  get orders(): MemberOrders {
-    return this.#replica.orders
-  }
-
-  get members(): Replica['members'] {
-    return this.#replica.members
-  }
 }

@@ -14,7 +14,7 @@ import type {
   WatchSelector,
 } from '../client.ts'
 import type { Clock } from '../clock.ts'
-import { ConsensusError, isConsensusError, noLeader, outcomeUnknown } from '../errors.ts'
+import { ConsensusError, isConsensusError, LogSealed, noLeader, outcomeUnknown } from '../errors.ts'
 import {
   type AutopilotConfig,
   type AutopilotEntry,
@@ -23,7 +23,8 @@ import {
 } from '../members/autopilot.ts'
 import { cordonCommand, uncordonCommand } from '../members/cordon.ts'
 import type { LogRecord } from '../state/codec.ts'
-import { mayHaveHappened } from '../transport/rpc.ts'
+import { SEALED } from '../state/types.ts'
+import { mayHaveHappened, type RpcRequest, type RpcResponses } from '../transport/rpc.ts'
 import type { Transport } from '../transport/transport.ts'
 import { type Deadline, Deadlines } from './deadline.ts'
 import { ForwardedWrites } from './forwarded-writes.ts'
@@ -33,7 +34,12 @@ import { SharedRounds } from './shared-rounds.ts'
 
 const OUTSTANDING_MAX = 10_000
 
-interface RaftClientCollaborators {
+export interface RaftClientCollaborators {
+  /** What this node does about the members while it leads. */
+  readonly group: {
+    readonly orders: { transfer(to?: string): string | Promise<string>; remove(id: string): Promise<void> }
+    readonly members: { report(): LeaderReport }
+  }
   readonly replica: LocalReplica
   readonly transport: Transport
   readonly clock: Clock
@@ -52,6 +58,7 @@ export class RaftClient implements ConsensusClient {
   readonly #forwarded: ForwardedWrites
   readonly #leader: LeaderCalls
   readonly #addVoter: RaftClientCollaborators['addVoter']
+  readonly #group: RaftClientCollaborators['group']
   readonly #origin: string
   #sequence = 0
   /** Sequences without a result yet. None is below `#oldest`. */
@@ -65,6 +72,7 @@ export class RaftClient implements ConsensusClient {
     this.#deadlines = new Deadlines(collaborators.clock)
     this.#leader = new LeaderCalls(collaborators)
     this.#forwarded = new ForwardedWrites(this.#leader, this.#deadlines)
+    this.#group = collaborators.group
     this.#addVoter = collaborators.addVoter
     this.#origin = `${this.#replica.id}/${randomUUID()}`
   }
@@ -98,9 +106,11 @@ export class RaftClient implements ConsensusClient {
         const record = { origin: this.#origin, sequence, acknowledged: this.#oldest, command }
         try {
           const result = await this.#proposeAt(leader, record, deadline)
+          if (result.error === SEALED) throw new LogSealed()
           options?.onApplied?.(command, result)
           return result
         } catch (error) {
+          if (error instanceof LogSealed) throw error
           if (isConsensusError(error, 'CST_DISK_FULL')) throw uncertain ? outcomeUnknown(error) : error
           if (isConsensusError(error, 'CST_PROPOSAL_DROPPED') && !uncertain) throw error
           uncertain ||= mayHaveHappened(error)
@@ -129,8 +139,10 @@ export class RaftClient implements ConsensusClient {
       try {
         const index = await deadline.race(this.#readIndex(mayUseLease), noLeader)
         if (this.#replica.state.appliedIndex < index) await this.#applied(index, deadline)
+        if (this.#replica.state.seal !== null) throw new LogSealed()
         return { view: this.#replica.state, knownLeader: true, lastContactMs: 0 }
       } catch (error) {
+        if (error instanceof LogSealed) throw error
         await this.#leader.pause(deadline, error)
       }
     }
@@ -164,8 +176,8 @@ export class RaftClient implements ConsensusClient {
       try {
         const known = this.#replica.state.session(id) ?? null
         const unconfirmed = options?.unconfirmed === true && known !== null
-        if (unconfirmed && this.prolongHere(id)) return known
-        if (leader === this.#replica.id) return await deadline.race(this.renewHere(id), noLeader)
+        if (unconfirmed && this.#prolongHere(id)) return known
+        if (leader === this.#replica.id) return await deadline.race(this.#renewHere(id), noLeader)
         const answer = await this.#leader.call(leader, { op: 'renew', session: id, unconfirmed }, deadline)
         if (answer === null) return known
         const { session, index } = answer
@@ -178,18 +190,27 @@ export class RaftClient implements ConsensusClient {
     }
   }
 
+  /** Answers another node that asks this one, the leader, for a renewal. @throws ConsensusError */
+  async answerRenewal({
+    session,
+    unconfirmed,
+  }: Extract<RpcRequest, { op: 'renew' }>): Promise<RpcResponses['renew']> {
+    if (unconfirmed === true && this.#prolongHere(session)) return null
+    return { session: await this.#renewHere(session), index: this.#replica.state.appliedIndex }
+  }
+
   /**
    * Renews a session on this node, the leader. A quorum must first confirm that it still leads, or the renewal would be
    * void.
    */
-  async renewHere(id: string): Promise<Session | null> {
+  async #renewHere(id: string): Promise<Session | null> {
     const index = await this.#replica.confirmRead(false)
     await this.#replica.waitApplied(index).promise
     return this.#replica.renew(id)
   }
 
   /** Renews a session without asking a quorum. False if this node does not lead or does not know it. @throws ConsensusError */
-  prolongHere(id: string): boolean {
+  #prolongHere(id: string): boolean {
     return this.#replica.isLeader && this.#replica.renew(id) !== null
   }
 
@@ -209,13 +230,13 @@ export class RaftClient implements ConsensusClient {
   /** The report of this node, the leader, after a quorum has confirmed that it still leads. */
   async reportHere(): Promise<LeaderReport> {
     await this.#replica.confirmRead(false)
-    return this.#replica.members.report()
+    return this.#group.members.report()
   }
 
   async transferLeadership(to?: string, options?: CallOptions): Promise<string> {
     const deadline = this.#deadlines.begin(options)
     const { to: heir } = await this.#leader.order({ op: 'transfer', to: to ?? null }, deadline, async () => ({
-      to: this.#replica.orders.transfer(to),
+      to: await this.#group.orders.transfer(to),
     }))
     await this.#leader.awaitLeadershipOf(heir, deadline)
     return heir
@@ -224,7 +245,7 @@ export class RaftClient implements ConsensusClient {
   async removePeer(id: string, options?: CallOptions): Promise<void> {
     const deadline = this.#deadlines.begin(options)
     await this.#leader.order({ op: 'remove', node: id }, deadline, async () => {
-      await this.#replica.orders.remove(id)
+      await this.#group.orders.remove(id)
       return {}
     })
   }

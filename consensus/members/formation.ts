@@ -15,6 +15,8 @@ export interface PeerInfo {
   readonly id: string
   readonly alive: boolean
   readonly clusterId: string | null
+  /** `EngineHost.provenEra`. Default 0. */
+  readonly era?: number
   /** Number of nodes with which it wants to form the first cluster; 0 = it only joins. */
   readonly bootstrapExpect: number
 }

@@ -1,3 +1,4 @@
+import { engineOf } from '../engines/era.ts'
 import { ConsensusError } from '../errors.ts'
 import { allNodes, changeConfiguration, decodeChange, initialConfiguration } from '../raft/configuration.ts'
 import type { Configuration, HardState, SnapshotMeta } from '../raft/types.ts'
@@ -80,6 +81,10 @@ async function examineAll(store: LogStore): Promise<Examined> {
   const stored = await store.open()
   const { identity, hardState, entries, logStart } = stored
   if (identity === null) throw refuse('this node belongs to no cluster, so there is nothing to recover')
+  if (engineOf(identity.era ?? 0) === 'etcd')
+    throw refuse(
+      'this cluster keeps its log in etcd and needs no majority of agents: start any of them, or recover etcd',
+    )
   const { state, configuration } = await replay(store, stored).catch((error: Error) => {
     if (error instanceof ConsensusError) throw error
     throw new ConsensusError('CST_LOG_DAMAGED', `what is stored cannot be used: ${error.message}`, {
@@ -140,6 +145,8 @@ export async function recover(store: LogStore, expected: Survivor, random: strin
   const identity: StoreIdentity = { nodeId, clusterId: recoveredClusterId(clusterId, random) }
   const term = Math.max(survivor.term, lastTerm) + 1
   const index = lastIndex + INDEX_GAP
+  // The nodes with which a move was agreed are gone.
+  state.seal = null
   state.skip(index)
   const meta: SnapshotMeta = { index, term, configuration: initialConfiguration([nodeId]) }
   const hardState: HardState = { term, vote: '', commit: index }

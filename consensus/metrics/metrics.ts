@@ -28,6 +28,7 @@ export class ReplicaMetrics {
   readonly #configurationChanges: Counter
   readonly #messages: Counter
   readonly #registry: Registry
+  #read: (() => ReplicaReading | null) | null = null
   #fed = { appliedIndex: 0, committedIndex: 0 }
   #leader: string | null = null
 
@@ -98,10 +99,13 @@ export class ReplicaMetrics {
     this.snapshots.setIndex(status.snapshotIndex)
   }
 
-  /** Registers the metrics that are read at each scrape; `read` answers their figures. Call once. */
+  /** Registers the metrics that are read at each scrape; `read` answers their figures. A later call replaces it. */
   observe(read: () => ReplicaReading | null): void {
+    const isRegistered = this.#read !== null
+    this.#read = read
+    if (isRegistered) return
     registerReplicaGauges(this.#registry, () => {
-      const reading = read()
+      const reading = this.#read?.() ?? null
       const { appliedIndex, committedIndex } = this.#fed
       return reading === null || reading.appliedIndex >= appliedIndex
         ? reading

@@ -20,13 +20,18 @@ interface BelongingCollaborators {
  */
 export class Belonging {
   readonly #nodeId: string
+  readonly #era: number
   readonly #with: BelongingCollaborators
   #identity: StoreIdentity | null = null
   #pledge: Pledge | null = null
   #initialising: Promise<void> | null = null
 
-  constructor(nodeId: string, collaborators: BelongingCollaborators) {
+  constructor(
+    { nodeId, era }: { readonly nodeId: string; readonly era: number },
+    collaborators: BelongingCollaborators,
+  ) {
     this.#nodeId = nodeId
+    this.#era = era
     this.#with = collaborators
   }
 
@@ -87,7 +92,11 @@ export class Belonging {
 
   async #initialise(clusterId: string, founders: readonly string[] | null): Promise<void> {
     const { store, participation, log, takePart } = this.#with
-    const identity: StoreIdentity = { nodeId: this.#nodeId, clusterId }
+    const identity: StoreIdentity = {
+      nodeId: this.#nodeId,
+      clusterId,
+      ...(this.#era === 0 ? {} : { era: this.#era }),
+    }
     const first = new StateMachine()
     if (founders !== null) first.skip(1)
     const meta: SnapshotMeta =

@@ -8,6 +8,8 @@ import type { Transport } from '../transport/transport.ts'
 
 export interface ReplicaOptions {
   readonly nodeId: string
+  /** The era that the node stores when it joins a cluster. Default 0. */
+  readonly era?: number
   /** Length of a tick. Election timeouts are 10 to 20 ticks, heartbeats two. Default 100. */
   readonly tickMs?: number
   /** A snapshot is taken after this many applied entries … Default 8,192. */
@@ -34,6 +36,7 @@ export interface ReplicaOptions {
 
 /** Defaults of everything but the identity. */
 export const REPLICA_DEFAULTS = {
+  era: 0,
   tickMs: 100,
   snapshotEntries: 8192,
   snapshotBytes: 32 << 20,

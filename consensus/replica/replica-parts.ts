@@ -77,7 +77,7 @@ export function composeReplica(
   const proposals = new Proposals()
   const fullDisk = yieldToFullDisk({ raft, proposals, noticeStatus, metrics, log })
   const store = new PatientStore({ retryMs: diskRetryMs }, collaborators.store, fullDisk)
-  const belonging = new Belonging(nodeId, { store, participation, log, takePart: hooks.takePart })
+  const belonging = new Belonging(options, { store, participation, log, takePart: hooks.takePart })
   const retryMs = SNAPSHOT_RETRY_TICKS * tickMs
   const snapshots = new Snapshots({ ...options, retryMs }, { ...collaborators, store })
   const writer = new LogWriter({ ...collaborators, store, snapshotSaved: () => snapshots.saved() })

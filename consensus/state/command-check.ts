@@ -82,6 +82,7 @@ const COMMANDS: ReadonlyMap<string, Readonly<Record<string, Check>>> = new Map(
     'restore.begin': { id: isText },
     'restore.part': { id: isText, part: isCount, records: isKeyRecords },
     'restore.commit': { id: isText, parts: isCount, crc: isCount },
+    'log.seal': { members: isTextList, term: isCount },
   } satisfies Record<Command['type'], Readonly<Record<string, Check>>>),
 )
 

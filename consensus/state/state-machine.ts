@@ -15,11 +15,13 @@ import type {
   KeyRecord,
   KvEntry,
   KvOperation,
+  Seal,
   Session,
   StateView,
   StoreSize,
   TransactionOutcome,
 } from './types.ts'
+import { SEALED } from './types.ts'
 
 /** What one entry has changed, for watchers. */
 export interface Changes {
@@ -40,6 +42,7 @@ type SnapshotRecord =
       readonly appliedIndex: number
       readonly lastAt: number
       readonly sessionsIndex: number
+      readonly seal?: Seal
     }
   | { readonly kind: 'kv'; readonly entry: KvEntry }
   | { readonly kind: 'tombstones'; readonly tombstones: readonly Tombstone[] }
@@ -59,6 +62,7 @@ type SnapshotRecord =
 export class StateMachine implements StateView {
   appliedIndex = 0
   sessionsIndex = 1
+  seal: Seal | null = null
   #kv = new KeyValueTable()
   readonly #sessions = new Map<string, Session>()
   #sessionBytes = 0
@@ -154,6 +158,7 @@ export class StateMachine implements StateView {
     if (this.#deduplication.isSettled(origin, sequence)) {
       return { result: { index, ok: false, error: 'repeated proposal' }, changes: this.#changes() }
     }
+    if (this.seal !== null) return { result: { index, ok: false, error: SEALED }, changes: this.#changes() }
     // The stamp of a new leader may be behind, but log time never goes back.
     this.#lastAt = Math.max(this.#lastAt, record.at)
     this.#staging.expire(this.#lastAt)
@@ -202,6 +207,11 @@ export class StateMachine implements StateView {
         return this.#createSession(index, { ...command.session, createIndex: index, modifyIndex: index })
       case 'session.destroy':
         this.#destroySession(index, command.id)
+        return true
+      case 'log.seal':
+        this.seal = { index, members: command.members, term: command.term }
+        // No session can be renewed in this log any more.
+        this.#changedSessions = true
         return true
       case 'restore.begin':
         return this.#staging.begin(command.id, this.#lastAt)
@@ -335,11 +345,11 @@ export class StateMachine implements StateView {
     const sessions = [...this.#sessions.values()]
     const lockDelays = [...this.#lockDelays]
     const origins = this.#deduplication.records()
-    const { appliedIndex, sessionsIndex } = this
+    const { appliedIndex, sessionsIndex, seal } = this
     const lastAt = this.#lastAt
     const staging = this.#staging.freeze()
     function* records(): Generator<SnapshotRecord> {
-      yield { kind: 'head', appliedIndex, lastAt, sessionsIndex }
+      yield { kind: 'head', appliedIndex, lastAt, sessionsIndex, ...(seal === null ? {} : { seal }) }
       for (const session of sessions) yield { kind: 'session', session }
       for (const entry of kv.records()) yield { kind: 'kv', entry }
       for (const tombstones of kv.tombstones()) yield { kind: 'tombstones', tombstones }
@@ -389,6 +399,7 @@ export class StateMachine implements StateView {
         this.appliedIndex = record.appliedIndex
         this.sessionsIndex = record.sessionsIndex
         this.#lastAt = record.lastAt
+        this.seal = record.seal ?? null
         break
       case 'session':
         this.#sessionBytes += sessionBytes(record.session)

@@ -118,6 +118,18 @@ export type Command =
     }
   /** `crc`: `restoreCrc` over all parts. */
   | { readonly type: 'restore.commit'; readonly id: string; readonly parts: number; readonly crc: number }
+  /** Ends this log, because the cluster moves to another engine. Older releases do not know this command. */
+  | ({ readonly type: 'log.seal' } & Omit<Seal, 'index'>)
+
+/** The end of a log: no command after `index` has an effect. `members` begin the next log, in a term after `term`. */
+export interface Seal {
+  readonly index: number
+  readonly members: readonly string[]
+  readonly term: number
+}
+
+/** The error in the result of a command that came after the seal. */
+export const SEALED = 'the log is sealed'
 
 /**
  * One operation of a transaction, with the verbs of Consul's transaction API. For `get-tree` and `delete-tree`, `key`

@@ -1,9 +1,11 @@
 import type { Entry, HardState, SnapshotMeta } from '../raft/types.ts'
 
-/** The cluster and the node to which a store belongs. Written once, when the node becomes part of a cluster. */
+/** The cluster and the node to which a store belongs. Written when the node joins, and when its cluster moves. */
 export interface StoreIdentity {
   readonly nodeId: string
   readonly clusterId: string
+  /** Which log of the cluster this is (`engines/era.ts`). Default 0. */
+  readonly era?: number
 }
 
 /** A promise to take part in one attempt to found a cluster, and in no other until the proposer gives it up. */

@@ -35,6 +35,10 @@ export type RpcRequest =
   /** `empty`: the node has no log; true unless it restarted as a member or a client. */
   | { readonly op: 'join'; readonly empty: boolean }
   | FollowRequest
+  /** On etcd: a member tells the leader how far it has applied the log. */
+  | { readonly op: 'attend'; readonly index: number }
+  /** On etcd: the leader of `term` asks the receiver to take the next one. */
+  | { readonly op: 'succeed'; readonly term: number }
   | { readonly op: 'pledge'; readonly pledge: Pledge }
   | { readonly op: 'release'; readonly attempt: string }
   | { readonly op: 'attempt'; readonly attempt: string }
@@ -88,6 +92,8 @@ export interface RpcResponses {
   follow: FollowAnswer
   add: { readonly role: 'voter' | 'learner' }
   ping: Record<string, never>
+  attend: Record<string, never>
+  succeed: Record<string, never>
   superseded: Record<string, never>
   pledge: { readonly accepted: boolean; readonly clusterId: string | null }
   release: Record<string, never>

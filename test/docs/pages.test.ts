@@ -94,7 +94,9 @@ t.test('commands and their flags exist', async (t) => {
     const [command = '', next = ''] = words
     const optional = ['services', 'maint'].includes(command) && /^[a-z]/.test(next)
     const path =
-      optional || ['kv', 'raft', 'snapshot', 'access'].includes(command) ? [command, next] : [command]
+      optional || ['kv', 'raft', 'snapshot', 'access', 'engine'].includes(command)
+        ? [command, next]
+        : [command]
     if (command === 'access' && ['token', 'policy', 'role'].includes(next)) path.push(words[2] ?? '')
     const { code, out } = await inProcess(...path, '--help')
     t.equal(code, 0, line)

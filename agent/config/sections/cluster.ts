@@ -5,7 +5,7 @@ import { uniqueAddresses } from '../host-port.ts'
 import { checkKeyFile } from '../key-file.ts'
 import type { Section } from '../setting.ts'
 import type { Config } from '../types.ts'
-import { dialAddress, duration, flag, integer, list, name, oneOfNumbers, path } from '../values.ts'
+import { dialAddress, duration, flag, integer, list, name, oneOf, oneOfNumbers, path } from '../values.ts'
 
 const KEY_FILE_ALLOWED = 'a file made with `constellation keygen` that only this user or group can read'
 
@@ -38,6 +38,13 @@ export const CLUSTER_SETTINGS = {
     doc: 'How many nodes found the cluster together; 0 = this node waits for an existing cluster.',
     class: 'founding',
     read: (config) => config.cluster.bootstrapExpect,
+  },
+  'cluster.engine': {
+    kind: oneOf(['raft', 'etcd']),
+    default: 'raft',
+    doc: 'Where a new cluster makes its decisions. An existing one changes only with `constellation engine migrate`.',
+    class: 'founding',
+    read: (config) => config.cluster.engine,
   },
   'cluster.voters': {
     kind: oneOfNumbers([3, 5]),
@@ -106,6 +113,7 @@ export function clusterConfig(given: Given): Config['cluster'] {
     keyFile: key,
     join: joinList,
     bootstrapExpect: expect,
+    engine: get('cluster.engine') ?? 'raft',
     voters: get('cluster.voters') ?? 5,
     leaseReads: get('cluster.lease_reads') ?? false,
     learners: get('cluster.learners') ?? 16,

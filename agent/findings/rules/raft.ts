@@ -21,6 +21,8 @@ export function raftFindings(
 ): readonly Finding[] {
   const { id, leader, role } = status
   if (status.failure !== null || status.supersededBy !== null || status.clusterId === null) return []
+  // There no majority of the agents is needed.
+  if (status.etcd !== undefined || status.moving !== undefined) return []
   const silent = [...new Set(votersOf(status).flat())].filter((voter) => !answers(voter)).map(nameOf)
   const lacking = lackingMajorities(status, nameOf, answers)
   // A leader notices only after a while that it is alone. Another one that answers may reach voters that this node does not.
@@ -57,6 +59,10 @@ export function raftProblem(
   if (status.supersededBy !== null) {
     return `this node's cluster was recovered without it as ${status.supersededBy}: stop it, move its data directory away and start it as a new node`
   }
+  if (status.moving !== undefined) return status.moving
+  if (status.etcd?.problem) return `etcd cannot be used: ${status.etcd.problem}`
+  if (status.etcd !== undefined)
+    return status.diskFull ?? (status.leader === null ? 'no leader answers this node' : null)
   if (status.clusterId === null) return 'this node belongs to no cluster yet'
   if (status.leader === null) return noLeader(status, nameOf, answers)
   if (status.role === 'none')

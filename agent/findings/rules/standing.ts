@@ -4,7 +4,10 @@ import { type Finding, finding } from '../finding.ts'
 
 /** How a node stands in its cluster. */
 export interface Standing {
-  readonly status: Pick<ConsensusStatus, 'failure' | 'diskFull' | 'supersededBy' | 'clusterId' | 'leader'>
+  readonly status: Pick<
+    ConsensusStatus,
+    'failure' | 'diskFull' | 'supersededBy' | 'clusterId' | 'leader' | 'etcd' | 'moving'
+  >
   readonly isStopping: boolean
   readonly hasCaughtUp: boolean
   readonly hasCatalogue: boolean
@@ -22,7 +25,11 @@ export function obstacles(standing: Standing): ReadonlyMap<Code, string> {
   if (standing.isStopping) reasons.set('stopping', 'the agent is stopping')
   if (status.failure !== null)
     reasons.set('storage-failed', `consensus has stopped on this node: ${status.failure}`)
-  if (status.diskFull !== null) reasons.set('disk-full', `no writes are taken here: ${status.diskFull}`)
+  if (status.diskFull !== null)
+    reasons.set(
+      status.etcd === undefined ? 'disk-full' : 'etcd-full',
+      `no writes are taken here: ${status.diskFull}`,
+    )
   if (elsewhere !== null)
     reasons.set(
       'cloned-disk',
@@ -30,10 +37,14 @@ export function obstacles(standing: Standing): ReadonlyMap<Code, string> {
     )
   if (status.supersededBy !== null)
     reasons.set('superseded', `the cluster of this node was recovered without it as ${status.supersededBy}`)
+  else if (status.moving !== undefined) reasons.set('engine-moving', status.moving)
+  else if (status.etcd?.problem) reasons.set('etcd-unusable', `etcd cannot be used: ${status.etcd.problem}`)
   else if (status.clusterId === null) {
     reasons.set('no-cluster', 'this node is not part of a cluster yet')
     if (refusal !== null) reasons.set('name-taken', refusal)
-  } else if (status.leader === null)
+  } else if (status.leader === null && status.etcd !== undefined)
+    reasons.set('no-leader', 'no leader is known: the agent that keeps time cannot be reached')
+  else if (status.leader === null)
     reasons.set('no-leader', 'no leader is known: a majority of the voters cannot be reached')
   else if (!standing.hasCaughtUp)
     reasons.set('catching-up', 'this node has not caught up with the leader yet')

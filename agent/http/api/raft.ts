@@ -26,6 +26,7 @@ export const RaftSchema = Type.Object({
   lastContactMs: nullable(Type.Number()),
   failure: nullable(Type.String()),
   diskFull: nullable(Type.String()),
+  engine: Type.Optional(Type.String({ description: 'etcd, if the log is kept there' })),
   feed: Type.Optional(FeedSchema),
   followers: Type.Optional(ClientsSchema),
   supersededBy: nullable(Type.String({ description: 'The recovered cluster that replaced this one' })),
@@ -56,10 +57,12 @@ export const RaftSchema = Type.Object({
 /** The Raft group as this node knows it, with names in place of ids. */
 export function raftJson(context: HttpContext) {
   const status = context.consensus.status()
-  const { leader, peers, lastContactMs, joint, cordoned, draining, feed, followers, ...rest } = status
+  const { leader, peers, lastContactMs, joint, cordoned, draining, feed, followers, etcd, moving, ...rest } =
+    status
   const nameOf = (id: string) => nodeName(context, id) ?? id
   return {
     ...rest,
+    ...(etcd === undefined ? {} : { engine: 'etcd' }),
     ...feedJson(context, { feed }),
     ...followersJson(context, { followers }),
     name: context.config.node.name,

@@ -12,6 +12,7 @@ import { addClusterEventRoutes } from './cluster-events.ts'
 import { addDebugRoutes } from './debug.ts'
 import { addDnsRoutes } from './dns.ts'
 import { addDockerRoutes } from './docker.ts'
+import { addEngineRoutes } from './engine.ts'
 import { FAILURES } from './failures.ts'
 import { addFindingRoutes } from './findings.ts'
 import { addKeyringRoutes } from './keyring.ts'
@@ -94,6 +95,7 @@ export function addApiRoutes(routes: RouteTable, context: HttpContext): void {
   addRemoteMaintenance(routes, context)
   addRebootRoutes(routes, context)
   addReloadRoute(routes, context)
+  addEngineRoutes(routes, context)
   addDebugRoutes(routes, context)
   addLeaseOperations(routes, context)
   addRaftOperations(routes, context)

@@ -83,12 +83,14 @@ export class Connections {
 
 /**
  * Gives each write that is sent behind another request a step of the event loop of its own. Otherwise a write without a body would
- * overtake the one before it, whose body has arrived but is not read yet.
+ * overtake the one before it, whose body has arrived but is not read yet. While `mayReorder` says that the engine does not keep
+ * the order of writes under way, each waits until the request before it is answered.
  */
-export function keepWritesInOrder(app: FastifyInstance): void {
+export function keepWritesInOrder(app: FastifyInstance, mayReorder: () => boolean): void {
   app.addHook('onRequest', ({ method }, { raw }, done) => {
-    if (raw.socket === null && method !== 'GET') setImmediate(done)
-    else done()
+    if (raw.socket !== null || method === 'GET') done()
+    else if (mayReorder()) raw.once('socket', () => setImmediate(done))
+    else setImmediate(done)
   })
 }
 

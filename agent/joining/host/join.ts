@@ -33,7 +33,7 @@ export async function joinCluster(token: Token, options: JoinOptions, setup: Set
   const data = await inspect(dataDir)
   if (data.cluster === token.cluster) return await stay(token, setup)
   checkDispensable(data, dataDir, options.discardOwn === true)
-  const hosts = await enter(token, { ...options, named }, setup)
+  const { hosts, isOnEtcd } = await enter(token, { ...options, named }, setup)
   const joined = installation.reread()
   if (unit === null) say(...startAdvice(joined))
   else {
@@ -42,7 +42,7 @@ export async function joinCluster(token: Token, options: JoinOptions, setup: Set
     await untilMember(joined)
     say(`${joined.config.node.name} has joined. The cluster has ${hosts} hosts.`)
   }
-  if (hosts === 2) say(TWO_HOSTS)
+  if (hosts === 2 && !isOnEtcd) say(TWO_HOSTS)
 }
 
 /** Sees that the agent of a host that belongs already runs. */
@@ -66,12 +66,16 @@ async function enter(
   token: Token,
   options: JoinOptions & { readonly named: MeshPlace | null },
   setup: Setup,
-): Promise<number> {
+): Promise<{ readonly hosts: number; readonly isOnEtcd: boolean }> {
   const { installation, say } = setup
   const { dataDir, node, mesh } = installation.config
   const identity = await identityFor(dataDir, token.cluster)
   const applicant = new Applicant(token, identity, { name: node.name, replace: options.replace === true })
-  const { name, clusterName, address } = await applicant.ask()
+  const { name, clusterName, address, isOnEtcd = false } = await applicant.ask()
+  if (isOnEtcd && installation.config.etcd.endpoints.length === 0)
+    throw refusal(
+      `this cluster decides in etcd: copy the section "etcd" of a member and its files to ${installation.file}, then repeat this`,
+    )
   if (options.node !== undefined && options.node !== name) {
     throw refusal(`invitation ${token.id} is for a host called ${name}: leave --node out`)
   }
@@ -106,7 +110,7 @@ async function enter(
   })
   if (aside !== null) say(`What this host had before is in ${aside}.`)
   say(`Wrote ${installation.file} and ${installation.keyFile}.`)
-  return welcome.hosts
+  return { hosts: welcome.hosts, isOnEtcd }
 }
 
 /** Stops the agent of this host, which holds the mesh port, and starts it again if the host is refused. */

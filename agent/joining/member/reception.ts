@@ -110,7 +110,14 @@ export class Reception {
     const name = invitation.name ?? field('the name', nodeName(), application.name)
     const newcomer = { peer, name, replace: application.replace === true }
     let replaced = claimName(newcomer, roster(this.#with), invitation.usedBy)
-    const reply = { member: this.#options.node, clusterName: this.#options.clusterName, name, seenAs: ip }
+    const isOnEtcd = this.#with.client.status().etcd !== undefined
+    const reply = {
+      member: this.#options.node,
+      clusterName: this.#options.clusterName,
+      name,
+      seenAs: ip,
+      ...(isOnEtcd ? { isOnEtcd } : {}),
+    }
     if (application.step === 'ask') return reply
     const address = textOf(application.address)
     const probeKey = bytesOf(application.probeKey)

@@ -7,6 +7,7 @@ import { ok, skipped } from '../../findings/finding.ts'
 import { readAddresses } from '../../findings/probes/addresses.ts'
 import { Dials } from '../../findings/probes/dials.ts'
 import { addressFindings } from '../../findings/rules/addresses.ts'
+import { etcdFindings, etcdSummaries } from '../../findings/rules/etcd.ts'
 import { clockFindings } from '../../findings/rules/host.ts'
 import { memberFindings } from '../../findings/rules/members.ts'
 import { answering, raftFindings } from '../../findings/rules/raft.ts'
@@ -45,8 +46,17 @@ export function clusterSources(
       onChange: (listener) => client.onStatus(listener),
     },
     {
+      find: () => etcdFindings(node, client.status().etcd),
+      summaries: () => etcdSummaries(client.status().etcd),
+    },
+    {
       isShared: true,
-      find: () => memberFindings(membership.members(), client.status().peers.length),
+      find: () => {
+        const { peers, etcd } = client.status()
+        return memberFindings(membership.members(), peers.length).filter(
+          ({ code }) => etcd === undefined || code !== 'two-hosts',
+        )
+      },
       summaries: () => [ok('members', `${livingOthers(membership).length + 1} alive`)],
       onChange: (listener) => membership.onChange(listener),
     },

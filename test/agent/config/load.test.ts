@@ -53,7 +53,7 @@ const CURLY = 'curly quotes (“ ”) are not quotes here; write "'
 const DIAL = 'HOST:PORT or [IPV6]:PORT, port 1-65535'
 const NAME = '1-63 of [A-Za-z0-9._-], starting with a letter or digit'
 const SECTIONS =
-  'node, cluster, data_dir, mesh, http, audit, limits, tls, access, dns, kv, sessions, checks, log, tracing, snapshots, lb, providers, public_dns, notify'
+  'node, cluster, data_dir, mesh, http, audit, limits, tls, access, etcd, dns, kv, sessions, checks, log, tracing, snapshots, lb, providers, public_dns, notify'
 const KEY_FILE = 'a file made with `constellation keygen` that only this user or group can read'
 const FACTS: Config['facts'] = {
   publicIpv4: 'auto',
@@ -345,6 +345,16 @@ const BAD: readonly (readonly [yaml: string, ...lines: string[]])[] = [
   ],
 ]
 
+const NO_ETCD = {
+  endpoints: [],
+  caFile: null,
+  certFile: null,
+  keyFile: null,
+  user: null,
+  passwordFile: null,
+  allowOldVersion: false,
+}
+
 const TRAEFIK = {
   version: '3.0',
   domain: null,
@@ -451,6 +461,7 @@ t.test('an empty configuration is one node on loopback', (t) => {
       keyFile: null,
       join: [],
       bootstrapExpect: 1,
+      engine: 'raft',
       voters: 5,
       leaseReads: false,
       learners: 16,
@@ -492,6 +503,7 @@ t.test('an empty configuration is one node on loopback', (t) => {
     snapshots: null,
     kv: { valueBytesMax: 524_288, keysMax: 2_000_000, storeBytesMax: 536_870_912 },
     access: { required: false },
+    etcd: { ...NO_ETCD, prefix: '/constellation/constellation/' },
     sessions: { ttlMinMs: 10_000, ttlFactor: 2 },
     checks: { scripts: 'off', dockerSocket: '/var/run/docker.sock', deregisterMinMs: 60_000 },
     providers: { docker: null, files: null, traefik: TRAEFIK },
@@ -581,6 +593,7 @@ providers: { docker: { socket: "tcp://127.0.0.1:2375", expose_by_default: true, 
         { host: 'fd00::1', port: 7946 },
       ],
       bootstrapExpect: 3,
+      engine: 'raft',
       voters: 3,
       leaseReads: true,
       learners: 0,
@@ -628,6 +641,7 @@ providers: { docker: { socket: "tcp://127.0.0.1:2375", expose_by_default: true, 
     snapshots: { everyMs: 5_400_000, keep: 7, directory: join(dir, 'backups') },
     kv: { valueBytesMax: 4_194_304, keysMax: 5000, storeBytesMax: 8_589_934_592 },
     access: { required: false },
+    etcd: { ...NO_ETCD, prefix: '/constellation/home/' },
     sessions: { ttlMinMs: 1_000, ttlFactor: 1 },
     checks: { scripts: 'on', dockerSocket: '/run/docker.sock', deregisterMinMs: 300_000 },
     providers: {

@@ -164,6 +164,7 @@ export function harness(
       leases: { list: () => [] },
       reports: new NodeReports({ mesh }),
       revocations: { list: () => [], revoke: async (id) => ({ id, name: id, unconfirmed: [] }) },
+      migration: { run: async () => ({ outcome: 'already', pauseMs: 0, absent: [] }) },
       turns: { state: async () => NO_TURN, order: async () => NO_TURN },
       notifier: {
         queue: async () => ({ sender: null, receivers: [], messages: [] }),

@@ -204,6 +204,8 @@ t.test('every route is described, with its permission', async (t) => {
     'PUT /api/v1/nodes/*/drain',
     'PUT /api/v1/nodes/*/uncordon',
     'PUT /api/v1/reload',
+    'GET /api/v1/engine',
+    'PUT /api/v1/engine',
     'GET /api/v1/nodes/*/debug/*',
     'GET /api/v1/reboot',
     'PUT /api/v1/reboot',

@@ -1,0 +1,77 @@
+import { type Static, Type } from 'typebox'
+import { badRequest } from '../base/errors.ts'
+import { firstParam } from '../base/query.ts'
+import { sendJson } from '../base/replies.ts'
+import { nullable, query } from '../base/schemas.ts'
+import type { HttpContext } from '../collaborators.ts'
+import type { RouteTable } from '../route-table.ts'
+import { FAILURES, Failure } from './failures.ts'
+
+const EngineSchema = Type.Object({
+  engine: Type.Enum(['raft', 'etcd']),
+  problem: nullable(Type.String({ description: 'Why this node cannot use etcd, or what a move waits for' })),
+  endpoints: Type.Array(
+    Type.Object({
+      url: Type.String(),
+      problem: nullable(Type.String()),
+      version: Type.String(),
+      isOld: Type.Boolean(),
+      bytes: Type.Integer(),
+      bytesMax: Type.Integer(),
+      isFull: Type.Boolean(),
+    }),
+  ),
+})
+
+/** The answer of GET /api/v1/engine. */
+export type EngineJson = Static<typeof EngineSchema>
+
+const MigratedSchema = Type.Object({
+  outcome: Type.Enum(['moved', 'possible', 'already']),
+  pauseMs: Type.Integer({ description: 'How long this node could not decide anything' }),
+  absent: Type.Array(Type.String(), { description: 'Nodes that are down, and follow when they return' }),
+})
+
+/** Where the cluster decides, and the move to the other engine. */
+export function addEngineRoutes(routes: RouteTable, context: HttpContext): void {
+  routes.add({
+    method: 'GET',
+    url: '/api/v1/engine',
+    permission: 'operator:read',
+    tag: 'api',
+    summary: 'Where the cluster makes its decisions, and how this node sees the endpoints of etcd.',
+    responses: { 200: { description: 'The engine', json: EngineSchema } },
+    handler: (request, reply) => {
+      const { etcd, moving } = context.consensus.status()
+      const problem = moving ?? etcd?.problem ?? null
+      return sendJson(request, reply, {
+        engine: etcd ? 'etcd' : 'raft',
+        problem,
+        endpoints: etcd?.endpoints ?? [],
+      })
+    },
+  })
+  routes.add({
+    method: 'PUT',
+    url: '/api/v1/engine',
+    permission: 'operator:write',
+    tag: 'api',
+    summary: 'Move the running cluster to an engine, with its keys, sessions and indexes.',
+    query: query({ to: 'raft or etcd', 'dry-run': 'Only check that every node could move' }),
+    responses: {
+      200: { description: 'What was done', json: MigratedSchema },
+      400: { description: 'No such engine', json: Failure },
+      409: { description: 'A node cannot move; nothing was changed', json: Failure },
+      ...FAILURES,
+    },
+    handler: async (request, reply) => {
+      const to = firstParam(request.query, 'to')
+      if (to !== 'raft' && to !== 'etcd') throw badRequest('to must be raft or etcd')
+      return sendJson(
+        request,
+        reply,
+        await context.migration.run(to, firstParam(request.query, 'dry-run') !== undefined),
+      )
+    },
+  })
+}
