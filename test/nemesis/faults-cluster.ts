@@ -61,7 +61,12 @@ export const CLUSTER_FAULTS: readonly Fault[] = [
   {
     name: 'disk-full',
     sentence: 'the disk of one node is full, and later has room again',
-    unavailable: ({ disk }) => (disk === null ? 'a small disk cannot be mounted here' : null),
+    unavailable: ({ disk, nodes }) =>
+      nodes.etcd !== null
+        ? 'the agents write no log'
+        : disk === null
+          ? 'a small disk cannot be mounted here'
+          : null,
     async run(context) {
       const { nodes, disk } = context
       const place = nodes.places.at(-1)

@@ -156,6 +156,8 @@ export const NETWORK_FAULTS: readonly Fault[] = [
       try {
         links.slow({ minMs: 2, maxMs: 40, loss: 0.02, stallMs: 250 })
         await Promise.all([delay(SLOW_MS), progress(context, 20)])
+        // On etcd few messages pass between the agents.
+        if (context.nodes.etcd !== null) await until(() => links.counts.delayedChunks - delayedChunks >= 100)
         const count = links.counts.delayedChunks - delayedChunks
         if (count < 100) throw new Error(`only ${count} chunks were delayed`)
         return `${count} chunks delayed`

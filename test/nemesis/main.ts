@@ -24,6 +24,8 @@ const HELP = `Runs real agents on loopback under faults and checks everything th
   --json            print the results as JSON
   --help            print this
 
+With TEST_ENGINE=etcd the cluster decides in three etcd servers, which get faults of their own.
+
 Examples:
   npm run nemesis -- --minutes 30
   npm run nemesis -- --nodes 3 --minutes 1 --faults kill-leader,partition-leader

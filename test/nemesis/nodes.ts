@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { generateClusterKey } from '../../discovery/mesh/handshake/cluster-key.ts'
 import { AgentProcess } from '../real/agent-process.ts'
+import { type EtcdServers, etcdIfAsked } from '../real/etcd-servers.ts'
 import { reservePorts } from '../real/ports.ts'
 import type { Random } from '../sim/random.ts'
 import type { SmallDisk } from '../small-disk.ts'
@@ -131,6 +132,8 @@ export class Nodes {
   readonly options: NodesOptions
   readonly links: Links
   readonly crashes: Crash[] = []
+  /** Null on our own engine. Each place has relays of its own to it. */
+  etcd: EtcdServers | null = null
   readonly #ports = reservePorts()
   readonly #places: Place[] = []
   readonly #fronts = new Map<string, number>()
@@ -145,6 +148,7 @@ export class Nodes {
   /** Creates the places without starting their agents. */
   static async create(options: NodesOptions): Promise<Nodes> {
     const nodes = new Nodes(options)
+    nodes.etcd = await etcdIfAsked({ quotaBytes: 32 << 20, canSplit: true })
     const names = Array.from({ length: options.count }, (_, i) => `n${i + 1}`)
     for (const name of names) nodes.#fronts.set(name, await nodes.#ports.next())
     for (const [i, name] of names.entries()) {
@@ -153,6 +157,7 @@ export class Nodes {
         mesh: await nodes.#ports.next(),
         dns: await nodes.#ports.next(),
       }
+      for (const { port } of nodes.etcd?.members ?? []) await nodes.etcd?.relay(name, port)
       const disk = i === names.length - 1 ? options.disk : null
       const dataDir = disk === null ? join(options.folder, name) : join(disk.path, 'data')
       const agent = nodes.#agent(name, name, ports, { dataDir, bootstrapExpect: names.length })
@@ -199,6 +204,8 @@ export class Nodes {
     const join_ = [...this.#fronts]
       .filter(([other]) => other !== place)
       .map(([, port]) => `127.0.0.1:${port}`)
+    const endpoints = this.etcd?.relaysOf(place).map(({ url }) => url)
+    const etcd = endpoints && { ...this.etcd?.env, CONSTELLATION_ETCD_ENDPOINTS: endpoints.join() }
     return new AgentProcess({
       name,
       program: program.path,
@@ -211,7 +218,7 @@ export class Nodes {
         ...(bootstrapExpect === null ? [] : ['--bootstrap-expect', String(bootstrapExpect)]),
         ...['--cluster-key-file', this.#keyFile],
       ],
-      env: { ...env, CONSTELLATION_MESH_ADVERTISE: `127.0.0.1:${this.#fronts.get(place)}` },
+      env: { ...etcd, ...env, CONSTELLATION_MESH_ADVERTISE: `127.0.0.1:${this.#fronts.get(place)}` },
     })
   }
 
@@ -298,6 +305,7 @@ export class Nodes {
   async close(): Promise<void> {
     await Promise.all(this.#places.map((place) => place.kill()))
     await this.links.close()
+    await this.etcd?.close()
     this.#ports.release()
   }
 }

@@ -5,6 +5,7 @@ import t, { type Test } from 'tap'
 import { generateClusterKey } from '../../discovery/mesh/handshake/cluster-key.ts'
 import { until } from '../until.ts'
 import { AgentProcess, type AgentSettings } from './agent-process.ts'
+import { type EtcdServers, etcdIfAsked } from './etcd-servers.ts'
 import { executable } from './executable.ts'
 import { type PortBlock, reservePorts } from './ports.ts'
 
@@ -64,6 +65,7 @@ export class Cluster {
   readonly #program: string
   readonly #ports: PortBlock
   readonly #agents: AgentProcess[] = []
+  #etcd: EtcdServers | null = null
 
   private constructor(program: string) {
     this.#program = program
@@ -77,6 +79,7 @@ export class Cluster {
   static async create(test: Test): Promise<Cluster> {
     const cluster = new Cluster(await executable())
     test.teardown(() => cluster.close(!test.passing()))
+    cluster.#etcd = await etcdIfAsked()
     return cluster
   }
 
@@ -144,7 +147,7 @@ export class Cluster {
         ...(keyFile === null ? [] : ['--cluster-key-file', keyFile]),
         ...(options.args ?? []),
       ],
-      env: options.env ?? {},
+      env: { ...this.#etcd?.env, ...options.env },
       ...(options.launcher === undefined ? {} : { launcher: options.launcher }),
     }
     const agent = new AgentProcess(settings)
@@ -232,6 +235,7 @@ export class Cluster {
         process.stderr.write(`--- the end of the log of ${agent.name}:\n${tail}\n`)
       }
     }
+    await this.#etcd?.close()
     this.#ports.release()
     rmSync(this.folder, { recursive: true, force: true, maxRetries: 3 })
   }

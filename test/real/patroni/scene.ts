@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import { until } from '../../until.ts'
 import type { AgentProcess } from '../agent-process.ts'
+import { etcdIfAsked } from '../etcd-servers.ts'
 import { executable } from '../executable.ts'
 import { reservePorts } from '../ports.ts'
 import { agentsSettled, endAgents, makeAgents } from './agents.ts'
@@ -57,7 +58,14 @@ export class Scene {
     // In /tmp, whatever TMPDIR says: a path of a Unix socket has 107 bytes at most, and another user must get there.
     const folder = mkdtempSync('/tmp/cpat-')
     if (programs.user !== null) chownSync(folder, programs.user.uid, programs.user.gid)
-    const agents = await makeAgents({ count: COUNT, program, folder: agentFolder, ports, env })
+    const etcd = await etcdIfAsked()
+    const agents = await makeAgents({
+      count: COUNT,
+      program,
+      folder: agentFolder,
+      ports,
+      env: { ...etcd?.env, ...env },
+    })
     const members: Member[] = []
     for (const [i, agent] of agents.entries()) {
       const own = { postgres: await ports.next(), rest: await ports.next() }
@@ -70,6 +78,7 @@ export class Scene {
     const close = async () => {
       await Promise.all(members.map((member) => member.kill()))
       await endAgents(agents)
+      await etcd?.close()
       ports.release()
       for (const path of [folder, agentFolder]) rmSync(path, { recursive: true, force: true, maxRetries: 3 })
     }
