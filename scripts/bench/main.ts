@@ -2,6 +2,7 @@ import { constants } from 'node:os'
 import { executable } from '../../test/real/executable.ts'
 import { commandLine, type Options } from './options.ts'
 import { access } from './parts/access.ts'
+import { engine } from './parts/engine.ts'
 import { failover } from './parts/failover.ts'
 import { memory } from './parts/memory.ts'
 import { scale } from './parts/scale.ts'
@@ -11,7 +12,20 @@ import { reads, txn, writes } from './parts/throughput.ts'
 import { watch } from './parts/watch.ts'
 import { runSuite } from './suite.ts'
 
-const PARTS = { writes, reads, txn, access, watch, failover, memory, start, scale, traefik, membership }
+const PARTS = {
+  writes,
+  reads,
+  txn,
+  access,
+  engine,
+  watch,
+  failover,
+  memory,
+  start,
+  scale,
+  traefik,
+  membership,
+}
 
 // The clusters remove their processes and folders at an exit, which a signal alone would skip.
 for (const signal of ['SIGINT', 'SIGTERM'] as const) {

@@ -61,7 +61,7 @@ export function commandLine(parts: readonly string[]): Command {
     .option('--roles <a,b>', 'writes, reads: the nodes that are asked', roles, ['leader', 'follower'])
     .option('--watchers <n>', 'watch: watchers of one key', count, 5000)
     .option('--keys <n>', 'memory: keys in the store', count, 100_000)
-    .option('--writes <n>', 'memory: writes to these keys', count, 1_000_000)
+    .option('--writes <n>', 'memory, engine: writes in all', count, 1_000_000)
     .option('--nodes <n>', 'membership: agents', count, 30)
     .option('--idle <seconds>', 'membership, memory: how long idle nodes are watched', count, 30)
     .option('--deaths <n>', 'membership: how often one is killed and one leaves', count, 3)
