@@ -19,6 +19,7 @@ export function etcdUnavailable(): string | false {
 interface EtcdOptions {
   readonly count?: number
   readonly quotaBytes?: number
+  readonly flags?: readonly string[]
   /** Flags for TLS. The endpoints then speak it, and `post` uses a plain port beside them. */
   readonly tls?: readonly string[]
   /** The members reach each other through relays, so that `isolate` works. */
@@ -177,7 +178,7 @@ export class EtcdServers {
 
   #spawn(member: EtcdMember): void {
     const { name, port, peerPort, endpoint, peerUrl } = member
-    const { tls, quotaBytes = 0 } = this.#options
+    const { tls, quotaBytes = 0, flags = [] } = this.#options
     const args = [
       ...['--name', name, '--data-dir', join(this.folder, name), `--quota-backend-bytes=${quotaBytes}`],
       ...[
@@ -190,6 +191,7 @@ export class EtcdServers {
       ...['--initial-cluster', this.members.map((each) => `${each.name}=${each.peerUrl}`).join(',')],
       ...(this.members.length === 1 ? ['--heartbeat-interval=20', '--election-timeout=100'] : []),
       ...(tls ?? []),
+      ...flags,
     ]
     const env = { PATH: process.env.PATH }
     const child = spawn('setpriv', ['--pdeathsig', 'KILL', '--', 'etcd', ...args], { stdio: 'ignore', env })
@@ -198,7 +200,7 @@ export class EtcdServers {
   }
 }
 
-/** Three servers if `IS_ON_ETCD`, else null. */
+/** Three servers if `IS_ON_ETCD`, else null. They take the largest value that an agent can allow. */
 export async function etcdIfAsked(options?: EtcdOptions): Promise<EtcdServers | null> {
-  return IS_ON_ETCD ? EtcdServers.start(options) : null
+  return IS_ON_ETCD ? EtcdServers.start({ flags: [`--max-request-bytes=${8 << 20}`], ...options }) : null
 }
