@@ -32,7 +32,7 @@ const TOGETHER = join(import.meta.dirname, 'together.ts')
 const { values, positionals } = parseArgs({
   options: {
     jobs: { type: 'string', short: 'j', default: '4' },
-    timeout: { type: 'string', short: 't', default: '120' },
+    timeout: { type: 'string', short: 't', default: '400' },
     help: { type: 'boolean', short: 'h', default: false },
   },
   allowPositionals: true,

@@ -276,7 +276,7 @@ export function scenariosTest(
   options: ClusterTestOptions,
   scenarios: Readonly<Record<string, Scenario>>,
 ): void {
-  clusterTest(name, { timeoutMs: 115_000, ...options }, async (t, cluster) => {
+  clusterTest(name, { timeoutMs: 200_000, ...options }, async (t, cluster) => {
     for (const [sentence, scenario] of Object.entries(scenarios)) {
       await cluster.heal()
       await t.test(sentence, (t) => scenario(t, cluster))

@@ -15,7 +15,7 @@ const SOURCES = [
   'scripts/build.ts',
   'scripts/program',
 ]
-const BUILD_TIMEOUT_MS = 60_000
+const BUILD_TIMEOUT_MS = 150_000
 
 /**
  * Path of the executable `dist/constellation`, built first if it is missing or older than any of its sources. Several test

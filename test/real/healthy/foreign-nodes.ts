@@ -52,6 +52,8 @@ export async function foreignNodes(t: Test, cluster: Cluster): Promise<void> {
     )
   }
   t.comment(`refused on both sides ${ms(performance.now() - started)} after the start`)
+  // The mesh is open before HTTP is.
+  for (const agent of outside) await until(() => agent.status(), { why: `${agent.name} answers` })
 
   const end = performance.now() + WATCH_MS
   while (performance.now() < end) {
