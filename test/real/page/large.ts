@@ -14,7 +14,10 @@ const MEASURE_S = Number(process.env.CONSTELLATION_TEST_PAGE_S ?? 0)
 
 export async function largeCluster(t: Test, browser: Browser): Promise<void> {
   const { app, names, run, accounts } = scene(HOSTS, { publicDns: unconfirmedZone() })
-  const visitor = new Visitor(await browser.newPage(), await listen(app))
+  const port = await listen(app)
+  // `inject` would keep the timer of a large answer, and with it this process.
+  const get = async (path: string) => (await fetch(`http://127.0.0.1:${port}${path}`)).text()
+  const visitor = new Visitor(await browser.newPage(), port)
   const { page } = visitor
   t.teardown(() => page.close().then(() => app.close()))
   for (const [i, name] of names.entries()) run(name, shareOf(i, HOSTS, SERVICES))
@@ -23,8 +26,8 @@ export async function largeCluster(t: Test, browser: Browser): Promise<void> {
     containers: [{ name: 'job-app77', state: 'created', why: 'not started' }],
   })
   // A release has its page built, and a Traefik has asked before.
-  await app.inject('/ui')
-  await app.inject({ method: 'HEAD', url: '/api/v1/traefik' })
+  await get('/ui')
+  await get('/api/v1/traefik')
   await visitor.go('')
   await visitor.sees(/^All is well.*60 hosts and 1,000 services/)
   t.ok((await page.locator('tr').count()) < 40, 'the overview draws only its first rows')
@@ -34,7 +37,7 @@ export async function largeCluster(t: Test, browser: Browser): Promise<void> {
     const own = shareOf(0, HOSTS, SERVICES)
     const flip = (second: number) => run('n1', own, second % 2 === 0 ? [failing('app1', 'refused')] : [])
     t.comment(`with a change each second: ${await cpuShares(browser, flip)}`)
-    await app.inject('/api/v1/traefik')
+    await get('/api/v1/traefik')
   }
   await visitor.press('Show 100 of 992 more')
   await visitor.sees('app108.example.com')
