@@ -16,7 +16,7 @@ const ASKED_AT_ONCE_MAX = 16
 const FAILURE_MS = 45_000
 
 /** What became of a revocation. */
-export interface Revocation extends Pick<Host, 'id' | 'name'> {
+interface Revocation extends Pick<Host, 'id' | 'name'> {
   /** The nodes that may still let the host in. They would hand it a new cluster key. */
   readonly unconfirmed: readonly Pick<Host, 'name' | 'isAlive'>[]
 }
