@@ -1,9 +1,8 @@
 import { statSync } from 'node:fs'
 import { join } from 'node:path'
-import { askJson } from '../../../test/real/http.ts'
 import type { Part } from '../options.ts'
 import { alternate, medianOf, table } from '../report/figures.ts'
-import { consulApi, keyOf } from '../stores/apis.ts'
+import { consulApi, fill } from '../stores/apis.ts'
 import { Cluster } from '../stores/cluster.ts'
 import { wrk } from '../stores/generators.ts'
 import { etcd, ours, type Program } from '../stores/programs.ts'
@@ -22,15 +21,6 @@ function onEtcd(agent: Program, { seats }: Cluster): Program {
     `CONSTELLATION_ETCD_ENDPOINTS=${seats.map(({ port }) => `http://127.0.0.1:${port}`)}`,
   ]
   return { ...agent, command: (...args) => ['env', ...settings, ...agent.command(...args)] }
-}
-
-async function fill(port: number): Promise<void> {
-  for (let from = 0; from < 1000; from += 50) {
-    const operations = Array.from({ length: 50 }, (_, i) => ({
-      KV: { Verb: 'set', Key: keyOf(from + i), Value: 'eA==' },
-    }))
-    await askJson(port, '/v1/txn', { method: 'PUT', body: JSON.stringify(operations) })
-  }
 }
 
 async function sizes(agents: Cluster, servers: Cluster, writes: number): Promise<string> {
@@ -65,7 +55,7 @@ export const engine: Part = {
     const turns = (work: Work, count: number, length: number) =>
       alternate([own, agents], count, (cluster) => turn({ name: '', cluster, api: consulApi }, work, length))
     // A read of a missing key would count as failed.
-    for (const { seats } of [own, agents]) await fill(seats[0]?.port ?? 0)
+    for (const { seats } of [own, agents]) await fill(seats[0]?.port ?? 0, consulApi, 0, 1000)
     await turns({ calls: puts(), role: 'follower', clients: 64 }, 1, warmUp)
     const rows: (string | number)[][] = []
     for (const [title, calls] of Object.entries({ writes: puts(), 'linearizable reads': gets(false) })) {
