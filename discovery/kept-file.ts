@@ -13,7 +13,11 @@ export interface Ownership {
  * Replaces a file atomically: temporary file, fsync, rename, fsync of the directory. After a crash at any point the file
  * holds either the old text or the new one. @throws the error of the file system
  */
-export async function replaceFile(path: string, text: string, ownership?: Ownership): Promise<void> {
+export async function replaceFile(
+  path: string,
+  text: string | Uint8Array,
+  ownership?: Ownership,
+): Promise<void> {
   await mkdir(dirname(path), { recursive: true })
   const temporary = `${path}.tmp`
   // In a folder of another user, root must not follow a link that lies in wait.

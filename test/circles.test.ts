@@ -15,7 +15,7 @@ t.test('no file of the program imports itself through others, not even for a typ
     for (const [, target] of readFileSync(join(ROOT, file), 'utf8').matchAll(/ from '(\.[^']+\.tsx?)'$/gm))
       visit(join(dirname(file), target), [...path, file])
   }
-  for (const file of globSync('{agent,consensus,discovery,providers}/**/*.{ts,tsx}', { cwd: ROOT }))
+  for (const file of globSync('{agent,consensus,discovery,providers,runtime}/**/*.{ts,tsx}', { cwd: ROOT }))
     visit(file, [])
   t.ok(seen.has('agent/agent.ts'))
   t.strictSame(circles, [])

@@ -51,6 +51,7 @@ t.test('imports that would let rooms meet are refused', async (t) => {
     ['agent/http/*', '../../consensus/replica/replica.ts'],
     ['agent/readiness.ts', '../consensus/replica/replica.ts'],
     ['agent/a-new-folder/*', '../../consensus/state/keys.ts'],
+    ['runtime/*', '../discovery/host-port.ts'],
     ['consensus/raft/*', 'node:fs'],
     ['consensus/raft/*', '../storage/log-store.ts'],
     ['consensus/state/*', '../raft/types.ts'],

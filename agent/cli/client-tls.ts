@@ -1,6 +1,7 @@
 import { readdirSync, readFileSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { type ConnectionOptions, createSecureContext } from 'node:tls'
+import { decodeAscii, EncodingError } from '../../runtime/encoding.ts'
 import { parseBoolean } from '../http/base/query.ts'
 import { CliError } from './errors.ts'
 
@@ -87,15 +88,24 @@ function read(path: Given): string | undefined {
   if (path === undefined) return undefined
   const { source, value } = path
   try {
-    const files = statSync(value).isDirectory()
-      ? readdirSync(value)
-          .map((name) => join(value, name))
-          .filter((file) => statSync(file).isFile())
-      : [value]
-    const text = files.map((file) => readFileSync(file, 'utf8')).join('\n')
+    const text = statSync(value).isDirectory() ? readFolder(value) : decodeAscii(readFileSync(value))
     if (!text.includes('-----BEGIN ')) throw new Error(`${value} holds no PEM`)
     return text
   } catch (error) {
     throw new CliError('CLI_USAGE', `${source}: ${(error as Error).message}`)
   }
+}
+
+/** Files that are no text are passed over, as a folder of authorities may hold anything else. */
+function readFolder(folder: string): string {
+  const texts = readdirSync(folder).map((name) => {
+    const file = join(folder, name)
+    try {
+      return statSync(file).isFile() ? decodeAscii(readFileSync(file)) : ''
+    } catch (error) {
+      if (error instanceof EncodingError) return ''
+      throw error
+    }
+  })
+  return texts.join('\n')
 }

@@ -1,6 +1,6 @@
 import { readFile } from 'node:fs/promises'
-import { decodeText, decodeUtf8 } from '../../providers/files/text/encoding.ts'
 import { findJsonSlip } from '../../providers/files/text/json.ts'
+import { decodeText, decodeUtf8 } from '../../runtime/encoding.ts'
 import { CliError } from './errors.ts'
 import { parseExact } from './exact-json.ts'
 import type { CliIo } from './io.ts'

@@ -1,5 +1,6 @@
 import { readFileSync, statSync } from 'node:fs'
 import { parseClusterKey } from '../../discovery/mesh/handshake/cluster-key.ts'
+import { decodeAscii } from '../../runtime/encoding.ts'
 import { fileReason } from './errors.ts'
 
 const MODE_OTHERS = 0o007
@@ -23,7 +24,7 @@ export function checkKeyFile(file: string): void {
       )
     }
     if (status.size > FILE_BYTES_MAX) throw new Error('it is too large for a cluster key')
-    content = readFileSync(file, 'utf8')
+    content = decodeAscii(readFileSync(file))
   } catch (error) {
     throw new Error(`${shown} cannot be used: ${fileReason(error)}`)
   }

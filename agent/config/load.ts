@@ -1,6 +1,6 @@
 import { closeSync, openSync, readSync } from 'node:fs'
 import { dirname, resolve } from 'node:path'
-import { decodeText } from '../../providers/files/text/encoding.ts'
+import { decodeText } from '../../runtime/encoding.ts'
 import { assemble } from './assemble.ts'
 import { ConfigError, fileReason, formatProblem } from './errors.ts'
 import { Given, type Surroundings } from './given.ts'

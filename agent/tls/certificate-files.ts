@@ -1,5 +1,6 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto'
 import { readFileSync, statSync } from 'node:fs'
+import { decodeAscii, EncodingError } from '../../runtime/encoding.ts'
 
 /** A certificate with its intermediates, and its private key, both in PEM. */
 export interface KeyPair {
@@ -70,8 +71,9 @@ function readCertificates(setting: FileSetting, path: string): string {
 function read(setting: FileSetting, path: string): string {
   try {
     const stats = statSync(path)
-    if (stats.isFile() && stats.size <= FILE_BYTES_MAX) return readFileSync(path, 'utf8')
+    if (stats.isFile() && stats.size <= FILE_BYTES_MAX) return decodeAscii(readFileSync(path))
   } catch (error) {
+    if (error instanceof EncodingError) throw new CertificateFileError(setting, `${path}: ${error.message}`)
     const { code } = error as NodeJS.ErrnoException
     const why = code === 'ENOENT' ? 'does not exist' : `cannot be read by the user of the agent (${code})`
     throw new CertificateFileError(setting, `${path} ${why}`)

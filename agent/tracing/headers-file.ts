@@ -1,4 +1,5 @@
 import { readFileSync } from 'node:fs'
+import { decodeAscii } from '../../runtime/encoding.ts'
 import { ConfigError, fileReason } from '../config/errors.ts'
 
 /** The headers for the collector. @throws ConfigError, which quotes nothing of the file because that holds secrets */
@@ -10,7 +11,7 @@ export function readHeadersFile(file: string | null): Record<string, string> {
     ])
   let text: string
   try {
-    text = readFileSync(file, 'utf8')
+    text = decodeAscii(readFileSync(file))
   } catch (error) {
     throw refusal(fileReason(error))
   }

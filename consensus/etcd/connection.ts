@@ -3,6 +3,7 @@ import { readFileSync } from 'node:fs'
 import { isIP } from 'node:net'
 import { checkServerIdentity } from 'node:tls'
 import { type ChannelCredentials, Client, credentials, Metadata, type ServiceError } from '@grpc/grpc-js'
+import { decodeAscii, decodeText } from '../../runtime/encoding.ts'
 import type { EndpointStatus, EtcdSettings } from '../engines/types.ts'
 import { Fields, message } from './protobuf.ts'
 import { askVersion, isOldVersion, oldVersionProblem } from './version.ts'
@@ -49,7 +50,7 @@ export class Connection {
   async greet(): Promise<EndpointStatus> {
     const { user, passwordFile, allowOldVersion } = this.#settings
     if (user !== null && passwordFile !== null && this.#metadata.get('token').length === 0) {
-      const password = readFileSync(passwordFile, 'utf8').replace(/\r?\n$/, '')
+      const password = readAs(decodeText, passwordFile).replace(/\r?\n$/, '')
       const login = await this.call('Auth/Authenticate', message({ 1: user, 2: password }), GREETING_MS)
       this.#metadata.set('token', login.text(2))
     }
@@ -132,13 +133,23 @@ export class Connection {
   }
 }
 
+/** @throws Error that names the file */
+function readAs(decoded: (bytes: Uint8Array) => string, file: string): string {
+  const bytes = readFileSync(file)
+  try {
+    return decoded(bytes)
+  } catch (cause) {
+    throw new Error(`${file}: ${(cause as Error).message}`, { cause })
+  }
+}
+
 function tlsFiles({
   caFile,
   certFile,
   keyFile,
 }: EtcdSettings): Record<'ca' | 'key' | 'cert', Buffer | undefined> {
   const [ca, key, cert] = [caFile, keyFile, certFile].map((file) =>
-    file === null ? undefined : readFileSync(file),
+    file === null ? undefined : Buffer.from(readAs(decodeAscii, file)),
   )
   return { ca, key, cert }
 }

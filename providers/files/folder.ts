@@ -1,9 +1,9 @@
 import { constants, type Stats } from 'node:fs'
 import { open, readdir, stat } from 'node:fs/promises'
 import { join } from 'node:path'
+import { decodeText } from '../../runtime/encoding.ts'
 import { FILE_BYTES_MAX } from './documents.ts'
 import { ServiceFileError } from './errors.ts'
-import { decodeText } from './text/encoding.ts'
 
 const FILES_MAX = 1_024
 const NAME = /^[^.].*\.(?:ya?ml|json|hcl)$/i

@@ -47,13 +47,15 @@ t.test('the index names every page', (t) => {
 })
 
 t.test('files and folders of the code exist where builders are sent', (t) => {
-  const houses = ['agent', 'consensus', 'discovery', 'providers', 'scripts', 'test']
+  const houses = ['agent', 'consensus', 'discovery', 'providers', 'runtime', 'scripts', 'test']
   const files = houses.flatMap((house) =>
     readdirSync(join(ROOT, house), { recursive: true, encoding: 'utf8' }),
   )
   const names = new Set(files.map((file) => basename(file)))
   for (const path of ['CONTRIBUTING.md', 'docs/architecture.md']) {
-    const named = [...page(path).matchAll(/`((?:agent|consensus|discovery|providers|test)\/[^`\s]*)`/g)]
+    const named = [
+      ...page(path).matchAll(/`((?:agent|consensus|discovery|providers|runtime|test)\/[^`\s]*)`/g),
+    ]
     t.ok(named.length > 10, `${path}: the files were read`)
     for (const [, file = ''] of named)
       if (!/NAME|…/.test(file)) t.ok(existsSync(join(ROOT, file)), `${path}: ${file}`)

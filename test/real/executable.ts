@@ -11,6 +11,7 @@ const SOURCES = [
   'consensus',
   'discovery',
   'providers',
+  'runtime',
   'package.json',
   'scripts/build.ts',
   'scripts/program',

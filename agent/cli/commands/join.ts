@@ -1,5 +1,6 @@
 import { createReadStream } from 'node:fs'
 import { Command } from 'commander'
+import { decodeAscii, EncodingError } from '../../../runtime/encoding.ts'
 import type { Places } from '../../joining/host/installation.ts'
 import type { JoinOptions } from '../../joining/host/join.ts'
 import { examplesText } from '../client-command.ts'
@@ -7,7 +8,7 @@ import { CliError } from '../errors.ts'
 import type { CliIo } from '../io.ts'
 import { addHostOptions, findSetup } from '../joining/options.ts'
 
-const INPUT_CHARS_MAX = 16_384
+const INPUT_BYTES_MAX = 32_768
 
 /** `constellation join`: every host but the first. */
 export function joinCommand(io: CliIo): Command {
@@ -41,16 +42,19 @@ export function joinCommand(io: CliIo): Command {
 
 /** Reads the beginning of a file or of standard input; one line from a terminal. */
 async function readSource(source: string, io: CliIo): Promise<string> {
-  let text = ''
+  let bytes = Buffer.alloc(0)
   try {
     const input = source === '-' ? io.stdin : createReadStream(source.replace(/^@/, ''))
     const isTyped = 'isTTY' in input && input.isTTY === true
     if (isTyped) io.note('Paste the token:')
     for await (const chunk of input) {
-      text += chunk
-      if (isTyped || text.length > INPUT_CHARS_MAX) break
+      bytes = Buffer.concat([bytes, chunk])
+      if (isTyped || bytes.length > INPUT_BYTES_MAX) break
     }
+    return decodeAscii(bytes)
   } catch (error) {
+    if (error instanceof EncodingError)
+      throw new CliError('CLI_USAGE', `the invitation cannot be read: ${error.message}`)
     // The argument is not quoted, because it may be a token that has lost its first letter.
     const { code } = error as NodeJS.ErrnoException
     throw new CliError(
@@ -58,5 +62,4 @@ async function readSource(source: string, io: CliIo): Promise<string> {
       `this is neither an invitation nor a file that can be read (${code}): "constellation invite" on a member prints the line to run`,
     )
   }
-  return text
 }

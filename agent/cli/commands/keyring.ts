@@ -1,5 +1,6 @@
 import { open } from 'node:fs/promises'
 import { Command } from 'commander'
+import { decodeAscii } from '../../../runtime/encoding.ts'
 import {
   type ClientOptions,
   clientCommand,
@@ -184,7 +185,7 @@ async function readKey(file: string, io: CliIo): Promise<string> {
   const bytes = await readInput(file, io, KEY_BYTES_MAX)
   const { parseClusterKey } = await import('../../../discovery/mesh/handshake/cluster-key.ts')
   try {
-    return Buffer.from(parseClusterKey(bytes.subarray(0, KEY_BYTES_MAX).toString('utf8'))).toString('base64')
+    return Buffer.from(parseClusterKey(decodeAscii(bytes.subarray(0, KEY_BYTES_MAX)))).toString('base64')
   } catch (cause) {
     const what = file === '-' ? 'standard input' : file
     throw new CliError('CLI_FAILED', `${what}: ${(cause as Error).message}`, { cause })

@@ -100,7 +100,7 @@ async function makeAside({ config, file, keyFile }: Installation): Promise<strin
   await mkdir(aside, { mode: 0o700 })
   for (const [name, path] of Object.entries({ 'constellation.yaml': file, 'cluster.key': keyFile })) {
     const content = await readIfThere(path)
-    if (content !== null) await replaceFile(join(aside, name), content.toString(), ownership)
+    if (content !== null) await replaceFile(join(aside, name), content, ownership)
   }
   if (process.getuid?.() === 0) await lchown(aside, ownership.uid, ownership.gid)
   return aside

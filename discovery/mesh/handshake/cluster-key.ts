@@ -1,5 +1,6 @@
 import { createHash, createHmac, randomBytes, timingSafeEqual } from 'node:crypto'
 import { readFile, stat } from 'node:fs/promises'
+import { decodeAscii } from '../../../runtime/encoding.ts'
 import { MeshError } from '../errors.ts'
 
 /** Length of a cluster key in bytes. */
@@ -44,7 +45,7 @@ export async function readClusterKey(path: string): Promise<Uint8Array> {
       )
     }
     if (size > FILE_BYTES_MAX) throw new MeshError('MSH_KEY_FILE', `${path} is too large for a cluster key`)
-    text = await readFile(path, 'utf8')
+    text = decodeAscii(await readFile(path))
   } catch (cause) {
     if (cause instanceof MeshError) throw cause
     const reason = cause instanceof Error ? cause.message : String(cause)

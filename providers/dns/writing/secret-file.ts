@@ -1,5 +1,5 @@
 import { readFile, stat } from 'node:fs/promises'
-import { decodeText } from '../../files/text/encoding.ts'
+import { decodeText } from '../../../runtime/encoding.ts'
 import { Denial } from './check-steps.ts'
 
 const BYTES_MAX = 16 * 1024

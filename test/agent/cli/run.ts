@@ -60,7 +60,7 @@ export async function runInProcess(
   args: readonly string[],
   options: {
     readonly env?: Record<string, string>
-    readonly input?: string
+    readonly input?: string | Uint8Array
     /** Standard output is a terminal. */
     readonly isTTY?: boolean
   } = {},

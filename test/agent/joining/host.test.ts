@@ -54,6 +54,12 @@ t.test('what the configuration names stays in the data directory', async (t) => 
   t.same(readdirSync(aside ?? ''), ['constellation.yaml', 'raft', 'services.json'])
 })
 
+t.test('the copy of a configuration in UTF-16 has the same bytes', async (t) => {
+  const bytes = Buffer.from('\ufeffdata_dir: data # für alle', 'utf16le')
+  const aside = await joinWith(join(t.testdir({ 'c.yaml': bytes, data: { raft: {} } }), 'c.yaml'))
+  t.strictSame(readFileSync(join(aside ?? '', 'constellation.yaml')), bytes)
+})
+
 t.test(
   'root writes files that the agent can read',
   { skip: process.getuid?.() !== 0 && 'needs root' },

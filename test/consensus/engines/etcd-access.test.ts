@@ -76,7 +76,7 @@ test('both sides check certificates, and renewed ones need no restart', async (t
   const own = { certFile: file('client'), keyFile: file('key') }
   const hosts = await node(t, etcd, { ...own, caFile: file('ca') })
   await hosts.complains('a', /etcd.cert_file has expired on 2002/)
-  use('good', 'client')
+  writeFileSync(file('client'), `\ufeff${readFileSync(file('good'))}`, 'utf16le')
   await hosts.complains('a', /certificate has expired/)
   use('misnamed', 'server')
   await hosts.complains('a', /does not match/)
@@ -110,7 +110,7 @@ test('a user with rights on the prefix logs in, and again when etcd has forgotte
     password: 'root secret',
   })
   const body = JSON.stringify({ name: 'agent', password: 'next' })
-  writeFileSync(login.passwordFile, 'next')
+  writeFileSync(login.passwordFile, '\ufeffnext\r\n', 'utf16le')
   t.ok(
     (
       await fetch(`${etcd.endpoints[0]}/v3/auth/user/changepw`, {

@@ -1,5 +1,5 @@
 import t from 'tap'
-import { decodeText, EncodingError } from '../../../../providers/files/text/encoding.ts'
+import { decodeAscii, decodeText, EncodingError } from '../../runtime/encoding.ts'
 
 const TEXT = 'name: web\n# für alle 倍\n'
 
@@ -30,4 +30,9 @@ t.test('what no mark tells is refused by name, with the line', async (t) => {
     t.throws(() => decodeText(bytes), new EncodingError(''), message.source)
     t.throws(() => decodeText(bytes), { message })
   }
+})
+
+t.test('ASCII is read from files that were concatenated or cut off', async (t) => {
+  t.equal(decodeAscii(Buffer.from('\ufeffa\r\n\ufeffb\r\r\n')), 'a\nb\n')
+  t.equal(decodeAscii(Buffer.from('abc', 'utf16le').subarray(0, 5)), 'ab\ufffd')
 })

@@ -19,7 +19,6 @@ export class EncodingError extends Error {
  */
 export function decodeText(bytes: Uint8Array): string {
   const encoding = encodingOf(bytes)
-  if (encoding === 'utf-32') throw new EncodingError(`it is UTF-32 text; ${SAVE}`)
   if (encoding === 'utf-8' && !isUtf8(bytes)) throw new EncodingError(notUtf8(bytes))
   try {
     return new TextDecoder(encoding, { fatal: true }).decode(bytes)
@@ -34,9 +33,22 @@ export function decodeUtf8(bytes: Uint8Array): string {
   return decodeText(bytes)
 }
 
-function encodingOf(bytes: Uint8Array): 'utf-8' | 'utf-16le' | 'utf-16be' | 'utf-32' {
+/**
+ * As `decodeText`, for formats in which only ASCII counts, such as PEM and invitations. Remarks around it may be in any code page,
+ * and the bytes may be cut off: what cannot be read becomes U+FFFD. All lines end with LF, and the byte order marks of files that
+ * were concatenated are dropped.
+ * @throws EncodingError for UTF-32
+ */
+export function decodeAscii(bytes: Uint8Array): string {
+  return new TextDecoder(encodingOf(bytes))
+    .decode(bytes)
+    .replaceAll('\ufeff', '')
+    .replace(/\r+\n?/g, '\n')
+}
+
+function encodingOf(bytes: Uint8Array): 'utf-8' | 'utf-16le' | 'utf-16be' {
   const [a = 1, b = 1, c = 1, d = 1] = bytes
-  if ((a === 0 && b === 0) || (c === 0 && d === 0)) return 'utf-32'
+  if ((a === 0 && b === 0) || (c === 0 && d === 0)) throw new EncodingError(`it is UTF-32 text; ${SAVE}`)
   if ((a === 0xff && b === 0xfe) || (a !== 0 && b === 0)) return 'utf-16le'
   if ((a === 0xfe && b === 0xff) || (a === 0 && b !== 0)) return 'utf-16be'
   return 'utf-8'
