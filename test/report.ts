@@ -1,3 +1,5 @@
+import { SAFETY, VIOLATED } from './safety.ts'
+
 /** What the TAP of one test file says. */
 export interface Report {
   readonly file: string
@@ -8,12 +10,18 @@ export interface Report {
   readonly skipped: readonly string[]
   /** The first assertions that failed, each with its details and the names of the tests around it. */
   readonly failures: readonly string[]
+  /** The first violations of a safety invariant (`safety.ts`), in the same form. They are not among `failures`. */
+  readonly violations: readonly string[]
   readonly seconds: number
 }
 
 /** What stands before the name of a file in the comment that tells where its tests begin. */
 export const BEGIN = 'file: '
 
+/** These tests run in virtual time, so a busy machine explains no failure of theirs but a timeout. */
+const IS_SIMULATED = /^test\/(sim|swim-sim|linearizability)\//
+/** Begins the message of an InvariantError. tap names a failure after the error that a test threw. */
+const RAFT_INVARIANT = 'raft invariant violated: '
 const FAILURES_MAX = 5
 const DETAIL_LINES_MAX = 60
 const LINE_CHARS_MAX = 400
@@ -37,10 +45,12 @@ function readReport(file: string, tap: string): Report {
   const lines = tap.split('\n')
   const skipped = new Set<string>()
   const failures: string[] = []
+  const violations: string[] = []
   let passed = 0
   let failed = 0
   let ms = 0
   for (const [i, line] of lines.entries()) {
+    if (line.startsWith(VIOLATED)) violations.push(joined([line]))
     const result = /^ *(not )?ok \d+(?: - (.*))?$/.exec(line)
     if (result === null) continue
     const [, not, name = ''] = result
@@ -52,10 +62,24 @@ function readReport(file: string, tap: string): Report {
     else if (not === undefined) passed += 1
     else {
       failed += 1
-      if (failed <= FAILURES_MAX) failures.push(joined([...testsAround(lines, i), ...withDetails(lines, i)]))
+      const kind = isViolation(file, name) ? violations : failures
+      if (kind.length < FAILURES_MAX) kind.push(joined([...testsAround(lines, i), ...withDetails(lines, i)]))
     }
   }
-  return { file, passed, failed, skipped: [...skipped], failures, seconds: ms / 1000 }
+  return {
+    file,
+    passed,
+    failed: failed || Math.min(violations.length, 1),
+    skipped: [...skipped],
+    failures,
+    violations: violations.slice(0, FAILURES_MAX),
+    seconds: ms / 1000,
+  }
+}
+
+function isViolation(file: string, assertion: string): boolean {
+  if (IS_SIMULATED.test(file)) return !/^(timeout!|test unfinished)/.test(assertion)
+  return assertion.startsWith(SAFETY) || assertion.startsWith(RAFT_INVARIANT)
 }
 
 /** The headings of the subtests in which a line stands, the outermost first. */

@@ -1,6 +1,6 @@
 import { spawnSync } from 'node:child_process'
-import { symlinkSync, writeFileSync } from 'node:fs'
-import { join } from 'node:path'
+import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs'
+import { dirname, join } from 'node:path'
 import t from 'tap'
 
 const ROOT = join(import.meta.dirname, '..')
@@ -9,9 +9,12 @@ const ROOT = join(import.meta.dirname, '..')
 function runTests(t: { testdir: () => string }, files: Readonly<Record<string, string>>) {
   const folder = t.testdir()
   const head = "import { existsSync, writeFileSync } from 'node:fs'\nimport t from 'tap'\n"
-  for (const [name, body] of Object.entries(files)) writeFileSync(join(folder, name), `${head}${body}\n`)
+  for (const [name, body] of Object.entries(files)) {
+    mkdirSync(dirname(join(folder, name)), { recursive: true })
+    writeFileSync(join(folder, name), `${head}${body}\n`)
+  }
   symlinkSync(join(ROOT, 'node_modules'), join(folder, 'node_modules'))
-  const command = [join(ROOT, 'test/run.ts'), '*.mjs']
+  const command = [join(ROOT, 'test/run.ts'), ...Object.keys(files)]
   const { stdout, status } = spawnSync(process.execPath, command, { cwd: folder, encoding: 'utf8' })
   return { status, output: stdout }
 }
@@ -74,5 +77,49 @@ t.test('and fails with its own words', async (t) => {
   })
   t.match(output, /\nfailed:\n {2}wrong\.mjs\n.*not ok 2 - one is two\n/)
   t.match(output, /\n1 passed, 1 failed\n$/)
+  t.equal(status, 1)
+})
+
+/** A file whose test runs `body` the first time, and passes from then on. */
+const once = (
+  body: string,
+) => `import { reportAtEnd, reportViolations, safety } from '${join(ROOT, 'test/safety.ts')}'
+import { invariant } from '${join(ROOT, 'consensus/raft/types.ts')}'
+t.test('outer', async (t) => {
+  if (existsSync(import.meta.filename + '.seen')) return t.pass()
+  writeFileSync(import.meta.filename + '.seen', '')
+  ${body}
+})`
+
+t.test('a violated safety invariant gets no second try', async (t) => {
+  const observe = "reportAtEnd(t, 'one holder', () => ['a and b'])"
+  const violating = {
+    'after-many-failures.mjs': once(
+      "for (let i = 0; i < 9; i++) t.fail('slow'); t.fail(safety('one leader'))",
+    ),
+    'asserted.mjs': once("t.same(['k'], [], safety('no write is lost'))"),
+    'before-a-throw.mjs': once(`${observe}; throw new Error('not within 1 ms')`),
+    'before-a-timeout.mjs': once(
+      `${observe}; t.setTimeout(1); await new Promise((end) => setTimeout(end, 100))`,
+    ),
+    'never-asserted.mjs': once(observe),
+    'of-raft.mjs': once("invariant(false, 'one vote in a term')"),
+    'test/dies/killed.mjs': once("reportViolations(['two copies']); process.kill(process.pid, 'SIGKILL')"),
+    'test/sim/seeds.mjs': once("t.fail('seed 7 failed')"),
+  }
+  const { status, output } = runTests(t, {
+    ...violating,
+    'slow.mjs': once("reportAtEnd(t, 'one holder', () => []); t.pass(safety('one leader')); t.fail('slow')"),
+  })
+  const filesUnder = (heading: string) =>
+    output
+      .split(`\n${heading}:\n`)[1]
+      ?.split('\n\n')[0]
+      ?.match(/(?<=^ {2})\S+$/gm)
+  t.strictSame(filesUnder('violated a safety invariant'), Object.keys(violating))
+  t.strictSame(filesUnder('unsteady'), ['slow.mjs'])
+  t.match(output, /\nonce more, alone:\nok .* slow\.mjs\n\n/)
+  for (const told of ['safety: one leader', 'one holder: a and b', 'two copies']) t.match(output, told)
+  t.match(output, /\n\d+ passed, [1-9]\d* failed\n$/)
   t.equal(status, 1)
 })

@@ -1,7 +1,9 @@
 /**
  * Runs the test files, several at a time, and each that failed once more, alone, when all others have ended. A file that
- * passes then does not fail the run: it is told at the end under `unsteady:` with its first failure. The last line is
- * `N passed, N failed`. tap's own runner records which modules each file loads, which takes a third of the time of a run.
+ * passes then does not fail the run: it is told at the end under `unsteady:` with its first failure. A file that violated a
+ * safety invariant (`safety.ts`) is not run again. The last line is `N passed, N failed`.
+ *
+ * tap's own runner records which modules each file loads, which takes a third of the time of a run.
  *
  * Files of one folder share a process (`together.ts`), because loading the modules takes longer than most tests. Files with
  * real agents have a process each.
@@ -56,7 +58,7 @@ async function main(): Promise<number> {
     return 1
   }
   const first = await run(grouped(files), Number(values.jobs))
-  const failed = first.filter((report) => report.failed > 0)
+  const failed = first.filter(hasOnlyFailed)
   const mayTryAgain = failed.length > 0 && failed.length <= AGAIN_MAX && !isInterrupted
   if (mayTryAgain) print('', 'once more, alone:')
   const again = mayTryAgain
@@ -68,7 +70,7 @@ async function main(): Promise<number> {
   const unsteady = failed.filter(({ file }) =>
     again.some((report) => report.file === file && report.failed === 0),
   )
-  const last = [...first.filter((report) => report.failed === 0), ...again]
+  const last = [...first.filter((report) => !hasOnlyFailed(report)), ...again]
 
   list(
     'skipped',
@@ -80,11 +82,22 @@ async function main(): Promise<number> {
   )
   list(
     'failed',
-    again.filter((report) => report.failed > 0).map(({ file, failures }) => indented(file, failures)),
+    again.filter(hasOnlyFailed).map(({ file, failures }) => indented(file, failures)),
+  )
+  list(
+    'violated a safety invariant',
+    last
+      .filter(({ violations }) => violations.length > 0)
+      .map(({ file, violations, failures }) => indented(file, [...violations, ...failures])),
   )
   const sum = (name: 'passed' | 'failed') => last.reduce((total, report) => total + report[name], 0)
   print('', `${sum('passed')} passed, ${sum('failed') || (isInterrupted ? 1 : 0)} failed`)
   return sum('failed') > 0 || isInterrupted ? 1 : 0
+}
+
+/** Whether the file failed without violating a safety invariant. */
+function hasOnlyFailed({ failed, violations }: Report): boolean {
+  return failed > 0 && violations.length === 0
 }
 
 /** Runs the groups, `jobs` at a time. Those with real agents go first, beside others. */

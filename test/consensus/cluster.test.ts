@@ -1,4 +1,5 @@
 import t from 'tap'
+import { safety } from '../safety.ts'
 import { until } from '../until.ts'
 import { get, set, TestCluster } from './cluster.ts'
 
@@ -26,8 +27,8 @@ t.test('losing the leader costs no acknowledged write', async (t) => {
   await cluster.stop(leader)
   const [survivor] = ['a', 'b', 'c'].filter((id) => id !== leader)
   await cluster.client(survivor ?? '').propose(set('after', '2'), { timeoutMs: 20_000 })
-  t.equal(await get(cluster.client(survivor ?? ''), 'before'), '1')
-  t.equal(await get(cluster.client(survivor ?? ''), 'after'), '2')
+  t.equal(await get(cluster.client(survivor ?? ''), 'before'), '1', safety('no acknowledged write is lost'))
+  t.equal(await get(cluster.client(survivor ?? ''), 'after'), '2', safety('no acknowledged write is lost'))
   t.same(cluster.fatal, [])
 })
 

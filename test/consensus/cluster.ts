@@ -6,6 +6,7 @@ import type { PeerInfo } from '../../consensus/members/formation.ts'
 import type { ReplicaMetrics } from '../../consensus/metrics/metrics.ts'
 import { ConsensusNode } from '../../consensus/node.ts'
 import { textToKey } from '../../consensus/state/keys.ts'
+import { reportViolations } from '../safety.ts'
 import { until } from '../until.ts'
 import { TestNetwork } from './network.ts'
 import { patientClient } from './patient-client.ts'
@@ -100,7 +101,11 @@ export class TestCluster {
         random: options.random ?? Math.random,
         feedMetrics: null,
         metrics: options.metrics ?? null,
-        onFatal: (error) => this.fatal.push(error),
+        onFatal: (error) => {
+          this.fatal.push(error)
+          // Tests cut a log short on purpose, which gives the subclass LostEntriesError.
+          if (error.name === 'InvariantError') reportViolations([error.message])
+        },
       },
     )
     const member = { node, store, options, running: true }

@@ -1,6 +1,7 @@
 import t from 'tap'
 import { isConsensusError } from '../../consensus/errors.ts'
 import { textToKey } from '../../consensus/state/keys.ts'
+import { reportAtEnd, safety } from '../safety.ts'
 import { seededRandom } from '../seeded-random.ts'
 import { until } from '../until.ts'
 import { get, set, TestCluster } from './cluster.ts'
@@ -143,6 +144,7 @@ t.test('five nodes with partitions, crashes and restarts: no split, no loss, no 
   const soak = new Soak()
   const { cluster } = soak
   t.teardown(() => cluster.close())
+  reportAtEnd(t, `seed ${SEED}`, () => soak.problems)
   soak.ids = await cluster.found(5, { random: seededRandom(SEED + 1), snapshotEntries: 60 })
   for (const id of soak.ids) soak.watch(id)
   const clients = [
@@ -183,26 +185,26 @@ t.test('five nodes with partitions, crashes and restarts: no split, no loss, no 
   t.same(
     [...soak.acknowledged].filter((key) => !keys.has(key)),
     [],
-    `no acknowledged write is lost, ${note}`,
+    safety(`no acknowledged write is lost, ${note}`),
   )
   t.same(
     [...soak.unwritten].filter((key) => keys.has(key)),
     [],
-    `what was refused was not written, ${note}`,
+    safety(`what was refused was not written, ${note}`),
   )
   for (const id of soak.ids) {
     const { view } = await cluster.client(id).read('stale')
     t.same(
       view.kvList(PREFIX).map(({ key, modifyIndex }) => [key, modifyIndex]),
       final.map(({ key, modifyIndex }) => [key, modifyIndex]),
-      `${id} applied the same, ${note}`,
+      safety(`${id} applied the same, ${note}`),
     )
   }
   const indexes = final.map(({ modifyIndex }) => modifyIndex).sort((a, b) => a - b)
   const wrong = soak.samples.filter(
     ({ appliedIndex, keys }) => keys !== indexes.filter((at) => at <= appliedIndex).length,
   )
-  t.same(wrong, [], `what any node showed at any time is a prefix of the end, ${note}`)
+  t.same(wrong, [], safety(`what any node showed at any time is a prefix of the end, ${note}`))
   t.ok(
     soak.acknowledged.size > 100,
     `${soak.acknowledged.size} writes, ${soak.unknown} unknown, ${soak.reads} reads`,

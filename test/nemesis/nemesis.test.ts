@@ -1,6 +1,7 @@
 import { existsSync } from 'node:fs'
 import t from 'tap'
 import { executable } from '../real/executable.ts'
+import { reportViolations } from '../safety.ts'
 import { FAULTS } from './faults.ts'
 import { endEverything, runNemesis } from './run.ts'
 
@@ -27,6 +28,8 @@ t.test(
       tell: (line) => t.comment(line),
       signal: stop.signal,
     })
+    // Replicas that differ show as a wait in vain, so every problem counts but the timeout of this test.
+    reportViolations(result.problems.filter((problem) => problem !== 'stopped before its time'))
     t.strictSame(result.problems, [])
     for (const name of NAMES) {
       const count = result.faults.find((fault) => fault.name === name)

@@ -1,5 +1,6 @@
 import t from 'tap'
 import { type Host, Hosts, hostsUnavailable } from '../real/hosts/hosts.ts'
+import { safety } from '../safety.ts'
 import { until } from '../until.ts'
 import { debOnHost, PACKAGES } from './built.ts'
 
@@ -61,7 +62,7 @@ t.test('hosts reboot one at a time', { skip: hostsUnavailable() ?? false }, asyn
     t.same(
       times,
       times.toSorted((a, b) => a - b),
-      'drain, stop, start and finish come before the next drain',
+      safety('drain, stop, start and finish come before the next drain'),
     )
     t.notMatch(await n1.must('constellation members'), /draining|cordoned/)
   })

@@ -1,6 +1,7 @@
 import { Resolver } from 'node:dns/promises'
 import { rules } from '../agent/access/fixtures.ts'
 import { runInProcess } from '../agent/cli/run.ts'
+import { safety } from '../safety.ts'
 import { until } from '../until.ts'
 import type { AgentProcess } from './agent-process.ts'
 import { clusterTest } from './cluster.ts'
@@ -93,7 +94,7 @@ clusterTest('access control in a running cluster', { nodes: 3, timeoutMs: 115_00
 
   await t.test('a new node, and one that restarts without a quorum, is never open', async (t) => {
     const n4 = await cluster.add('n4')
-    t.notOk((await statusesWhileStarting(n4)).includes(200))
+    t.notOk((await statusesWhileStarting(n4)).includes(200), safety('a starting node is never open'))
     t.equal(await n4.get('app/a', `&token=${app.secret}`), 'v')
     await Promise.all(cluster.agents.map((agent) => agent.kill()))
     t.same(await statusesWhileStarting(n2), [403])

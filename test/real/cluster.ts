@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import t, { type Test } from 'tap'
 import { generateClusterKey } from '../../discovery/mesh/handshake/cluster-key.ts'
+import { reportViolations } from '../safety.ts'
 import { until } from '../until.ts'
 import { AgentProcess, type AgentSettings } from './agent-process.ts'
 import { type EtcdServers, etcdIfAsked } from './etcd-servers.ts'
@@ -10,6 +11,8 @@ import { executable } from './executable.ts'
 import { type PortBlock, reservePorts } from './ports.ts'
 
 const LOG_TAIL_LINES = 25
+/** An InvariantError in a log, except the one that tests cause by starting a node on an old copy of its data. */
+const BROKEN_INVARIANT = /raft invariant violated: (?!commit \d+ is within the log)[^"\\\n]*/g
 
 /** How long a test waits for a cluster to start. This is no bound on the product: the machine may be busy. */
 const SETTLED_MS = 40_000
@@ -229,6 +232,7 @@ export class Cluster {
   /** Kills every process and removes the folder. `tell`: first prints the end of every agent's log. */
   async close(tell: boolean): Promise<void> {
     await Promise.all(this.#agents.map((agent) => agent.kill()))
+    reportViolations(this.#agents.flatMap((agent) => agent.logText().match(BROKEN_INVARIANT) ?? []))
     if (tell) {
       for (const agent of this.#agents) {
         const tail = agent.logText().split('\n').slice(-LOG_TAIL_LINES).join('\n')

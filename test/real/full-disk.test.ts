@@ -1,5 +1,6 @@
 import { join } from 'node:path'
 import t, { type Test } from 'tap'
+import { safety } from '../safety.ts'
 import { mountSmallDisk, type SmallDisk } from '../small-disk.ts'
 import { until } from '../until.ts'
 import { Cluster } from './cluster.ts'
@@ -39,7 +40,7 @@ t.test('the leader of three runs out of disk', { skip, timeout: 90_000 }, async 
     { why: 'another node leads' },
   )
   t.equal(await full.put('kept', 'changed'), true, 'writes through the full node are passed on')
-  t.equal(await other?.get('kept'), 'changed')
+  t.equal(await other?.get('kept'), 'changed', safety('no acknowledged write is lost'))
   const ready = await full.ask('/readyz')
   t.equal(ready.status, 503)
   t.match(ready.text, /no writes are taken here: the disk that holds .* is full; .*free some space/)
@@ -57,7 +58,7 @@ t.test('the leader of three runs out of disk', { skip, timeout: 90_000 }, async 
   its?.free()
   full.start()
   await cluster.settled()
-  t.equal(await full.get('kept'), 'changed')
+  t.equal(await full.get('kept'), 'changed', safety('no acknowledged write is lost'))
   await until(async () => (await full.get('kept', '&stale')) === 'changed', {
     why: 'the full node has everything',
   })
@@ -90,7 +91,7 @@ t.test(
     agent.start()
     await cluster.settled()
     t.not(agent.pid, pid)
-    t.equal(await agent.get('a'), '1')
-    t.equal(await agent.get('c'), '3')
+    t.equal(await agent.get('a'), '1', safety('no acknowledged write is lost'))
+    t.equal(await agent.get('c'), '3', safety('no acknowledged write is lost'))
   },
 )

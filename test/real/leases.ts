@@ -1,5 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import type { Test } from 'tap'
+import { reportAtEnd } from '../safety.ts'
 import type { AgentProcess } from './agent-process.ts'
 import type { LeaseRow } from './cluster.ts'
 
@@ -24,6 +25,7 @@ export class LeaseWatch {
   constructor(test: Test, agents: readonly AgentProcess[]) {
     this.#agents = agents
     test.teardown(() => this.#stop.abort())
+    reportAtEnd(test, 'a lease has one holder', () => this.#contradictions())
     this.#loops = this.#agents.map((agent) => this.#run(agent))
   }
 
@@ -53,6 +55,10 @@ export class LeaseWatch {
   async end(): Promise<readonly string[]> {
     this.#stop.abort()
     await Promise.all(this.#loops)
+    return this.#contradictions()
+  }
+
+  #contradictions(): readonly string[] {
     const wrong = new Set<string>()
     for (const late of this.#claims) {
       for (const early of this.#claims) {

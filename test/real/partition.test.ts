@@ -2,6 +2,7 @@ import { existsSync } from 'node:fs'
 import { setTimeout as delay } from 'node:timers/promises'
 import t, { type Test } from 'tap'
 import { runsMs } from '../held-up.ts'
+import { safety } from '../safety.ts'
 import { until } from '../until.ts'
 import type { AgentProcess } from './agent-process.ts'
 import { Cluster, ms } from './cluster.ts'
@@ -69,7 +70,7 @@ async function assertKept(t: Test, cluster: Cluster, keys: readonly string[]): P
   for (const agent of cluster.agents) {
     const found = new Set(await agent.json<string[]>('/v1/kv/?keys&consistent'))
     const lost = keys.filter((key) => !found.has(key))
-    t.strictSame(lost, [], `${agent.name} has every acknowledged write`)
+    t.strictSame(lost, [], safety(`${agent.name} has every acknowledged write`))
   }
 }
 
@@ -113,6 +114,7 @@ async function leaderCutOff(t: Test, { cluster, network }: Scene): Promise<void>
       leader.ask('/v1/kv/alone', { method: 'PUT', body: 'x' }),
       leader.ask('/v1/kv/majority/0'),
     ])
+    t.notOk(write.status === 200 || read.status === 200, safety('a minority serves no write or default read'))
     t.match(write, { status: 500, text: 'No cluster leader' })
     t.match(read, { status: 500, text: 'No cluster leader' }, 'and answers no read that could be old')
     t.equal((await leader.ask('/v1/kv/majority/0?stale')).status, 200)
@@ -121,7 +123,7 @@ async function leaderCutOff(t: Test, { cluster, network }: Scene): Promise<void>
   const [movedMs] = await Promise.all([leasesMoved(), alone()])
   t.ok(
     (await leader.leases()).every(({ heldBySelf }) => !heldBySelf),
-    'the one cut off acts on none',
+    safety('the one cut off acts on none'),
   )
 
   network.heal()

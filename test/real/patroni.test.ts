@@ -1,4 +1,5 @@
 import t, { type Test } from 'tap'
+import { reportAtEnd, safety } from '../safety.ts'
 import { until } from '../until.ts'
 import { ms } from './cluster.ts'
 import { faultNamed } from './patroni/faults.ts'
@@ -7,6 +8,7 @@ import { findPrograms } from './patroni/programs.ts'
 import { judgeEnd, runFault } from './patroni/round.ts'
 import { Scene } from './patroni/scene.ts'
 import { SCOPE, type Timing } from './patroni/settings.ts'
+import { doublePrimaries } from './patroni/verdict.ts'
 import { documentedRules, Operator } from './tokens/operator.ts'
 
 /** The shortest ttl that Patroni takes with the other two. A failover may take loopWait longer than that. */
@@ -78,18 +80,24 @@ void t.test('Patroni keeps one primary and every acknowledged row', { skip, time
     await operator.turn('enable')
   })
   t.comment(`Patroni ${programs.patroni}, ${programs.postgres}: up after ${ms(performance.now() - started)}`)
+  reportAtEnd(t, 'there is one primary', () => doublePrimaries(scene.probe.lines))
   await rolesAreServed(t, scene)
 
   await switchesUnnoticed(t, scene, operator)
 
   for (const name of FAULTS) {
-    const { wrong, takenOverMs, gapMs, rows, primary } = await runFault(scene, faultNamed(name))
+    const { wrong, lost, takenOverMs, gapMs, rows, primary } = await runFault(scene, faultNamed(name))
+    t.equal(lost, 0, safety('no acknowledged row is lost'))
     t.strictSame(wrong, [], name)
     t.ok(rows > 0, `${rows} rows`)
     const how = takenOverMs === null ? 'stays' : `to ${primary.after} within ${ms(takenOverMs)}`
     t.comment(`${name}: ${primary.before} ${how}, longest time without a row ${ms(gapMs)}, ${rows} rows`)
   }
-  t.strictSame(await judgeEnd(scene), [], 'all in all')
+  t.strictSame(
+    await judgeEnd(scene),
+    [],
+    safety('every member has every row, and every timeline had one primary'),
+  )
 
   await rolesAreServed(t, scene)
   const leaving = await scene.standby()

@@ -3,6 +3,7 @@ import t from 'tap'
 import type { PlanReport, Report } from '../../providers/dns/keeper/reports.ts'
 import { BIND_MISSING, startBind } from '../providers/dns/servers/bind.ts'
 import { startCloudflare } from '../providers/dns/servers/cloudflare.ts'
+import { safety } from '../safety.ts'
 import { until } from '../until.ts'
 import { runCommand } from './command.ts'
 import { executable } from './executable.ts'
@@ -52,7 +53,7 @@ t.test('three agents keep one zone in BIND and one at Cloudflare', options, asyn
           (await plans()).zones.every(({ error, changes }) => error === null && changes.length === 0),
         { why: plans },
       )
-      t.strictSame(await foreign(), before, 'no foreign record has changed')
+      t.strictSame(await foreign(), before, safety('no foreign record has changed'))
     })
   }
   t.strictSame(

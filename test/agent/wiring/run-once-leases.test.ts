@@ -6,6 +6,7 @@ import { DockerRunOnce } from '../../../providers/docker/run-once.ts'
 import { silent, TestCluster } from '../../consensus/cluster.ts'
 import { FakeMembership } from '../../discovery/catalog/fixtures.ts'
 import { RunOnceHost } from '../../providers/docker/run-once-host.ts'
+import { reportAtEnd } from '../../safety.ts'
 import { until } from '../../until.ts'
 
 const TIMES = { ttlMs: 2500, lockDelayMs: 1000, settleMs: 300 }
@@ -23,6 +24,7 @@ async function hosts(t: Test, priorities: Readonly<Record<string, string>> = {},
   const ids = await cluster.found(3)
   const nodes = new Map<string, HostNode>()
   const tooMany: string[] = []
+  reportAtEnd(t, 'one copy runs', () => tooMany)
   for (const id of ids) {
     const host = new RunOnceHost()
     const membership = new FakeMembership(id)

@@ -1,6 +1,7 @@
 import t, { type Test } from 'tap'
 import type { Command, ConsensusClient } from '../../../consensus/client.ts'
 import { EtcdServers, etcdUnavailable } from '../../real/etcd-servers.ts'
+import { safety } from '../../safety.ts'
 import { until } from '../../until.ts'
 import { get, set } from '../cluster.ts'
 import { acquire, Hosts, session } from './hosts.ts'
@@ -63,7 +64,7 @@ const PROMISES: Record<string, (t: Test, scene: Scene) => Promise<void>> = {
   async 'a lock has one holder, and the next waits for the lock delay'(t, { a, b, c }) {
     for (const id of ['s1', 's2']) await a.propose(session(id, { lockDelayMs: 400 }))
     t.ok((await a.propose(acquire('lock', 's1'))).ok)
-    t.notOk((await b.propose(acquire('lock', 's2'))).ok)
+    t.notOk((await b.propose(acquire('lock', 's2'))).ok, safety('a lock has one holder'))
     const from = performance.now()
     await c.propose({ type: 'session.destroy', id: 's1' })
     await until(async () => (await b.propose(acquire('lock', 's2'))).ok)

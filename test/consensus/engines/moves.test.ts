@@ -1,4 +1,5 @@
 import type { Test } from 'tap'
+import { safety } from '../../safety.ts'
 import { until } from '../../until.ts'
 import { get, set } from '../cluster.ts'
 import { acquire, Hosts, session } from './hosts.ts'
@@ -39,7 +40,7 @@ test('locks, indexes, watches and writes under way survive three moves', async (
       ({ index }) => written.set(key, index),
       ({ code }) => t.equal(code, 'CST_OUTCOME_UNKNOWN'),
     )
-    if ((await d.read('stale')).view.kvGet('lock') === undefined) t.fail('a stale read lost a key')
+    if ((await d.read('stale')).view.kvGet('lock') === undefined) t.fail(safety('a stale read lost a key'))
     return isDone
   })
   for (const era of [0, 1, 2]) {
@@ -56,6 +57,7 @@ test('locks, indexes, watches and writes under way survive three moves', async (
   t.same(
     [...written.keys()].map((key) => view.kvGet(key)?.createIndex),
     [...written.values()].sort((x, y) => x - y),
+    safety('no acknowledged write is lost'),
   )
 })
 

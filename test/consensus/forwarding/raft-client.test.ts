@@ -1,5 +1,6 @@
 import t from 'tap'
 import { decodeRecord, encodeRecord } from '../../../consensus/state/codec.ts'
+import { safety } from '../../safety.ts'
 import { until } from '../../until.ts'
 import { get, set, TestCluster } from '../cluster.ts'
 import { operationOf, type Passing } from '../network.ts'
@@ -206,7 +207,11 @@ t.test('every read sees every write acknowledged before it, on every node', asyn
   const ids = ['a', 'b', 'c']
   for (let i = 0; i < 30; i++) {
     await c.client(ids[i % 3] ?? '').propose(set('k', `${i}`))
-    t.same(await Promise.all(ids.map((id) => get(c.client(id), 'k'))), Array(3).fill(`${i}`))
+    t.same(
+      await Promise.all(ids.map((id) => get(c.client(id), 'k'))),
+      Array(3).fill(`${i}`),
+      safety('no read is stale'),
+    )
   }
 })
 

@@ -1,8 +1,9 @@
 import { setTimeout as delay } from 'node:timers/promises'
-import t from 'tap'
+import t, { type Test } from 'tap'
 import type { ConsensusClient } from '../../../consensus/client.ts'
 import { systemClock } from '../../../consensus/clock.ts'
 import { LeaseClaims } from '../../../consensus/leases/lease-claims.ts'
+import { reportAtEnd } from '../../safety.ts'
 import { until } from '../../until.ts'
 import { silent, TestCluster } from '../cluster.ts'
 
@@ -29,8 +30,9 @@ class Claimants {
   readonly violations: string[] = []
   #sampling = true
 
-  constructor(t: { teardown(fn: () => Promise<void>): void }) {
+  constructor(t: Test) {
     t.teardown(() => this.close())
+    reportAtEnd(t, 'a lease has one holder', () => this.violations)
     const sample = () => {
       const holders = [...this.claims].filter(([, claims]) => claims.holds(NAME)).map(([id]) => id)
       if (holders.length > 1) this.violations.push(holders.join(' and '))

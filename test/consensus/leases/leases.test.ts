@@ -1,9 +1,10 @@
-import t from 'tap'
+import t, { type Test } from 'tap'
 import type { Clock } from '../../../consensus/clock.ts'
 import { systemClock } from '../../../consensus/clock.ts'
 import { LeaseKeeper } from '../../../consensus/leases/leases.ts'
 import { LEASE_PREFIX, textToKey } from '../../../consensus/state/keys.ts'
 import { runsMs } from '../../held-up.ts'
+import { reportAtEnd } from '../../safety.ts'
 import { until } from '../../until.ts'
 import { silent, TestCluster } from '../cluster.ts'
 
@@ -21,8 +22,9 @@ class Keepers {
   samples = 0
   #sampling = true
 
-  constructor(t: { teardown(fn: () => Promise<void>): void }) {
+  constructor(t: Test) {
     t.teardown(() => this.close())
+    reportAtEnd(t, 'a lease has one holder', () => this.violations)
     const sample = () => {
       this.samples++
       const holders = [...this.keepers].filter(([, keeper]) => keeper.holds(LEASE)).map(([id]) => id)
@@ -186,7 +188,7 @@ class MovedClock implements Clock {
   wall = () => systemClock.wall() + this.wallAhead
 }
 
-async function alone(t: { teardown(fn: () => Promise<void>): void }) {
+async function alone(t: Test) {
   const cluster = new TestCluster()
   await cluster.found(1)
   const clock = new MovedClock()

@@ -2,6 +2,7 @@ import t from 'tap'
 import { ConsensusError } from '../../../consensus/errors.ts'
 import { initialConfiguration } from '../../../consensus/raft/configuration.ts'
 import { yieldToFullDisk } from '../../../consensus/replica/full-disk.ts'
+import { safety } from '../../safety.ts'
 import { until } from '../../until.ts'
 import { get, set, silent, TestCluster } from '../cluster.ts'
 import { disk, message, raft } from '../raft/harness.ts'
@@ -106,7 +107,7 @@ t.test(
     await t.rejects(client.propose(set('k', 'refused'), { timeoutMs: 100 }), { code: 'CST_DISK_FULL' })
     for (const id of full) cluster.member(id).store.free()
     const value = await until(async () => get(client, 'k'), { why: 'a leader answers' })
-    t.match(value, /^(kept|lost)$/)
+    t.match(value, /^(kept|lost)$/, safety('no acknowledged write is lost'))
     t.same(cluster.fatal, [])
   },
 )

@@ -1,6 +1,7 @@
 import t from 'tap'
 import { systemClock } from '../../../consensus/clock.ts'
 import { ReadLease } from '../../../consensus/replica/read-lease.ts'
+import { safety } from '../../safety.ts'
 import { until } from '../../until.ts'
 import { get, set, TestCluster } from '../cluster.ts'
 import type { Passing } from '../network.ts'
@@ -134,7 +135,7 @@ for (const leaseReads of [true, false]) {
         await write
         t.ok(
           lastOld < acknowledgedAt,
-          `round ${round}: no read that began after the new write was acknowledged is answered`,
+          safety(`round ${round}: no read that began after the new write was acknowledged is answered`),
         )
         cluster.network.drops = () => false
         await until(async () => (await get(cluster.client(old), 'k')) === `${round} new`, {

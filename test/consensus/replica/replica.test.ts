@@ -7,6 +7,7 @@ import { recordsCrc } from '../../../consensus/snapshots/snapshot-transfer.ts'
 import { decodeRecord, encodeRecord } from '../../../consensus/state/codec.ts'
 import { textToKey } from '../../../consensus/state/keys.ts'
 import { StateMachine } from '../../../consensus/state/state-machine.ts'
+import { safety } from '../../safety.ts'
 import { until } from '../../until.ts'
 import { get, set, silent, TestCluster } from '../cluster.ts'
 import { operationOf, TestNetwork } from '../network.ts'
@@ -351,7 +352,7 @@ t.test('what a dead process had not written is gone, what it acknowledged is not
   await t.rejects(lost, { code: 'CST_OUTCOME_UNKNOWN' })
   cluster.kill('a')
   await cluster.restart('a')
-  t.equal(await get(cluster.client('a'), 'k'), 'kept')
+  t.equal(await get(cluster.client('a'), 'k'), 'kept', safety('no acknowledged write is lost'))
 })
 
 t.test('B24: a voter that comes back without its log is refused', async (t) => {

@@ -7,6 +7,7 @@ import { ADDRESS_PREFIX } from '../../../consensus/state/keys.ts'
 import { FloatingAddress } from '../../../providers/floating-address/floating-address.ts'
 import { failure } from '../../../providers/floating-address/ip.ts'
 import { silent, TestCluster } from '../../consensus/cluster.ts'
+import { reportAtEnd } from '../../safety.ts'
 import { until } from '../../until.ts'
 
 const ADDRESS = '192.0.2.250'
@@ -57,6 +58,7 @@ async function pair(t: Test, ttlMs: number) {
   const ids = await cluster.found(3)
   const leader = await cluster.leader()
   const doubles: string[] = []
+  reportAtEnd(t, 'an address is on one host', () => doubles)
   const kernels: LateKernel[] = []
   const start = async (node = '') => {
     const slept = { ms: 0 }

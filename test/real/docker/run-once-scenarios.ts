@@ -1,4 +1,5 @@
 import t from 'tap'
+import { reportAtEnd } from '../../safety.ts'
 import { until } from '../../until.ts'
 import { Cluster, ms } from '../cluster.ts'
 import { RealEngine } from './engine.ts'
@@ -46,12 +47,15 @@ t.test('of three containers on three hosts one runs', { timeout: 240_000 }, asyn
     return containers.map(({ Names }) => (Names[0] ?? '').slice(1).replace('-job', '')).sort()
   }
   const tooMany: string[] = []
+  reportAtEnd(t, 'one copy runs', () => tooMany)
   let isByHand = false
   let isOver = false
   const watched = (async () => {
     while (!isOver) {
+      // A slow answer may still show the copy that was started by hand.
+      const wasByHand = isByHand
       const hosts = await running()
-      if (hosts.length > 1 && !isByHand) tooMany.push(hosts.join(' and '))
+      if (hosts.length > 1 && !wasByHand && !isByHand) tooMany.push(hosts.join(' and '))
       await new Promise((resolve) => setTimeout(resolve, 50))
     }
   })()

@@ -1,5 +1,6 @@
 import type { Test } from 'tap'
 import { runsMs } from '../../held-up.ts'
+import { safety } from '../../safety.ts'
 import { until } from '../../until.ts'
 import type { AgentProcess } from '../agent-process.ts'
 import { type Cluster, ms } from '../cluster.ts'
@@ -44,7 +45,7 @@ export async function killAll(t: Test, cluster: Cluster): Promise<void> {
       for (const { Key, Value } of entries) found.set(Key, Number(Buffer.from(Value, 'base64').toString()))
     }
     const lost = [...acknowledged].filter(([key, value]) => (found.get(key) ?? -1) < value)
-    t.strictSame(lost, [], `${agent.name} has every acknowledged write`)
+    t.strictSame(lost, [], safety(`${agent.name} has every acknowledged write`))
   }
   t.equal(await cluster.agent('n2').put('after', 'all'), true)
   t.comment(`ready ${ms(readyAfter)} after the start of all three`)

@@ -1,5 +1,6 @@
 import type { Test } from 'tap'
 import { runsMs } from '../../held-up.ts'
+import { safety } from '../../safety.ts'
 import { until } from '../../until.ts'
 import { type Cluster, ms } from '../cluster.ts'
 import { LeaseWatch } from '../leases.ts'
@@ -28,8 +29,8 @@ export async function killLeader(t: Test, cluster: Cluster): Promise<void> {
   const writesAfter = runsMs() - killed
   t.ok(writesAfter < 5000, `writes work within 5 s: ${ms(writesAfter)}`)
   for (const agent of survivors) {
-    t.equal(await agent.get('before'), 'kept')
-    t.equal(await agent.get('after'), 'written')
+    t.equal(await agent.get('before'), 'kept', safety('no acknowledged write is lost'))
+    t.equal(await agent.get('after'), 'written', safety('no acknowledged write is lost'))
   }
 
   // The leader held them or not: a lease of a dead holder has to move, any other has to stay.
@@ -52,7 +53,7 @@ export async function killLeader(t: Test, cluster: Cluster): Promise<void> {
   leader.start()
   await cluster.settled()
   t.equal((await cluster.leader()).name === leader.name, false, 'who returns does not take the lead')
-  t.equal(await leader.get('after'), 'written')
+  t.equal(await leader.get('after'), 'written', safety('no acknowledged write is lost'))
   t.strictSame(await watch.end(), [], 'never two holders of one lease')
   t.comment(`asked ${watch.samples} times who holds the leases`)
 }

@@ -1,5 +1,6 @@
 import type { Test } from 'tap'
 import { runsMs } from '../../held-up.ts'
+import { safety } from '../../safety.ts'
 import { until } from '../../until.ts'
 import type { AgentProcess } from '../agent-process.ts'
 import { type Cluster, ms } from '../cluster.ts'
@@ -12,11 +13,12 @@ async function assertAlone(t: Test, survivor: AgentProcess, port: number): Promi
   const writes = [0, 1, 2].map((i) => survivor.ask('/v1/kv/alone', { method: 'PUT', body: String(i) }))
   const reading = survivor.ask('/v1/kv/kept')
   for (const write of await Promise.all(writes)) {
+    t.not(write.status, 200, safety('a minority acknowledges no write'))
     t.match(write, { status: 500, text: 'No cluster leader' }, 'a write is refused')
     t.ok(write.ms - write.heldUpMs < WRITE_MS_MAX, `refused within ${WRITE_MS_MAX} ms: ${ms(write.ms)}`)
   }
   const read = await reading
-  t.equal(read.status, 500, 'a default read does not answer from what may be old')
+  t.equal(read.status, 500, safety('a default read does not answer from what may be old'))
   t.equal(read.text, 'No cluster leader')
   const stale = await survivor.ask('/v1/kv/kept?stale&raw')
   t.equal(stale.status, 200)

@@ -1,6 +1,7 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import type { Test } from 'tap'
 import { runsMs } from '../../held-up.ts'
+import { safety } from '../../safety.ts'
 import { until } from '../../until.ts'
 import { type Cluster, ms } from '../cluster.ts'
 import { LeaseWatch } from '../leases.ts'
@@ -47,7 +48,7 @@ export async function pauseLeader(t: Test, cluster: Cluster): Promise<void> {
     t.strictSame(
       acknowledged.filter((key) => !keys.has(key)),
       [],
-      `${agent.name} has every acknowledged write`,
+      safety(`${agent.name} has every acknowledged write`),
     )
   }
   t.ok(acknowledged.length > 50, `${acknowledged.length} writes were acknowledged`)

@@ -1,4 +1,5 @@
 import t from 'tap'
+import { reportAtEnd } from '../../safety.ts'
 import { until } from '../../until.ts'
 import { cut, destroySessions, drain, killAgent, stopAgent } from './faults.ts'
 import { kernelTests } from './kernel.ts'
@@ -10,6 +11,7 @@ await t.test('five hosts with two floating addresses', async (t) => {
   const scene = await Scene.create(100)
   t.teardown(() => scene.close(!t.passing()))
   const { kernels, visitor } = scene
+  reportAtEnd(t, 'an address is on one host', () => kernels.doubles)
   await run(`ip address add ${SECOND_ADDRESS}/32 dev br0`)
   await scene.heal()
 

@@ -1,4 +1,5 @@
 import type { Test } from 'tap'
+import { safety } from '../../safety.ts'
 import { until } from '../../until.ts'
 import { type Cluster, ms } from '../cluster.ts'
 
@@ -40,7 +41,7 @@ export async function keysAcrossNodes(t: Test, cluster: Cluster): Promise<void> 
         const started = performance.now()
         const seen = await reader.get('fresh')
         times.push(performance.now() - started)
-        if (seen !== value) t.fail(`${reader.name} answered ${seen} after ${value} was acknowledged`)
+        if (seen !== value) t.fail(safety(`${reader.name} answered ${seen} after ${value} was acknowledged`))
       }
     }
     times.sort((a, b) => a - b)

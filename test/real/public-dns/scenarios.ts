@@ -2,6 +2,7 @@ import { copyFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import type { Test } from 'tap'
+import { safety } from '../../safety.ts'
 import { until } from '../../until.ts'
 import type { AgentProcess } from '../agent-process.ts'
 import { runCli } from '../cli.ts'
@@ -130,7 +131,11 @@ async function staleWriter(t: Test, scene: Scene): Promise<void> {
   )
   await scene.cluster.heal()
   await scene.right()
-  t.notMatch(bind.log(), `adding an RR at 'pet.${bind.zone}' A ${addressOf(b)}`)
+  t.notMatch(
+    bind.log(),
+    `adding an RR at 'pet.${bind.zone}' A ${addressOf(b)}`,
+    safety('the fence stops a former writer'),
+  )
 }
 
 async function partitions(t: Test, scene: Scene): Promise<void> {

@@ -1,6 +1,7 @@
 import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Test } from 'tap'
+import { safety } from '../../safety.ts'
 import { until } from '../../until.ts'
 import type { AgentProcess } from '../agent-process.ts'
 import { runCli } from '../cli.ts'
@@ -119,13 +120,13 @@ export async function locksOfCommands(t: Test, cluster: Cluster): Promise<void> 
       }
     }
     await Promise.all([worker(n1), worker(n2), worker(n3)])
-    t.strictSame(lines('overlaps'), [])
+    t.strictSame(lines('overlaps'), [], safety('a lock has one holder'))
     t.equal(readFileSync(file('counter'), 'utf8').trim(), '9')
     const tokens = lines('tokens').map(Number)
     t.equal(tokens.length, 9)
     t.ok(
       tokens.every((token, i) => i === 0 || token > (tokens[i - 1] ?? 0)),
-      `rising: ${tokens.join(' ')}`,
+      safety(`rising: ${tokens.join(' ')}`),
     )
     t.match(
       await runCli(n1, ['kv', 'get', 'counter/.lock']),
@@ -178,7 +179,7 @@ export async function locksOfCommands(t: Test, cluster: Cluster): Promise<void> 
       const { code, out } = await second.ended
       t.equal(code, 0)
       const gapMs = Number(BigInt(out) - BigInt(lines('beats').at(-1) ?? 0)) / 1e6
-      t.ok(gapMs > 0, `the second began ${ms(gapMs)} after the last sign of the first`)
+      t.ok(gapMs > 0, safety(`the second began ${ms(gapMs)} after the last sign of the first`))
       t.comment(`lost ${ms(toldMs)} after the agent stopped; ${ms(gapMs)} later the next one had it`)
       follower.signal('SIGCONT')
       await cluster.settled()

@@ -13,7 +13,8 @@ export class Ledger {
   readonly rounds = new Map<string, number>()
   /** Requests that got no answer or an error. */
   readonly failures: string[] = []
-  readonly #problems: string[] = []
+  /** Answers that were wrong. */
+  readonly problems: string[] = []
   /** Each has its own name as its value. */
   readonly #confirmed: string[] = []
   readonly #clients: readonly Promise<void>[]
@@ -39,7 +40,7 @@ export class Ledger {
     const there = new Set(rows.filter(({ Key, Value }) => Key === atob(Value)).map(({ Key }) => Key))
     const partners = [...there].map((key) => key.replace(/[ab]$/, (half) => (half === 'a' ? 'b' : 'a')))
     const lost = [...this.#confirmed, ...partners].filter((key) => !there.has(key))
-    return [...this.#problems, ...lost.map((key) => `${key} is lost`)]
+    return [...this.problems, ...lost.map((key) => `${key} is lost`)]
   }
 
   async #run(agent: AgentProcess, lasting: string): Promise<void> {
@@ -58,7 +59,7 @@ export class Ledger {
   async #round(agent: AgentProcess, key: string, lasting: string): Promise<void> {
     const put = (path: string, body = '') => agent.json(`/v1/${path}`, { method: 'PUT', body })
     const expect = (holds: unknown, what: string): void => {
-      if (holds !== true) this.#problems.push(`${key}: ${what}`)
+      if (holds !== true) this.problems.push(`${key}: ${what}`)
     }
     await put(`session/renew/${lasting}`)
     const latest = this.#confirmed.at(-1)

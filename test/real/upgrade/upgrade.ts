@@ -3,6 +3,7 @@ import type { Test } from 'tap'
 import { byKey } from '../../linearizability/history.ts'
 import { checkAndReport } from '../../linearizability/report.ts'
 import { Workload } from '../../nemesis/workload.ts'
+import { reportAtEnd, safety } from '../../safety.ts'
 import { Random } from '../../sim/random.ts'
 import { until } from '../../until.ts'
 import { runCli } from '../cli.ts'
@@ -39,6 +40,7 @@ export async function upgrade(t: Test, options: UpgradeOptions): Promise<void> {
       new Workload(hosts, new Random(1), 'shared'),
     ]
     const [ledger, workload] = load
+    reportAtEnd(t, 'every answer is right', () => ledger.problems)
     if (options.isThorough) workload.start()
     await replaceAll(t, { ...options, hosts, ledger, program: cluster.program })
     await Promise.all(load.map((each) => each.stop()))
@@ -51,7 +53,7 @@ export async function upgrade(t: Test, options: UpgradeOptions): Promise<void> {
       t.strictSame(
         await ledger.check(host.agent),
         [],
-        `${host.name} has all ${ledger.writes} confirmed writes`,
+        safety(`${host.name} has all ${ledger.writes} confirmed writes`),
       )
       await host.compareSettings(t, options.old)
       t.strictSame(
@@ -64,7 +66,7 @@ export async function upgrade(t: Test, options: UpgradeOptions): Promise<void> {
       ([key, calls]) => checkAndReport(key, calls)?.text ?? [],
     )
     if (options.isThorough)
-      t.strictSame(violations, [], `${workload.counts.ok} calls on shared keys are linearizable`)
+      t.strictSame(violations, [], safety(`${workload.counts.ok} calls on shared keys are linearizable`))
     t.match(
       (await runCli(hosts[0].agent, ['settings', 'adopt'])).out,
       'set dns.node_ttl to 1s',
