@@ -7,6 +7,8 @@ type Item = readonly [term: string, description: string]
 const ENVIRONMENT: readonly Item[] = [
   ['CONSTELLATION_HTTP_ADDR', 'The agent to ask, if there is no --http-addr.'],
   ['CONSUL_HTTP_ADDR', 'The agent to ask, if neither is given.'],
+  ['CONSTELLATION_HTTP_TOKEN_FILE', 'The file with the secret of a token, if there is no --token-file.'],
+  ['CONSTELLATION_HTTP_TOKEN', 'The secret itself, if neither is given.'],
   ['CONSTELLATION_CONFIG', 'The configuration file of the agent, if there is no --config.'],
 ]
 const EXIT_CODES: readonly Item[] = [

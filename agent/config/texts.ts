@@ -5,8 +5,22 @@ import type { ScalarKind } from './values.ts'
 
 /** Other variables of this program, which are not settings of the agent. */
 const OTHER_VARIABLES = ['CONSTELLATION_CONFIG', 'CONSTELLATION_HTTP_ADDR', 'CONSTELLATION_PARENT_PIPE']
-const CLIENT_TLS_VARIABLES =
-  /^CONSTELLATION_(HTTP_SSL(_VERIFY)?|CACERT|CAPATH|CLIENT_(CERT|KEY)|TLS_SERVER_NAME)$/
+/** What only commands read, and what `lock` sets for its command. No setting is lost if one of them is misspelt. */
+const COMMAND_VARIABLES = [
+  'HTTP_TOKEN',
+  'HTTP_TOKEN_FILE',
+  'HTTP_SSL',
+  'HTTP_SSL_VERIFY',
+  'CACERT',
+  'CAPATH',
+  'CLIENT_CERT',
+  'CLIENT_KEY',
+  'TLS_SERVER_NAME',
+  'FENCING_TOKEN',
+  'LOCK_INDEX',
+  'LOCK_KEY',
+  'LOCK_SESSION',
+].map((name) => `CONSTELLATION_${name}`)
 
 /**
  * Reads a setting from one or several texts of the environment or the command line; `where` names the variable or flag.
@@ -69,10 +83,9 @@ export function checkVariables(
   problems: ConfigProblem[],
   warnings: ConfigProblem[],
 ): void {
-  const known = [...SETTING_PATHS.map(envName), ...OTHER_VARIABLES]
+  const known = [...SETTING_PATHS.map(envName), ...OTHER_VARIABLES, ...COMMAND_VARIABLES]
   for (const variable of Object.keys(env).sort()) {
     if (!variable.startsWith('CONSTELLATION_') || known.includes(variable)) continue
-    if (CLIENT_TLS_VARIABLES.test(variable)) continue
     const rest = variable.slice('CONSTELLATION_'.length)
     const flag = SETTING_PATHS.find(
       (settingPath) => SETTINGS[settingPath].flag === `--${rest.toLowerCase().replaceAll('_', '-')}`,
@@ -85,7 +98,8 @@ export function checkVariables(
     if (meant === null) {
       warnings.push({ where: variable, key: null, what: 'no setting has this variable', allowed: null })
     } else {
-      problems.push({
+      const list = COMMAND_VARIABLES.includes(meant) ? warnings : problems
+      list.push({
         where: variable,
         key: null,
         what: `unknown variable; did you mean ${meant}?`,

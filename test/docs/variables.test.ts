@@ -1,0 +1,32 @@
+import t from 'tap'
+import type { ConfigProblem } from '../../agent/config/errors.ts'
+import { checkVariables } from '../../agent/config/texts.ts'
+import { PAGES, page, section } from './pages.ts'
+
+/** What the agent says at its start about an environment with these variables. */
+function complaints(variables: readonly string[]): readonly ConfigProblem[] {
+  const found: ConfigProblem[] = []
+  checkVariables(Object.fromEntries(variables.map((name) => [name, 'x'])), found, found)
+  return found
+}
+
+t.test('a configuration loads without a word beside every variable that the docs name', async (t) => {
+  // This section gives Consul's names, and says that each has one of ours.
+  const ofTls = section(page('docs/tls.md'), '## The command line').replaceAll('CONSUL_', 'CONSTELLATION_')
+  const named = [...PAGES.map(page), ofTls].join('\n').match(/\bCONSTELLATION_(?!TEST_)[A-Z\d_]*[A-Z\d]\b/g)
+  t.strictSame(
+    complaints(named ?? []).map(({ where }) => where),
+    ['CONSTELLATION_FOO', 'CONSTELLATION_HTTP'],
+    'except the two examples of mistakes',
+  )
+})
+
+t.test('a misspelt variable for the token is told its right name, and stops no agent', async (t) => {
+  const problems: ConfigProblem[] = []
+  const warnings: ConfigProblem[] = []
+  checkVariables({ CONSTELLATION_HTTP_TOKN: 'x' }, problems, warnings)
+  t.strictSame(
+    [problems, warnings.map(({ what }) => what)],
+    [[], ['unknown variable; did you mean CONSTELLATION_HTTP_TOKEN?']],
+  )
+})
