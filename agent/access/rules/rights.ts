@@ -1,9 +1,15 @@
 import { hash } from 'node:crypto'
 import {
   ACCESS_PREFIX,
+  AUTHORITY_KEY,
   CATALOG_PREFIX,
   clusterKeyOf,
+  INVITATION_PREFIX,
   NOTIFY_PREFIX,
+  REBOOT_PREFIX,
+  RESTART_PREFIX,
+  REVOKED_PREFIX,
+  ROUTES_PREFIX,
   textToKey,
 } from '../../../consensus/client.ts'
 import { type Caller, RIGHTS, type Right } from '../caller.ts'
@@ -14,6 +20,20 @@ const NONE: readonly Right[] = []
 /** The outbox holds findings and relayed events with their payloads, so its readers need these rights on everything. */
 export const QUOTED_IN_MESSAGES: readonly Right[] = ['node:read', 'service:read', 'event:read']
 
+/** The keys that tell more than the routes of `operator` do, with the rights that protect the same elsewhere. */
+const TELLING: readonly (readonly [prefix: string, rights: readonly Right[]])[] = [
+  [NOTIFY_PREFIX, QUOTED_IN_MESSAGES],
+  // Labels, which may hold passwords.
+  [ROUTES_PREFIX, ['traefik:read']],
+  // Which services run on which node.
+  [REBOOT_PREFIX, ['node:read', 'service:read']],
+  [RESTART_PREFIX, ['node:read', 'service:read']],
+  // Who may be a member, and what the cluster key has sealed.
+  [INVITATION_PREFIX, ['keyring:read']],
+  [REVOKED_PREFIX, ['keyring:read']],
+  [AUTHORITY_KEY, ['keyring:read']],
+]
+
 /**
  * What a key of the cluster needs besides the right on the key. Otherwise `key_prefix ""` would show what other rules hide.
  */
@@ -22,10 +42,10 @@ export function alsoNeeded(right: Right, resource: string): readonly Right[] {
   if (place === undefined) return NONE
   const level = right === 'key:read' ? 'read' : 'write'
   if (place === ACCESS_PREFIX) return [`acl:${level}`]
-  // The outbox lies below the claims, so a list of those has it too.
-  if (resource.startsWith(NOTIFY_PREFIX) || NOTIFY_PREFIX.startsWith(resource))
-    return [`operator:${level}`, ...QUOTED_IN_MESSAGES]
-  return place === CATALOG_PREFIX ? [`node:${level}`, `service:${level}`] : [`operator:${level}`]
+  if (place === CATALOG_PREFIX) return [`node:${level}`, `service:${level}`]
+  // Several lie below the claims, so a list of those needs the rights of them all.
+  const told = TELLING.filter(([prefix]) => resource.startsWith(prefix) || prefix.startsWith(resource))
+  return [`operator:${level}`, ...new Set(told.flatMap(([, rights]) => rights))]
 }
 
 /** What a set of rules allows, with Consul's precedence: the exact name, else the longest prefix, else nothing. */
@@ -35,8 +55,13 @@ export class Rights implements Omit<Caller, 'name' | 'kind'> {
 
   constructor(rules: readonly Rule[]) {
     this.scope = hash('sha256', rules.map(ruleText).join('\n'), 'base64url')
-    const tables = RIGHTS.map((right) => [right, new Table(right, rules)])
-    this.#tables = Object.fromEntries(tables)
+    const tables = Object.fromEntries(RIGHTS.map((right) => [right, new Table(right, rules)])) as Record<
+      Right,
+      Table
+    >
+    // The Traefik document is made of services, so whoever reads them all may read it.
+    if (tables['service:read'].allowsAll) tables['traefik:read'] = tables['service:read']
+    this.#tables = tables
   }
 
   readonly may = (right: Right, resource?: string): boolean => {
