@@ -45,6 +45,8 @@ export function answerKey(
     if (request.method === 'GET')
       return read(context, key, readOptions(request), 'raw' in request.query, client, may)
     const command = putCommand({ query: request.query, originalUrl: '' }, key, body)
+    // The general server looks up the node of a session.
+    if ('session' in command && !sender.caller.may('session:write')) return null
     const isRecorded = context.record.covers(sender.caller)
     if (isRecorded && context.record.whyNoWrites() !== null) return null
     const proposal = context.quota.propose(command, { signal: client.gone, timeoutMs: LEADER_WAIT_MS })

@@ -16,6 +16,7 @@ import type { RouteTable } from '../../route-table.ts'
 import { DONE, ERRORS, KvEntrySchema, KvKeysSchema, READ_QUERY, WRITE_ERRORS } from '../schemas.ts'
 import { whyNotDeleted, whyNotWritten } from './cluster-keys.ts'
 import { readKv } from './kv-reads.ts'
+import { ownSession } from './session-permissions.ts'
 import { deleteUserTree } from './user-trees.ts'
 
 type Target = Pick<FastifyRequest, 'query' | 'originalUrl'>
@@ -95,6 +96,8 @@ async function write(
   reply: FastifyReply,
   command: Command,
 ): Promise<FastifyReply> {
+  const isLock = command.type === 'kv.acquire' || command.type === 'kv.release'
+  if (isLock && knownCaller(request).kind !== 'open') await ownSession(context, reply, command.session)
   const result = await context.quota.propose(command, leaderCall(reply))
   if (result.error !== undefined) throw refused(result.error)
   return sendJson(request, reply, result.ok)

@@ -27,6 +27,7 @@ import {
   WRITE_ERRORS,
 } from '../schemas.ts'
 import { parseSession } from './session-definition.ts'
+import { ownSession } from './session-permissions.ts'
 
 const NANOSECONDS_PER_MS = 1e6
 
@@ -206,18 +207,4 @@ async function create(
   const result = await quota.propose({ type: 'session.create', session }, leaderCall(reply))
   if (result.error !== undefined) throw refused(result.error)
   return sendJson(request, reply, { ID: session.id })
-}
-
-/** The session with this id, if there is one. @throws HttpError 403 unless the caller may write the sessions of its node */
-async function ownSession(
-  { consensus }: HttpContext,
-  reply: FastifyReply,
-  id: string,
-): Promise<Session | undefined> {
-  // A session never changes, so the leader is asked only about one that this node does not know.
-  const session =
-    (await consensus.read('stale')).view.session(id) ??
-    (await consensus.read('default', leaderCall(reply))).view.session(id)
-  if (session !== undefined) demand(reply.request, [['session:write', session.node]])
-  return session
 }

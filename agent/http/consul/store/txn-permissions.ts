@@ -5,10 +5,11 @@ import { isUserKey } from '../../reads/user-keys.ts'
 import type { CatalogOperation } from './txn-catalog.ts'
 import { isReadOnly } from './txn-definition.ts'
 
-/** An error for each operation of a transaction that the caller may not do. */
+/** An error for each operation of a transaction that the caller may not do. `sessions`: from `sessionNeeds`. */
 export function deniedOperations(
   caller: Caller,
   asked: readonly (KvOperation | CatalogOperation)[],
+  sessions: ReadonlyMap<string, Need>,
   needsOf: (operation: CatalogOperation) => readonly Need[] = () => [],
 ): TransactionOutcome['errors'] {
   if (caller.kind === 'open') return []
@@ -17,9 +18,17 @@ export function deniedOperations(
     const lacking =
       'kind' in operation
         ? needsOf(operation).find((need) => !caller.may(...need))
-        : lackingForKey(caller, operation, onlyReads)
+        : (lackingForKey(caller, operation, onlyReads) ??
+          sessionsUsed([operation])
+            .map((id) => sessions.get(id))
+            .find((need) => need !== undefined && !caller.may(...need)))
     return lacking === undefined ? [] : [{ operation: at, what: denied(caller, lacking).message }]
   })
+}
+
+/** The ids of the sessions with which these operations lock or unlock. */
+export function sessionsUsed(asked: readonly (KvOperation | CatalogOperation)[]): readonly string[] {
+  return asked.flatMap((each) => (each.verb === 'lock' || each.verb === 'unlock' ? each.session : []))
 }
 
 /** A `get` fails if its key is missing. That must not tell a caller who may not read the key whether it exists. */

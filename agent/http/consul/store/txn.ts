@@ -14,9 +14,10 @@ import { leaveIfFailed } from '../agent/force-leave.ts'
 import { DeclarationNeeds } from '../catalog/declaration-permissions.ts'
 import { settle } from '../catalog/declarations.ts'
 import { TransactionRequestSchema, TransactionSchema, WRITE_ERRORS } from '../schemas.ts'
+import { sessionNeeds } from './session-permissions.ts'
 import { type CatalogOperation, CatalogPlan, describeFailure } from './txn-catalog.ts'
 import { describeOperation, isReadOnly, parseTransaction } from './txn-definition.ts'
-import { deniedOperations, mayHaveResult, withoutProbes } from './txn-permissions.ts'
+import { deniedOperations, mayHaveResult, sessionsUsed, withoutProbes } from './txn-permissions.ts'
 import { sparing } from './user-trees.ts'
 
 type AskedOperation = KvOperation | CatalogOperation
@@ -63,7 +64,8 @@ async function transact(
   const asked = parsed.filter((operation): operation is AskedOperation => !('what' in operation))
   if (!asked.some(isCatalogOperation)) {
     const operations = asked.filter((operation): operation is KvOperation => !isCatalogOperation(operation))
-    const errors = deniedOperations(knownCaller(request), operations)
+    const sessions = await sessionNeeds(context, reply, sessionsUsed(asked))
+    const errors = deniedOperations(knownCaller(request), operations, sessions)
     if (errors.length > 0) return send(request, reply, { results: [], errors })
     return send(request, reply, await carryOut(context, request, reply, operations))
   }
@@ -77,9 +79,12 @@ async function transactDeclared(
   reply: FastifyReply,
   asked: readonly AskedOperation[],
 ): Promise<FastifyReply> {
+  const sessions = await sessionNeeds(context, reply, sessionsUsed(asked))
   const { view } = await context.consensus.read('default', leaderCall(reply))
   const needs = new DeclarationNeeds(view, context.catalog)
-  const denials = deniedOperations(knownCaller(request), asked, (operation) => needs.forOperation(operation))
+  const denials = deniedOperations(knownCaller(request), asked, sessions, (operation) =>
+    needs.forOperation(operation),
+  )
   if (denials.length > 0) return send(request, reply, { results: [], errors: denials })
   const plan = new CatalogPlan(view, context.catalog)
   const operations: KvOperation[] = []
