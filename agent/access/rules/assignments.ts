@@ -1,12 +1,12 @@
 /** One value in a text of rules, with the names that lead to it: `key "a" { policy = "read" }` is `key, a, policy`. */
 export interface Assignment {
   readonly path: readonly string[]
-  /** Null for an empty block. */
+  /** Null for an empty block. JSON's `null` is the empty string, as in Consul. */
   readonly value: string | null
   readonly line: number
 }
 
-const DEPTH_MAX = 8
+const DEPTH_MAX = 16
 
 /**
  * Reads HCL or JSON that has only blocks and strings. One grammar covers both, and it keeps a name that is given twice, where
@@ -56,6 +56,8 @@ class Reader {
       }
     } else if (this.#take('[')) {
       while (!this.#take(']')) this.#value(path, depth + 1)
+    } else if (this.#take('null')) {
+      this.#found.push({ path, value: '', line })
     } else if (this.#token.startsWith('"')) {
       this.#found.push({ path, value: this.#word('a value'), line })
     } else throw this.#expected('a value in double quotes')

@@ -15,19 +15,51 @@ export interface Rule {
   readonly source: string
 }
 
+/** An assignment in a policy, and what it means. */
+export interface Statement extends Assignment {
+  /** Null if it neither grants nor denies anything. */
+  readonly rule: Omit<Rule, 'source'> | null
+  /** It stands in a block that only Consul Enterprise heeds. */
+  readonly isEnterprise: boolean
+}
+
 // Policies that were written for Consul may have rules about features that do not exist here. They grant nothing.
 const NAMED: readonly string[] = [...NAMED_KINDS, 'query', 'identity']
 const SINGLE: readonly string[] = [...SINGLE_KINDS, 'mesh', 'peering']
+const ENTERPRISE_BLOCK = /^(namespace|partition)(_prefix)?$/i
 
-/** Reads the rules of a policy, in HCL or JSON. @throws AccessError `ACL_INVALID` with the line of the first mistake */
-export function parseRules(text: string, source: string): readonly Rule[] {
+/** Reads a policy, in HCL or JSON. @throws AccessError `ACL_INVALID` with the line of the first mistake */
+export function readStatements(text: string): readonly Statement[] {
+  const example = text.trimStart().startsWith('{') ? ruleJson : ruleText
   try {
-    return readAssignments(text)
-      .filter(({ path }) => !(path.length === 3 && path[2] === 'intentions'))
-      .map((assignment) => ruleOf(assignment, source))
+    return readAssignments(text).map((assignment) => {
+      const isEnterprise = ENTERPRISE_BLOCK.test(assignment.path[0] ?? '')
+      return { ...assignment, isEnterprise, rule: isEnterprise ? null : ruleOf(assignment, example) }
+    })
   } catch (error) {
     throw error instanceof SyntaxError ? invalid(`Failed to parse ACL rules: ${error.message}`) : error
   }
+}
+
+/** The rules of a policy. @throws as `readStatements` */
+export function parseRules(text: string, source: string): readonly Rule[] {
+  return readStatements(text).flatMap(({ rule }) => (rule === null ? [] : { ...rule, source }))
+}
+
+/**
+ * The same rules in a text that every release with access control reads, which is mostly `text` itself. The first of them knows
+ * no capitals, empty values or blocks of Enterprise, and takes all rights from a token with a policy that it cannot read.
+ * @throws as `readStatements`
+ */
+export function portableText(text: string): string {
+  const statements = readStatements(text)
+  const isPortable = statements.every(
+    ({ path: [word = '', , field = ''], value, isEnterprise }) =>
+      !isEnterprise && value !== '' && !/\p{Lu}/u.test(word + field),
+  )
+  return isPortable
+    ? text
+    : statements.flatMap(({ rule }) => (rule === null ? [] : ruleText(rule))).join('\n')
 }
 
 /** A rule as it is written in HCL. */
@@ -36,19 +68,29 @@ export function ruleText({ kind, name, isPrefix, level }: Omit<Rule, 'source'>):
   return `${kind}${isPrefix ? '_prefix' : ''} ${JSON.stringify(name)} { policy = "${level}" }`
 }
 
-function ruleOf({ path, value, line }: Assignment, source: string): Rule {
-  const [word = '', name = '', field] = path
+function ruleJson({ kind, name, isPrefix, level }: Omit<Rule, 'source'>): string {
+  if (SINGLE.includes(kind)) return JSON.stringify({ [kind]: level })
+  return JSON.stringify({ [isPrefix ? `${kind}_prefix` : kind]: { [name]: { policy: level } } })
+}
+
+function ruleOf({ path, value, line }: Assignment, example: typeof ruleText): Statement['rule'] {
+  const [word = '', , field] = path.map((part) => part.toLowerCase())
+  const name = path[1] ?? ''
+  if (path.length === 3 && field === 'intentions') return null
   const mistake = (text: string) => new SyntaxError(`line ${line}: ${text}`)
   const isSingle = SINGLE.includes(word)
   const kind = word.replace(/_prefix$/, '')
   if (!isSingle && !NAMED.includes(kind)) {
     const known = `${NAMED_KINDS.join(', ')} (each also with _prefix), ${SINGLE_KINDS.join(', ')}`
-    throw mistake(`${JSON.stringify(word)} is no resource; there are ${known}`)
+    throw mistake(`${JSON.stringify(path[0])} is no resource; there are ${known}`)
   }
-  const about = { kind, name, isPrefix: isSingle || kind !== word, source }
+  const about = { kind, name, isPrefix: isSingle || kind !== word }
   if (isSingle ? path.length !== 1 : path.length !== 3 || field !== 'policy') {
-    throw mistake(`write it like ${ruleText({ ...about, level: 'read' })}`)
+    const unknown =
+      (field ?? 'policy') === 'policy' ? '' : `${JSON.stringify(path[2])} is no field of a rule; `
+    throw mistake(`${unknown}write it like ${example({ ...about, level: 'read' })}`)
   }
+  if (isSingle && value === '') return null
   const allowed = LEVELS.filter((level) => level !== 'list' || kind === 'key')
   const level = allowed.find((each) => each === value?.toLowerCase())
   if (level === undefined) {

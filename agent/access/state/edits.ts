@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto'
 import type { KvOperation } from '../../../consensus/client.ts'
 import { conflict, invalid } from '../errors.ts'
-import { parseRules } from '../rules/parse.ts'
+import { portableText } from '../rules/parse.ts'
 import { BUILT_IN_POLICIES, BUILT_IN_TOKENS, MANAGEMENT_POLICY } from './built-in.ts'
 import { type Directory, isValidAt } from './directory.ts'
 import { drop, hashSecret, type Policy, type Purpose, put, type Role, type Token } from './records.ts'
@@ -18,9 +18,9 @@ export function putPolicy(directory: Directory, policy: Policy): readonly KvOper
   if (BUILT_IN_POLICIES.some(({ id }) => id === policy.id))
     throw invalid('Changing a builtin policy is not permitted')
   requireName(directory, 'policy', policy)
-  parseRules(policy.rules, policy.name)
+  const rules = portableText(policy.rules)
   requireRoom(directory, 'policy', policy.id)
-  return [put('policy', policy)]
+  return [put('policy', rules === policy.rules ? policy : { ...policy, rules, written: policy.rules })]
 }
 
 /** Writes a role. @throws AccessError */

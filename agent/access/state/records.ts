@@ -6,8 +6,10 @@ export interface Policy {
   readonly id: string
   readonly name: string
   readonly description: string
-  /** As they were written. */
+  /** The text that counts. It is stored in a form that older nodes read too. */
   readonly rules: string
+  /** The text as it was written, if that differs. Tools compare it with what they sent. */
+  readonly written?: string
   /** Where it applies; empty for everywhere. */
   readonly datacenters: readonly string[]
 }

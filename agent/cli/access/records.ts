@@ -7,6 +7,7 @@ import { inputText, readInput } from '../input.ts'
 import type { CliIo } from '../io.ts'
 import { cell, renderTable } from '../table.ts'
 import { accessSubcommand, aclPath, call, labelled, show, showSecret } from './calls.ts'
+import { confirmEmptying, warnOfRules } from './policy-review.ts'
 import { readSecret } from './secret.ts'
 
 type Kind = 'token' | 'policy' | 'role'
@@ -19,6 +20,7 @@ interface EditOptions extends ClientOptions {
   readonly service?: readonly string[]
   readonly node?: readonly string[]
   readonly clear?: boolean
+  readonly force?: boolean
   readonly ttl?: number
   readonly secretFile?: string
 }
@@ -45,6 +47,7 @@ export function recordCommand(io: CliIo, kind: Kind): Command {
             throw new CliError('CLI_USAGE', 'name the file with the rules: --rules FILE')
           const body = { Name, ...(await edited(io, options)) }
           show(io, options, await call(await connect(options, io), aclPath(kind), body), `created: ${Name}`)
+          warnOfRules(io, body)
         })
   const update = ofOne(
     'update',
@@ -52,12 +55,14 @@ export function recordCommand(io: CliIo, kind: Kind): Command {
     flags,
   ).action(
     withRecord(io, kind, async ({ api, found, id }, options) => {
-      const answer = await call(api, aclPath(kind, id), { ...found, ...(await edited(io, options)) })
-      show(io, options, answer, details(answer))
+      const body = { ...found, ...(await edited(io, options)) }
+      if (options.force !== true) await confirmEmptying(io, found, body)
+      showRecord(io, options, await call(api, aclPath(kind, id), body))
     }),
   )
-  if (kind !== 'policy') update.option('--clear', 'take away all rights that are not given here')
-  const read = withRecord(io, kind, async ({ found }, options) => show(io, options, found, details(found)))
+  if (kind === 'policy') update.option('--force', 'do not ask before a text without rules removes all rules')
+  else update.option('--clear', 'take away all rights that are not given here')
+  const read = withRecord(io, kind, async ({ found }, options) => showRecord(io, options, found))
   const remove = withRecord(io, kind, async ({ api, found, id }, options) => {
     await api.expect(aclPath(kind, id), { method: 'DELETE' })
     show(io, options, true, `deleted: ${found.Name ?? id}`)
@@ -182,10 +187,11 @@ function summary(found: Fields): Fields {
   return { Accessor: AccessorID, Name, ID, Description, Rights: rights.join(', '), Expires: ExpirationTime }
 }
 
-function details(found: Fields): readonly string[] {
+function showRecord(io: CliIo, options: ClientOptions, found: Fields): void {
   const rules =
     typeof found.Rules === 'string'
       ? ['', ...found.Rules.trimEnd().replaceAll('\t', '  ').split(/\r?\n/)]
       : []
-  return [...labelled(summary(found)), ...rules]
+  show(io, options, found, [...labelled(summary(found)), ...rules])
+  warnOfRules(io, found)
 }

@@ -2,6 +2,7 @@ import type { FastifyRequest } from 'fastify'
 import { RIGHTS, type Right } from '../../access/caller.ts'
 import { ruleText } from '../../access/rules/parse.ts'
 import { alsoNeeded } from '../../access/rules/rights.ts'
+import { prefixHint } from '../../access/rules/warnings.ts'
 import { BUILT_IN_TOKEN, MANAGEMENT_POLICY } from '../../access/state/built-in.ts'
 import type { Directory } from '../../access/state/directory.ts'
 import type { Token } from '../../access/state/records.ts'
@@ -67,7 +68,12 @@ function verdict(
   if (lacking.length > 0)
     return { allowed, reason: `this key of the cluster also needs ${lacking.join(' and ')}` }
   const rule = rights.deciding(right, resource, isPrefix)
-  return { allowed, reason: rule === undefined ? 'no rule applies' : `${ruleText(rule)} in ${rule.source}` }
+  if (rule !== undefined) return { allowed, reason: `${ruleText(rule)} in ${rule.source}` }
+  const folders = ['', ...resource.matchAll(/\//g).map(({ index }) => resource.slice(0, index + 1))]
+  // No prefix applies, so a rule about one of these is exact.
+  const exact = folders.flatMap((folder) => rights.deciding(right, folder, false) ?? []).at(-1)
+  const hint = exact === undefined ? '' : `; in ${exact.source}, ${prefixHint(exact)}`
+  return { allowed, reason: `no rule applies${hint}` }
 }
 
 function holderOf(request: FastifyRequest): Holder {

@@ -9,12 +9,12 @@ export const HIDDEN = '<hidden>'
 
 /** A policy as Consul shows it. */
 export function policyJson(policy: Policy & Indexes): object {
-  const { id, name, description, rules, datacenters } = policy
+  const { id, name, description, rules, written, datacenters } = policy
   return stamped(policy, {
     ID: id,
     Name: name,
     Description: description,
-    Rules: rules,
+    Rules: written ?? rules,
     Datacenters: unlessEmpty(datacenters),
   })
 }

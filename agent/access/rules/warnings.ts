@@ -1,0 +1,51 @@
+import { LEVELS, type Rule, readStatements, type Statement } from './parse.ts'
+
+/**
+ * What the author of a valid policy probably meant otherwise, one text for each place.
+ * @throws AccessError as `readStatements`
+ */
+export function policyWarnings(text: string): readonly string[] {
+  const statements = readStatements(text)
+  const rules = statements.flatMap(({ rule }) => rule ?? [])
+  const lines = new Map<string, number>()
+  for (const statement of statements) {
+    const warning =
+      aboutBlock(statement) ?? aboutName(statement.rule, rules) ?? aboutRepeat(statement, statements)
+    if (warning !== null && !lines.has(warning)) lines.set(warning, statement.line)
+  }
+  const warnings = [...lines].map(([warning, line]) => `line ${line}: ${warning}`)
+  return rules.length === 0 ? [...warnings, 'the policy has no rules'] : warnings
+}
+
+/** The advice for a rule about one name that looks like a prefix. */
+export function prefixHint({ kind, name }: Pick<Rule, 'kind' | 'name'>): string {
+  const quoted = JSON.stringify(name)
+  return `${kind} ${quoted} is about this one name; for all that begin with it, write ${kind}_prefix ${quoted}`
+}
+
+function aboutBlock({ isEnterprise, path: [word, name = ''] }: Statement): string | null {
+  if (!isEnterprise) return null
+  return `${word} ${JSON.stringify(name)} is for Consul Enterprise, and neither grants nor denies anything; move the rules that should count out of it`
+}
+
+function aboutName(rule: Statement['rule'], all: readonly Omit<Rule, 'source'>[]): string | null {
+  if (rule === null) return null
+  const { kind, name, isPrefix } = rule
+  if (name.endsWith('*'))
+    return `* is no wildcard; write ${kind}_prefix ${JSON.stringify(name.split('*')[0])}`
+  if (isPrefix || !(name === '' || name.endsWith('/'))) return null
+  const hasPrefixToo = all.some((other) => other.isPrefix && other.kind === kind && other.name === name)
+  return hasPrefixToo ? null : prefixHint(rule)
+}
+
+/** Of `operator = …` and its like, Consul takes the last one in a text. Here they count together, as all rules do. */
+function aboutRepeat(statement: Statement, all: readonly Statement[]): string | null {
+  if (statement.path.length !== 1) return null
+  const kind = statement.path[0]?.toLowerCase()
+  if (all.findLast(({ path }) => path[0]?.toLowerCase() === kind) !== statement) return null
+  const winner = LEVELS.findLast((level) =>
+    all.some(({ rule }) => rule?.level === level && rule.kind === kind),
+  )
+  if (winner === statement.rule?.level) return null
+  return `${kind} is set more than once, and "${winner}" counts; Consul would take the last`
+}
