@@ -13,6 +13,7 @@ import {
 import { createRequire } from 'node:module'
 import { dirname, join, resolve } from 'node:path'
 import { type BuildOptions as BundleOptions, build, type Plugin } from 'esbuild'
+import { commit } from '../agent/commit.ts'
 import { buildPage } from '../agent/ui/bundle.ts'
 import { dropLibatomic } from './bundled-node/libatomic.ts'
 import { cacheName, PROGRAM_ASSET } from './program/assets.ts'
@@ -127,7 +128,7 @@ export function bundleOptions(entry: string, plugins: readonly Plugin[]): Bundle
     minifyWhitespace: true,
     legalComments: 'inline',
     logLevel: 'warning',
-    plugins: [...plugins, embedPage(), leaveOut(), shakeCloudflare()],
+    plugins: [...plugins, embedPage(), embedCommit(), leaveOut(), shakeCloudflare()],
   }
 }
 
@@ -203,6 +204,18 @@ function embedPage(): Plugin {
     setup(context) {
       context.onLoad({ filter: /agent[\\/]ui[\\/]bundle\.ts$/ }, async () => ({
         contents: `export const buildPage = async () => (${JSON.stringify(await buildPage())})`,
+      }))
+    },
+  }
+}
+
+/** Replaces the module that asks git for the commit by its answer. */
+function embedCommit(): Plugin {
+  return {
+    name: 'embed-commit',
+    setup(context) {
+      context.onLoad({ filter: /agent[\\/]commit\.ts$/ }, () => ({
+        contents: `export const commit = () => ${JSON.stringify(commit())}`,
       }))
     },
   }

@@ -3,6 +3,7 @@ import { chmodSync, mkdirSync, readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { gzip } from 'node:zlib'
+import { commit } from '../../agent/commit.ts'
 import manifest from '../../package.json' with { type: 'json' }
 import type { Executable } from './executables.ts'
 import { type Release, run, source, writeTree } from './files.ts'
@@ -31,6 +32,7 @@ const CONTAINER = {
     'org.opencontainers.image.title': manifest.name,
     'org.opencontainers.image.description': manifest.description,
     'org.opencontainers.image.version': manifest.version,
+    'org.opencontainers.image.revision': commit() ?? '',
   },
 }
 

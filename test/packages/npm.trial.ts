@@ -2,6 +2,7 @@ import { copyFileSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSy
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import t from 'tap'
+import { commit } from '../../agent/commit.ts'
 import { runCommand, startCommand } from '../real/command.ts'
 import { Hosts, hostsUnavailable } from '../real/hosts/hosts.ts'
 import { until } from '../until.ts'
@@ -9,7 +10,7 @@ import { asUser, built, USER_PATH } from './built.ts'
 
 /** Below the ports that other tests reserve. */
 const PORT = 19_300
-const ON_OUR_NODE = `(Node.js ${process.version})`
+const ON_OUR_NODE = `(Node.js ${process.version}), commit ${commit() ?? 'unknown'}`
 const folder = mkdtempSync(join(tmpdir(), 'cst-npm-'))
 t.teardown(() => rmSync(folder, { recursive: true }))
 

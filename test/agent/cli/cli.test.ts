@@ -1,6 +1,7 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import t from 'tap'
+import { commit } from '../../../agent/commit.ts'
 import { CLUSTER_KEY_BYTES } from '../../../discovery/mesh/handshake/cluster-key.ts'
 import { constellation, inProcess, runInProcess } from './run.ts'
 
@@ -197,11 +198,11 @@ t.test('wrong usage is 64, one line and a hint', async (t) => {
 })
 
 t.test('version', async (t) => {
-  const text = `constellation ${manifest.version} (Node.js ${process.version})\n`
+  const text = `constellation ${manifest.version} (Node.js ${process.version}), commit ${commit() ?? 'unknown'}\n`
   t.strictSame(await constellation(['version']), { code: 0, out: text, err: '' })
   t.strictSame(await inProcess('--version'), { code: 0, out: `${manifest.version}\n`, err: '' })
   const { out } = await inProcess('version', '--json')
-  t.strictSame(JSON.parse(out), { version: manifest.version, node: process.version })
+  t.strictSame(JSON.parse(out), { version: manifest.version, commit: commit(), node: process.version })
 })
 
 t.test('keygen makes a key that validate accepts, another one each time', async (t) => {
