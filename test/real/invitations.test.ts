@@ -1,8 +1,9 @@
-import { existsSync, mkdirSync, mkdtempSync, rmSync, statSync, writeFileSync } from 'node:fs'
+import { cpSync, existsSync, mkdirSync, mkdtempSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import t, { type Test } from 'tap'
 import { Installation } from '../../agent/joining/host/installation.ts'
 import { joinCluster } from '../../agent/joining/host/join.ts'
+import { pendingIdentityFile } from '../../agent/joining/messages.ts'
 import { formatToken, parseToken } from '../../agent/joining/token.ts'
 import {
   generateClusterKey,
@@ -83,6 +84,45 @@ t.test('the second host joins, is warned, and may repeat it', async (t) => {
     out: /^n2 is already a member.*\n$/,
   })
   t.match((await n2.run('invite', 'list')).out, /open +1\/10 .* n1 +n2\n/)
+})
+
+t.test('a copy of a member is not called a member', async (t) => {
+  await until(() => n2.read('data/peer-names.json').includes('"n2"'))
+  const copy = await newHost('copy')
+  const own = copy.read('constellation.yaml')
+  await until(() => cpSync(n2.folder, copy.folder, { recursive: true }) ?? true)
+  const original = copy.read('constellation.yaml')
+  for (const [text, flags, err] of [
+    [original, ['--node', 'n9'], /belongs to the member n2, but this host is called n9.*copy/],
+    [original.replace('name: n2', 'name: n9'), [], /member n2, but this host is called n9/],
+    [original, ['--advertise', '127.0.0.9'], /member n2, which is at 127.0.0.1:\d+ and not at 127.0.0.9/],
+    [
+      original.replaceAll('127.0.0.1', '192.0.2.9'),
+      [],
+      /member n2, but this host lacks its address 192.0.2.9/,
+    ],
+  ] as const) {
+    writeFileSync(copy.file, text)
+    const before = copy.footprint()
+    t.match(await copy.run('join', first, ...flags), { code: 1, out: /^$/, err })
+    t.same(copy.footprint(), before, 'nothing was written')
+  }
+  t.match(await n2.run('join', first, '--node', 'n2', '--advertise', '127.0.0.1'), {
+    code: 0,
+    out: /already a member/,
+  })
+
+  rmSync(join(copy.folder, 'data'), { recursive: true })
+  writeFileSync(copy.file, own)
+  cpSync(
+    join(n2.folder, 'data/identity.key'),
+    join(copy.folder, 'data', pendingIdentityFile(parseToken(first).cluster)),
+  )
+  t.match(
+    await copy.run('join', first),
+    { code: 1, err: /identity of the living node n2/ },
+    'copied before its first start',
+  )
 })
 
 t.test('a host with a cluster of its own', async (t) => {

@@ -60,6 +60,12 @@ export class Installation {
     return `constellation agent --config ${this.file}`
   }
 
+  /** The name of the node without `--node`. */
+  configuredName(): string {
+    const { node: _, ...places } = this.#places
+    return new Installation(places, this.#env).config.node.name
+  }
+
   /** This installation as its files are now. */
   reread(): Installation {
     return new Installation(this.#places, this.#env)

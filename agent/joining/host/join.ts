@@ -9,6 +9,7 @@ import type { Changes } from './installation.ts'
 import { identityFor, keepIdentity, moveIn } from './move-in.ts'
 import { askOwnAgent, keysOf, untilMember } from './own-agent.ts'
 import { checkDispensable, inspect, isInUse } from './own-data.ts'
+import { checkSameHost } from './same-host.ts'
 import { type Setup, startAdvice } from './setup.ts'
 
 const CLOCK_DIFFERENCE_MS_MAX = 60_000
@@ -31,7 +32,10 @@ export async function joinCluster(token: Token, options: JoinOptions, setup: Set
   const named = namedPlace(options.advertise, mesh)
   await installation.checkWritable()
   const data = await inspect(dataDir)
-  if (data.cluster === token.cluster) return await stay(token, setup)
+  if (data.cluster === token.cluster) {
+    await checkSameHost(installation, data.member, options.advertise)
+    return await stay(token, setup)
+  }
   checkDispensable(data, dataDir, options.discardOwn === true)
   const { hosts, isOnEtcd } = await enter(token, { ...options, named }, setup)
   const joined = installation.reread()

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { pino } from 'pino'
 import { ServicesFile } from '../../../discovery/catalog/services-file.ts'
-import { readPeerNames } from '../../peer-names/peer-names.ts'
+import { type NamedPeer, readPeerNames } from '../../peer-names/peer-names.ts'
 import { readHoldings } from '../../wiring/stored-log.ts'
 import { refusal } from '../errors.ts'
 import { clusterTag } from '../token.ts'
@@ -17,6 +17,8 @@ const NAMED_MAX = 10
 interface OwnData {
   /** The tag of its cluster; null without one. */
   readonly cluster: string | null
+  /** The node whose data it is; null unless that is in the Raft group. */
+  readonly member: NamedPeer | null
   /** Names of the other members. */
   readonly others: readonly string[]
   /** Keys and declarations that users wrote. */
@@ -34,6 +36,7 @@ export async function inspect(dataDir: string): Promise<OwnData> {
   const ids = stored?.nodes.length === 0 ? [...(names?.keys() ?? ['unknown members'])] : (stored?.nodes ?? [])
   return {
     cluster: stored === null ? null : clusterTag(stored.clusterId),
+    member: names?.get(stored?.nodeId ?? '') ?? null,
     others: ids
       .filter((id) => id !== stored?.nodeId)
       .map((id) => names?.get(id)?.name ?? id)

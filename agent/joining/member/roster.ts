@@ -57,13 +57,18 @@ export async function removeHost({ client, membership }: RosterSources, id: stri
 
 /**
  * Checks that a newcomer may have its name, and returns the dead nodes that it replaces. `invited` may not have started yet.
- * @throws JoinError that proposes a free name
+ * @throws JoinError that proposes a free name, or says whose copy the newcomer is
  */
 export function claimName(
   newcomer: { readonly peer: string; readonly name: string; readonly replace: boolean },
   hosts: readonly Host[],
   invited: readonly Use[],
 ): readonly Host[] {
+  const original = hosts.find(({ id, isAlive }) => id === newcomer.peer && isAlive)
+  if (original !== undefined && original.name !== newcomer.name)
+    throw refusal(
+      `this host has the identity of the living node ${original.name}. If it is a copy of that one, move its data_dir away and repeat this`,
+    )
   const others = hosts.filter(({ id }) => id !== newcomer.peer)
   const expected = invited.filter(({ peer }) => peer !== newcomer.peer)
   // DNS ignores case.
