@@ -1,5 +1,3 @@
-import { homedir } from 'node:os'
-import { join, resolve } from 'node:path'
 import type { ConfigProblem } from './errors.ts'
 import type { Section, ValueOf } from './setting.ts'
 import type { FoundValue } from './types.ts'
@@ -51,12 +49,5 @@ export class Given {
   /** Whether the setting, or an entry of it, has a problem already. A second one would only follow from the first. */
   isRefused(key: string): boolean {
     return this.problems.some((problem) => problem.key === key || problem.key?.startsWith(`${key}.`))
-  }
-
-  /** Resolves the path of a file, which may begin with `~/`. */
-  absolute(path: string): string {
-    return path.startsWith('~/')
-      ? join(this.surroundings.env.HOME ?? homedir(), path.slice(2))
-      : resolve(path)
   }
 }

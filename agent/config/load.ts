@@ -1,27 +1,15 @@
 import { closeSync, openSync, readSync } from 'node:fs'
-import { dirname, resolve } from 'node:path'
+import { dirname } from 'node:path'
 import { decodeText } from '../../runtime/encoding.ts'
 import { assemble } from './assemble.ts'
 import { ConfigError, fileReason, formatProblem } from './errors.ts'
 import { Given, type Surroundings } from './given.ts'
+import { resolveSetting } from './paths.ts'
 import { envName, SETTING_PATHS, SETTINGS, type SettingPath } from './schema.ts'
 import { checkVariables, fromTexts } from './texts.ts'
 import type { Config, FoundValue } from './types.ts'
 import { readSettings } from './yaml-file.ts'
 
-/** Settings that name a file or a folder. */
-const PATHS: readonly SettingPath[] = [
-  'data_dir',
-  'cluster.key_file',
-  'snapshots.directory',
-  'tls.cert_file',
-  'tls.key_file',
-  'tls.client_ca_file',
-  'audit.file',
-  'providers.files.directory',
-  'providers.cloudflare.token_file',
-  'providers.rfc2136.key_file',
-]
 const FILE_BYTES_MAX = 1024 * 1024
 
 /** Flags of the command line by the path of their setting; lists may be given as several values. */
@@ -47,7 +35,7 @@ export function loadConfig(sources: ConfigSources): Config {
     const fromFile = readSettings(sources.file, readText(sources.file))
     problems.push(...fromFile.problems)
     for (const [settingPath, value] of fromFile.found) {
-      found.set(settingPath, fromFolder(settingPath, value, dirname(resolve(sources.file))))
+      keep(settingPath, value, dirname(sources.file))
     }
   }
   checkVariables(sources.env, problems, warnings)
@@ -67,7 +55,12 @@ export function loadConfig(sources: ConfigSources): Config {
   function take(settingPath: SettingPath, where: string, texts: readonly string[]): void {
     const before = problems.length
     const value = fromTexts(settingPath, where, texts, problems)
-    if (problems.length === before) found.set(settingPath, { value, where })
+    if (problems.length === before) keep(settingPath, { value, where }, '.')
+  }
+
+  function keep(settingPath: SettingPath, value: FoundValue, folder: string): void {
+    const isPath = 'isPath' in SETTINGS[settingPath].kind
+    found.set(settingPath, isPath ? resolveSetting(settingPath, value, folder, given) : value)
   }
 }
 
@@ -95,14 +88,4 @@ function readBytes(file: string): Uint8Array {
   } finally {
     closeSync(descriptor)
   }
-}
-
-/**
- * Resolves a relative path in the file from the folder of that file, so that it does not depend on where the agent
- * starts.
- */
-function fromFolder(settingPath: SettingPath, found: FoundValue, folder: string): FoundValue {
-  if (!PATHS.includes(settingPath)) return found
-  const value = found.value as string
-  return value.startsWith('~/') ? found : { value: resolve(folder, value), where: found.where }
 }

@@ -98,6 +98,8 @@ export interface DockerConfig {
 export interface FoundValue {
   readonly value: unknown
   readonly where: string
+  /** A path as it was written, before it was made absolute. */
+  readonly typed?: string
 }
 
 /** What a configuration was made from. */

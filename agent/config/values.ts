@@ -187,13 +187,14 @@ export function host(): ScalarKind<string> {
   })
 }
 
-/** A path of the file system, not yet resolved. */
-export function path(): ScalarKind<string> {
-  return text('a path', (value) => {
+/** A path of the file system. `loadConfig` makes it absolute before a section sees it. */
+export function path(): ScalarKind<string> & { readonly isPath: true } {
+  const kind = text('a path', (value) => {
     if (value.trim() === '') throw new Error('is empty')
     if (value.includes('\0')) throw new Error('contains a NUL character')
     return value
   })
+  return { ...kind, isPath: true }
 }
 
 /** A DNS domain, in lower case and without the dot at its end (RFC 1035 §2.3.1, with digits first as RFC 1123 allows). */

@@ -21,7 +21,7 @@ export const CLUSTER_SETTINGS = {
     kind: path(),
     default: '$CREDENTIALS_DIRECTORY/cluster-key if that file exists, else none',
     flag: '--cluster-key-file',
-    doc: 'File with the cluster key. Every cluster of more than one node needs one. A relative path in the YAML file starts at the folder of that file.',
+    doc: 'File with the cluster key. Every cluster of more than one node needs one.',
     read: (config) => config.cluster.keyFile,
   },
   'cluster.join': {
@@ -124,8 +124,7 @@ export function clusterConfig(given: Given): Config['cluster'] {
 }
 
 function clusterKey(given: Given, named: string | undefined): string | null {
-  const file =
-    named === undefined ? credential(given.surroundings.env.CREDENTIALS_DIRECTORY) : given.absolute(named)
+  const file = named ?? credential(given.surroundings.env.CREDENTIALS_DIRECTORY)
   try {
     if (file !== null && !given.surroundings.isKeyOptional) checkKeyFile(file)
   } catch (error) {

@@ -1,5 +1,6 @@
 import { join } from 'node:path'
 import type { Given } from '../given.ts'
+import { absolutePath } from '../paths.ts'
 import type { Section } from '../setting.ts'
 import type { Config } from '../types.ts'
 import { duration, integer, path } from '../values.ts'
@@ -10,7 +11,7 @@ export const DATA_SETTINGS = {
     kind: path(),
     default: '$STATE_DIRECTORY, else /var/lib/constellation as root, else ~/.local/share/constellation',
     flag: '--data-dir',
-    doc: 'Folder for the identity, the log and the snapshots of this node. A relative path in the YAML file starts at the folder of that file.',
+    doc: 'Folder for the identity, the log and the snapshots of this node.',
     read: (config) => config.dataDir,
   },
 } satisfies Section
@@ -20,7 +21,9 @@ export function dataDirConfig(given: Given): string {
   // systemd separates several state directories with colons; the first one is ours.
   const state = given.surroundings.env.STATE_DIRECTORY?.split(':')[0]
   const usual = process.getuid?.() === 0 ? '/var/lib/constellation' : '~/.local/share/constellation'
-  return given.absolute(given.reader<typeof DATA_SETTINGS>()('data_dir') ?? (state || usual))
+  return (
+    given.reader<typeof DATA_SETTINGS>()('data_dir') ?? absolutePath(state || usual, given.surroundings.env)
+  )
 }
 
 /** The settings below `snapshots`. */
@@ -40,7 +43,7 @@ export const SNAPSHOTS_SETTINGS = {
   'snapshots.directory': {
     kind: path(),
     default: 'snapshots in data_dir',
-    doc: 'Folder of the snapshot files. A relative path in the YAML file starts at the folder of that file.',
+    doc: 'Folder of the snapshot files.',
     read: (config) => config.snapshots?.directory ?? null,
   },
 } satisfies Section
@@ -57,6 +60,6 @@ export function snapshotsConfig(given: Given, dataDir: string): Config['snapshot
   return {
     everyMs,
     keep: get('snapshots.keep') ?? 24,
-    directory: given.absolute(get('snapshots.directory') ?? join(dataDir, 'snapshots')),
+    directory: get('snapshots.directory') ?? join(dataDir, 'snapshots'),
   }
 }

@@ -76,7 +76,6 @@ const PAIRS = [
 /** The settings below `etcd` with their defaults. */
 export function etcdConfig(given: Given, cluster: Config['cluster']): Config['etcd'] {
   const get = given.reader<typeof ETCD_SETTINGS>()
-  const file = (named: string | undefined) => (named === undefined ? null : given.absolute(named))
   const endpoints = [...new Set(get('etcd.endpoints'))]
   if (cluster.engine === 'etcd' && endpoints.length === 0 && !given.isRefused('etcd.endpoints'))
     given.refuse('cluster.engine', 'etcd needs etcd.endpoints')
@@ -90,11 +89,11 @@ export function etcdConfig(given: Given, cluster: Config['cluster']): Config['et
   return {
     endpoints,
     prefix: (get('etcd.prefix') ?? `/constellation/${cluster.name}`).replace(/\/?$/, '/'),
-    caFile: file(get('etcd.ca_file')),
-    certFile: file(get('etcd.cert_file')),
-    keyFile: file(get('etcd.key_file')),
+    caFile: get('etcd.ca_file') ?? null,
+    certFile: get('etcd.cert_file') ?? null,
+    keyFile: get('etcd.key_file') ?? null,
     user: get('etcd.user') ?? null,
-    passwordFile: file(get('etcd.password_file')),
+    passwordFile: get('etcd.password_file') ?? null,
     allowOldVersion: get('etcd.allow_old_version') ?? false,
   }
 }

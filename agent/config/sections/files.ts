@@ -8,7 +8,7 @@ export const FILES_SETTINGS = {
   'providers.files.directory': {
     kind: path(),
     default: 'none: services are registered through the API only',
-    doc: 'Folder of YAML or JSON files. The services in them are registered with this node and follow every change of the files. A relative path in the YAML file starts at the folder of that file.',
+    doc: 'Folder of YAML or JSON files. The services in them are registered with this node and follow every change of the files.',
     read: (config) => config.providers.files?.directory ?? null,
   },
 } satisfies Section
@@ -16,5 +16,5 @@ export const FILES_SETTINGS = {
 /** The folder of service files; null if there is none. */
 export function filesConfig(given: Given): Config['providers']['files'] {
   const directory = given.reader<typeof FILES_SETTINGS>()('providers.files.directory')
-  return directory === undefined ? null : { directory: given.absolute(directory) }
+  return directory === undefined ? null : { directory }
 }

@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs'
 import {
   type NotifyOptions,
   RECEIVERS,
@@ -228,7 +229,9 @@ function receiverOf(name: ReceiverName, first: string, given: Given): ReceiverOp
   const all = (key: string) => [given.found.get(pathOf(key))?.value ?? []].flat().map(String)
   const get = (key: string): string => all(key)[0] ?? ''
   const file = (key: string): string => {
-    if (/^[~.]?\//.test(get(key))) return given.absolute(get(key))
+    // A bare word that names no file may be the secret itself, which no message must repeat.
+    const typed = given.found.get(pathOf(key))?.typed ?? ''
+    if (/^(~|\.{0,2})\//.test(typed) || existsSync(get(key))) return get(key)
     if (get(key) !== '')
       given.refuse(
         pathOf(key),

@@ -27,9 +27,7 @@ export function publicDnsConfig(given: Given): PublicDnsConfig | null {
     deletionsMax: get('public_dns.deletions_max') ?? 5,
     cloudflare: service('cloudflare', {
       zoneId: get('providers.cloudflare.zone_id') ?? null,
-      tokenFile: given.absolute(
-        get('providers.cloudflare.token_file') ?? '/etc/constellation/cloudflare.token',
-      ),
+      tokenFile: get('providers.cloudflare.token_file') ?? '/etc/constellation/cloudflare.token',
       baseUrl: get('providers.cloudflare.base_url') ?? DNS_DEFAULTS.cloudflareUrl,
       proxied: get('providers.cloudflare.proxied') ?? false,
       proxiedByName: get('providers.cloudflare.proxied_by_name') ?? {},
@@ -39,7 +37,7 @@ export function publicDnsConfig(given: Given): PublicDnsConfig | null {
         ? null
         : service('rfc2136', {
             server,
-            keyFile: given.absolute(get('providers.rfc2136.key_file') ?? '/etc/constellation/tsig.key'),
+            keyFile: get('providers.rfc2136.key_file') ?? '/etc/constellation/tsig.key',
           }),
     dns_webhook: service('dns_webhook', {
       url: get('providers.dns_webhook.url') ?? DNS_DEFAULTS.webhookUrl,

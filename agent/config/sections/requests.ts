@@ -84,7 +84,7 @@ export function requestConfig(given: Given, dataDir: string): Pick<Config, 'sock
     socket: socket === 'off' ? null : socket,
     audit: {
       to,
-      file: given.absolute(get('audit.file') ?? join(dataDir, 'audit', 'audit.jsonl')),
+      file: get('audit.file') ?? join(dataDir, 'audit', 'audit.jsonl'),
       fileBytesMax: get('audit.file_bytes_max') ?? 16 * 1024 * 1024,
       files: get('audit.files') ?? 8,
       whenFull,

@@ -81,9 +81,7 @@ export function tlsConfig(given: Given, hasClusterKey: boolean): TlsConfig | nul
   const refuse = (what: string, ...keys: readonly (keyof typeof TLS_SETTINGS)[]) => {
     for (const key of keys) if (given.found.has(key)) given.refuse(key, what)
   }
-  const [cert, key, clientCa] = [get('tls.cert_file'), get('tls.key_file'), get('tls.client_ca_file')].map(
-    (file) => file && given.absolute(file),
-  )
+  const [cert, key, clientCa] = [get('tls.cert_file'), get('tls.key_file'), get('tls.client_ca_file')]
   const isAuto = get('tls.auto') === true
   if (key === undefined) refuse('needs tls.key_file', 'tls.cert_file')
   if (cert === undefined) refuse('needs tls.cert_file', 'tls.key_file')

@@ -31,10 +31,9 @@ export const TRACING_SETTINGS = {
 export function tracingConfig(given: Given): Config['tracing'] {
   const get = given.reader<typeof TRACING_SETTINGS>()
   const endpoint = get('tracing.endpoint') ?? null
-  const headersFile = get('tracing.headers_file')
   return {
     url: endpoint === null || endpoint.endsWith(TRACES_PATH) ? endpoint : endpoint + TRACES_PATH,
     samplePercent: get('tracing.sample_percent') ?? 100,
-    headersFile: headersFile === undefined ? null : given.absolute(headersFile),
+    headersFile: get('tracing.headers_file') ?? null,
   }
 }
