@@ -123,3 +123,28 @@ t.test('a violated safety invariant gets no second try', async (t) => {
   t.match(output, /\n\d+ passed, [1-9]\d* failed\n$/)
   t.equal(status, 1)
 })
+
+t.test('a pattern means what it seems to say', async (t) => {
+  const wrong = [
+    't.match({ list: [1] }, { list: [] })',
+    't.match({ list: {} }, { list: [] })',
+    't.has([1, 2], [1])',
+    't.hasStrict({ a: [{ list: [1] }] }, { a: [{ list: [] }] })',
+    't.match(new Set([1]), new Set())',
+    't.match(new Map([[1, 2]]), new Map())',
+    't.match({ meta: { a: 1 } }, { meta: {} })',
+    "t.match({ err: 'no' }, { err: '' })",
+    "t.match({ code: '' }, { code: 0 })",
+    "t.match({ status: 'unhealthy' }, { status: 'healthy' })",
+    't.throws(() => { throw { nodes: [1] } }, { nodes: [] })',
+    'await t.rejects(Promise.reject({ nodes: [1] }), { nodes: [] })',
+  ]
+  const right = [
+    't.match({ list: [], meta: {}, more: 1 }, { list: [], meta: {}, absent: undefined })',
+    "t.match([{ a: 1, b: 2 }, { c: 3 }, [4], 'x1'], [{ a: 1 }, Object, Array, /x/])",
+    "t.match({ err: 'no such key' }, { err: 'such' })",
+  ]
+  const { output } = runTests(t, { 'right.mjs': right.join('\n'), 'wrong.mjs': wrong.join('\n') })
+  t.match(output, /^ok .* right\.mjs$/m)
+  t.equal(output.split('\n').at(-2), `${right.length} passed, ${wrong.length} failed`)
+})

@@ -3,6 +3,7 @@ import { resolve } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import t from 'tap'
 import { BEGIN } from './report.ts'
+import './strict-patterns.ts'
 
 for (const file of (process.env.TEST_FILES ?? '').split('\n')) {
   t.comment(`${BEGIN}${file}`)

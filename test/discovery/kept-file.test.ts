@@ -33,7 +33,7 @@ t.test('what a flush could not write is written when there is room again', async
 t.test('what is saved meanwhile goes the same way', async (t) => {
   const { file, free } = await blocked(t, 5)
   file.save(() => 'one')
-  await t.rejects(file.flush())
+  await t.rejects(file.flush(), { code: 'EEXIST' })
   file.save(() => 'two')
   await free()
   await until(

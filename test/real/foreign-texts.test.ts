@@ -85,7 +85,11 @@ clusterTest('texts that others wrote lead nowhere else', { nodes: 0 }, async (t,
     t.same(askedElsewhere, [], 'and nobody else')
     const { containers } = await agent.json<Report>('/api/v1/docker')
     const said = `looks at 127.0.0.1:${port}, not at ${OTHER} of constellation.address`
-    t.match(containers, [{ name: 'aimed', problems: [{ message: said }] }, {}, {}])
+    t.match(containers, [
+      { name: 'aimed', problems: [{ message: said }] },
+      { name: 'moved' },
+      { name: 'split' },
+    ])
     t.equal(
       agent.log().filter(({ msg }) => msg.includes(`aimed: constellation.check.http ${said}`)).length,
       1,

@@ -23,7 +23,14 @@ clusterTest('a cluster grows from one node to five', { nodes: 0 }, async (t, clu
     t.match(refused, { status: 500, text: /^cannot join through 127\.0\.0\.1:\d+: .*connection refused/ })
     const joined = await n2.ask(`/v1/agent/join/127.0.0.1:${n1.ports.mesh}`, { method: 'PUT' })
     t.match(joined, { status: 200, text: '' })
-    t.match(await n2.json('/v1/agent/members'), [{ Name: 'n1', Status: 1 }], 'listed with the answer')
+    t.match(
+      await n2.json('/v1/agent/members'),
+      [
+        { Name: 'n1', Status: 1 },
+        { Name: 'n2', Status: 1 },
+      ],
+      'listed with the answer',
+    )
     const itself = await n2.ask(`/v1/agent/join/127.0.0.1:${n2.ports.mesh}`, { method: 'PUT' })
     t.equal(itself.status, 200, 'its own address is no mistake')
     await cluster.settled()

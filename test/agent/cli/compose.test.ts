@@ -29,7 +29,10 @@ t.test('compose lint prints what is published, and fails only for errors', async
   const json = JSON.parse((await runInProcess(['compose', 'lint', '--json', file])).out)
   t.match(json, {
     services: [{ name: 'web' }, { name: 'db', service: null }],
-    findings: [{ severity: 'error' }],
+    findings: [
+      { severity: 'error', message: /has no server here/ },
+      { severity: 'error', message: /^port 80\/tcp is published/ },
+    ],
   })
 })
 

@@ -521,9 +521,13 @@ t.test('an empty configuration is one node on loopback', (t) => {
     expected,
     'empty sections',
   )
-  t.throws(() => {
-    ;(empty.http.listen as { port: number }).port = 1
-  }, 'frozen to the leaves')
+  t.throws(
+    () => {
+      ;(empty.http.listen as { port: number }).port = 1
+    },
+    /read only property 'port'/,
+    'frozen to the leaves',
+  )
   t.end()
 })
 

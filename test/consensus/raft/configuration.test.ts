@@ -124,5 +124,8 @@ t.test('a change survives its encoding; anything else is refused', async (t) => 
   const change = { steps: [{ kind: 'addVoter' as const, node: 'a' }] }
   t.same(decodeChange(encodeChange(change)), change)
   t.throws(() => decodeChange(new TextEncoder().encode('{}')), /list of steps/)
-  t.throws(() => changeConfiguration(EMPTY_CONFIGURATION, { steps: [{ kind: 'addVoter', node: '' }] }))
+  t.throws(
+    () => changeConfiguration(EMPTY_CONFIGURATION, { steps: [{ kind: 'addVoter', node: '' }] }),
+    /id is never empty/,
+  )
 })

@@ -183,7 +183,10 @@ t.test('what is declared about a host whose agent left is no better than the age
     else membership.reap('b')
     store.prune(0)
     t.match(store.node('b'), { alive: false }, end)
-    t.match(store.instances('ipp')[0], { status: 'critical', checks: [{ id: 'serfHealth' }, {}] })
+    t.match(store.instances('ipp')[0], {
+      status: 'critical',
+      checks: [{ id: 'serfHealth' }, { id: 'ping', status: 'passing' }],
+    })
     t.same([...store.outlived], ['b'])
 
     store.declare('b', declared('b'))

@@ -322,7 +322,7 @@ t.test('a server does not ask itself', async (t) => {
     code: 'DNS_RECURSOR_IS_SELF',
     message: /dns\.recursors names 127\.0\.0\.1/,
   })
-  t.throws(() => other.address(), 'nothing stays open')
+  t.throws(() => other.address(), /not started/, 'nothing stays open')
 })
 
 t.test('clients that are asked for', (t) => {

@@ -395,7 +395,8 @@ t.test('buddy: a suspect is told with the first message to it', async (t) => {
   const toA = b.sent('ping').filter((s) => s.to === 'a')
   t.match(toA[0]?.message.updates[0], { status: 'suspect', id: 'a', incarnation: 1 })
   const [reply] = b.do((core) => core.message('a', { type: 'ping', seq: 1, updates: [] }, 1))
-  t.match(reply, { message: { type: 'ack', updates: [{ status: 'suspect', id: 'a' }] } })
+  t.equal(reply.message.type, 'ack')
+  t.match(reply.message.updates[0], { status: 'suspect', id: 'a' })
 })
 
 t.test('a failed member that still talks is told, and refutes', async (t) => {
@@ -403,7 +404,8 @@ t.test('a failed member that still talks is told, and refutes', async (t) => {
   b.part('a')
   b.hear('c', failed('a', 1))
   const [reply] = b.do((core) => core.message('a', { type: 'ping', seq: 1, updates: [] }, 1))
-  t.match(reply, { message: { type: 'ack', updates: [{ status: 'failed', id: 'a', incarnation: 1 }] } })
+  t.equal(reply.message.type, 'ack')
+  t.match(reply.message.updates[0], { status: 'failed', id: 'a', incarnation: 1 })
 })
 
 t.test(

@@ -42,7 +42,7 @@ t.test('a member reaped after it left is not revived by one who still believes i
     .sent('gossip')
     .concat(b.sent('ping'))
     .flatMap((s) => s.message.updates)
-  t.match(told, [{ status: 'left', id: 'x', incarnation: 2 }], 'and the teller hears of it')
+  t.match(told[0], { status: 'left', id: 'x', incarnation: 2 }, 'and the teller hears of it')
   const [reply] = b.do((core) => core.message('x', { type: 'ping', seq: 1, updates: [] }, b.now))
   t.match(reply, { message: { updates: [{ status: 'left', id: 'x', incarnation: 2 }] } }, 'so does itself')
   b.hear('a', alive('x', 3))
@@ -97,8 +97,8 @@ t.test('pruned members are listed nowhere, whatever others still remember', asyn
   t.equal(b.status('a'), undefined)
   b.tick(400, (_to, m) => ack(m))
   t.match(
-    b.sent('gossip').find((s) => s.to === 'c')?.message.updates,
-    [{ status: 'left', id: 'a', incarnation: 1, prune: true }],
+    b.sent('gossip').find((s) => s.to === 'c')?.message.updates[0],
+    { status: 'left', id: 'a', incarnation: 1, prune: true },
     'whoever remembers it is told',
   )
   const other = new Bench(['c'])

@@ -90,7 +90,11 @@ services:
     /^f: its health check \(\/bin\/am-i-well\) cannot be run from outside; port 82 is checked instead/,
   ])
   t.match(parse(yaml), {
-    services: [{ checks: [{ tcp: '127.0.0.1:82', interval: '30s', timeout: '10s' }] }, {}, {}],
+    services: [
+      { checks: [{ tcp: '127.0.0.1:82', interval: '30s', timeout: '10s' }] },
+      { name: 'g-shop', checks: undefined },
+      { name: 'h-shop', checks: undefined },
+    ],
   })
   t.notMatch(yaml, /udp|curl/)
 })

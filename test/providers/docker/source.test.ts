@@ -304,7 +304,10 @@ t.test('what the catalogue does not take is a problem of that container alone', 
   engine.put({ id: 'b', name: 'small' })
   await pass(300)
   t.same(ids(), ['small@n1'])
-  t.match(made.fates(), [{ instance: null, problems: [{ code: 'refused', message: /too large/ }] }, {}])
+  t.match(made.fates(), [
+    { instance: null, problems: [{ code: 'refused', message: /too large/ }] },
+    { instance: 'small@n1', problems: [] },
+  ])
 })
 
 t.test('an instance whose check does not fit is not there without it', async (t) => {

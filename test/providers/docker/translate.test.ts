@@ -293,7 +293,7 @@ t.test('an address is a host', async (t) => {
     t.equal(service?.port, 0, bad)
     t.match(problems, [
       { about: 'constellation.address', message: /must be an IP address or a host name/ },
-      {},
+      { code: 'unreachable' },
     ])
   }
 })

@@ -76,7 +76,7 @@ t.test('an end takes the place of a beginning that never left', async (t) => {
 t.test('if the note fails, the message is not sent again', async (t) => {
   const bench = await benchWith('a')
   bench.client.nextError = noLeader()
-  await t.rejects(bench.run(1))
+  await t.rejects(bench.run(1), { code: 'CST_NO_LEADER' })
   await bench.run(100)
   t.equal(tried(bench), 'a@0')
   t.match((await queue(bench)).messages, [{ state: 'sent' }])

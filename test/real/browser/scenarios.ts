@@ -86,7 +86,7 @@ async function pagesTry(t: Test, cluster: Cluster, isOpen: boolean): Promise<voi
     const removed = await agent.ask(KEYRING, { method: 'DELETE', body, headers })
     t.equal(removed.status, 200, removed.text)
   }
-  t.match(await agent.json('/v1/agent/services'), { page: {} }, 'the service is still registered')
+  t.match(await agent.json('/v1/agent/services'), { page: { ID: 'page' } }, 'the service is still registered')
   t.equal((await agent.ask('/v1/agent/service/deregister/page')).status, 200, 'an old client may do that')
 }
 

@@ -47,7 +47,7 @@ export async function clusterState(t: Test, cluster: Cluster): Promise<void> {
   t.match(before, {
     cordoned: [third.name],
     autopilot: { MinQuorum: 3 },
-    declared: { Services: { ipp: {} } },
+    declared: { Services: { ipp: { ID: 'ipp' } } },
   })
 
   const users = ['app/a', 'config', 'constellation/mine', 'z']

@@ -129,7 +129,10 @@ export async function transactions(t: Test, { consul, folder }: Seat): Promise<v
     },
   })
   t.match(await consul.kv.get(a), { Value: 'one', ModifyIndex: index })
-  t.match(await consul.transaction.create(fenced(session)), { Results: [{}, {}], Errors: null })
+  t.match(await consul.transaction.create(fenced(session)), {
+    Results: [{ KV: { Key: `${a}/lock` } }, { KV: { Key: a } }],
+    Errors: null,
+  })
   t.equal((await consul.kv.get(a))?.Value, 'two')
   const tree = [{ KV: { Verb: 'get-tree', Key: a } }]
   t.match(await consul.transaction.create(tree, { consistent: true }), {

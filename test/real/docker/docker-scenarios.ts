@@ -174,7 +174,7 @@ t.test('three agents follow the containers of one Docker engine', { timeout: 110
     await engine.ask('POST /networks/overlay/connect', { Container: 'two' })
     await everywhere(agents, 'two', 'passing', all('passing', 3))
     const local = await instances(n1, 'local')
-    t.match(local, [{ status: 'critical', at: `${HOST_ADDRESS}:0` }, {}, {}])
+    t.match(local, Array(3).fill({ status: 'critical', at: `${HOST_ADDRESS}:0` }))
     t.ok(local[0]?.outputs.some((output) => output.includes('for its own host only')))
     t.same(await instances(n1, 'hidden'), [])
     const hidden = (await report(n1)).containers.find(({ name }) => name === 'hidden')

@@ -141,7 +141,11 @@ export async function routersOutlive(t: Test, cluster: Cluster): Promise<void> {
     (each) => each.hasRouter && each.servers === 0 && hasAllOfStay(each),
   )
   t.comment(`the router is there on all three ${ms(performance.now() - gone)} after the service went`)
-  t.match(JSON.parse(during).http.middlewares, { 'web-prefix': {} }, 'with what protects it')
+  t.match(
+    JSON.parse(during).http.middlewares,
+    { 'web-prefix': { stripPrefix: { prefixes: ['/app'] } } },
+    'with what protects it',
+  )
   const kept = await Promise.all(agents.map((agent) => agent.get(`${MEMORY}web`, '&stale')))
   t.equal(new Set(kept).size, 1, 'what is remembered is the same on every node')
   t.type(kept[0], 'string')

@@ -85,7 +85,7 @@ t.test('leadership is handed over and a dead peer removed, by name or id', async
   t.match(await ask('DELETE', 'peers/n1'), [409, { error: { message: /^n1 leads the cluster/ } }])
   t.same(await ask('DELETE', 'peers/n2'), [200, { name: 'n2', id: 'peer-2' }])
   t.same(await ask('DELETE', 'peers/peer-9'), [200, { name: 'peer-9', id: 'peer-9' }])
-  t.match(await ask('DELETE', 'peers/'), [404, {}])
+  t.match(await ask('DELETE', 'peers/'), [404, { error: { code: 'HTTP_NOT_FOUND' } }])
   t.same(consensus.removed, ['peer-2', 'peer-9'])
   t.same(await ask('PUT', 'transfer'), [200, { name: 'n2', id: 'peer-2' }])
 })
@@ -124,7 +124,7 @@ t.test('a node is cordoned by name or id, and every list shows it', async (t) =>
   )
   const raft = await json('raft')
   t.same(raft.cordoned, ['n2', 'n3', 'peer-7'])
-  t.match(raft.peers, [{ cordoned: false }, { name: 'n2', cordoned: true }, {}])
+  t.match(raft.peers, [{ cordoned: false }, { name: 'n2', cordoned: true }, { cordoned: false }])
   t.same(await ask('peer-7/uncordon'), [
     200,
     { name: 'peer-7', id: 'peer-7', cordoned: false, draining: false, leases: [], role: 'none' },
@@ -150,7 +150,7 @@ t.test('a node is made a voter', async (t) => {
   t.same(await ask('peer-9'), [200, { name: 'peer-9', id: 'peer-9', role: 'voter' }])
   t.same(await ask('n1'), [200, { name: 'n1', id: 'peer-1', role: 'learner' }])
   t.match(await ask('n2'), [409, { error: { code: 'CST_REFUSED', message: 'n2 does not answer' } }])
-  t.match(await ask('n4'), [404, {}])
+  t.match(await ask('n4'), [404, { error: { code: 'HTTP_NOT_FOUND' } }])
 })
 
 t.test('errors are JSON', async (t) => {

@@ -24,7 +24,7 @@ t.test('the list has fingerprints, in our shape and in that of Consul', async (t
   t.teardown(() => app.close())
   t.match((await send('GET', '/api/v1/keyring')).json(), {
     primary: 'aaaaaaaaaaaaaaaa',
-    nodes: [{ name: 'n1' }, {}],
+    nodes: [{ name: 'n1' }, { name: 'n2', status: 'failed' }],
   })
   t.same((await send('GET', '/v1/operator/keyring')).json(), [
     {

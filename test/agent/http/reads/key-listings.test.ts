@@ -27,9 +27,9 @@ t.test('a list is rendered once for all clients, and not for those who are gone'
   }
   const ask = (signal = new AbortController().signal) =>
     listings.body(listings.of(consensus.state, '', { name: 'counted', render }, ANYBODY), signal)
-  await t.rejects(ask(AbortSignal.abort()))
+  await t.rejects(ask(AbortSignal.abort()), { code: 'HTTP_CLIENT_GONE' })
   t.equal(rendered, 0)
-  await Promise.all([t.rejects(ask(AbortSignal.abort())), ask(), ask(), ask()])
+  await Promise.all([t.rejects(ask(AbortSignal.abort()), { code: 'HTTP_CLIENT_GONE' }), ask(), ask(), ask()])
   t.equal(rendered, 40)
   await consensus.propose(set('c', ''))
   await ask()

@@ -156,7 +156,7 @@ t.test('an answer to the question that is lost is asked for again', async (t) =>
   stream(0).answer(FRAME.pong, earlier.id)
   await turn()
   t.same(stream(0).texts(), ['1'])
-  t.throws(() => stream(1), 'that was the answer to an earlier one')
+  t.throws(() => stream(1), /there are 1 streams/, 'that was the answer to an earlier one')
   made.tick()
   stream(0).answer(FRAME.pong, stream(0).last.id)
   await turn()

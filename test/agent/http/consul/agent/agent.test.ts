@@ -565,7 +565,7 @@ t.test(
     await send(app, '/v1/agent/check/update/hb', { Status: 'passing', Output: 'second' })
     t.equal(catalog.record().checks.get('hb')?.output, '', 'what the others are told')
     t.match((await app.inject('/v1/agent/checks')).json(), { hb: { Status: 'passing', Output: 'second' } })
-    t.match((await app.inject('/v1/agent/checks?filter=Output==second')).json(), { hb: {} })
+    t.match((await app.inject('/v1/agent/checks?filter=Output==second')).json(), { hb: { Output: 'second' } })
     const byId = (await app.inject('/v1/agent/health/service/id/web')).json()
     t.match(byId, { Checks: [{ CheckID: 'hb', Output: 'second' }] })
     t.match((await app.inject('/v1/agent/health/service/name/web')).json(), [byId])

@@ -184,7 +184,11 @@ t.test(
       t.equal((await deregister({ Node: 'printer' })).body, 'true')
       t.equal(await get('/v1/catalog/node/printer'), null)
     }
-    t.match(await get('/v1/catalog/node/printer-2'), { Node: {} }, 'its neighbour in the order of keys stays')
+    t.match(
+      await get('/v1/catalog/node/printer-2'),
+      { Node: { Node: 'printer-2' } },
+      'its neighbour in the order of keys stays',
+    )
     const missing = await deregister({})
     t.equal(missing.statusCode, 500)
     t.equal(missing.body, 'Must provide node')
@@ -220,7 +224,7 @@ t.test('a key below the prefix that holds no declaration is ignored, and the res
   await declared.settled()
   t.equal(await get('/v1/catalog/node/printer'), null, 'the node itself cannot be read any more')
   await register(PRINTER)
-  t.match(await get('/v1/catalog/node/printer'), { Services: { ipp: {} } })
+  t.match(await get('/v1/catalog/node/printer'), { Services: { ipp: { Service: 'ipp' } } })
   const remove = (name: string) =>
     app.inject({ method: 'DELETE', url: `/v1/kv/constellation/catalog/${name}` })
   t.equal((await remove('rubbish')).body, 'true', 'deregister cannot name it')

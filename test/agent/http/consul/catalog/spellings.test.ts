@@ -38,11 +38,17 @@ t.test(
     }
     t.same(ids(await get('/v1/health/service/casesvc?tag=PROD')), BOTH)
     t.same(ids(await get('/v1/health/service/casesvc?tag=pROD&tag=X')), BOTH.slice(1))
-    t.match(await get('/v1/catalog/service/casesvc?tag=prod'), [{ ServiceTags: ['Prod'] }, {}])
+    t.match(await get('/v1/catalog/service/casesvc?tag=prod'), [
+      { ServiceTags: ['Prod'] },
+      { ServiceTags: ['prod', 'x'] },
+    ])
     t.same(await get('/v1/health/service/casesv'), [])
     t.match(await get('/v1/catalog/services'), { CaseSvc: ['Prod'], casesvc: ['prod', 'x'] })
 
-    t.match(await get('/v1/catalog/node/node-b'), { Node: { Node: 'Node-B' }, Services: { 'CaseSvc-1': {} } })
+    t.match(await get('/v1/catalog/node/node-b'), {
+      Node: { Node: 'Node-B' },
+      Services: { 'CaseSvc-1': { Service: 'CaseSvc' } },
+    })
     t.match(await get('/v1/catalog/node-services/NODE-C'), { Node: { Node: 'node-c' } })
     t.match(await get('/v1/health/node/NODE-b'), [
       { Node: 'Node-B', CheckID: 'serfHealth' },
@@ -58,8 +64,14 @@ t.test('of two nodes whose names differ in case alone, each is found by its own'
   const { get, membership, store } = running(t)
   membership.set('NODE-C')
   store.put(record('NODE-C', 1, [service('only-1')]), 0)
-  t.match(await get('/v1/catalog/node/NODE-C'), { Node: { Node: 'NODE-C' }, Services: { 'only-1': {} } })
-  t.match(await get('/v1/catalog/node/node-c'), { Node: { Node: 'node-c' }, Services: { 'other-1': {} } })
+  t.match(await get('/v1/catalog/node/NODE-C'), {
+    Node: { Node: 'NODE-C' },
+    Services: { 'only-1': { Service: 'only' } },
+  })
+  t.match(await get('/v1/catalog/node/node-c'), {
+    Node: { Node: 'node-c' },
+    Services: { 'other-1': { Service: 'other' } },
+  })
   membership.set('NODE-C', { status: 'left' })
   t.match(await get('/v1/catalog/node/NODE-C'), { Node: { Node: 'node-c' } })
 })
@@ -79,7 +91,7 @@ t.test('who waits for a service is woken by what happens to any spelling of it',
   const other = await wait('/v1/health/service/Other')
   store.put(record('Node-B', 2, [service('CaseSvc-1', { port: 81 })], [check('c', 'CaseSvc-1')]), 0)
   await until(news.isAnswered, { why: 'a change' })
-  t.match((await news.answer).json(), [{ Service: { Port: 81 } }, {}])
+  t.match((await news.answer).json(), [{ Service: { Port: 81 } }, { Service: { Port: 80 } }])
   t.notOk(other.isAnswered(), 'nobody else')
 
   const end = await wait('/v1/catalog/service/casesvc')
