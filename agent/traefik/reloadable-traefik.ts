@@ -75,6 +75,10 @@ export class ReloadableTraefik implements ServedView {
     return this.#view.current()
   }
 
+  latest() {
+    return this.#view.latest()
+  }
+
   /** Routers, services, servers and problems. Empty where no Traefik polls, so that a scrape renders nothing there. */
   counts(): Record<string, number> {
     if (this.polls.list().length === 0 || this.reason() !== null) return {}

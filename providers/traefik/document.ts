@@ -5,6 +5,7 @@ import type { Merged } from './merge.ts'
 import type { NodeRoute } from './node-hosts.ts'
 import { problem, type TraefikProblem } from './problem.ts'
 import type { RenderCache } from './render-cache.ts'
+import { STEP_OBJECTS, type Steps } from './steps.ts'
 import { childObject, type JsonObject, newObject } from './syntax/json.ts'
 
 /** Settings of {@link buildDocument}. */
@@ -31,16 +32,18 @@ export interface BuiltDocument {
  * never get a request. The sections and kinds of the document are new objects. The objects in them may be shared with
  * `merged` and earlier documents.
  */
-export function buildDocument(
+export function* buildDocument(
   merged: Merged,
   options: DocumentOptions,
   { balancers, nodeRoutes }: Pick<RenderCache, 'balancers' | 'nodeRoutes'>,
-): BuiltDocument {
+): Steps<BuiltDocument> {
   const document = newObject()
   const parts = new Map<string, Contribution>()
   const problems: TraefikProblem[] = []
   const shadowed = new Map(findShadowed(merged).map((each) => [each.router, each.by]))
+  let seen = 0
   for (const object of merged.values()) {
+    if (seen++ % STEP_OBJECTS === 0) yield
     for (const each of object.problems) problems.push(each)
     const { section, kind, name, key, owner, value, shared } = object
     const by = shadowed.get(object)
@@ -61,7 +64,7 @@ export function buildDocument(
     }
     for (const each of balanced.problems) problems.push(each)
   }
-  const routing = nodeRoutes.of(merged, options.nodeHosts ? options.domain : null)
+  const routing = yield* nodeRoutes.of(merged, options.nodeHosts ? options.domain : null)
   addNodeRoutes(document, routing.routes)
   for (const { from, label, what } of routing.notDerived)
     problems.push(problem('link', from.instance, label, what))

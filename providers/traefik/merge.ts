@@ -1,5 +1,6 @@
 import type { Contribution } from './instance/contribution.ts'
 import { problem, type TraefikProblem } from './problem.ts'
+import { STEP_OBJECTS, type Steps } from './steps.ts'
 import type { Declared } from './syntax/declared.ts'
 import { type JsonObject, sameJson } from './syntax/json.ts'
 
@@ -40,7 +41,7 @@ export type Merged = ReadonlyMap<string, MergedObject>
  * name, then the smallest instance id. So every node decides alike, in whatever order instances appear. The others get a problem.
  * @param before an earlier result, whose objects are reused if the same instances declare them
  */
-export function merge(contributions: readonly Contribution[], before: Merged | null = null): Merged {
+export function* merge(contributions: readonly Contribution[], before: Merged | null = null): Steps<Merged> {
   const declarers = new Map<string, Contribution[]>()
   for (const contribution of contributions) {
     for (const { key } of contribution.declared) {
@@ -53,6 +54,7 @@ export function merge(contributions: readonly Contribution[], before: Merged | n
   for (const [key, list] of declarers) {
     const known = before?.get(key)
     merged.set(key, known !== undefined && sameItems(known.declarers, list) ? known : mergeObject(key, list))
+    if (merged.size % STEP_OBJECTS === 0) yield
   }
   return merged
 }
@@ -75,7 +77,8 @@ function declaration({ declared }: Contribution, key: string): Declared {
   return declared.find((each) => each.key === key) as Declared
 }
 
-function sameItems(a: readonly unknown[], b: readonly unknown[]): boolean {
+/** Whether two lists hold the very same objects in the same order. */
+export function sameItems(a: readonly unknown[], b: readonly unknown[]): boolean {
   return a.length === b.length && a.every((item, at) => item === b[at])
 }
 

@@ -3,6 +3,7 @@ import { meets, sameRules } from './duplicates.ts'
 import type { Contribution } from './instance/contribution.ts'
 import type { Merged, MergedObject } from './merge.ts'
 import { withHost } from './rules/with-host.ts'
+import { STEP_OBJECTS, type Steps } from './steps.ts'
 import { type JsonObject, newObject, sameJson } from './syntax/json.ts'
 
 /** A router and a service for the copies of one service on one node. */
@@ -47,19 +48,21 @@ const NO_ROUTES: NodeRouting = { routes: [], notDerived: [], ownerOf: () => unde
 export class NodeRoutes {
   readonly #derived = new WeakMap<MergedObject, Derived>()
   readonly #services = new WeakMap<MergedObject, ReadonlyMap<string, NodeService>>()
-  #last: { readonly merged: Merged; readonly routing: NodeRouting } | null = null
+  #last: { readonly merged: Merged; readonly routing: NodeRouting } | null = null;
 
   /** @param domain null = there are no such routes */
-  of(merged: Merged, domain: string | null): NodeRouting {
+  *of(merged: Merged, domain: string | null): Steps<NodeRouting> {
     if (domain === null) return NO_ROUTES
-    if (this.#last?.merged !== merged) this.#last = { merged, routing: this.#route(merged, domain) }
+    if (this.#last?.merged !== merged) this.#last = { merged, routing: yield* this.#route(merged, domain) }
     return this.#last.routing
   }
 
-  #route(merged: Merged, domain: string): NodeRouting {
+  *#route(merged: Merged, domain: string): Steps<NodeRouting> {
     const derived: NodeRoute[] = []
     const notDerived: NotDerived[] = []
+    let seen = 0
     for (const router of merged.values()) {
+      if (seen++ % STEP_OBJECTS === 0) yield
       const { section, kind, value, key, owner } = router
       if (kind !== 'routers' || (section !== 'http' && section !== 'tcp')) continue
       const balancer = merged.get(`${section}.services.${value.service ?? ''}`)

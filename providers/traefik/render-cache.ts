@@ -3,6 +3,7 @@ import type { Contribution } from './instance/contribution.ts'
 import { Linker } from './link.ts'
 import { type Merged, merge } from './merge.ts'
 import { NodeRoutes } from './node-hosts.ts'
+import type { Steps } from './steps.ts'
 import { KnownObjects } from './syntax/known-objects.ts'
 
 interface Joined {
@@ -20,17 +21,17 @@ export class RenderCache {
   readonly balancers = new Balancers()
   readonly nodeRoutes = new NodeRoutes()
   readonly #linker = new Linker()
-  #last: { readonly given: Joined; readonly linked: Joined } | null = null
+  #last: { readonly given: Joined; readonly linked: Joined } | null = null;
 
   /** Links and merges the contributions. Reuses the unchanged parts of the last result. */
-  join(contributions: readonly Contribution[]): Joined {
+  *join(contributions: readonly Contribution[]): Steps<Joined> {
     if (this.#last?.given.contributions === contributions) return this.#last.linked
-    const given = { contributions, merged: merge(contributions, this.#last?.given.merged) }
+    const given = { contributions, merged: yield* merge(contributions, this.#last?.given.merged) }
     const changed = this.#linker.link(contributions, given.merged)
     const linked =
       changed === contributions
         ? given
-        : { contributions: changed, merged: merge(changed, this.#last?.linked.merged) }
+        : { contributions: changed, merged: yield* merge(changed, this.#last?.linked.merged) }
     this.#last = { given, linked }
     return linked
   }

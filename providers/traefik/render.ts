@@ -6,7 +6,9 @@ import type { InstanceOptions } from './instance/defaults.ts'
 import type { Merged } from './merge.ts'
 import { problem, type TraefikProblem } from './problem.ts'
 import { RenderCache } from './render-cache.ts'
-import { childObject, type JsonObject } from './syntax/json.ts'
+import { atOnce, STEP_OBJECTS, type Steps } from './steps.ts'
+import { childObject, isObject, type JsonObject } from './syntax/json.ts'
+import type { KnownObjects } from './syntax/known-objects.ts'
 import { findDangling } from './syntax/references.ts'
 import { NEWEST_RELEASE } from './syntax/schema.ts'
 
@@ -24,6 +26,8 @@ export interface RenderVariant {
   readonly priorities?: ReadonlyMap<string, number>
   /** Cache of earlier renderings with the same options. */
   readonly cache?: RenderCache
+  /** The caller pauses between steps, so short steps are worth one more pass over the document. */
+  readonly pauses?: boolean
 }
 
 /** The intermediate results of a rendering. */
@@ -70,8 +74,17 @@ export function renderContributions(
   options: RenderOptions,
   variant: RenderVariant = {},
 ): Rendered {
+  return atOnce(renderSteps(given, options, variant))
+}
+
+/** {@link renderContributions} in steps. Other renderings may use the same cache between them. */
+export function* renderSteps(
+  given: readonly Contribution[],
+  options: RenderOptions,
+  variant: RenderVariant,
+): Steps<Rendered> {
   const cache = variant.cache ?? new RenderCache()
-  const { contributions, merged } = cache.join(given)
+  const { contributions, merged } = yield* cache.join(given)
   const release = options.release ?? NEWEST_RELEASE
   const settings = {
     release,
@@ -80,9 +93,12 @@ export function renderContributions(
     local: variant.local,
     priorities: variant.priorities ?? new Map(),
   }
-  const built = buildDocument(merged, settings, cache)
+  const built = yield* buildDocument(merged, settings, cache)
+  if (variant.pauses) yield* learnObjects(built.document, release, cache.objects)
   const { document, quarantined } = gate(built.document, { release }, cache.objects)
+  yield
   const dangling = findDangling(document, (kind, object) => cache.objects.references(kind, object))
+  yield
   const problems = [
     ...contributions.flatMap((contribution) => contribution.problems),
     ...built.problems,
@@ -96,6 +112,24 @@ export function renderContributions(
     problems: sorted(ofThePresent(problems, contributions)),
     counts: count(document),
     trace: { contributions, merged, built, document, quarantined },
+  }
+}
+
+/** Decodes the new objects in small parts, so that the passes over the whole document find their results in the cache. */
+function* learnObjects(document: JsonObject, release: string, known: KnownObjects): Steps<void> {
+  for (const section of Object.keys(document)) {
+    for (const [kind, objects] of Object.entries(childObject(document, section))) {
+      yield
+      const fresh = Object.entries(isObject(objects) ? objects : {}).filter(
+        (entry): entry is [string, JsonObject] => isObject(entry[1]) && !known.isAccepted(entry[1]),
+      )
+      for (let at = 0; at < fresh.length; at += STEP_OBJECTS) {
+        const part = fresh.slice(at, at + STEP_OBJECTS)
+        gate({ [section]: { [kind]: Object.fromEntries(part) } }, { release }, known)
+        for (const [name, object] of part) if (known.isAccepted(object)) known.learn(kind, name, object)
+        yield
+      }
+    }
   }
 }
 

@@ -3,17 +3,13 @@ import type { Logger } from 'pino'
 import type { Catalog, CatalogInstance } from '../../discovery/catalog/types.ts'
 import { Guard, type GuardClock, type GuardOptions } from './guard.ts'
 import { type Contribution, contributionOf } from './instance/contribution.ts'
+import { sameItems } from './merge.ts'
 import type { TraefikProblem } from './problem.ts'
 import { type Remembered, standIns, textToRemember } from './remembered.ts'
-import {
-  instancesOf,
-  type Rendered,
-  type RenderOptions,
-  type RenderVariant,
-  renderContributions,
-} from './render.ts'
+import { instancesOf, type Rendered, type RenderOptions, type RenderVariant, renderSteps } from './render.ts'
 import { RenderCache } from './render-cache.ts'
 import { Settling } from './settling.ts'
+import { atOnce, inTurns, STEP_OBJECTS, type Steps } from './steps.ts'
 
 /** The answer to a poll. */
 interface TraefikDocument extends Rendered {
@@ -71,7 +67,12 @@ export class TraefikView {
   #texts = new WeakMap<readonly CatalogInstance[], string | null>()
   #cache = new RenderCache()
   #generation = 0
-  #inputs = ''
+  /** The versions of settings, catalogue and memory that were read last. */
+  #versions = ''
+  #given: readonly Contribution[] | null = null
+  /** Counts the changes of `#guarded`. */
+  #revision = 0
+  #rendering: Promise<unknown> = Promise.resolve()
   #guarded: { readonly contributions: readonly Contribution[]; readonly held: readonly string[] } = {
     contributions: [],
     held: [],
@@ -93,6 +94,7 @@ export class TraefikView {
     this.#gone = new WeakMap()
     this.#texts = new WeakMap()
     this.#cache = new RenderCache()
+    this.#given = null
     this.#generation += 1
   }
 
@@ -101,21 +103,43 @@ export class TraefikView {
    * @param local name of the poller's node; an unknown name has no effect
    */
   document(local?: string): TraefikDocument {
-    const { settling, next } = this.#variant(local)
+    const { settling, next } = atOnce(this.#variant(local))
     return settling.take(next, this.#options.settleMs, this.#with.clock.now())
   }
 
   /** The latest document, for people. `document` may lag behind it until a burst of changes is over. */
   current(): TraefikDocument {
-    return this.#variant(undefined).next
+    return atOnce(this.#variant(undefined)).next
   }
 
-  #variant(local: string | undefined): Variant {
+  /**
+   * As `current`, but the agent works on meanwhile. Where no Traefik polls, nothing is cached, and thousands of routes would
+   * hold up the heartbeats of a leader. The document has every change from before the call.
+   */
+  latest(): Promise<TraefikDocument> {
+    const done = this.#rendering.then(() => inTurns(this.#latest(), () => this.#with.clock.now()))
+    this.#rendering = done.then(
+      () => {},
+      () => {},
+    )
+    return done
+  }
+
+  *#latest(): Steps<TraefikDocument> {
+    const unread = this.#versions === this.#versionsNow() ? [] : instancesOf(this.#with.catalog)
+    for (const [at, instance] of unread.entries()) {
+      if (at % STEP_OBJECTS === 0) yield
+      this.#contribute(instance)
+    }
+    return (yield* this.#variant(undefined, true)).next
+  }
+
+  *#variant(local: string | undefined, pauses = false): Steps<Variant> {
     const priorities = this.#with.priorities?.() ?? new Map<string, number>()
     this.#refresh()
     const known = local !== undefined && this.#with.catalog.node(local) !== undefined ? local : undefined
     const key = known ?? ''
-    const inputs = `${this.#inputs} ${JSON.stringify([...priorities])}`
+    const inputs = `${this.#revision} ${JSON.stringify([...priorities])}`
     const before = this.#variants.get(key)
     const variant: Variant =
       before?.inputs === inputs
@@ -123,11 +147,16 @@ export class TraefikView {
         : {
             inputs,
             settling: before?.settling ?? new Settling(),
-            next: this.#render(before?.next, {
+            next: yield* this.#render(before?.next, {
+              pauses,
               priorities,
               ...(known === undefined ? {} : { local: known }),
             }),
           }
+    // A poll may have rendered a newer document during a pause.
+    const newer = this.#variants.get(key)
+    if (newer !== undefined && newer !== before) return newer
+    if (variant !== before) this.#report(variant.next.problems)
     this.#keep(key, variant)
     return variant
   }
@@ -172,12 +201,16 @@ export class TraefikView {
 
   /** Reads the catalogue if it has changed, or if a hold is over. */
   #refresh(): void {
-    const { catalog, memory } = this.#with
-    const inputs = `${this.#generation} ${catalog.index} ${memory?.version ?? 0}`
-    const base = this.#inputs.split('|', 1)[0]
-    if (base === inputs && !this.#guard.isDue) return
+    const versions = this.#versionsNow()
+    if (versions === this.#versions && !this.#guard.isDue) return
+    const given = this.#contributions()
+    this.#versions = versions
+    // The memory changes with each service that it notes, but the document uses only those that are gone.
+    if (this.#given !== null && sameItems(given, this.#given) && !this.#guard.isDue) return
+    this.#given = given
+    this.#revision += 1
     const held = this.#guarded.held.length
-    this.#guarded = this.#guard.apply(this.#contributions())
+    this.#guarded = this.#guard.apply(given)
     if (this.#guarded.held.length > 0 && held === 0) {
       const first = this.#guarded.held.slice(0, 10)
       this.#with.log.warn(
@@ -185,8 +218,11 @@ export class TraefikView {
         'many services lost all servers at once; held back',
       )
     }
-    // The end of a hold changes the document although nothing else has changed.
-    this.#inputs = `${inputs}|${this.#guarded.held.length}`
+  }
+
+  #versionsNow(): string {
+    const { catalog, memory } = this.#with
+    return `${this.#generation} ${catalog.index} ${memory?.version ?? 0}`
   }
 
   #contributions(): readonly Contribution[] {
@@ -199,15 +235,15 @@ export class TraefikView {
     ]
   }
 
-  #render(before: Served | undefined, variant: RenderVariant): Served {
+  *#render(before: Served | undefined, variant: RenderVariant): Steps<Served> {
     const { contributions, held } = this.#guarded
-    const rendered = renderContributions(contributions, this.#options.render, {
+    const rendered = yield* renderSteps(contributions, this.#options.render, {
       ...variant,
       cache: this.#cache,
     })
+    yield
     // Most changes of the catalogue do not affect the document, so the tag is computed only for new bytes.
     const etag = rendered.body === before?.body ? before.etag : entityTag(rendered.body)
-    this.#report(rendered.problems)
     return { ...rendered, etag, held, document: rendered.trace.document }
   }
 

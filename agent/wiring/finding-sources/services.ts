@@ -57,6 +57,7 @@ export function traefikSources(
   traefik: ReloadableTraefik | null,
 ): readonly FindingSource[] {
   if (traefik === null) return [{ summaries: () => [skipped('traefik', 'providers.traefik is off')] }]
+  let routers = 0
   return [
     {
       find: () =>
@@ -68,8 +69,11 @@ export function traefikSources(
     },
     {
       isShared: true,
-      find: (views) => {
-        const { problems, counts } = traefik.explain()
+      // The first rendering of a large catalogue can take more time than `find` has.
+      probe: () => traefik.latest().then(() => []),
+      find: async (views) => {
+        const { problems, counts } = await traefik.latest()
+        routers = counts.routers
         // A node that gave no view may be the one that is asked.
         const others = [...views.values()].flatMap((view) => (view === null ? 0 : (view.unpolledMs ?? [])))
         return [
@@ -78,12 +82,12 @@ export function traefikSources(
             (each) =>
               catalog.store.node(each.node)?.record.services.get(each.instance)?.source?.kind === 'docker',
           ),
-          ...unpolledFindings(counts.routers, [unpolledMs(traefik), ...others]),
+          ...unpolledFindings(routers, [unpolledMs(traefik), ...others]),
         ]
       },
       summaries: () => {
         const [last] = pollsOf(traefik)
-        const routes = counted(traefik.explain().counts.routers, 'route')
+        const routes = counted(routers, 'route')
         return [
           last === undefined
             ? skipped('traefik', `${routes}; no Traefik asks this node`)

@@ -51,6 +51,12 @@ export class KnownObjects {
     return known.references
   }
 
+  /** Works out the text and the references of an object before they are needed. */
+  learn(kind: string, name: string, object: JsonObject): void {
+    this.references(kind, object)
+    this.#member(name, object)
+  }
+
   #member(name: string, object: JsonObject[string]): string {
     if (!isObject(object)) return `${canonicalJson(name)}:${canonicalJson(object)}`
     const known = this.#of(object)

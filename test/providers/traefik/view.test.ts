@@ -297,3 +297,13 @@ t.test(
     t.end()
   },
 )
+
+t.test('renders nothing again when a service that runs is remembered', (t) => {
+  const { view, remember } = setUp([{ labels }])
+  const first = view.current()
+  remember('web', labels)
+  t.ok(view.current() === first)
+  remember('old', { 'traefik.http.routers.old.rule': 'Host(`old`)' })
+  t.equal(view.current().counts.routers, 2)
+  t.end()
+})
