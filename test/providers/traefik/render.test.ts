@@ -155,13 +155,13 @@ t.test('a mistake is reported, and harms no other instance', (t) => {
       /allowed are .*priority/,
     ],
     [{ ...rule, 'traefik.enable': 'maybe' }, 'traefik.enable', /must be true or false/],
-    [{ 'traefik.http.routers.a@b.rule': 'x' }, 'traefik.http.routers.a@b', /must not hold "@"/],
+    [{ 'traefik.http.routers.a@b.rule': 'x' }, 'traefik.http.routers.a@b.rule', /must not hold "@"/],
     [
       {
         'traefik.http.middlewares.constellation-noop.compress': 'true',
         'traefik.http.routers.a.middlewares': 'constellation-noop',
       },
-      'traefik.http.middlewares.constellation-noop',
+      'traefik.http.middlewares.constellation-noop.compress',
       /choose another/,
     ],
     [
