@@ -23,6 +23,8 @@ export class SelfDescription {
   access: string
   /** How fit this node is as the entrance of the cluster; null if it does not check that. */
   fitness: Fitness | null = null
+  /** The positions in `lb.address` of the addresses that it can take, one digit for each. */
+  floats = ''
   readonly #bootstrapExpect: number
   readonly #ring: RingStore
   readonly #receivers: MemberMeta
@@ -54,6 +56,7 @@ export class SelfDescription {
       settings: this.#settings,
       [ACCESS_META]: this.access,
       ...(this.fitness === null ? {} : { lb: this.fitness }),
+      ...(this.floats === '' ? {} : { floats: this.floats }),
       // With how many nodes it founds the cluster; 0 = it only joins.
       expect: String(this.#bootstrapExpect),
       cluster: clusterId ?? '',

@@ -2,7 +2,7 @@ import type { LeaseInfo } from '../../consensus/client.ts'
 import { priority, type StandingCollaborators } from './lease-standing.ts'
 
 /**
- * What a node announces as `lb` in its meta, the best first. With `floating` it can take the floating addresses; `down` means that
+ * What a node announces as `lb` in its meta, the best first. With `floating` it can take all its floating addresses; `down` means that
  * its entry check fails. A node that announces nothing comes last.
  */
 const FITNESS = ['floating', 'floating-down', 'up', 'down'] as const
@@ -102,13 +102,13 @@ export class EntryPlacement {
         (each) => each.status === 'alive' && each.meta.cluster === cluster && !draining.includes(each.id),
       )
       .map((member) => {
-        const position = FITNESS.indexOf(member.meta.lb as Fitness)
-        const fitness = position < 0 ? FITNESS.length : position
+        const { name, meta } = member
         const isCordoned = cordoned.includes(member.id)
-        return { name: member.name, fitness, cordoned: isCordoned, priority: priority(member), load: 0 }
+        return { name, meta, fitness: 0, cordoned: isCordoned, priority: priority(member), load: 0 }
       })
     const holders = new Map(leases().map(({ name, holder }) => [name, holder]))
-    for (const earlier of this.#names) {
+    for (const [position, earlier] of this.#names.entries()) {
+      for (const node of nodes) node.fitness = fitnessFor(position, node.meta)
       nodes.sort((a, b) => compare(a, b) || (a.name < b.name ? -1 : 1))
       if (earlier === lease) break
       const holder = nodes.find(({ name }) => name === holders.get(earlier)) ?? nodes[0]
@@ -119,6 +119,16 @@ export class EntryPlacement {
       ? nodes
       : nodes.filter(({ name }) => name === membership.local().name)
   }
+}
+
+/** How fit a node is for the address at this position of `lb.address`. Without `floats`, as from an older agent, `lb` counts for all. */
+function fitnessFor(position: number, { lb, floats }: Readonly<Record<string, string>>): number {
+  const overall = FITNESS.indexOf(lb as Fitness)
+  if (overall < 0) return FITNESS.length
+  if (floats === undefined) return overall
+  const isUp = lb === 'floating' || lb === 'up'
+  if (floats.includes(String(position))) return FITNESS.indexOf(isUp ? 'floating' : 'floating-down')
+  return FITNESS.indexOf(isUp ? 'up' : 'down')
 }
 
 function canFloat(fitness: number): boolean {

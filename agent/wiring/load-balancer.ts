@@ -116,7 +116,11 @@ export class LoadBalancer {
     const { self, membership, client } = this.#with
     await this.#check.check()
     const fitness = this.#fitness()
-    if (self.fitness === fitness) return
+    const floats = this.#addresses
+      .map(({ floating }, position) => (floating.status().state === 'unable' ? '' : position))
+      .join('')
+    if (self.fitness === fitness && self.floats === floats) return
+    self.floats = floats
     self.fitness = fitness
     self.announce(membership, client.status())
   }

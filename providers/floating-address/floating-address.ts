@@ -15,8 +15,13 @@ const ANNOUNCE_PAUSES_MS = [1100, 1100, 3000]
 const ANNOUNCE_EVERY_MS = 10_000
 const INSPECT_MS = 5000
 const RETRY_MS = 50
-/** A host on which `ip` has been too slow for this long leaves the address to others. */
-const SLOW_MS_MAX = 5000
+/** For how long after the address was last prolonged a host tries again, before it leaves the address to others. */
+const RETRY_FOR_MS: Readonly<Record<AddressError['code'], number>> = {
+  ADDRESS_FAILED: 0,
+  // systemd-networkd and NetworkManager remove all addresses for a moment when they set an interface up anew.
+  ADDRESS_NO_NETWORK: 1500,
+  ADDRESS_TOO_SLOW: 5000,
+}
 
 /** What this provider needs of `consensus/leases/address-lock.ts`, which describes it. */
 interface Lock {
@@ -218,9 +223,10 @@ export class FloatingAddress {
   #failed(err: unknown): void {
     const { log, now } = this.#with
     const address = this.#address
-    const isSlow = err instanceof AddressError && err.code === 'ADDRESS_TOO_SLOW'
-    const isOverdue = this.#phase === 'having' && now() - this.#putAt > SLOW_MS_MAX
-    if (isConsensusError(err) || (isSlow && !isOverdue)) {
+    const code = err instanceof AddressError ? err.code : 'ADDRESS_FAILED'
+    const isPassing =
+      this.#phase === 'having' ? now() - this.#putAt < RETRY_FOR_MS[code] : code === 'ADDRESS_TOO_SLOW'
+    if (isConsensusError(err) || isPassing) {
       log.debug({ address, err }, 'the floating address could not be kept; trying again')
       return
     }

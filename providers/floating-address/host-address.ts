@@ -1,8 +1,8 @@
-import { createSocket } from 'node:dgram'
-import { once } from 'node:events'
 import { setTimeout as delay } from 'node:timers/promises'
-import { failure, ip } from './ip.ts'
-import { isHostOf, type Subnet, spareAddress } from './subnet.ts'
+import { requestArp } from './arp.ts'
+import { carriersOf, chooseInterface, type Link, type Place, type Route } from './interface.ts'
+import { ip } from './ip.ts'
+import { isHostOf, spareAddress } from './subnet.ts'
 
 /**
  * How much later than its lifetime says an address may go. The kernel looks at lifetimes when any address changes, and then not
@@ -16,14 +16,6 @@ const BUSY_PUT_MS = 600
 const ARP_REQUESTS = 2
 const ARP_ANSWER_MS = 120
 const BY_NAME_MAX = 16
-const DISCARD_PORT = 9
-
-/** An interface, as `ip -json address show` prints it. */
-interface Link {
-  readonly ifname: string
-  readonly flags: readonly string[]
-  readonly addr_info: readonly (Subnet & { readonly dynamic?: boolean })[]
-}
 
 interface Neighbour {
   readonly dst: string
@@ -34,6 +26,8 @@ interface Neighbour {
 export class HostAddress {
   readonly #address: string
   readonly #interface: string | null
+  /** The commands that list the interfaces, and the routes that cover the address. */
+  readonly #survey: readonly string[]
   readonly #now: () => number
   /** When the lifetime that was set last ends. */
   #endsAt = Number.NEGATIVE_INFINITY
@@ -46,13 +40,14 @@ export class HostAddress {
   ) {
     this.#address = options.address
     this.#interface = options.interface
+    this.#survey = ['address show', `route show to match ${options.address}`]
     this.#now = now
   }
 
   /** Throws if this host could not take the address. Changes nothing. */
   async inspect(): Promise<void> {
     // A request to change nothing still needs the right to change the link.
-    await ip(['address show'], { next: (links) => [`link set dev ${this.#place(links).device}`] })
+    await ip(this.#survey, { next: (answers) => [`link set dev ${this.#place(answers).device}`] })
   }
 
   /**
@@ -65,9 +60,9 @@ export class HostAddress {
     let endsAt = this.#endsAt
     const withinMs = this.#isBusy ? BUSY_PUT_MS : PUT_MS
     const startedAt = this.#now()
-    const next = (links: unknown): string[] => {
-      const { device } = this.#place(links)
-      const isThere = this.#carriers(links).includes(device)
+    const next = (answers: readonly unknown[]): string[] => {
+      const { device } = this.#place(answers)
+      const isThere = carriersOf(this.#address, answers[0] as Link[]).includes(device)
       const seconds = Math.floor((leftMs() - withinMs - KERNEL_LATE_MS) / 1000)
       if (isThere) outcome = 'kept'
       if (seconds < 1 || (isThere && this.#now() + seconds * 1000 < endsAt)) return []
@@ -77,7 +72,7 @@ export class HostAddress {
         `address replace ${this.#address}/32 dev ${device} valid_lft ${seconds} preferred_lft ${seconds}`,
       ]
     }
-    await ip(['address show'], { withinMs, next }).finally(() => {
+    await ip(this.#survey, { withinMs, next }).finally(() => {
       this.#isBusy = this.#now() - startedAt >= PUT_MS
     })
     this.#endsAt = endsAt
@@ -86,18 +81,19 @@ export class HostAddress {
 
   /** Removes the address if it is there. One that somebody else has configured stays. */
   async remove(): Promise<void> {
-    const next = (links: unknown): string[] =>
-      this.#carriers(links).map((device) => `address delete ${this.#address}/32 dev ${device}`)
+    const next = ([links]: readonly unknown[]): string[] =>
+      carriersOf(this.#address, links as Link[]).map(
+        (device) => `address delete ${this.#address}/32 dev ${device}`,
+      )
     await ip(['address show'], { next })
   }
 
   /** The MAC address of another host that answers ARP for the address; null if none does. */
   async whoAnswers(): Promise<string | null> {
-    const { device, subnet } = this.#place((await ip(['address show']))[0])
+    const { device, subnet } = this.#place(await ip(this.#survey))
     const entry = `to ${this.#address} dev ${device}`
     for (let request = 0; request < ARP_REQUESTS; request++) {
-      await ip([`neighbour flush ${entry}`])
-      await sendByte(subnet.local, this.#address)
+      await requestArp(subnet.local, [this.#address], device)
       await delay(ARP_ANSWER_MS)
       const [[neighbour]] = (await ip([`neighbour show ${entry}`])) as [Neighbour[]]
       if (neighbour?.lladdr !== undefined) return neighbour.lladdr
@@ -111,9 +107,9 @@ export class HostAddress {
    * for known neighbours. Linux ignores a request for others within a second after its entry changed, but never one for itself.
    */
   async announce(byName: boolean): Promise<void> {
-    const answers = await ip(['address show', 'neighbour show', 'route show default'])
-    const [links, neighbours, routes] = answers as [Link[], Neighbour[], { gateway?: string }[]]
-    const { device, subnet } = this.#place(links)
+    const answers = await ip([...this.#survey, 'neighbour show'])
+    const [links, routes, neighbours] = answers as [Link[], Route[], Neighbour[]]
+    const { device, subnet, siblings } = this.#place(answers)
     const own = links.flatMap((link) => link.addr_info.map(({ local }) => local))
     const known = neighbours.flatMap(({ dst, lladdr }) => (lladdr === undefined ? [] : [dst]))
     const routers = routes.flatMap(({ gateway }) => gateway ?? [])
@@ -122,50 +118,12 @@ export class HostAddress {
     )
     const spare = spareAddress(subnet, new Set([...own, ...known])) ?? named[0] ?? []
     const targets = (byName ? named.slice(0, BY_NAME_MAX) : []).concat(spare)
-    await ip(targets.map((target) => `neighbour flush to ${target} dev ${device}`))
-    await Promise.all(targets.map((target) => sendByte(this.#address, target)))
+    // Of two interfaces in one network, a strict rp_filter lets packets in only through the one that the route uses.
+    await requestArp(this.#address, targets, device, siblings)
   }
 
-  /** The interfaces that have the address in the form in which `put` adds it. */
-  #carriers(links: unknown): string[] {
-    return (links as Link[])
-      .filter((link) => link.addr_info.some((each) => each.local === this.#address && floats(each)))
-      .map(({ ifname }) => ifname)
-  }
-
-  /** Where the address belongs on this host. */
-  #place(answer: unknown): { readonly device: string; readonly subnet: Subnet } {
-    const address = this.#address
-    const links = answer as Link[]
-    const owner = links.find((link) => link.addr_info.some((each) => each.local === address && !floats(each)))
-    if (owner !== undefined)
-      throw failure(
-        `${address} is configured on ${owner.ifname}: remove it there, or choose an unused address`,
-      )
-    const named = links.filter(({ ifname }) => this.#interface === null || ifname === this.#interface)
-    for (const { ifname, flags, addr_info } of named) {
-      const subnet = addr_info.find((each) => isHostOf(each, address))
-      if (subnet !== undefined && flags.includes('LOWER_UP')) return { device: ifname, subnet }
-    }
-    const which = this.#interface === null ? 'no interface' : `no interface ${this.#interface}`
-    throw failure(`${which} is up in the network of ${address}: check the link, lb.address and lb.interface`)
-  }
-}
-
-function floats({ prefixlen, dynamic }: Link['addr_info'][number]): boolean {
-  return prefixlen === 32 && dynamic === true
-}
-
-async function sendByte(from: string, to: string): Promise<void> {
-  const socket = createSocket('udp4')
-  try {
-    await once(socket.bind(0, from), 'listening')
-    await new Promise<void>((resolve, reject) => {
-      socket.send('\0', DISCARD_PORT, to, (error) => (error === null ? resolve() : reject(error)))
-    })
-  } catch (error) {
-    throw failure(`cannot send from ${from} to ${to}, UDP port ${DISCARD_PORT}: ${(error as Error).message}`)
-  } finally {
-    socket.close()
+  /** Where the address belongs, by the answers to `#survey`. */
+  #place([links, routes]: readonly unknown[]): Place {
+    return chooseInterface(this.#address, this.#interface, links as Link[], routes as Route[])
   }
 }

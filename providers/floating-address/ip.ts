@@ -2,7 +2,7 @@ import { spawn } from 'node:child_process'
 
 /** `ip` has failed, or this host cannot have the address. The message is for the operator. */
 export class AddressError extends Error {
-  readonly code: 'ADDRESS_FAILED' | 'ADDRESS_TOO_SLOW'
+  readonly code: 'ADDRESS_FAILED' | 'ADDRESS_NO_NETWORK' | 'ADDRESS_TOO_SLOW'
 
   constructor(code: AddressError['code'], message: string) {
     super(message)
@@ -14,8 +14,8 @@ export class AddressError extends Error {
 interface IpOptions {
   /** `ip` is killed this long after its start. Default 2,000. */
   readonly withinMs?: number
-  /** Gets the first answer while `ip` waits, and returns further commands. */
-  readonly next?: (answer: unknown) => readonly string[]
+  /** Gets the answers while `ip` waits, and returns further commands. Each of the first commands has to print. */
+  readonly next?: (answers: readonly unknown[]) => readonly string[]
 }
 
 /**
@@ -41,9 +41,10 @@ export function ip(
     })
     child.stdout.on('data', (chunk: Buffer) => {
       output += chunk
-      if (next === undefined || child.stdin.writableEnded || !output.endsWith('\n')) return
+      if (next === undefined || child.stdin.writableEnded || output.split('\n').length <= commands.length)
+        return
       try {
-        child.stdin.end(linesOf(next(JSON.parse(output))))
+        child.stdin.end(linesOf(next(answersIn(output))))
       } catch (error) {
         thrown = error
         child.stdin.end()
@@ -55,12 +56,16 @@ export function ip(
     })
     child.stdin.write(linesOf(commands))
     if (next === undefined) child.stdin.end()
-  }).then((output) => output.split('\n').flatMap((line) => (line === '' ? [] : [JSON.parse(line)])))
+  }).then(answersIn)
 }
 
 /** An `AddressError` that trying again at once will not mend. */
 export function failure(message: string): AddressError {
   return new AddressError('ADDRESS_FAILED', message)
+}
+
+function answersIn(output: string): unknown[] {
+  return output.split('\n').flatMap((line) => (line === '' ? [] : [JSON.parse(line)]))
 }
 
 function linesOf(commands: readonly string[]): string {

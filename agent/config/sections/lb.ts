@@ -19,11 +19,12 @@ export const LB_SETTINGS = {
   },
   'lb.interface': {
     kind: text('the name of a network interface, such as eth0', (value) => {
-      if (!/^\w[\w.+-]{0,14}$/.test(value)) throw new Error('is not the name of an interface')
+      // An alternative name may be much longer than the 15 characters of a name.
+      if (!/^\w[\w.+-]{0,126}$/.test(value)) throw new Error('is not the name of an interface')
       return value
     }),
     default: 'the one whose network holds the address',
-    doc: 'Network interface of this host for the floating addresses.',
+    doc: 'Network interface of this host for the floating addresses, by its name or an alternative name.',
     read: ({ lb }) => lb.interface,
   },
   'lb.check': {

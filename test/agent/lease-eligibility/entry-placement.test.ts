@@ -2,12 +2,12 @@ import t from 'tap'
 import { EntryPlacement } from '../../../agent/lease-eligibility/entry-placement.ts'
 import { FakeMembership } from '../../discovery/catalog/fixtures.ts'
 
-/** The view of `self`, with nodes given as "FITNESS PRIORITY", and the holder of each lease. */
+/** The view of `self`, with nodes given as "FITNESS PRIORITY FLOATS", and the holder of each lease. */
 function view(nodes: Record<string, string>, holders: (string | null)[] = ['a'], self = 'a') {
   const membership = new FakeMembership(self)
   const set = (name: string, text: string): void => {
-    const [lb = '', priority = '100'] = text.split(' ')
-    membership.set(name, { meta: { priority, ...(lb === '' ? {} : { lb }) } })
+    const [lb = '', priority = '100', floats] = text.split(' ')
+    membership.set(name, { meta: { priority, ...(lb === '' ? {} : { lb }), ...(floats && { floats }) } })
   }
   for (const [name, text] of Object.entries(nodes)) set(name, text)
   const world = { now: 0, cordoned: [] as string[], draining: [] as string[] }
@@ -78,4 +78,14 @@ t.test('from any start, four addresses spread over three nodes and then rest', a
       wrong.push(`${start}: ${end}`)
   }
   t.strictSame(wrong, [])
+})
+
+t.test('each address is judged by itself', async (t) => {
+  const reasons = (a: string, b: string) =>
+    ['l0', 'l1'].map((lease) => view({ a, b }, ['a', 'a']).placement.whyYield(lease, true))
+  const fails = 'the entry check of a fails'
+  t.strictSame(reasons('floating-down', 'up 100 0'), [fails, null], 'b is only in the first network')
+  t.strictSame(reasons('floating-down', 'up 100 1'), [null, fails], 'b is only in the second')
+  t.strictSame(reasons('floating-down', 'floating 100 0'), [fails, null], 'b has a shorter list')
+  t.strictSame(reasons('up 100 0', 'down 100 1'), [null, 'a cannot take the floating address'])
 })

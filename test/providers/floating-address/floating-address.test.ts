@@ -5,7 +5,7 @@ import { LeaseKeeper } from '../../../consensus/leases/leases.ts'
 import { AGENT_SESSION_NAME, isAgentSession } from '../../../consensus/leases/session-names.ts'
 import { ADDRESS_PREFIX } from '../../../consensus/state/keys.ts'
 import { FloatingAddress } from '../../../providers/floating-address/floating-address.ts'
-import { failure } from '../../../providers/floating-address/ip.ts'
+import { AddressError, failure } from '../../../providers/floating-address/ip.ts'
 import { silent, TestCluster } from '../../consensus/cluster.ts'
 import { reportAtEnd } from '../../safety.ts'
 import { until } from '../../until.ts'
@@ -19,6 +19,8 @@ class LateKernel {
   endsAt = 0
   fails: 'put' | 'remove' | null = null
   removals = 0
+  /** So many calls of `put` find the host without an address of its own. */
+  gaps = 0
   readonly #onPut: () => void
 
   constructor(onPut: () => void) {
@@ -31,6 +33,7 @@ class LateKernel {
 
   async put(leftMs: () => number): Promise<'added' | 'kept'> {
     if (this.fails === 'put') throw failure('no right')
+    if (this.gaps-- > 0) throw new AddressError('ADDRESS_NO_NETWORK', 'no network')
     const had = this.has
     this.endsAt = now() + leftMs()
     this.#onPut()
@@ -144,4 +147,14 @@ t.test('a host on which ip fails gives the address up and says why', async (t) =
   a.host.fails = 'put'
   await until(() => !a.host.has)
   t.strictSame(a.floating.status(), { state: 'unable', note: 'no right' })
+})
+
+t.test('a host keeps the address if its network is gone for a moment, but not for longer', async (t) => {
+  const { a } = await pair(t, 600_000)
+  a.host.gaps = 1
+  await until(() => a.host.gaps < 0)
+  t.equal(a.host.removals, 0)
+  a.host.gaps = Number.POSITIVE_INFINITY
+  await until(() => !a.host.has)
+  t.strictSame(a.floating.status(), { state: 'unable', note: 'no network' })
 })

@@ -6,7 +6,7 @@ import { run } from './scene.ts'
 
 const ADDRESS = '10.66.0.250'
 
-function hostAddress(address: string, device: string | null = null): HostAddress {
+export function hostAddress(address: string, device: string | null = null): HostAddress {
   return new HostAddress({ address, interface: device }, { now: () => performance.now() })
 }
 
@@ -60,6 +60,16 @@ export async function kernelTests(t: Test): Promise<void> {
     await t.rejects(hostAddress(ADDRESS, 'eth9').inspect(), /no interface eth9 is up in the network/)
     for (const address of ['10.66.1.5', '10.66.0.255'])
       await t.rejects(hostAddress(address).inspect(), /no interface is up in the network/)
+  })
+
+  await t.test('it comes back after a network manager has set the interface up anew', async (t) => {
+    await until(() => host.put(() => 60_000))
+    await run('ip address flush dev k0')
+    await t.rejects(host.inspect(), { code: 'ADDRESS_NO_NETWORK' })
+    await run('ip address add 10.66.0.1/24 dev k0 noprefixroute')
+    await until(() => host.put(() => 30_000))
+    t.ok(isThere())
+    await t.resolves(host.announce(true), 'NetworkManager adds the route after the address')
   })
   await run('ip link delete k0')
 }

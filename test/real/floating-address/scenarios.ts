@@ -2,10 +2,12 @@ import t from 'tap'
 import { reportAtEnd } from '../../safety.ts'
 import { until } from '../../until.ts'
 import { cut, destroySessions, drain, killAgent, stopAgent } from './faults.ts'
+import { interfaceTests } from './interfaces.ts'
 import { kernelTests } from './kernel.ts'
 import { ADDRESS, command, run, Scene, SECOND_ADDRESS } from './scene.ts'
 
 await t.test('an address in a real kernel', kernelTests)
+await t.test('a host with several interfaces', interfaceTests)
 
 await t.test('five hosts with two floating addresses', async (t) => {
   const scene = await Scene.create(100)
@@ -38,6 +40,14 @@ await t.test('five hosts with two floating addresses', async (t) => {
     t.match(await command(next, 'leases history lb_leader'), line)
     await t.rejects(command(next, 'leases move lb_leader n9'), /no node has the name or id "n9"/)
     await t.rejects(command(next, 'leases release nothing'), /no lease has the name "nothing"/)
+  })
+
+  await t.test('every node tells which addresses it can take', async (t) => {
+    const nodes = await scene.others()[0].json<{ meta: { floats?: string } }[]>('/api/v1/nodes')
+    t.strictSame(
+      nodes.map(({ meta }) => meta.floats),
+      Array(5).fill('01'),
+    )
   })
 
   for (const [name, fault] of Object.entries({ destroySessions, cut, drain, stopAgent, killAgent })) {
