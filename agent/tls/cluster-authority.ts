@@ -60,6 +60,8 @@ export class ClusterAuthority {
     const { ring } = this.#with
     const kept = await readFile(join(this.#options.dataDir, SEALED_FILE)).catch(() => undefined)
     this.#pair = unseal(parseSealed(kept), ring.keys())
+    const root = await readFile(join(this.#options.dataDir, ROOT_FILE), 'utf8').catch(() => undefined)
+    if (root !== this.#pair?.cert) this.#saveCopy()
     this.#stopListening.push(ring.onChange(() => this.#saveCopy()))
   }
 

@@ -1,4 +1,6 @@
 import { randomBytes, X509Certificate } from 'node:crypto'
+import { readFileSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
 import { pino } from 'pino'
 import t, { type Test } from 'tap'
 import { ClusterAuthority } from '../../../agent/tls/cluster-authority.ts'
@@ -63,6 +65,20 @@ t.test('the root survives a change of keys without a leader and a restart', asyn
   client.leader = leader
   t.equal(await until(() => stored(client, key)), before)
   t.equal(stored(client), undefined, 'the old key no longer opens it')
+})
+
+t.test('a damaged file of the root is written again at the start, without a leader', async (t) => {
+  const client = new FakeConsensus()
+  const { authority, dataDir, root } = await node(t, client)
+  const cert = await root()
+  await authority.stop()
+  client.leader = null
+  const file = join(dataDir, 'tls-ca.pem')
+  for (const text of ['', cert.slice(0, 99)]) {
+    writeFileSync(file, text)
+    await (await node(t, client, dataDir)).authority.stop()
+    t.equal(readFileSync(file, 'utf8'), cert)
+  }
 })
 
 t.test('a root that nobody can open is replaced only on request', async (t) => {
