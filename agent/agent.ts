@@ -24,6 +24,7 @@ import { setLevel } from './telemetry/log.ts'
 import type { LogFeed } from './telemetry/log-feed.ts'
 import { collectRuntimeMetrics } from './telemetry/runtime-metrics.ts'
 import { followAccess } from './wiring/access.ts'
+import { scheduleFindings } from './wiring/backups.ts'
 import { composeDecisions, type Decisions } from './wiring/decisions.ts'
 import { composeFacts, type Facts } from './wiring/facts.ts'
 import { Parts } from './wiring/parts.ts'
@@ -293,13 +294,14 @@ export class Agent {
     await this.#parts.start('service files', files)
   }
 
-  async #startSnapshots({ backups, backupMetrics: metrics }: Surface): Promise<void> {
+  async #startSnapshots({ backups, findings, backupMetrics: metrics }: Surface): Promise<void> {
     const { snapshots, node } = this.#config
     if (snapshots === null) return
     const schedule = new SnapshotSchedule(
       { node: node.name, ...snapshots },
       { backups, log: this.#logger('snapshots'), metrics, clock: systemClock },
     )
+    findings.add(scheduleFindings(node.name, schedule))
     await this.#parts.start('scheduled snapshots', schedule)
   }
 

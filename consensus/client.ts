@@ -8,6 +8,7 @@ import type { LeaderReport } from './members/server-health.ts'
 import {
   ACCESS_PREFIX,
   AUTHORITY_KEY,
+  AUTOPILOT_KEY,
   CATALOG_PREFIX,
   CLUSTER_KEYS,
   CORDON_PREFIX,
@@ -24,7 +25,8 @@ import {
   SETTINGS_KEY,
   textToKey,
 } from './state/keys.ts'
-import { growthAtWorst, growthBy } from './state/size.ts'
+import { needsFullRestore, RESTORE_BYTES_MAX } from './state/restore.ts'
+import { growthAtWorst, growthBy, recordBytes } from './state/size.ts'
 import type { ByteKey, Command, CommandResult, KeyRecord, Session, StateView } from './state/types.ts'
 
 export type { Clock } from './clock.ts'
@@ -49,6 +51,7 @@ export type { EngineName, EtcdSettings, EtcdStatus }
 export {
   ACCESS_PREFIX,
   AUTHORITY_KEY,
+  AUTOPILOT_KEY,
   CATALOG_PREFIX,
   CLUSTER_KEYS,
   clusterKeyOf,
@@ -61,11 +64,14 @@ export {
   keyToText,
   LEASE_PREFIX,
   NOTIFY_PREFIX,
+  needsFullRestore,
   REBOOT_PREFIX,
   RESTART_PREFIX,
+  RESTORE_BYTES_MAX,
   REVOKED_PREFIX,
   ROUTES_PREFIX,
   Rounds,
+  recordBytes,
   SETTINGS_KEY,
   supersedes,
   textToKey,

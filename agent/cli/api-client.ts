@@ -1,5 +1,6 @@
 import { type IncomingMessage, type RequestOptions, request as requestHttp } from 'node:http'
 import { request as requestHttps } from 'node:https'
+import { pipeline } from 'node:stream/promises'
 import { formatHostPort } from '../../discovery/host-port.ts'
 import { parseHostPort } from '../config/host-port.ts'
 import { type ClientTls, tlsAdvice } from './client-tls.ts'
@@ -31,7 +32,7 @@ interface ApiStream {
 /** Options of a request. Without any it is a plain GET. */
 interface ApiRequest {
   readonly method?: 'GET' | 'PUT' | 'DELETE'
-  readonly body?: Uint8Array
+  readonly body?: Uint8Array | { readonly length: number; readonly chunks: AsyncIterable<Uint8Array> }
   readonly headers?: Readonly<Record<string, string>>
   readonly timeoutMs?: number
   /** Aborted when the answer is no longer wanted. */
@@ -138,7 +139,8 @@ export class ApiClient {
     return new Promise((resolve, reject) => {
       const outgoing = (base.protocol === 'https:' ? requestHttps : requestHttp)(requestOptions, resolve)
       outgoing.on('error', reject)
-      outgoing.end(body)
+      if (body === undefined || body instanceof Uint8Array) outgoing.end(body)
+      else pipeline(body.chunks, outgoing).catch(reject)
     })
   }
 

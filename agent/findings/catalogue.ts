@@ -1,4 +1,5 @@
 import { ACCESS_CODES } from './codes/access.ts'
+import { BACKUP_CODES } from './codes/backups.ts'
 import { CLUSTER_CODES } from './codes/cluster.ts'
 import { ENGINE_CODES } from './codes/engine.ts'
 import { HOST_CODES } from './codes/host.ts'
@@ -19,6 +20,7 @@ export const CHECKS = [
   'tls',
   'audit',
   'disk',
+  'backup',
   'clock',
   'mesh',
   'members',
@@ -39,6 +41,7 @@ export type Check = (typeof CHECKS)[number]
 
 const CODES = {
   ...HOST_CODES,
+  ...BACKUP_CODES,
   ...PROTECTION_CODES,
   ...ACCESS_CODES,
   ...NETWORK_CODES,

@@ -3,11 +3,11 @@ import { pipeline, Readable } from 'node:stream'
 import { createGunzip, createGzip } from 'node:zlib'
 import type { KeyRecord } from '../../consensus/client.ts'
 import { ArchiveError, damaged, foreign } from './errors.ts'
-import { decodeKeys, encodeKeys, keysSize } from './key-codec.ts'
-import { BLOCK_BYTES, isTarEnd, readTar, TAR_END, tarHeader, tarPadding } from './tar.ts'
+import { encodeKeys, KeyDecoder, keysSize } from './key-codec.ts'
+import { readTar, TAR_END, tarHeader, tarPadding } from './tar.ts'
 
-/** Largest archive that is read, packed or unpacked: the most that can be restored, and a little for the container. */
-export const ARCHIVE_BYTES_MAX = 260 << 20
+/** Largest archive that is read, packed or unpacked: more than the highest `kv.store_bytes_max` can fill. */
+export const ARCHIVE_BYTES_MAX = 80 * 2 ** 30
 
 const FORMAT = 'constellation-keys'
 const FORMAT_VERSION = 1
@@ -15,8 +15,8 @@ const META = 'meta.json'
 const STATE = 'state.bin'
 const SUMS = 'SHA256SUMS'
 const FILES = [META, STATE, SUMS]
-/** How much is hashed before the event loop gets a turn, because it has heartbeats to answer. */
-const TURN_BYTES = 4 << 20
+/** Bound on each part of an archive that is not state.bin. */
+const OTHER_BYTES_MAX = 1 << 20
 const CHUNK_BYTES = 64 << 10
 
 const GZIP_MAGIC = Buffer.of(0x1f, 0x8b)
@@ -45,8 +45,8 @@ export interface Archive {
   readonly meta: ArchiveMeta
   /** Bytes of keys, values and flags, unpacked. */
   readonly stateBytes: number
-  /** May be iterated more than once. */
-  readonly records: Iterable<KeyRecord>
+  /** False for an archive of 0.1.0, which left out keys with a TTL, revoked hosts and autopilot. */
+  readonly isFull: boolean
 }
 
 /**
@@ -55,9 +55,13 @@ export interface Archive {
  * destroy the stream.
  */
 export function writeArchive(meta: Omit<ArchiveMeta, 'keys'>, records: readonly KeyRecord[]): Readable {
-  return pipeline(Readable.from(tarOf(meta, records), { objectMode: false }), createGzip(), () => {
-    // The reader of the stream gets its error.
-  })
+  return pipeline(
+    Readable.from(tarOf(meta, records), { objectMode: false }),
+    createGzip({ chunkSize: CHUNK_BYTES }),
+    () => {
+      // The reader of the stream gets its error.
+    },
+  )
 }
 
 async function* tarOf(
@@ -122,51 +126,94 @@ function metaJson(meta: ArchiveMeta, size: number): Record<string, unknown> {
     Node: meta.node,
     Keys: meta.keys,
     ModifyIndex: meta.modifyIndex,
+    Full: true,
   }
 }
 
 /**
- * Reads an archive and checks all of it: sums, sizes, and every record. Use nothing of an archive that this refuses.
- * @throws ArchiveError, and what reading `source` throws
+ * Reads an archive and checks all of it: sums, sizes, and every record. It keeps no record, but shows each to `onRecord`. Use
+ * nothing of an archive that this refuses.
+ * @throws ArchiveError, and what reading `source` or `onRecord` throws
  */
-export async function readArchive(source: Uint8Array | Chunks): Promise<Archive> {
-  const files = readTar(await unpack(source instanceof Uint8Array ? [source] : source), FILES.length)
-  const [meta, state, sums] = FILES.map((name) => files.get(name))
-  if (meta === undefined || state === undefined || sums === undefined) {
+export async function readArchive(
+  source: Uint8Array | Chunks,
+  onRecord?: (record: KeyRecord) => void,
+): Promise<Archive> {
+  const batches = readRecords(source instanceof Uint8Array ? [source] : source)
+  for (;;) {
+    const next = await batches.next()
+    if (next.done === true) return next.value
+    try {
+      for (const record of next.value) onRecord?.(record)
+    } catch (error) {
+      await batches.throw(error)
+    }
+  }
+}
+
+/** The records of an archive in batches. The sums are checked after the last one. @throws as `readArchive` */
+export async function* readRecords(source: Chunks): AsyncGenerator<readonly KeyRecord[], Archive> {
+  const texts = new Map<string, Buffer>()
+  const hash = createHash('sha256')
+  const decoder = new KeyDecoder()
+  let stateBytes: number | undefined
+  let keys = 0
+  for await (const { name, size, content } of filesOf(source)) {
+    if (name !== STATE) {
+      if (size > OTHER_BYTES_MAX) throw foreign(`it holds a large file ${JSON.stringify(name)}`)
+      texts.set(name, Buffer.concat(await Array.fromAsync(content)))
+      continue
+    }
+    if (size >= ARCHIVE_BYTES_MAX) throw tooLarge()
+    stateBytes = size
+    // meta.json can tell whose snapshot this is, which helps more than a complaint about state.bin.
+    if (texts.has(META)) parseMeta(String(texts.get(META)), size)
+    for await (const piece of content) {
+      hash.update(piece)
+      const records = decoder.push(piece)
+      keys += records.length
+      yield records
+    }
+  }
+  const [meta, sums] = [texts.get(META), texts.get(SUMS)]
+  if (meta === undefined || stateBytes === undefined || sums === undefined) {
     throw foreign(`it does not hold ${FILES.join(', ')}`)
   }
-  const expected = `${sha256(meta)}  ${META}\n${await sha256Paced(state)}  ${STATE}\n`
+  const expected = `${sha256(meta)}  ${META}\n${hash.digest('hex')}  ${STATE}\n`
   if (sortedLines(sums.toString('latin1')) !== sortedLines(expected)) {
     throw damaged('its checksums are wrong')
   }
-  const parsed = parseMeta(meta.toString('utf8'), state.length)
-  const records = { [Symbol.iterator]: () => decodeKeys(state) }
-  const keys = await countPaced(records)
-  if (keys !== parsed.keys) throw damaged(`it holds ${keys} of ${parsed.keys} keys`)
-  return { meta: parsed, stateBytes: state.length, records }
+  const archive = parseMeta(meta.toString('utf8'), stateBytes)
+  decoder.end()
+  if (keys !== archive.meta.keys) throw damaged(`it holds ${keys} of ${archive.meta.keys} keys`)
+  return archive
 }
 
-/** Unpacks while the bytes arrive, so that another kind of file is refused at its beginning. */
-async function unpack(source: Chunks): Promise<Buffer> {
-  const unpacked = pipeline(gzipOnly(source), createGunzip({ chunkSize: CHUNK_BYTES }), () => {
-    // The loop below gets the error.
-  })
-  const chunks: Buffer[] = []
-  let bytes = 0
+async function* filesOf(source: Chunks): ReturnType<typeof readTar> {
+  const unpacked = unpack(source)
   try {
-    for await (const chunk of unpacked) {
-      chunks.push(chunk)
-      const completesHeader = bytes < BLOCK_BYTES && bytes + chunk.length >= BLOCK_BYTES
-      if (completesHeader && isTarEnd(Buffer.concat(chunks, BLOCK_BYTES))) break
-      bytes += chunk.length
-      if (bytes > ARCHIVE_BYTES_MAX) throw tooLarge()
+    yield* readTar(unpacked, FILES.length)
+    // The checksum of gzip comes after the end of the tar.
+    let rest = 0
+    for await (const { length } of unpacked) {
+      rest += length
+      if (rest > OTHER_BYTES_MAX) throw damaged('it goes on behind its end')
     }
+  } finally {
+    await unpacked.return(undefined)
+  }
+}
+
+async function* unpack(source: Chunks): AsyncGenerator<Buffer> {
+  try {
+    yield* pipeline(gzipOnly(source), createGunzip({ chunkSize: CHUNK_BYTES }), () => {
+      // Its reader gets the error.
+    })
   } catch (error) {
     const { code, message } = error as NodeJS.ErrnoException
-    if (!code?.startsWith('Z_')) throw error
+    if (!String(code).startsWith('Z_')) throw error
     throw damaged(code === 'Z_BUF_ERROR' ? 'it is cut short' : message, error)
   }
-  return await concatPaced(chunks)
 }
 
 async function* gzipOnly(source: Chunks): AsyncGenerator<Uint8Array> {
@@ -180,16 +227,6 @@ async function* gzipOnly(source: Chunks): AsyncGenerator<Uint8Array> {
   if (bytes < GZIP_MAGIC.length) throw foreign('it is not compressed with gzip')
 }
 
-async function concatPaced(chunks: readonly Buffer[]): Promise<Buffer> {
-  const whole = Buffer.allocUnsafe(chunks.reduce((sum, { length }) => sum + length, 0))
-  let at = 0
-  for (const chunk of chunks) {
-    at += chunk.copy(whole, at)
-    if (at % TURN_BYTES < chunk.length) await turn()
-  }
-  return whole
-}
-
 function tooLarge(): ArchiveError {
   return new ArchiveError('SNP_TOO_LARGE', `the snapshot is larger than ${ARCHIVE_BYTES_MAX} bytes`)
 }
@@ -198,29 +235,7 @@ function sortedLines(text: string): string {
   return text.trimEnd().split('\n').toSorted().join('\n')
 }
 
-function turn(): Promise<void> {
-  return new Promise((resolve) => setImmediate(resolve))
-}
-
-async function sha256Paced(bytes: Buffer): Promise<string> {
-  const hash = createHash('sha256')
-  for (let at = 0; at < bytes.length; at += TURN_BYTES) {
-    hash.update(bytes.subarray(at, at + TURN_BYTES))
-    await turn()
-  }
-  return hash.digest('hex')
-}
-
-async function countPaced(records: Iterable<KeyRecord>): Promise<number> {
-  let count = 0
-  for (const _ of records) {
-    count++
-    if (count % 1000 === 0) await turn()
-  }
-  return count
-}
-
-function parseMeta(text: string, stateBytes: number): ArchiveMeta {
+function parseMeta(text: string, stateBytes: number): Archive {
   let value: Readonly<Record<string, unknown>>
   try {
     value = JSON.parse(text)
@@ -246,7 +261,7 @@ function parseMeta(text: string, stateBytes: number): ArchiveMeta {
     if (typeof found !== 'string') throw damaged(`meta.json has no ${name}`)
     return found
   }
-  return {
+  const meta = {
     index: number('Index'),
     term: number('Term'),
     created: textOf('Created'),
@@ -256,4 +271,5 @@ function parseMeta(text: string, stateBytes: number): ArchiveMeta {
     keys: number('Keys'),
     modifyIndex: number('ModifyIndex'),
   }
+  return { meta, stateBytes, isFull: value.Full === true }
 }

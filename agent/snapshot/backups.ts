@@ -1,6 +1,24 @@
+import type { FileHandle } from 'node:fs/promises'
 import type { Readable } from 'node:stream'
-import type { CallOptions, Consistency, KeyRecord, SavedKeys } from '../../consensus/client.ts'
-import { type Archive, type ArchiveMeta, readArchive, writeArchive } from './archive.ts'
+import {
+  type CallOptions,
+  type ConsensusClient,
+  type Consistency,
+  type KeyRecord,
+  type SavedKeys,
+  supersedes,
+} from '../../consensus/client.ts'
+import { restoreFailed } from '../../consensus/errors.ts'
+import { RestoreLock } from '../access/state/restore-lock.ts'
+import { type Archive, type ArchiveMeta, readArchive, readRecords, writeArchive } from './archive.ts'
+import { Contents, isStreamed, partOf } from './contents.ts'
+import type { Choices } from './decision.ts'
+import { RestoreRefusal } from './errors.ts'
+import { planRestore, type RestoreReport, restorableBytes, type Surroundings, tooLargeFor } from './plan.ts'
+import { bytesOf, spool } from './spool.ts'
+
+/** The parts of a large restore keep the nodes busy, and giving up then would waste them. */
+const LAST_STEPS_TIMEOUT_MS = 30_000
 
 /** An archive about to be written out. */
 export interface SavedArchive {
@@ -15,32 +33,40 @@ export interface SavedArchive {
 interface Keys {
   read(consistency: Consistency, options: CallOptions): Promise<SavedKeys>
   restore(
-    records: Iterable<KeyRecord>,
-    signal?: AbortSignal,
-    onApplied?: CallOptions['onApplied'],
+    batches: AsyncIterable<readonly KeyRecord[]>,
+    call: CallOptions,
+    how: { isFull: boolean },
   ): Promise<void>
+}
+
+/** Names of the cluster and of this node, and the folder in which an archive waits while it is restored. */
+interface BackupsOptions {
+  readonly cluster: string
+  readonly node: string
+  readonly dataDir: string
+}
+
+interface BackupsCollaborators extends Surroundings {
+  readonly keys: Keys
+  readonly client: Pick<ConsensusClient, 'read' | 'propose' | 'status'>
+  /** Unix milliseconds. */
+  readonly wall: () => number
 }
 
 /**
  * Saves all keys of the cluster as an archive and restores them. An archive holds keys, values and flags of one moment, and
- * neither sessions nor locks. Operators use it through /v1/snapshot, and `SnapshotSchedule` writes one to a folder every so
+ * neither sessions nor locks. Operators use it through the HTTP API, and `SnapshotSchedule` writes one to a folder every so
  * often. `archive.ts` has the format: a tar (`tar.ts`) with the records of `key-codec.ts`. It is not a snapshot of the Raft log,
  * which `consensus/snapshots` makes.
  */
 export class Backups {
-  readonly #about: { readonly cluster: string; readonly node: string }
-  readonly #keys: Keys
-  readonly #wall: () => number
+  readonly #options: BackupsOptions
+  readonly #with: BackupsCollaborators
   #restored: Promise<unknown> = Promise.resolve()
 
-  /** `about`: names of the cluster and of this node. `wall`: Unix milliseconds. */
-  constructor(
-    about: { readonly cluster: string; readonly node: string },
-    collaborators: { readonly keys: Keys; readonly wall: () => number },
-  ) {
-    this.#about = about
-    this.#keys = collaborators.keys
-    this.#wall = collaborators.wall
+  constructor(options: BackupsOptions, collaborators: BackupsCollaborators) {
+    this.#options = options
+    this.#with = collaborators
   }
 
   /** Saves the present keys as an archive. @throws ConsensusError as `KeyBackup.read` */
@@ -48,10 +74,11 @@ export class Backups {
     consistency: Consistency,
     options: { readonly signal?: AbortSignal; readonly timeoutMs?: number } = {},
   ): Promise<SavedArchive> {
-    const saved = await this.#keys.read(consistency, options)
+    const saved = await this.#with.keys.read(consistency, options)
     const { index, term, clusterId, modifyIndex, records, knownLeader, lastContactMs } = saved
-    const created = new Date(this.#wall()).toISOString()
-    const meta = { index, term, created, clusterId, ...this.#about, modifyIndex }
+    const created = new Date(this.#with.wall()).toISOString()
+    const { cluster, node } = this.#options
+    const meta = { index, term, created, clusterId, cluster, node, modifyIndex }
     return {
       meta: { ...meta, keys: records.length },
       open: () => writeArchive(meta, records),
@@ -61,23 +88,54 @@ export class Backups {
   }
 
   /**
-   * Checks a whole archive, and then replaces all keys with those in it. Resolves with what the archive says about itself.
-   * An archive stays in memory meanwhile, so the next is not read before that has ended.
-   * @param choose says which keys to restore, or throws to refuse the archive
-   * @throws ArchiveError (nothing changed), ConsensusError as `KeyBackup.restore`
+   * Checks a whole archive, and then replaces all keys with those in it. The archive waits on the disk meanwhile, and the next
+   * is not read before that has ended.
+   * @throws ArchiveError, RestoreRefusal (nothing changed); ConsensusError as `KeyBackup.restore`
    */
-  restore(
-    chunks: AsyncIterable<Uint8Array>,
-    signal?: AbortSignal,
-    onApplied?: CallOptions['onApplied'],
-    choose = async (archive: Archive): Promise<Iterable<KeyRecord>> => archive.records,
-  ): Promise<ArchiveMeta> {
+  restore(chunks: AsyncIterable<Uint8Array>, choices: Choices, call: CallOptions): Promise<RestoreReport> {
     const restored = this.#restored.then(async () => {
-      const archive = await readArchive(chunks)
-      await this.#keys.restore(await choose(archive), signal, onApplied)
-      return archive.meta
+      const file = await spool(this.#options.dataDir, chunks)
+      return this.#restore(file, choices, call).finally(() => file.close())
     })
     this.#restored = restored.catch(() => {})
     return restored
+  }
+
+  async #restore(file: FileHandle, choices: Choices, call: CallOptions): Promise<RestoreReport> {
+    const { client, keys } = this.#with
+    const { archive, contents } = await this.#check(file, call.signal)
+    const planNow = async (options: CallOptions) => {
+      const { view } = await client.read('consistent', options)
+      const [here, there] = [client.status().clusterId ?? '', archive.meta.clusterId]
+      const isOwn = here === there || supersedes(here, there ?? '')
+      return planRestore(archive, contents, { view, isOwn, choices }, this.#with)
+    }
+    let plan = await planNow(call)
+    const lock = new RestoreLock(client)
+    await lock.clear(call, { isRestoring: true })
+    async function* batches(): AsyncGenerator<readonly KeyRecord[]> {
+      for await (const batch of readRecords(bytesOf(file)))
+        yield batch.filter((each) => isStreamed(partOf(each)))
+      // What the cluster keeps is read last, because tokens and settings may have changed while the rest was sent.
+      await lock.take({ timeoutMs: LAST_STEPS_TIMEOUT_MS })
+      plan = await planNow({ timeoutMs: LAST_STEPS_TIMEOUT_MS })
+      yield plan.records
+    }
+    await keys.restore(batches(), call, plan)
+    await lock.release().catch(() => {
+      // Whoever it hinders clears it.
+    })
+    return plan.report
+  }
+
+  async #check(file: FileHandle, signal?: AbortSignal): Promise<{ archive: Archive; contents: Contents }> {
+    const contents = new Contents()
+    const heldBytesMax = restorableBytes(this.#with.storeBytesMax())
+    const archive = await readArchive(bytesOf(file), (record) => {
+      if (signal?.aborted) throw restoreFailed('it was given up')
+      contents.add(record)
+      if (contents.heldBytes > heldBytesMax) throw new RestoreRefusal([tooLargeFor(contents.bytes)])
+    })
+    return { archive, contents }
   }
 }

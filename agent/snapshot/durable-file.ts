@@ -17,9 +17,14 @@ export async function exists(path: string): Promise<boolean> {
 
 /**
  * Writes a file so that either all of it is on the disk or nothing: it writes `<path>.tmp`, syncs it and renames it. Only the
- * owner can read it. Resolves with its size in bytes. @throws what the source or the file system throws, and leaves nothing
+ * owner can read it. Resolves with its size in bytes. `check` gets the unfinished file before it is renamed.
+ * @throws what the source, `check` or the file system throws, and leaves nothing
  */
-export async function writeDurably(path: string, source: AsyncIterable<Uint8Array>): Promise<number> {
+export async function writeDurably(
+  path: string,
+  source: AsyncIterable<Uint8Array>,
+  check?: (unfinished: string) => Promise<void>,
+): Promise<number> {
   const unfinished = `${path}${UNFINISHED_SUFFIX}`
   await rm(unfinished, { force: true })
   let bytes = 0
@@ -34,6 +39,7 @@ export async function writeDurably(path: string, source: AsyncIterable<Uint8Arra
     } finally {
       await file.close()
     }
+    await check?.(unfinished)
     await rename(unfinished, path)
   } catch (error) {
     await rm(unfinished, { force: true }).catch(() => {

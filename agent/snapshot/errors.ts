@@ -21,3 +21,13 @@ export function damaged(what: string, cause?: unknown): ArchiveError {
 export function foreign(what: string, cause?: unknown): ArchiveError {
   return new ArchiveError('SNP_FOREIGN', `this is not a snapshot of Constellation: ${what}`, { cause })
 }
+
+/** A sound archive was not restored, and nothing was changed. The message says what to do. */
+export class RestoreRefusal extends Error {
+  readonly code = 'SNP_REFUSED'
+
+  constructor(reasons: readonly string[]) {
+    super(`nothing was restored: ${reasons.join('. Also, ')}`)
+    this.name = 'RestoreRefusal'
+  }
+}

@@ -1,6 +1,9 @@
-import { lstat, readdir, readFile, rm } from 'node:fs/promises'
+import { createReadStream } from 'node:fs'
+import { lstat, readdir, rm } from 'node:fs/promises'
 import { join } from 'node:path'
+import { addAbortSignal } from 'node:stream'
 import type { Logger } from 'pino'
+import { isConsensusError } from '../../consensus/errors.ts'
 import { makeDirectory } from '../process/data-dir.ts'
 import { type ArchiveMeta, readArchive } from './archive.ts'
 import type { Backups, SavedArchive } from './backups.ts'
@@ -25,6 +28,16 @@ interface SnapshotScheduleCollaborators {
   readonly clock: { now(): number; wall(): number }
 }
 
+/** How the schedule stands. */
+export interface ScheduleState {
+  /** Why the last try has failed; null if it has not, or has only found no leader. */
+  readonly failure: string | null
+  /** How long a snapshot has been due without being saved. */
+  readonly lateMs: number
+  /** How long the last one took. */
+  readonly tookMs: number
+}
+
 const CHECK_MS = 1000
 /** After a failure the next try comes after this time, or when the schedule says if that is sooner. */
 const RETRY_MS = 60_000
@@ -41,6 +54,10 @@ export class SnapshotSchedule {
   #dueAt: number | null = null
   /** The newest file and what it holds, once that is known. */
   #newest: { readonly name: string; readonly meta: ArchiveMeta } | null = null
+  /** As `#dueAt`, but a failure does not put it off. */
+  #owedAt: number | null = null
+  #failure: string | null = null
+  #tookMs = 0
 
   constructor(options: SnapshotScheduleOptions, collaborators: SnapshotScheduleCollaborators) {
     this.#options = options
@@ -51,7 +68,7 @@ export class SnapshotSchedule {
     this.#timer = setInterval(() => void this.check(), CHECK_MS)
   }
 
-  /** Aborts a read that waits for the leader, but finishes a file that is being written. */
+  /** Gives up a snapshot under way, which may take longer than a stop may. It is due again after the next start. */
   async stop(): Promise<void> {
     if (this.#timer !== null) clearInterval(this.#timer)
     this.#abort.abort()
@@ -66,18 +83,32 @@ export class SnapshotSchedule {
     return this.#running
   }
 
+  /** It touches no disk, so it also answers while that hangs. */
+  state(): ScheduleState {
+    const now = this.#with.clock.now()
+    return { failure: this.#failure, lateMs: Math.max(0, now - (this.#owedAt ?? now)), tookMs: this.#tookMs }
+  }
+
   async #check(): Promise<void> {
     const { clock, log, metrics } = this.#with
     const { everyMs, directory } = this.#options
     try {
-      this.#dueAt ??= await this.#firstDue()
+      if (this.#dueAt === null) {
+        this.#owedAt = clock.now()
+        this.#dueAt = await this.#firstDue()
+        this.#owedAt = this.#dueAt
+      }
       if (clock.now() < this.#dueAt || this.#abort.signal.aborted) return
       await this.#save()
       this.#dueAt = clock.now() + everyMs
+      this.#owedAt = this.#dueAt
+      this.#failure = null
     } catch (error) {
       this.#dueAt = clock.now() + Math.min(everyMs, RETRY_MS)
       if (this.#abort.signal.aborted) return
       metrics.failed()
+      // A missing leader has its own finding, and every cluster starts without one.
+      if (!isConsensusError(error, 'CST_NO_LEADER')) this.#failure = (error as Error).message
       log.warn({ err: error, directory }, 'a scheduled snapshot could not be saved; trying again')
     }
   }
@@ -128,9 +159,10 @@ export class SnapshotSchedule {
     }
     const name = snapshotFileName(node, Date.parse(saved.meta.created), saved.meta.index)
     const path = join(directory, name)
-    const bytes = await writeDurably(path, saved.open())
+    const bytes = await writeDurably(path, addAbortSignal(this.#abort.signal, saved.open()))
     this.#newest = { name, meta: saved.meta }
     const ms = clock.now() - started
+    this.#tookMs = ms
     metrics.saved({ ms, bytes, wallMs: clock.wall() })
     log.info({ path, index: saved.meta.index, keys: saved.meta.keys, bytes }, 'saved a scheduled snapshot')
     await this.#removeOldest(name)
@@ -152,9 +184,12 @@ export class SnapshotSchedule {
 
   async #read(name: string): Promise<{ name: string; meta: ArchiveMeta } | null> {
     try {
-      const { meta } = await readArchive(await readFile(join(this.#options.directory, name)))
+      const { meta } = await readArchive(
+        createReadStream(join(this.#options.directory, name), { signal: this.#abort.signal }),
+      )
       return { name, meta }
     } catch (error) {
+      this.#abort.signal.throwIfAborted()
       this.#with.log.warn({ err: error, name }, 'the newest scheduled snapshot cannot be read')
       return null
     }

@@ -1,6 +1,9 @@
+import { ByteReader } from './byte-reader.ts'
 import { damaged } from './errors.ts'
 
-export const BLOCK_BYTES = 512
+const BLOCK_BYTES = 512
+/** From 8 GiB on, a size does not fit into octal digits. GNU tar and Go then read this byte and a binary number. */
+const BINARY_MARK = 0x80
 /** Two empty blocks end an archive (POSIX pax, ustar format). */
 export const TAR_END = new Uint8Array(2 * BLOCK_BYTES)
 
@@ -26,7 +29,11 @@ export function tarHeader(name: string, size: number, mtime: number): Uint8Array
   octal(0o600, FIELD.mode, 8)
   octal(0, FIELD.uid, 8)
   octal(0, FIELD.gid, 8)
-  octal(size, FIELD.size, 12)
+  if (size < 8 ** 11) octal(size, FIELD.size, 12)
+  else {
+    header[FIELD.size] = BINARY_MARK
+    header.writeBigUInt64BE(BigInt(size), FIELD.size + 4)
+  }
   octal(mtime, FIELD.mtime, 12)
   header.write('0', FIELD.type, 'latin1')
   header.write('ustar\x0000', FIELD.magic, 'latin1')
@@ -59,33 +66,38 @@ function octal(header: Buffer, start: number, length: number): number {
 }
 
 /** True for the block that ends an archive, false for a header. @throws ArchiveError for any other block */
-export function isTarEnd(block: Buffer): boolean {
+function isTarEnd(block: Buffer): boolean {
   if (block.every((byte) => byte === 0)) return true
   if (octal(block, FIELD.checksum, 8) === checksumOf(block)) return false
   throw damaged('the archive is no tar, or its header is wrong')
 }
 
+/** A regular file of an archive. Its content must be read to the end before the next file is asked for. */
+interface TarFile {
+  readonly name: string
+  readonly size: number
+  readonly content: AsyncIterable<Buffer>
+}
+
 /**
- * The regular files of an archive by name, in order, without copies of their bytes. A leading "./" is removed.
+ * The files of an archive as they arrive. A leading "./" of a name is removed.
  * @throws ArchiveError unless it is a complete archive of at most `filesMax` regular files with different names.
  */
-export function readTar(archive: Buffer, filesMax: number): ReadonlyMap<string, Buffer> {
-  const files = new Map<string, Buffer>()
-  for (let at = 0; ; ) {
-    if (at + BLOCK_BYTES > archive.length) throw damaged('the archive is cut short')
-    const header = archive.subarray(at, at + BLOCK_BYTES)
-    if (isTarEnd(header)) return files
+export async function* readTar(chunks: AsyncIterator<Buffer>, filesMax: number): AsyncGenerator<TarFile> {
+  const reader = new ByteReader(chunks)
+  const names = new Set<string>()
+  for (;;) {
+    const header = await reader.take(BLOCK_BYTES)
+    if (isTarEnd(header)) return
     const name = field(header, FIELD.name, 100).replace(/^\.\//, '')
-    const size = octal(header, FIELD.size, 12)
+    const isBinary = header[FIELD.size] === BINARY_MARK
+    const size = isBinary ? Number(header.readBigUInt64BE(FIELD.size + 4)) : octal(header, FIELD.size, 12)
     const type = field(header, FIELD.type, 1)
-    if (type !== '' && type !== '0')
+    if ((type !== '' && type !== '0') || !Number.isSafeInteger(size))
       throw damaged(`${JSON.stringify(name)} in the archive is no regular file`)
-    const start = at + BLOCK_BYTES
-    if (!Number.isSafeInteger(size) || start + size > archive.length)
-      throw damaged('the archive is cut short')
-    if (files.has(name)) throw damaged(`${JSON.stringify(name)} is in the archive twice`)
-    if (files.size >= filesMax) throw damaged('the archive holds other files')
-    files.set(name, archive.subarray(start, start + size))
-    at = start + size + tarPadding(size).length
+    if (names.has(name)) throw damaged(`${JSON.stringify(name)} is in the archive twice`)
+    if (names.add(name).size > filesMax) throw damaged('the archive holds other files')
+    yield { name, size, content: reader.pieces(size) }
+    await reader.take(tarPadding(size).length)
   }
 }

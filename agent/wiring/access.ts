@@ -1,17 +1,14 @@
 import type { Logger } from 'pino'
 import type { ConsensusClient } from '../../consensus/client.ts'
-import { KeyBackup } from '../../consensus/forwarding/key-backup.ts'
 import type { DnsServer } from '../../discovery/dns/server.ts'
 import { AccessControl } from '../access/access-control.ts'
 import { accessMeta, isOlder } from '../access/announcement.ts'
 import { ANYBODY } from '../access/caller.ts'
-import { keepingAccess } from '../access/state/restores.ts'
 import { visibleCatalog } from '../access/visible-catalog.ts'
 import { isLoopback } from '../config/host-port.ts'
 import type { Config } from '../config/types.ts'
 import { type Finding, finding } from '../findings/finding.ts'
 import type { Findings } from '../findings/findings.ts'
-import { Backups } from '../snapshot/backups.ts'
 import type { Facts } from './facts.ts'
 
 interface Followers {
@@ -22,24 +19,19 @@ interface Followers {
   readonly log: Logger
 }
 
-/** Builds access control, and the backups, whose restore must leave it alone. */
+/** Builds access control. */
 export function composeAccess(
   config: Config,
   { membership }: Facts,
   { client, log }: Pick<Followers, 'client' | 'log'>,
-): { readonly access: AccessControl; readonly backups: Backups } {
+): AccessControl {
   const {
     dataDir,
     cluster,
     node: { name: node },
   } = config
   const options = { node, dataDir, isRequired: config.access.required, joins: cluster.join.length > 0 }
-  const backup = new KeyBackup(client)
-  const keys = { read: backup.read.bind(backup), restore: keepingAccess(client, backup.restore.bind(backup)) }
-  return {
-    access: new AccessControl(options, { client, membership, log, wall: Date.now }),
-    backups: new Backups({ cluster: cluster.name, node }, { keys, wall: Date.now }),
-  }
+  return new AccessControl(options, { client, membership, log, wall: Date.now })
 }
 
 /** Makes gossip, the catalogue, DNS, the findings and the log follow access control. Call it before that starts. */

@@ -34,6 +34,7 @@ import type { Timeline } from '../timeline/timeline.ts'
 import { ReloadableTraefik } from '../traefik/reloadable-traefik.ts'
 import { VERSION } from '../version.ts'
 import { composeAccess } from './access.ts'
+import { composeBackups } from './backups.ts'
 import type { Decisions } from './decisions.ts'
 import { composeDocker, type DockerParts } from './docker.ts'
 import type { Facts } from './facts.ts'
@@ -128,7 +129,8 @@ export function composeSurface(
     foreign,
     readiness,
     traefik: composeTraefik(config, facts, decisions, { readiness, log: logger('traefik') }),
-    ...composeAccess(config, facts, { client, log: logger('access') }),
+    access: composeAccess(config, facts, { client, log: logger('access') }),
+    backups: composeBackups(collaborators.settings, facts, client),
     backupMetrics: new BackupMetrics(metrics),
     clusterEvents,
     eventSource: new ClusterEventSource({

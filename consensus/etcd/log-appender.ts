@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto'
 import { ConsensusError, noLeader, outcomeUnknown } from '../errors.ts'
-import { encodeRecord } from '../state/codec.ts'
+import { encodeRecord, markRelease } from '../state/codec.ts'
 import type { CommandResult } from '../state/types.ts'
 import { isNoSpace, isTooLarge, type Keyspace } from './keyspace.ts'
 import { type Entry, folderOf, HEAD, headValue, type Position } from './layout.ts'
@@ -95,7 +95,7 @@ export class LogAppender {
           { key: HEAD, value: headValue(position) },
           { key: HEAD, revisionMin: position.revision },
         ],
-        put: { [key]: encodeRecord(entry), [HEAD]: headValue({ ...position, generation }) },
+        put: { [key]: encodeEntry(entry), [HEAD]: headValue({ ...position, generation }) },
       })
       if (revision !== null) await copy.waitApplied(copy.indexOf(revision)).promise
       return revision !== null
@@ -113,4 +113,9 @@ export class LogAppender {
       throw new ConsensusError('CST_DISK_FULL', NO_SPACE, { retryable: true })
     }
   }
+}
+
+function encodeEntry(entry: Entry): Uint8Array {
+  const bytes = encodeRecord(entry)
+  return entry.kind === 'command' ? markRelease(bytes, entry.record.command) : bytes
 }

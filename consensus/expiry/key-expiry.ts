@@ -43,10 +43,16 @@ export class KeyExpiry implements Expiry {
 
   /** A command was applied. */
   applied(command: Command): void {
-    if (command.type !== 'kv.set' || command.ttlMs === undefined || !this.#with.isLeader()) return
-    const ttl = this.#with.state().kvGet(command.key)?.ttl
+    if (command.type === 'kv.set' && command.ttlMs !== undefined) this.#armIfRenewed(command.key)
+    if (command.type === 'restore.commit')
+      for (const { key } of this.#with.state().expiringKeys()) this.#armIfRenewed(key)
+  }
+
+  #armIfRenewed(key: ByteKey): void {
+    if (!this.#with.isLeader()) return
+    const ttl = this.#with.state().kvGet(key)?.ttl
     // A failed compare-and-set renews nothing: a node that waits for the key to expire must not prolong it by trying.
-    if (ttl?.renewIndex !== this.#deadlines.get(command.key)?.renewIndex) this.#arm(command.key)
+    if (ttl?.renewIndex !== this.#deadlines.get(key)?.renewIndex) this.#arm(key)
   }
 
   #arm(key: ByteKey): void {

@@ -28,6 +28,8 @@ export class CodecError extends Error {
 }
 
 const FORMAT = 1
+/** The same bytes under a number that 0.1.0 refuses. */
+const FORMAT_SINCE_0_2 = 2
 const HEADER_BYTES = 5
 
 const encoder = new TextEncoder()
@@ -91,7 +93,8 @@ function toPlain(item: unknown, blobs: Blobs): unknown {
 export function decodeRecord(bytes: Uint8Array): unknown {
   if (bytes.length < HEADER_BYTES) throw new CodecError('record is too short')
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
-  if (view.getUint8(0) !== FORMAT) throw new CodecError(`unknown record format ${view.getUint8(0)}`)
+  if (view.getUint8(0) !== FORMAT && view.getUint8(0) !== FORMAT_SINCE_0_2)
+    throw new CodecError(`unknown record format ${view.getUint8(0)}`)
   const blobsAt = HEADER_BYTES + view.getUint32(1)
   if (blobsAt > bytes.length) throw new CodecError('record is cut short')
   const json = decoder.decode(bytes.subarray(HEADER_BYTES, blobsAt))
@@ -133,7 +136,16 @@ function blob(bytes: Uint8Array, blobsAt: number, range: unknown): Uint8Array {
 }
 
 export function encodeLogRecord(record: LogRecord): Uint8Array {
-  return encode(record, slabs.log)
+  return markRelease(encode(record, slabs.log), record.command)
+}
+
+/**
+ * Marks an encoded log entry whose command 0.1.0 does not know, and returns it. That release would skip the command and go on
+ * with another state. With the mark it cannot read the entry, so it stops there, even if it joins long after the entry was made.
+ */
+export function markRelease(entry: Uint8Array, { type }: Command): Uint8Array {
+  if (type === 'restore.beginFull') entry[0] = FORMAT_SINCE_0_2
+  return entry
 }
 
 /** Decodes the payload of a log entry. @throws CodecError */

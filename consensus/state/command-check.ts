@@ -17,7 +17,12 @@ const SERVICE_CHECK: Readonly<Record<string, Check>> = { id: isText, namespace: 
 const isServiceChecks: Check = (value) => value === null || isListOf(SERVICE_CHECK, value)
 
 const isCount: Check = (value) => Number.isSafeInteger(value) && (value as number) >= 0
-const KEY_RECORD: Readonly<Record<string, Check>> = { key: isKey, value: isBytes, flags: isFlags }
+const KEY_RECORD: Readonly<Record<string, Check>> = {
+  key: isKey,
+  value: isBytes,
+  flags: isFlags,
+  ttlMs: isOptionalDuration,
+}
 const isKeyRecords: Check = (value) => isListOf(KEY_RECORD, value)
 
 const SESSION: Readonly<Record<string, Check>> = {
@@ -80,6 +85,7 @@ const COMMANDS: ReadonlyMap<string, Readonly<Record<string, Check>>> = new Map(
     'session.create': { session: isSession },
     'session.destroy': { id: isText },
     'restore.begin': { id: isText },
+    'restore.beginFull': { id: isText },
     'restore.part': { id: isText, part: isCount, records: isKeyRecords },
     'restore.commit': { id: isText, parts: isCount, crc: isCount },
     'log.seal': { members: isTextList, term: isCount },

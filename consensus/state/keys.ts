@@ -77,12 +77,17 @@ export function clusterKeyOf(key: ByteKey): (typeof CLUSTER_KEYS)[number] | unde
 }
 
 /**
- * True for keys about this cluster and its nodes. A backup leaves them out, and a restore does not touch them. The log is
- * applied by members of several versions, so no key may be added here or removed.
+ * True for keys about this cluster and its nodes. A restore neither changes nor deletes them, and a backup has only those of
+ * `isAddedByRestore`. The log is applied by members of several versions, so no key may be added here or removed.
  */
 export function isLeftOutOfBackup(key: ByteKey): boolean {
   const prefixes = [LEASE_PREFIX, CLAIM_PREFIX, CORDON_PREFIX]
   return prefixes.some((prefix) => key.startsWith(prefix)) || key === AUTOPILOT_KEY
+}
+
+/** True for those of them that a full restore adds where the cluster lacks them. This list may not change either. */
+export function isAddedByRestore(key: ByteKey): boolean {
+  return key.startsWith(REVOKED_PREFIX) || key === AUTOPILOT_KEY
 }
 
 const CHUNK = 8192

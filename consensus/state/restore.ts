@@ -1,12 +1,18 @@
 import { encodeRecord } from './codec.ts'
 import { crc32 } from './crc32.ts'
+import { isAddedByRestore } from './keys.ts'
 import { recordBytes } from './size.ts'
-import type { ByteKey, KeyRecord } from './types.ts'
+import type { KeyRecord, KvEntry, StateView } from './types.ts'
 
 /** A restore is dropped when no part has arrived for this long, in log time. */
 export const RESTORE_IDLE_MS = 60_000
-/** Maximum bytes of keys and values in a restore. They stay in the memory of every node until the commit. */
+/** Maximum bytes of a restore that is not a full one. The proposer of a full one bounds it, as the nodes bound the store. */
 export const RESTORE_BYTES_MAX = 256 << 20
+
+/** True if only a full restore brings this key back into this state. */
+export function needsFullRestore({ key, ttlMs }: KeyRecord, view: Pick<StateView, 'kvGet'>): boolean {
+  return ttlMs !== undefined || (isAddedByRestore(key) && view.kvGet(key) === undefined)
+}
 
 /** The state of a restore in a snapshot. Its parts follow in separate records. */
 export interface StagingHead {
@@ -19,6 +25,7 @@ export interface StagingHead {
 
 interface Staging {
   readonly id: string
+  readonly isFull: boolean
   readonly parts: (readonly KeyRecord[])[]
   at: number
   bytes: number
@@ -43,8 +50,12 @@ export class RestoreStaging {
     return this.#current?.bytes ?? 0
   }
 
-  begin(id: string, at: number): true {
-    this.#current = { id, parts: [], at, bytes: 0, crc: 0 }
+  get isFull(): boolean {
+    return this.#current?.isFull ?? false
+  }
+
+  begin(id: string, at: number, isFull: boolean): true {
+    this.#current = { id, isFull, parts: [], at, bytes: 0, crc: 0 }
     return true
   }
 
@@ -55,7 +66,7 @@ export class RestoreStaging {
     if (number !== staging.parts.length)
       return `restore ${id} expects part ${staging.parts.length}, not ${number}`
     const bytes = records.reduce((sum, record) => sum + recordBytes(record), staging.bytes)
-    if (bytes > RESTORE_BYTES_MAX) {
+    if (bytes > RESTORE_BYTES_MAX && !staging.isFull) {
       this.#current = null
       return `the restore is larger than ${RESTORE_BYTES_MAX} bytes`
     }
@@ -67,13 +78,13 @@ export class RestoreStaging {
   }
 
   /** Ends the restore. Answers its keys if it is complete, or why it is not. */
-  take(id: string, parts: number, crc: number): ReadonlyMap<ByteKey, KeyRecord> | string {
+  take(id: string, parts: number, crc: number): readonly KeyRecord[] | string {
     const staging = this.#current
     if (staging?.id !== id) return noSuchRestore(id)
     this.#current = null
     if (staging.parts.length !== parts) return `restore ${id} has ${staging.parts.length} of ${parts} parts`
     if (staging.crc !== crc) return `restore ${id} has a wrong checksum`
-    return new Map(staging.parts.flat().map((record) => [record.key, record]))
+    return staging.parts.flat()
   }
 
   /** Drops a restore whose proposer has fallen silent. `at`: log time. */
@@ -89,13 +100,28 @@ export class RestoreStaging {
   }
 
   /** Begins with the head from a snapshot. Its parts follow through `restorePart`. */
-  restoreHead(head: StagingHead): void {
-    this.#current = { ...head, parts: [] }
+  restoreHead(head: StagingHead, isFull: boolean): void {
+    this.#current = { ...head, isFull, parts: [] }
   }
 
   restorePart(records: readonly KeyRecord[]): void {
     this.#current?.parts.push(records)
   }
+}
+
+/** Sorts records by key, and keeps the last of those with the same key. A Map would hold only 2^24 of them. */
+export function inKeyOrder(records: readonly KeyRecord[]): readonly KeyRecord[] {
+  const sorted = records.toSorted((a, b) => (a.key < b.key ? -1 : a.key === b.key ? 0 : 1))
+  return sorted.filter(({ key }, i) => key !== sorted[i + 1]?.key)
+}
+
+/** The entries whose keys no record has. Both lists must be in order of their keys. */
+export function missingFrom(records: readonly KeyRecord[], entries: readonly KvEntry[]): readonly KvEntry[] {
+  let at = 0
+  return entries.filter(({ key }) => {
+    while ((records[at]?.key ?? key) < key) at++
+    return records[at]?.key !== key
+  })
 }
 
 function noSuchRestore(id: string): string {

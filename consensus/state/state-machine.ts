@@ -2,9 +2,9 @@ import { CodecError, decodeRecord, encodeRecord, type LogRecord } from './codec.
 import { Deduplication, type OriginRecord } from './deduplication.ts'
 import { deleteKey, type KeyStore, type LockRules, lockKey, setKey, unlockKey } from './key-operations.ts'
 import { KeyValueTable, type Marks, type Tombstone } from './key-value.ts'
-import { isLeftOutOfBackup } from './keys.ts'
+import { isAddedByRestore, isLeftOutOfBackup } from './keys.ts'
 import { RecentChanges } from './recent-changes.ts'
-import { RestoreStaging, type StagingHead } from './restore.ts'
+import { inKeyOrder, missingFrom, RestoreStaging, type StagingHead } from './restore.ts'
 import { sessionBytes } from './size.ts'
 import { Draft, evaluateTransaction, isSame, readTransaction } from './transaction.ts'
 import type {
@@ -50,7 +50,8 @@ type SnapshotRecord =
   | { readonly kind: 'session'; readonly session: Session }
   | { readonly kind: 'lockDelay'; readonly key: ByteKey; readonly until: number }
   | { readonly kind: 'origin'; readonly origin: OriginRecord }
-  | { readonly kind: 'restore'; readonly head: StagingHead }
+  /** A full restore has a kind of its own, so that 0.1.0 refuses the snapshot. */
+  | { readonly kind: 'restore' | 'fullRestore'; readonly head: StagingHead }
   | { readonly kind: 'restorePart'; readonly records: readonly KeyRecord[] }
   | { readonly kind: 'end'; readonly records: number }
 
@@ -214,12 +215,14 @@ export class StateMachine implements StateView {
         this.#changedSessions = true
         return true
       case 'restore.begin':
-        return this.#staging.begin(command.id, this.#lastAt)
+      case 'restore.beginFull':
+        return this.#staging.begin(command.id, this.#lastAt, command.type === 'restore.beginFull')
       case 'restore.part':
         return this.#staging.add(command.id, command.part, command.records, this.#lastAt)
       case 'restore.commit': {
+        const { isFull } = this.#staging
         const keys = this.#staging.take(command.id, command.parts, command.crc)
-        return typeof keys === 'string' ? keys : this.#replaceKeys(index, keys)
+        return typeof keys === 'string' ? keys : this.#replaceKeys(index, keys, isFull)
       }
       default:
         return `unknown command ${(command as { type: string }).type}`
@@ -327,14 +330,19 @@ export class StateMachine implements StateView {
 
   /**
    * Replaces keys, values and flags by those of a backup. Locks stay as they are: a locked key keeps its holder, and
-   * keeps its value if the backup lacks the key. Leases, cordons and keys with a TTL are left alone.
+   * keeps its value if the backup lacks the key. So does a key with a TTL. Leases and cordons are left alone.
    */
-  #replaceKeys(index: number, keys: ReadonlyMap<ByteKey, KeyRecord>): true {
+  #replaceKeys(index: number, records: readonly KeyRecord[], isFull: boolean): true {
+    const sorted = inKeyOrder(records)
     const goes = ({ key, session, ttl }: KvEntry): boolean =>
-      !keys.has(key) && session === null && ttl === undefined && !isLeftOutOfBackup(key)
-    this.#removeAll(index, this.#kv.list('').filter(goes))
-    for (const { key, value, flags } of keys.values()) {
-      if (!isLeftOutOfBackup(key)) setKey(this.#store, { index, key, value, flags })
+      session === null && ttl === undefined && !isLeftOutOfBackup(key)
+    this.#removeAll(index, missingFrom(sorted, this.#kv.list('')).filter(goes))
+    // Watchers count the changes of an entry, so these must come in the order that 0.1.0 gives them.
+    const writes = isFull ? sorted : new Map(records.map((record) => [record.key, record])).values()
+    for (const { key, value, flags, ttlMs } of writes) {
+      const write = { index, key, value, flags }
+      if (!isLeftOutOfBackup(key)) setKey(this.#store, write, isFull ? { ttlMs } : {})
+      else if (isFull && isAddedByRestore(key)) setKey(this.#store, write, { cas: 0 })
     }
     return true
   }
@@ -348,6 +356,7 @@ export class StateMachine implements StateView {
     const { appliedIndex, sessionsIndex, seal } = this
     const lastAt = this.#lastAt
     const staging = this.#staging.freeze()
+    const { isFull } = this.#staging
     function* records(): Generator<SnapshotRecord> {
       yield { kind: 'head', appliedIndex, lastAt, sessionsIndex, ...(seal === null ? {} : { seal }) }
       for (const session of sessions) yield { kind: 'session', session }
@@ -357,7 +366,7 @@ export class StateMachine implements StateView {
       for (const [key, until] of lockDelays) yield { kind: 'lockDelay', key, until }
       for (const origin of origins) yield { kind: 'origin', origin }
       if (staging === null) return
-      yield { kind: 'restore', head: staging.head }
+      yield { kind: isFull ? 'fullRestore' : 'restore', head: staging.head }
       for (const records of staging.parts) yield { kind: 'restorePart', records }
     }
     function* encoded(): Generator<Uint8Array> {
@@ -424,7 +433,8 @@ export class StateMachine implements StateView {
         this.#deduplication.restore(record.origin)
         break
       case 'restore':
-        this.#staging.restoreHead(record.head)
+      case 'fullRestore':
+        this.#staging.restoreHead(record.head, record.kind === 'fullRestore')
         break
       case 'restorePart':
         this.#staging.restorePart(record.records)

@@ -43,7 +43,10 @@ export interface ChangePosition {
 }
 
 /** A key in a backup, without indexes and locks, which mean something only in their own log. */
-export type KeyRecord = Pick<KvEntry, 'key' | 'value' | 'flags'>
+export interface KeyRecord extends Pick<KvEntry, 'key' | 'value' | 'flags'> {
+  /** A restore gives the key this whole time again. */
+  readonly ttlMs?: number
+}
 
 /** What happens to the keys that a session holds when it ends: they are unlocked, or deleted. */
 export type SessionBehavior = 'release' | 'delete'
@@ -109,6 +112,8 @@ export type Command =
   | { readonly type: 'session.destroy'; readonly id: string }
   /** Begins to restore a backup. Its keys are staged until `restore.commit`, which replaces all keys at once. */
   | { readonly type: 'restore.begin'; readonly id: string }
+  /** The same for a full restore (`needsFullRestore`), which has no bound on its size. 0.1.0 does not know this command. */
+  | { readonly type: 'restore.beginFull'; readonly id: string }
   /** `part` counts from 0. */
   | {
       readonly type: 'restore.part'

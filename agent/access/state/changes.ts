@@ -2,6 +2,7 @@ import type { CallOptions, ConsensusClient, KvOperation } from '../../../consens
 import { conflict } from '../errors.ts'
 import type { Directory } from './directory.ts'
 import { RESTORING_KEY, REVISION_KEY } from './records.ts'
+import { RestoreLock } from './restore-lock.ts'
 
 const ATTEMPTS_MAX = 100
 
@@ -9,7 +10,7 @@ const ATTEMPTS_MAX = 100
 export type Plan = (directory: Directory) => readonly KvOperation[]
 
 interface ChangesCollaborators {
-  readonly consensus: Pick<ConsensusClient, 'propose'>
+  readonly consensus: Pick<ConsensusClient, 'read' | 'propose'>
   readonly access: { current(call: CallOptions): Promise<Directory> }
 }
 
@@ -41,8 +42,10 @@ export class Changes {
         { verb: 'cas', key: REVISION_KEY, value: Buffer.from(String(index)), flags: 0n, index },
         ...plan(directory),
       ]
-      if (directory.entries.has(RESTORING_KEY))
+      if (directory.entries.has(RESTORING_KEY)) {
+        if (await new RestoreLock(consensus).clear(call)) continue
         throw conflict('a snapshot is being restored: try again when that has ended')
+      }
       if ((await consensus.propose({ type: 'kv.txn', operations }, call)).ok) return access.current(call)
     }
     throw conflict('too many others change tokens or policies right now: try again')

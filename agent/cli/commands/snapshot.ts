@@ -1,13 +1,9 @@
-import { readFile, stat } from 'node:fs/promises'
 import { Command, Option } from 'commander'
-import type { Archive } from '../../snapshot/archive.ts'
+import type { RestoreReport } from '../../snapshot/plan.ts'
 import { type ClientOptions, clientCommand, connect, examplesText } from '../client-command.ts'
-import { CliError } from '../errors.ts'
 import type { CliIo } from '../io.ts'
-import { cell } from '../table.ts'
-
-/** Long enough for a large store on a slow disk. */
-const TRANSFER_TIMEOUT_MS = 300_000
+import { cell, renderTable } from '../table.ts'
+import type { CheckedFile, RestoreFlags } from '../transfer/snapshot-files.ts'
 
 /** `constellation snapshot`: backups of all keys. */
 export function snapshotCommand(io: CliIo): Command {
@@ -33,24 +29,8 @@ function saveCommand(io: CliIo): Command {
     .option('--stale', 'do not ask the leader; the keys may be out of date')
     .option('--json', 'print what the snapshot holds as JSON')
     .action(async (file: string, options: ClientOptions & { force?: boolean; stale?: boolean }) => {
-      const { exists, writeDurably } = await import('../../snapshot/durable-file.ts')
-      const refuseToReplace = async () => {
-        if (options.force !== true && (await onDisk(() => exists(file), 'write', file))) {
-          throw new CliError('CLI_FAILED', `${file} exists; --force replaces it`)
-        }
-      }
-      await refuseToReplace()
-      const { readArchive, ARCHIVE_BYTES_MAX } = await import('../../snapshot/archive.ts')
-      const api = await connect(options, io)
-      const body = await api.expect(`/v1/snapshot${options.stale === true ? '?stale' : ''}`, {
-        timeoutMs: TRANSFER_TIMEOUT_MS,
-        bodyBytesMax: ARCHIVE_BYTES_MAX,
-      })
-      // An archive that cannot be read back is no backup.
-      const archive = await readArchive(body)
-      await refuseToReplace()
-      await onDisk(() => writeDurably(file, oneChunk(body)), 'write', file)
-      report(io, options, archive, `saved: ${file}`, body.length)
+      const { saveFile } = await import('../transfer/snapshot-files.ts')
+      show(io, options, await saveFile(await connect(options, io), file, options), `saved: ${file}`)
     })
 }
 
@@ -58,26 +38,31 @@ function restoreCommand(io: CliIo): Command {
   return clientCommand('restore', 'Replace all keys of the cluster by those of a file, at once.', [
     'constellation snapshot restore keys.tgz',
     'constellation snapshot restore --http-addr 10.0.0.2:8500 keys.tgz',
+    'constellation snapshot restore --settings restore --access restore --old-key-file old.key keys.tgz',
   ])
     .argument('<file>', 'file that `snapshot save` or the schedule wrote')
-    .addOption(
-      new Option(
-        '--settings <choice>',
-        'keep the settings of the cluster, or restore those of the file',
-      ).choices(['keep', 'restore']),
-    )
-    .option('--json', 'print what the snapshot holds as JSON')
+    .addOption(choice('--settings', 'keep the settings of the cluster, or restore those of the file'))
+    .addOption(choice('--access', 'the same for tokens, policies and roles'))
+    .addOption(choice('--tls-root', 'the same for the certificate authority'))
+    .option('--old-key-file <file>', 'cluster key from the time of the snapshot; only opens its TLS root')
+    .option('--json', 'print what the snapshot holds, and what came back, as JSON')
     .addHelpText(
       'after',
-      '\nKeys that are not in the file are deleted. Sessions and locks stay as they are: a locked key keeps its\nholder. Keys below constellation/lease/ are left alone.',
+      '\nKeys that are not in the file are deleted. Sessions and locks stay as they are: a locked key keeps its\nholder. Revoked hosts stay revoked. If a choice is needed, nothing changes and the flag is named.',
     )
-    .action(async (file: string, options: ClientOptions & { settings?: string }) => {
-      const { archive, bytes } = await readFileChecked(file)
-      const api = await connect(options, io)
-      const query = options.settings === undefined ? '' : `?settings=${options.settings}`
-      await api.expect(`/v1/snapshot${query}`, { method: 'PUT', body: bytes, timeoutMs: TRANSFER_TIMEOUT_MS })
-      report(io, options, archive, `restored: ${file}`, bytes.length)
+    .action(async (file: string, options: ClientOptions & RestoreFlags) => {
+      const { restoreFile } = await import('../transfer/snapshot-files.ts')
+      const { checked, report } = await restoreFile(await connect(options, io), file, options)
+      show(io, options, checked, `restored: ${file}`, report)
+      if (report === null)
+        io.note(
+          'warning: the agent runs an older release, which may have left out tokens, the TLS root and autopilot',
+        )
     })
+}
+
+function choice(flag: string, description: string): Option {
+  return new Option(`${flag} <choice>`, description).choices(['keep', 'restore'])
 }
 
 function inspectCommand(io: CliIo): Command {
@@ -93,56 +78,21 @@ function inspectCommand(io: CliIo): Command {
       ]),
     )
     .action(async (file: string, options: { json?: boolean }) => {
-      const { archive, bytes } = await readFileChecked(file)
-      report(io, options, archive, null, bytes.length)
+      const { inspectFile } = await import('../transfer/snapshot-files.ts')
+      show(io, options, await inspectFile(file), null)
     })
-}
-
-async function readFileChecked(file: string): Promise<{ archive: Archive; bytes: Buffer }> {
-  const { readArchive, ARCHIVE_BYTES_MAX } = await import('../../snapshot/archive.ts')
-  const { ArchiveError } = await import('../../snapshot/errors.ts')
-  const bytes = await onDisk(
-    async () => {
-      const { size } = await stat(file)
-      if (size > ARCHIVE_BYTES_MAX) throw new Error(`it is larger than ${ARCHIVE_BYTES_MAX} bytes`)
-      return readFile(file)
-    },
-    'read',
-    file,
-  )
-  try {
-    return { archive: await readArchive(bytes), bytes }
-  } catch (error) {
-    if (!(error instanceof ArchiveError)) throw error
-    throw new CliError('CLI_FAILED', `${file}: ${error.message}`, { cause: error })
-  }
-}
-
-/** Works on a file, and turns an error of the file system into one line. */
-async function onDisk<T>(work: () => Promise<T>, verb: 'read' | 'write', file: string): Promise<T> {
-  try {
-    return await work()
-  } catch (cause) {
-    throw new CliError('CLI_FAILED', `cannot ${verb} ${file}: ${(cause as Error).message}`, {
-      cause,
-    })
-  }
-}
-
-async function* oneChunk(bytes: Uint8Array): AsyncGenerator<Uint8Array> {
-  yield bytes
 }
 
 /**
  * Prints what an archive contains, below `sentence` if there is one. The archive has been checked, so its checksums are
  * right.
  */
-function report(
+function show(
   io: CliIo,
   options: { readonly json?: boolean },
-  { meta, stateBytes }: Archive,
+  { meta, stateBytes, fileBytes, holds }: CheckedFile,
   sentence: string | null,
-  fileBytes: number,
+  report: RestoreReport | null = null,
 ): void {
   const { index, term, created, cluster, clusterId, node, keys } = meta
   const fields = {
@@ -155,15 +105,20 @@ function report(
     keys,
     bytes: stateBytes,
     fileBytes,
+    holds,
     checksum: 'ok',
   }
   if (options.json === true) {
-    io.writeJson(fields)
+    io.writeJson({ ...fields, ...report })
     return
   }
   if (sentence !== null) io.print(sentence)
   const labels: Readonly<Record<string, string>> = { clusterId: 'cluster id', fileBytes: 'file bytes' }
-  for (const [name, value] of Object.entries(fields)) {
+  for (const [name, value] of Object.entries({ ...fields, holds: Object.keys(holds).sort().join(', ') })) {
     io.print(`${`${labels[name] ?? name}:`.padEnd(12)}${cell(value)}`)
   }
+  if (report === null) return
+  const rows = report.parts.map(({ part, outcome, detail }) => [part, outcome, cell(detail)])
+  for (const line of ['', ...renderTable(['PART', 'OUTCOME', 'DETAIL'], rows, ''), '']) io.print(line)
+  io.print(`in no snapshot: ${report.neverSaved.join('; ')}`)
 }

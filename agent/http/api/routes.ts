@@ -29,6 +29,7 @@ import { addReloadRoute } from './reload.ts'
 import { addRevokedRoutes } from './revoked.ts'
 import { ServicesSchema, servicesJson } from './services.ts'
 import { addSettingsRoutes } from './settings.ts'
+import { addRestoreRoute } from './snapshot.ts'
 import { StatusSchema, statusJson } from './status.ts'
 import { addTimelineRoute } from './timeline.ts'
 import { addTlsRoutes } from './tls.ts'
@@ -105,6 +106,7 @@ export function addApiRoutes(routes: RouteTable, context: HttpContext): void {
   addTlsRoutes(routes, context)
   addAuditRoutes(routes, context)
   addSettingsRoutes(routes, context)
+  addRestoreRoute(routes, context)
   addDockerRoutes(routes, context)
   addDnsRoutes(routes, context)
   addNotifyRoutes(routes, context)

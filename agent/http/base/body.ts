@@ -9,6 +9,10 @@ import { onEveryRequest } from './request-hook.ts'
  */
 const DISCARDED_BYTES_MAX = 4 * 1024 * 1024
 
+/** A streamed body may be too large to send in the time for a request. So it gets that time again for each so many bytes. */
+const STREAMED_STEP_BYTES = 1024 * 1024
+const streamed = new WeakSet<IncomingMessage>()
+
 /** A number with this many digits may not fit a double exactly. */
 const LONG_NUMBER = /\d{16}/
 
@@ -44,7 +48,8 @@ export async function streamBody<T>(
   const declared = declaredLength(request) ?? 0
   if (declared > limit) throw tooLarge(declared, limit)
   // `clientSignal` lets a body flow, and nothing may be lost before `use` begins to read.
-  const chunks = chunksOf(request.raw.pause(), limit)
+  const chunks = chunksOf(request.raw.pause(), limit, request.server.server.requestTimeout)
+  streamed.add(request.raw)
   try {
     // Without `return`, so that a loop that ends early leaves the rest readable.
     return await use({ [Symbol.asyncIterator]: () => ({ next: () => chunks.next() }) })
@@ -53,16 +58,25 @@ export async function streamBody<T>(
   }
 }
 
-async function* chunksOf(stream: IncomingMessage, limit: number): AsyncGenerator<Buffer> {
+/** Whether `streamBody` keeps the time of this request, in place of the server. */
+export function isBodyStreamed(request: IncomingMessage): boolean {
+  return streamed.has(request) && !request.complete
+}
+
+async function* chunksOf(stream: IncomingMessage, limit: number, stepMs: number): AsyncGenerator<Buffer> {
+  const late = setTimeout(() => stream.destroy(), stepMs)
   let received = 0
   try {
     for await (const chunk of stream.iterator({ destroyOnReturn: false })) {
       received += chunk.length
       if (received > limit) break
+      if (received % STREAMED_STEP_BYTES < chunk.length) late.refresh()
       yield chunk
     }
   } catch {
     throw badRequest('the body ended early')
+  } finally {
+    clearTimeout(late)
   }
   if (received > limit) throw tooLarge(received, limit)
 }

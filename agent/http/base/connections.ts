@@ -1,6 +1,7 @@
 import type { IncomingMessage, Server, ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
 import type { FastifyInstance, FastifyReply } from 'fastify'
+import { isBodyStreamed } from './body.ts'
 import { badRequest } from './errors.ts'
 
 /** Connection errors that are answered with another status than 400. */
@@ -62,6 +63,7 @@ export class Connections {
     }
     if (this.#ending.has(socket)) return
     const pending = this.#pending.get(socket)
+    if (error.code === 'ERR_HTTP_REQUEST_TIMEOUT' && pending && isBodyStreamed(pending.request)) return
     if (pending?.request.complete === true && !pending.response.writableEnded) {
       this.#ending.add(socket)
       pending.response.once('finish', () => socket.destroySoon())

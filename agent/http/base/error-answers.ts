@@ -4,6 +4,7 @@ import { KeyringError, type KeyringErrorCode } from '../../../discovery/keyring/
 import { DnsOrderError } from '../../../providers/dns/keeper/reports.ts'
 import { AccessError } from '../../access/errors.ts'
 import { SettingsError } from '../../settings/errors.ts'
+import { RestoreRefusal } from '../../snapshot/errors.ts'
 import { HttpError } from './errors.ts'
 
 /** What a client gets to see of an error. */
@@ -29,7 +30,6 @@ const CONSENSUS_ANSWERS: Readonly<Record<ConsensusErrorCode, string | null>> = {
   CST_MEMBERSHIP_CHANGE_IN_PROGRESS: null,
   CST_REFUSED: null,
   CST_RESTORE_FAILED: null,
-  CST_TOO_LARGE: null,
   CST_STORAGE_FAILED: null,
   CST_DISK_FULL: null,
   CST_LOG_DAMAGED: null,
@@ -88,6 +88,7 @@ export function answerFor(error: unknown): ErrorAnswer {
   }
   if (error instanceof SettingsError)
     return { status: error.code === 'SET_INVALID' ? 400 : 409, text: error.message, code: error.code }
+  if (error instanceof RestoreRefusal) return { status: 409, text: error.message, code: error.code }
   if (error instanceof DnsOrderError)
     return { status: DNS_STATUS[error.code], text: error.message, code: error.code }
   const status = clientErrorStatus(error)

@@ -1,11 +1,9 @@
 import t from 'tap'
-import { keepingAccess } from '../../../agent/access/state/restores.ts'
-import { KeyBackup } from '../../../consensus/forwarding/key-backup.ts'
 import { ask } from '../../real/http.ts'
 import { until } from '../../until.ts'
 import { dial, listen, readAll } from '../http/harness.ts'
 import { openStream, StreamReader } from '../http/stream-reader.ts'
-import { clientOf, closedServer, FILTERED, openServer, rules } from './fixtures.ts'
+import { closedServer, FILTERED, rules } from './fixtures.ts'
 
 const RULES = rules('key a/* write, key a/secret/* deny, key b read')
 const kv = (Verb: string, Key: string) => ({ KV: { Verb, Key } })
@@ -138,28 +136,4 @@ t.test('what waits ends with its token', async (t) => {
   t.equal((await brief('GET /v1/kv/b')).body, 'ACL not found')
   await grant('')
   t.notOk(app.access.directory.records.token.has(brief.accessor), 'the next token sweeps it out')
-})
-
-t.test('a restore neither opens the cluster nor brings a token back, but fills a new cluster', async (t) => {
-  const { consensus, operator, anonymous, grant } = await closedServer(t)
-  const backup = new KeyBackup(consensus)
-  const user = await grant(RULES)
-  await user('PUT /v1/kv/a/1', 'saved')
-  const { records } = await backup.read('default')
-  await user.revoke()
-  const restore = keepingAccess(consensus, async (all) => {
-    t.match(await operator('PUT /v1/acl/token'), { statusCode: 409, body: /being restored/ })
-    await backup.restore(all)
-  })
-  for (const archive of [[], records]) {
-    await restore(archive)
-    for (const caller of [anonymous, user]) t.equal((await caller('GET /v1/kv/a/1')).statusCode, 403)
-  }
-  t.equal((await operator('GET /v1/kv/a/1?raw')).body, 'saved')
-  t.equal((await operator('PUT /v1/acl/token')).statusCode, 200)
-
-  const fresh = await openServer(t)
-  await keepingAccess(fresh.consensus, (all) => new KeyBackup(fresh.consensus).restore(all))(records)
-  t.equal((await fresh.anonymous('GET /v1/kv/a/1')).statusCode, 403)
-  t.equal((await clientOf(fresh.app, user.secret)('GET /v1/kv/a/1?raw')).body, 'saved')
 })

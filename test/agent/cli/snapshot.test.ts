@@ -1,3 +1,4 @@
+import { execFileSync } from 'node:child_process'
 import { chmod, readdir, readFile, stat, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import t from 'tap'
@@ -76,7 +77,21 @@ t.test('restore sends a file that is whole, and no other', async (t) => {
   t.equal(agent.seen.length, 0)
   await writeFile(file, archive)
   t.match(await restore(), { code: 0, out: /^restored: .*keys: +2\n/s })
-  t.equal(agent.seen[0]?.body, archive.toString('latin1'))
+  t.equal(agent.seen.at(-1)?.body, archive.toString('latin1'))
+
+  t.match(await restore('--access', 'restore'), { code: 1, err: /older release/ })
+  await writeFile(file, await archiveOf(recordsOf('a').map((each) => ({ ...each, ttlMs: 1000 }))))
+  t.match(await restore(), { code: 1, err: /older release, which ignores keys with a TTL/ })
+  t.equal(agent.seen.filter(({ method }) => method === 'PUT').length, 1)
+
+  const pipe = join(path, 'pipe')
+  execFileSync('mkfifo', [pipe])
+  const [piped] = await Promise.all([
+    inProcess('snapshot', 'restore', pipe, '--http-addr', agent.address),
+    writeFile(pipe, archive),
+  ])
+  t.match(piped, { code: 0, err: /may have left out tokens/ })
+  t.equal(agent.seen.at(-1)?.body, archive.toString('latin1'))
 })
 
 t.test('inspect asks nobody', async (t) => {

@@ -140,8 +140,15 @@ export function harness(
       consensus,
       access,
       backups: new Backups(
-        { cluster: CONFIG.cluster.name, node: CONFIG.node.name },
-        { keys: new KeyBackup(overrides.consensus ?? consensus), wall: () => Date.UTC(2026, 10, 21) },
+        { cluster: CONFIG.cluster.name, node: CONFIG.node.name, dataDir: tmpdir() },
+        {
+          keys: new KeyBackup(overrides.consensus ?? consensus),
+          client: overrides.consensus ?? consensus,
+          ring: { ring: null, keys: () => [] },
+          nodes: () => [],
+          storeBytesMax: () => CONFIG.kv.storeBytesMax,
+          wall: () => Date.UTC(2026, 10, 21),
+        },
       ),
       membership: new FakeMembership(),
       catalog,

@@ -63,6 +63,7 @@ t.test('every route is described, with its permission', async (t) => {
     'GET /api/v1/settings',
     'PUT /api/v1/settings',
     'PUT /api/v1/settings/adopt',
+    'PUT /api/v1/snapshot',
     'GET /api/v1/keyring',
     'PUT /api/v1/keyring/install',
     'PUT /api/v1/keyring/use',

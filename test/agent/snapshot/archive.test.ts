@@ -1,12 +1,14 @@
 import { spawnSync } from 'node:child_process'
-import { createHash } from 'node:crypto'
+import { createHash, randomBytes } from 'node:crypto'
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { gunzipSync, gzipSync } from 'node:zlib'
 import t from 'tap'
-import { ARCHIVE_BYTES_MAX, type Archive, readArchive } from '../../../agent/snapshot/archive.ts'
+import { ARCHIVE_BYTES_MAX, readArchive } from '../../../agent/snapshot/archive.ts'
 import { ArchiveError } from '../../../agent/snapshot/errors.ts'
+import { encodeKeys, KeyDecoder, keysSize } from '../../../agent/snapshot/key-codec.ts'
 import { readTar, TAR_END, tarHeader, tarPadding } from '../../../agent/snapshot/tar.ts'
+import type { KeyRecord } from '../../../consensus/client.ts'
 import { fc } from '../../fast-check.ts'
 import { archiveOf, folder, META, recordsOf } from './fixtures.ts'
 
@@ -25,8 +27,21 @@ function pack(files: Readonly<Record<string, string | Buffer>>): Buffer {
 }
 
 /** The files of an archive. */
-function unpack(archive: Buffer): Record<string, Buffer> {
-  return Object.fromEntries(readTar(gunzipSync(archive), 3))
+async function unpack(archive: Buffer): Promise<Record<string, Buffer>> {
+  const files: Record<string, Buffer> = {}
+  for await (const { name, content } of readTar(streamOf(gunzipSync(archive)), 3))
+    files[name] = Buffer.concat(await Array.fromAsync(content))
+  return files
+}
+
+async function* streamOf(bytes: Uint8Array): AsyncGenerator<Buffer> {
+  yield Buffer.from(bytes)
+}
+
+async function readWhole(bytes: Buffer) {
+  const records: KeyRecord[] = []
+  const { meta } = await readArchive(bytes, (record) => records.push(record))
+  return { meta, records }
 }
 
 t.test('an archive gives back what went in', async (t) => {
@@ -35,18 +50,17 @@ t.test('an archive gives back what went in', async (t) => {
     { key: 'a/b', value: Buffer.alloc(0), flags: 0n },
     { key: '\x00\xff', value: Buffer.alloc(600_000, 7), flags: 5n },
   ].toSorted((a, b) => (a.key < b.key ? -1 : 1))
-  const archive = await readArchive(await archiveOf(records))
+  const archive = await readWhole(await archiveOf(records))
   t.same(archive.meta, { ...META, keys: 3 })
   t.same([...archive.records], records)
-  t.same([...archive.records].length, 3, 'it can be read again')
-  const empty = await readArchive(await archiveOf([]))
+  const empty = await readWhole(await archiveOf([]))
   t.equal(empty.meta.keys, 0)
   t.same([...empty.records], [])
 })
 
 t.test('the container is the one of Consul: names, sums, size, in its order', async (t) => {
   const archive = await archiveOf(recordsOf('a', 'b'))
-  const files = unpack(archive)
+  const files = await unpack(archive)
   t.same(Object.keys(files), ['meta.json', 'state.bin', 'SHA256SUMS'])
   const meta = JSON.parse(String(files['meta.json']))
   t.match(meta, {
@@ -93,7 +107,7 @@ t.test('tar and sha256sum read it, and what tar packed again is read', skip, asy
 })
 
 t.test('foreign files are called foreign', async (t) => {
-  const ours = unpack(await archiveOf(recordsOf('a')))
+  const ours = await unpack(await archiveOf(recordsOf('a')))
   const meta = JSON.parse(String(ours['meta.json']))
   const state = ours['state.bin'] ?? Buffer.alloc(0)
   const newer = Buffer.from(state)
@@ -116,12 +130,12 @@ t.test('foreign files are called foreign', async (t) => {
 
 t.test('damage is called damage', async (t) => {
   const archive = await archiveOf(recordsOf('a', 'b'))
-  const files = unpack(archive)
+  const files = await unpack(archive)
   const meta = JSON.parse(String(files['meta.json']))
   const state = files['state.bin'] ?? Buffer.alloc(0)
   const withState = (bytes: Buffer, change: object = {}) =>
     pack({ 'meta.json': JSON.stringify({ ...meta, Size: bytes.length, ...change }), 'state.bin': bytes })
-  const reordered = unpack(await archiveOf(recordsOf('b', 'a')))['state.bin'] ?? Buffer.alloc(0)
+  const reordered = (await unpack(await archiveOf(recordsOf('b', 'a'))))['state.bin'] ?? Buffer.alloc(0)
   const link = Buffer.from(tarHeader('meta.json', 0, 0))
   link.write('2', 156)
   link.write('        ', 148)
@@ -156,7 +170,7 @@ t.test('no flipped bit changes what is read', async (t) => {
   const archive = await archiveOf(recordsOf('a', 'b', 'c'))
   const original = { meta: { ...META, keys: 3 }, records: recordsOf('a', 'b', 'c') }
   const whole = gunzipSync(archive)
-  const files = unpack(archive)
+  const files = await unpack(archive)
   const size = (name: string) => files[name]?.length ?? 0
   await fc.assert(
     fc.asyncProperty(fc.nat(size('state.bin') - 1), fc.nat(7), async (at, bit) => {
@@ -172,20 +186,69 @@ t.test('no flipped bit changes what is read', async (t) => {
       const bytes = Buffer.from(archive)
       bytes[at] = (bytes[at] ?? 0) ^ (1 << bit)
       // Some bits do not matter: the time in the gzip header, and the padding of the last byte.
-      const read = await readArchive(bytes).catch((error: unknown) => error)
+      const read = await readWhole(bytes).catch((error: unknown) => error)
       if (read instanceof ArchiveError) return
-      const { meta, records } = read as Archive
-      t.same({ meta, records: [...records] }, original)
+      t.same(read, original)
     }),
     { numRuns: 200 },
   )
 })
 
 t.test('what is too large is refused before it fills the memory', async (t) => {
-  // A gzip file may have many members, so one megabyte is compressed once and repeated.
-  const member = gzipSync(Buffer.alloc(1 << 20))
-  const bomb = Buffer.concat(Array(Math.floor(ARCHIVE_BYTES_MAX / (1 << 20)) + 1).fill(member))
-  t.ok(bomb.length < 4 << 20)
-  const header = gzipSync(tarHeader('state.bin', ARCHIVE_BYTES_MAX, 0))
-  await t.rejects(readArchive(Buffer.concat([header, bomb])), { code: 'SNP_TOO_LARGE' })
+  const announcing = (name: string, size: number, ...more: Buffer[]) =>
+    readArchive(gzipSync(Buffer.concat([tarHeader(name, size, 0), ...more])))
+  await t.rejects(announcing('state.bin', ARCHIVE_BYTES_MAX), { code: 'SNP_TOO_LARGE' })
+  await t.rejects(announcing('meta.json', 2 ** 30), /holds a large file/)
+  await t.rejects(
+    announcing('state.bin', 2 ** 34, ...encodeKeys([]), Buffer.alloc(16, 0xff)),
+    /larger than any store/,
+  )
+  await t.rejects(
+    readArchive(Buffer.concat([await archiveOf([]), gzipSync(Buffer.alloc(2 << 20))])),
+    /behind its end/,
+  )
+})
+
+t.test('tar and we read the same sizes from 8 GiB on', skip, async (t) => {
+  for (const size of [2 ** 33 - 1, 2 ** 33, 70 * 2 ** 30]) {
+    const input = tarHeader('state.bin', size, 0)
+    t.match(String(spawnSync('tar', ['-tv'], { input }).stdout), ` ${size} `)
+    t.equal((await readTar(streamOf(input), 1).next()).value?.size, size)
+  }
+})
+
+t.test('keys keep their TTL, wherever the stream is cut', async (t) => {
+  const records = recordsOf('a', 'b', 'y', 'z').map((each, i) =>
+    i % 3 === 0 ? { ...each, ttlMs: 1000.5 + i } : each,
+  )
+  const bytes = Buffer.concat([...encodeKeys(records)])
+  t.equal(bytes.length, keysSize(records))
+  for (const step of [1, 2, 7, 19, 64, bytes.length]) {
+    const decoder = new KeyDecoder()
+    const read: KeyRecord[] = []
+    for (let at = 0; at < bytes.length; at += step) read.push(...decoder.push(bytes.subarray(at, at + step)))
+    decoder.end()
+    t.strictSame(
+      read.sort((a, b) => (a.key < b.key ? -1 : 1)),
+      records,
+    )
+  }
+})
+
+t.test('records are handed over long before the end of the archive has come', async (t) => {
+  const value = randomBytes(100_000)
+  const archive = await archiveOf(
+    Array.from({ length: 40 }, (_, i) => ({ key: `k${10 + i}`, value, flags: 0n })),
+  )
+  let sent = 0
+  let aheadMax = 0
+  let keys = 0
+  function* slices(): Generator<Buffer> {
+    for (; sent < archive.length; sent += 50_000) yield archive.subarray(sent, sent + 50_000)
+  }
+  await readArchive(slices(), () => {
+    aheadMax = Math.max(aheadMax, sent - ++keys * value.length)
+  })
+  t.equal(keys, 40)
+  t.ok(aheadMax < 1 << 20, `${aheadMax} bytes were read ahead`)
 })

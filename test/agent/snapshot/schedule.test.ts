@@ -4,6 +4,7 @@ import { Readable } from 'node:stream'
 import { pino } from 'pino'
 import { Registry } from 'prom-client'
 import t, { type Test } from 'tap'
+import { backupFindings } from '../../../agent/findings/rules/backups.ts'
 import { readArchive, writeArchive } from '../../../agent/snapshot/archive.ts'
 import type { SavedArchive } from '../../../agent/snapshot/backups.ts'
 import { parseSnapshotFileName, snapshotFileName } from '../../../agent/snapshot/file-names.ts'
@@ -197,7 +198,26 @@ t.test('a folder that cannot be made is a failure like any other', async (t) => 
   t.match(lines[0], /could not be saved/)
 })
 
-t.test('stop waits for the file under way and begins no other', async (t) => {
+t.test('a snapshot that fails or stays away is a finding until one is saved', async (t) => {
+  const { schedule, create, clock, store } = await scheduled(t)
+  const codes = (of = schedule) => backupFindings('n1', of.state()).map(({ code }) => code)
+  const after = async (minutes: number, of = schedule) => {
+    clock.ms += minutes * 60_000
+    await of.check()
+    return codes(of)
+  }
+  store.failure = noLeader()
+  t.same([await after(0), await after(5), await after(1)], [[], [], ['backup-overdue']])
+  store.failure = null
+  store.breakAfter = 0
+  t.same(await after(1), ['backup-failed'])
+  store.breakAfter = 1
+  t.same([await after(1), await after(59), await after(600)], [[], [], []], 'unchanged keys need no new file')
+  t.same(await after(600, create()), [], 'nor after a restart')
+  t.same(codes(), ['backup-overdue'], 'a schedule that hangs')
+})
+
+t.test('stop leaves no unfinished file and begins no other', async (t) => {
   const { schedule, store, files } = await scheduled(t)
   await schedule.start()
   const saving = schedule.check()

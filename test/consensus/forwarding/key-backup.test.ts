@@ -2,7 +2,6 @@ import t from 'tap'
 import type { KeyRecord } from '../../../consensus/client.ts'
 import { KeyBackup } from '../../../consensus/forwarding/key-backup.ts'
 import { textToKey } from '../../../consensus/state/keys.ts'
-import { RESTORE_BYTES_MAX } from '../../../consensus/state/restore.ts'
 import { until } from '../../until.ts'
 import { get, set, TestCluster } from '../cluster.ts'
 import { SESSION } from '../state/machine.ts'
@@ -41,8 +40,8 @@ t.test('saved through one node and restored through another, all nodes agree', a
   const saved = await new KeyBackup(client).read('default')
   t.same(
     saved.records.map(({ key }) => key),
-    ['k', 'lock'],
-    'leases, cordons and the configuration of autopilot are left out',
+    ['constellation/autopilot', 'k', 'lock'],
+    'leases and cordons are left out',
   )
   t.match(saved, { index, clusterId: cluster.client(leader).status().clusterId, modifyIndex: index })
 
@@ -50,7 +49,7 @@ t.test('saved through one node and restored through another, all nodes agree', a
   await client.propose(set('new', 'x'))
   let woken = 0
   cluster.client(follower).watch({ kind: 'key', key: 'k' }, () => woken++)
-  await new KeyBackup(cluster.client(follower)).restore([...saved.records, ...large(30, 'y')])
+  await new KeyBackup(cluster.client(follower)).restore([saved.records, large(30, 'y')])
   for (const id of ids) {
     const expected = [
       'constellation/autopilot={',
@@ -67,7 +66,7 @@ t.test('saved through one node and restored through another, all nodes agree', a
   t.equal(woken, 1)
 
   const entries = view.kvList('')
-  await new KeyBackup(client).restore([...saved.records, ...large(30, 'y')])
+  await new KeyBackup(client).restore([saved.records, large(30, 'y')])
   t.same((await client.read('consistent')).view.kvList(''), entries, 'twice changes nothing')
 })
 
@@ -76,7 +75,7 @@ t.test('readers and writers see either all of it or nothing', async (t) => {
   t.teardown(() => cluster.close())
   await cluster.found(3)
   const client = cluster.client('a')
-  await new KeyBackup(client).restore(large(30, 'a'))
+  await new KeyBackup(client).restore([large(30, 'a')])
   let done = false
   const seen = new Set<string>()
   let writes = 0
@@ -97,7 +96,7 @@ t.test('readers and writers see either all of it or nothing', async (t) => {
       t.ok((await cluster.client('c').propose(set('other', `${++writes}`))).ok)
     }
   })()
-  await new KeyBackup(client).restore(large(30, 'b'))
+  await new KeyBackup(client).restore([large(30, 'b')])
   await until(() => seen.has('b'.repeat(30)), { why: 'b has it' })
   done = true
   await Promise.all([reader, writer])
@@ -123,9 +122,7 @@ t.test('given up midway, or pushed aside by another, a restore changes nothing',
     abort.abort()
     yield* large(20, 'x').slice(10)
   }
-  let reads = 0
-  const gone = { [Symbol.iterator]: () => (reads++ === 0 ? large(1, 'x')[Symbol.iterator]() : leaving()) }
-  await t.rejects(new KeyBackup(client).restore(gone, abort.signal))
+  await t.rejects(new KeyBackup(client).restore([leaving()], { signal: abort.signal }))
   t.same(await content(cluster, 'a'), before)
 
   const second = Promise.withResolvers<void>()
@@ -137,16 +134,11 @@ t.test('given up midway, or pushed aside by another, a restore changes nothing',
       return client.propose(...args)
     },
   } as unknown as typeof client
-  const first = new KeyBackup(slow).restore(large(20, 'x'))
+  const first = new KeyBackup(slow).restore([large(20, 'x')])
   await until(() => proposals === 3, { why: 'it is under way' })
-  await new KeyBackup(client).restore([record('k', 'w')])
+  await new KeyBackup(client).restore([[record('k', 'w')]])
   second.resolve()
   await t.rejects(first, { code: 'CST_RESTORE_FAILED', message: /nothing was restored: .*replaced/ })
-  t.same(await content(cluster, 'a'), ['k=w'])
-
-  const value = new Uint8Array(RESTORE_BYTES_MAX / 4)
-  const tooMuch = ['1', '2', '3', '4'].map((key) => record(key, value))
-  await t.rejects(new KeyBackup(client).restore(tooMuch), { code: 'CST_TOO_LARGE' })
   t.same(await content(cluster, 'a'), ['k=w'])
 })
 
@@ -169,7 +161,7 @@ t.test('a restore goes on over a change of leader and the restart of a node', as
       return client.propose(...args)
     },
   } as unknown as typeof client
-  await new KeyBackup(interrupted).restore(large(100, 'z'))
+  await new KeyBackup(interrupted).restore([large(100, 'z')])
   t.ok(proposals > 20, `${proposals}`)
   const expected = large(100, 'z').map(({ key }) => `${key}=z`)
   for (const id of ids) t.same(await content(cluster, id), expected, id)

@@ -2,8 +2,13 @@ import { crc32 as zlibCrc32 } from 'node:zlib'
 import t from 'tap'
 import { isCommand } from '../../../consensus/state/command-check.ts'
 import { crc32 } from '../../../consensus/state/crc32.ts'
-import { keyToText, textToKey } from '../../../consensus/state/keys.ts'
-import { RESTORE_BYTES_MAX, RESTORE_IDLE_MS, restoreCrc } from '../../../consensus/state/restore.ts'
+import { keyToText, REVOKED_PREFIX, textToKey } from '../../../consensus/state/keys.ts'
+import {
+  RESTORE_BYTES_MAX,
+  RESTORE_IDLE_MS,
+  RestoreStaging,
+  restoreCrc,
+} from '../../../consensus/state/restore.ts'
 import { recordBytes } from '../../../consensus/state/size.ts'
 import { StateMachine } from '../../../consensus/state/state-machine.ts'
 import type { CommandResult, KeyRecord } from '../../../consensus/state/types.ts'
@@ -239,4 +244,35 @@ t.test('the checksum is that of zlib', (t) => {
     ),
   )
   t.end()
+})
+
+t.test('a full restore brings TTLs back and only adds revoked hosts, also across a snapshot', async (t) => {
+  const m = new Machine()
+  for (const key of ['gone', `${REVOKED_PREFIX}both`, `${REVOKED_PREFIX}later`]) m.set(key, 'ours')
+  const records = [
+    { ...record('year', 'saved'), ttlMs: 5000 },
+    ...[`${REVOKED_PREFIX}both`, `${REVOKED_PREFIX}earlier`, 'constellation/lease/x'].map((key) =>
+      record(key, 'saved'),
+    ),
+  ]
+  m.apply({ type: 'restore.beginFull', id: 'r' })
+  part(m, 0, records)
+  m.state = await StateMachine.restore(m.state.snapshot())
+  const { index } = commit(m, [records])
+  t.same(content(m), [
+    ...['both=ours', 'earlier=saved', 'later=ours'].map((each) => REVOKED_PREFIX + each),
+    'year=saved',
+  ])
+  t.same(
+    [...m.state.expiringKeys()].map(({ ttl }) => ttl),
+    [{ ms: 5000, renewIndex: index }],
+  )
+})
+
+t.test('only a full restore goes beyond 256 MiB', async (t) => {
+  for (const isFull of [false, true]) {
+    const staging = new RestoreStaging()
+    staging.restoreHead({ id: 'r', at: 0, bytes: RESTORE_BYTES_MAX, crc: 0 }, isFull)
+    t.equal(staging.add('r', 0, [record('a', '1')], 0) === true, isFull)
+  }
 })

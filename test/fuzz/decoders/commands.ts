@@ -71,7 +71,7 @@ export const command: fc.Arbitrary<Command> = fc.oneof(
   fc.record({ type: fc.constant('kv.txn' as const), operations: fc.array(operation, { maxLength: 6 }) }),
   fc.record({ type: fc.constant('session.create' as const), session: spec }),
   fc.record({ type: fc.constant('session.destroy' as const), id: session }),
-  fc.record({ type: fc.constant('restore.begin' as const), id }),
+  fc.record({ type: fc.constantFrom('restore.begin' as const, 'restore.beginFull' as const), id }),
   fc.record({
     type: fc.constant('restore.part' as const),
     id,

@@ -1,11 +1,7 @@
-import { withChosenSettings } from '../../../settings/restore.ts'
-import { ARCHIVE_BYTES_MAX } from '../../../snapshot/archive.ts'
-import { ArchiveError } from '../../../snapshot/errors.ts'
-import { streamBody } from '../../base/body.ts'
-import { badRequest, refused } from '../../base/errors.ts'
+import { RESTORE_ROUTE, restoreFrom } from '../../api/snapshot.ts'
+import { refused } from '../../base/errors.ts'
 import { leaderCall } from '../../base/leader-call.ts'
-import { firstParam } from '../../base/query.ts'
-import { clientSignal, sendEmpty } from '../../base/replies.ts'
+import { sendEmpty } from '../../base/replies.ts'
 import { query } from '../../base/schemas.ts'
 import type { HttpContext } from '../../collaborators.ts'
 import { readOptions, setReadHeaders } from '../../reads/read-options.ts'
@@ -38,36 +34,19 @@ export function addSnapshotRoutes(routes: RouteTable, context: HttpContext): voi
     },
   })
   routes.add({
-    method: 'PUT',
+    ...RESTORE_ROUTE,
     url: '/v1/snapshot',
-    permission: 'operator:write',
-    andPermissions: ['key:write', 'node:write', 'service:write', 'acl:write'],
     tag: 'snapshot',
     summary:
       'Replace all keys, values and flags by those of an archive. Locks and sessions stay as they are.',
-    query: query({ settings: 'keep: the settings of the cluster stay; restore: those of the archive count' }),
     responses: {
       200: { description: 'Done' },
-      409: { description: 'An archive of another cluster would change settings', media: 'text/plain' },
+      409: { description: 'Refused, with what to choose or do first', media: 'text/plain' },
       413: { description: 'The archive is too large', media: 'text/plain' },
       ...ERRORS,
     },
-    bodyLimit: ARCHIVE_BYTES_MAX,
-    streamsBody: true,
-    handler: async (request, reply) => {
-      const choice = firstParam(request.query, 'settings')
-      if (choice !== undefined && choice !== 'keep' && choice !== 'restore')
-        throw badRequest('settings must be keep or restore')
-      try {
-        const signal = clientSignal(reply)
-        await streamBody(request, (body) =>
-          backups.restore(body, signal, request.trail?.applied, (archive) =>
-            withChosenSettings(archive, choice, context.consensus),
-          ),
-        )
-      } catch (error) {
-        throw error instanceof ArchiveError ? refused(error.message) : error
-      }
+    handler: async (_request, reply) => {
+      await restoreFrom(reply, context, refused)
       return sendEmpty(reply)
     },
   })

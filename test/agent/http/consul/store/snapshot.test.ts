@@ -1,10 +1,13 @@
+import { setInterval } from 'node:timers/promises'
 import { gzipSync } from 'node:zlib'
 import t from 'tap'
 import { ARCHIVE_BYTES_MAX, readArchive } from '../../../../../agent/snapshot/archive.ts'
+import { KeyBackup } from '../../../../../consensus/forwarding/key-backup.ts'
 import { set, TestCluster } from '../../../../consensus/cluster.ts'
 import { until } from '../../../../until.ts'
 import { allowing } from '../../../access/fixtures.ts'
 import { archiveOf, recordsOf } from '../../../snapshot/fixtures.ts'
+import { FakeConsensus } from '../../fake-consensus.ts'
 import { dial, harness, listen } from '../../harness.ts'
 
 /** A server over one real consensus node. */
@@ -46,6 +49,53 @@ t.test('save, change, restore', async (t) => {
   t.equal(answer.statusCode, 200)
   t.equal(answer.body, '')
   t.same(await keys(), ['a', 'b'])
+})
+
+t.test('a key with a TTL comes back in another cluster, and expires there', async (t) => {
+  const [from, to] = await Promise.all([server(t), server(t)])
+  for (const url of ['/v1/kv/year?ttl=8760h', '/v1/kv/second?ttl=1s'])
+    await from.app.inject({ method: 'PUT', url })
+  const payload = (await from.app.inject('/v1/snapshot')).rawPayload
+  await to.app.inject({ method: 'PUT', url: '/v1/snapshot', payload })
+  t.same(await to.keys(), ['second', 'year'])
+  await until(async () => !(await to.keys()).includes('second'))
+  t.same(await to.keys(), ['year'])
+})
+
+t.test('a store beyond 256 MiB is saved', async (t) => {
+  const consensus = new FakeConsensus()
+  const value = new Uint8Array(512 << 10)
+  for (let i = 0; i < 520; i++) await consensus.propose({ type: 'kv.set', key: `k${i}`, value, flags: 0n })
+  t.equal((await new KeyBackup(consensus).read('default')).records.length, 520)
+})
+
+t.test('an upload may outlast the time for a request while it makes progress', async (t) => {
+  const { app } = harness(
+    {},
+    { limits: { headersTimeoutMs: 700, requestTimeoutMs: 700, checkIntervalMs: 20 } },
+  )
+  t.teardown(() => app.close())
+  const port = await listen(app)
+  const archive = await archiveOf(recordsOf('x'))
+  let isLate = false
+  app.server.once('clientError', () => {
+    isLate = true
+  })
+  async function* slowly(): AsyncGenerator<Buffer> {
+    yield archive
+    for await (const padding of setInterval(50, Buffer.alloc(1 << 20))) {
+      yield padding
+      if (isLate) return
+    }
+  }
+  const answer = await fetch(`http://127.0.0.1:${port}/v1/snapshot`, {
+    method: 'PUT',
+    body: slowly(),
+    duplex: 'half',
+  })
+  t.equal(answer.status, 200)
+  const stalled = await dial(port, 'PUT /v1/snapshot HTTP/1.1\r\nHost: x\r\nContent-Length: 9\r\n\r\nx')
+  await until(() => stalled.resume().destroyed, { why: 'an upload without progress is ended' })
 })
 
 t.test('what is no archive is refused before anything changes', async (t) => {

@@ -1,0 +1,146 @@
+import { createReadStream } from 'node:fs'
+import { type FileHandle, open } from 'node:fs/promises'
+import type { IncomingMessage } from 'node:http'
+import { tmpdir } from 'node:os'
+import { readClusterKey } from '../../../discovery/mesh/handshake/cluster-key.ts'
+import { type Archive, readArchive } from '../../snapshot/archive.ts'
+import { type Part, partOf } from '../../snapshot/contents.ts'
+import { type Choices, OLD_KEY_HEADER } from '../../snapshot/decision.ts'
+import { exists, writeDurably } from '../../snapshot/durable-file.ts'
+import { ArchiveError } from '../../snapshot/errors.ts'
+import type { RestoreReport } from '../../snapshot/plan.ts'
+import { bytesOf, spool } from '../../snapshot/spool.ts'
+import { type ApiClient, readAll } from '../api-client.ts'
+import { CliError } from '../errors.ts'
+
+/** How long the agent may be silent. A restore gets a millisecond more for each key and each KiB. */
+const SILENCE_MS = 300_000
+const REFUSAL_BYTES_MAX = 1 << 20
+
+/** A snapshot file that was found whole. */
+export interface CheckedFile extends Archive {
+  readonly fileBytes: number
+  /** The number of keys in each part that it has. */
+  readonly holds: Readonly<Partial<Record<Part, number>>>
+}
+
+/** The flags of `snapshot restore`. */
+export interface RestoreFlags extends Omit<Choices, 'oldKey'> {
+  readonly oldKeyFile?: string
+}
+
+/** Reads and checks a snapshot file. @throws CliError */
+export function inspectFile(path: string): Promise<CheckedFile> {
+  return check(createReadStream(path)).catch(failure('read', path))
+}
+
+/** Saves a snapshot. The file gets its name only once it has been read back. @throws CliError */
+export async function saveFile(
+  api: ApiClient,
+  path: string,
+  { force, stale }: { readonly force?: boolean; readonly stale?: boolean },
+): Promise<CheckedFile> {
+  const refuseToReplace = async (): Promise<void> => {
+    if (force !== true && (await exists(path)))
+      throw new CliError('CLI_FAILED', `${path} exists; --force replaces it`)
+  }
+  const ended = new AbortController()
+  const checked = Promise.withResolvers<CheckedFile>()
+  try {
+    await refuseToReplace()
+    const request = { timeoutMs: SILENCE_MS, signal: ended.signal }
+    const { status, body } = await api.stream(`/v1/snapshot${stale === true ? '?stale' : ''}`, request)
+    if (status !== 200) throw api.refusal({ status, body: await readAll(body, REFUSAL_BYTES_MAX) })
+    await writeDurably(path, download(api, body), async (unfinished) => {
+      checked.resolve(await check(createReadStream(unfinished)))
+      await refuseToReplace()
+    })
+    return await checked.promise
+  } catch (error) {
+    ended.abort()
+    return failure('write', path)(error as Error)
+  }
+}
+
+async function* download({ address }: ApiClient, body: IncomingMessage): AsyncGenerator<Buffer> {
+  const silent = setTimeout(() => body.destroy(), SILENCE_MS)
+  try {
+    for await (const chunk of body) {
+      silent.refresh()
+      yield chunk
+    }
+  } catch (cause) {
+    throw new CliError('CLI_FAILED', `the agent at ${address} stopped sending; nothing was saved`, { cause })
+  } finally {
+    clearTimeout(silent)
+  }
+}
+
+/** Checks a snapshot file, and has the agent restore it. An agent of 0.1.0 gives no report. @throws CliError, MeshError for the key file */
+export async function restoreFile(
+  api: ApiClient,
+  path: string,
+  flags: RestoreFlags,
+): Promise<{ readonly checked: CheckedFile; readonly report: RestoreReport | null }> {
+  const { settings, access, tlsRoot, oldKeyFile } = flags
+  const headers =
+    oldKeyFile === undefined
+      ? {}
+      : { [OLD_KEY_HEADER]: Buffer.from(await readClusterKey(oldKeyFile)).toString('base64') }
+  const query = Object.entries({ settings, access, 'tls-root': tlsRoot })
+    .flatMap(([name, choice]) => (choice === undefined ? [] : `${name}=${choice}`))
+    .join('&')
+  const file = await openToReadTwice(path).catch(failure('read', path))
+  try {
+    const checked = await check(bytesOf(file)).catch(failure('read', path))
+    // An agent that has the route answers 405.
+    const isOlder = (await api.send('/api/v1/snapshot')).status === 404
+    if (isOlder && (access || tlsRoot || oldKeyFile || checked.holds['ttl-keys'] || checked.holds.revoked)) {
+      throw new CliError(
+        'CLI_FAILED',
+        `the agent at ${api.address} runs an older release, which ignores keys with a TTL, revoked hosts, --access, --tls-root and --old-key-file; upgrade it first`,
+      )
+    }
+    const answer = await api.expect(`${isOlder ? '' : '/api'}/v1/snapshot${query && `?${query}`}`, {
+      method: 'PUT',
+      headers,
+      body: { length: (await file.stat()).size, chunks: bytesOf(file) },
+      timeoutMs: SILENCE_MS + checked.meta.keys + Math.ceil(checked.stateBytes / 1024),
+    })
+    return { checked, report: isOlder ? null : (api.parse(answer) as RestoreReport) }
+  } finally {
+    await file.close()
+  }
+}
+
+/** A pipe, as from a program that decrypts the snapshot, can be read only once. */
+async function openToReadTwice(path: string): Promise<FileHandle> {
+  const file = await open(path)
+  if ((await file.stat()).isFile()) return file
+  return spool(tmpdir(), file.createReadStream()).finally(() => file.close())
+}
+
+async function check(source: AsyncIterable<Buffer>): Promise<CheckedFile> {
+  const holds: Partial<Record<Part, number>> = {}
+  let fileBytes = 0
+  async function* counting(): AsyncGenerator<Buffer> {
+    for await (const chunk of source) {
+      fileBytes += chunk.length
+      yield chunk
+    }
+  }
+  const archive = await readArchive(counting(), (record) => {
+    const part = partOf(record)
+    if (part !== null) holds[part] = (holds[part] ?? 0) + 1
+  })
+  return { ...archive, fileBytes, holds }
+}
+
+/** Turns an error of the file system or of the archive into one line. */
+function failure(verb: 'read' | 'write', path: string): (cause: Error) => never {
+  return (cause) => {
+    if (cause instanceof CliError) throw cause
+    const subject = cause instanceof ArchiveError ? path : `cannot ${verb} ${path}`
+    throw new CliError('CLI_FAILED', `${subject}: ${cause.message}`, { cause })
+  }
+}

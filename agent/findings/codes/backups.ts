@@ -1,0 +1,19 @@
+/** What can be wrong with scheduled snapshots. */
+export const BACKUP_CODES = {
+  'backup-failed': {
+    check: 'backup',
+    severity: 'fail',
+    meaning: 'The last scheduled snapshot of a node could not be saved.',
+    remedy:
+      'Make room in `snapshots.directory`, and check that the agent may write there. It tries again within a minute.',
+  },
+  'backup-overdue': {
+    check: 'backup',
+    severity: 'warn',
+    meaning:
+      'A scheduled snapshot is late by more than 5 minutes plus twice the time that the last one took.',
+    remedy:
+      'Check that the node reaches a leader and that the disk of `snapshots.directory` answers. Meanwhile run `constellation snapshot save --stale FILE`.',
+    dependsOn: ['no-quorum'],
+  },
+} as const

@@ -1,0 +1,91 @@
+import type { FastifyReply, FastifyRequest } from 'fastify'
+import { Type } from 'typebox'
+import { parseClusterKey } from '../../../discovery/mesh/handshake/cluster-key.ts'
+import { ARCHIVE_BYTES_MAX } from '../../snapshot/archive.ts'
+import { type Choice, type Choices, OLD_KEY_HEADER, OUTCOMES } from '../../snapshot/decision.ts'
+import { ArchiveError } from '../../snapshot/errors.ts'
+import type { RestoreReport } from '../../snapshot/plan.ts'
+import { streamBody } from '../base/body.ts'
+import { badRequest, type HttpError } from '../base/errors.ts'
+import { operationCall } from '../base/leader-call.ts'
+import { firstParam } from '../base/query.ts'
+import { sendJson } from '../base/replies.ts'
+import { query } from '../base/schemas.ts'
+import type { HttpContext } from '../collaborators.ts'
+import type { RouteTable } from '../route-table.ts'
+import { FAILURES, Failure } from './failures.ts'
+
+const ReportSchema = Type.Object({
+  parts: Type.Array(
+    Type.Object({ part: Type.String(), outcome: Type.Enum(OUTCOMES), detail: Type.String() }),
+  ),
+  neverSaved: Type.Array(Type.String()),
+})
+
+/** What our route and Consul's have in common. */
+export const RESTORE_ROUTE = {
+  method: 'PUT',
+  permission: 'operator:write',
+  andPermissions: ['key:write', 'node:write', 'service:write', 'acl:write'],
+  query: query({
+    settings: 'keep: the settings of the cluster stay; restore: those of the archive count',
+    access: 'keep or restore, for tokens, policies and roles',
+    'tls-root': 'keep or restore, for the certificate authority',
+  }),
+  bodyLimit: ARCHIVE_BYTES_MAX,
+  streamsBody: true,
+} as const
+
+/** A restore that answers with its report: /api/v1/snapshot. */
+export function addRestoreRoute(routes: RouteTable, context: HttpContext): void {
+  routes.add({
+    ...RESTORE_ROUTE,
+    url: '/api/v1/snapshot',
+    tag: 'api',
+    summary: 'Restore an archive, and tell what came back.',
+    responses: {
+      200: { description: 'What became of each part', json: ReportSchema },
+      400: { description: 'The archive or a choice is not valid', json: Failure },
+      409: { description: 'Refused, with what to choose or do first', json: Failure },
+      413: { description: 'The archive is too large', json: Failure },
+      ...FAILURES,
+    },
+    handler: async (request, reply) =>
+      sendJson(request, reply, await restoreFrom(reply, context, badRequest)),
+  })
+}
+
+/**
+ * Restores the archive in the body of a request, and logs the report, which Consul's clients do not show.
+ * @throws what `unusable` makes of the text of an ArchiveError; otherwise as `Backups.restore`
+ */
+export async function restoreFrom(
+  reply: FastifyReply,
+  { backups, log }: HttpContext,
+  unusable: (text: string) => HttpError,
+): Promise<RestoreReport> {
+  const choices = choicesOf(reply.request)
+  const call = operationCall(reply)
+  try {
+    const report = await streamBody(reply.request, (body) => backups.restore(body, choices, call))
+    log.info({ parts: report.parts }, 'a snapshot was restored')
+    return report
+  } catch (error) {
+    throw error instanceof ArchiveError ? unusable(error.message) : error
+  }
+}
+
+function choicesOf(request: FastifyRequest): Choices {
+  const choice = (name: string): Choice | undefined => {
+    const text = firstParam(request.query, name)
+    if (text === undefined || text === 'keep' || text === 'restore') return text
+    throw badRequest(`${name} must be keep or restore`)
+  }
+  const choices = { settings: choice('settings'), access: choice('access'), tlsRoot: choice('tls-root') }
+  const key = request.headers[OLD_KEY_HEADER]
+  try {
+    return key === undefined ? choices : { ...choices, oldKey: parseClusterKey(String(key)) }
+  } catch {
+    throw badRequest(`${OLD_KEY_HEADER} must be a cluster key: 32 bytes in base64`)
+  }
+}

@@ -1,0 +1,45 @@
+import type { ConsensusClient } from '../../consensus/client.ts'
+import { KeyBackup } from '../../consensus/forwarding/key-backup.ts'
+import { expectedMembers } from '../access/announcement.ts'
+import { ok } from '../findings/finding.ts'
+import { backupFindings } from '../findings/rules/backups.ts'
+import type { FindingSource } from '../findings/source.ts'
+import type { NodeSettings } from '../settings/node-settings.ts'
+import { Backups } from '../snapshot/backups.ts'
+import type { LogReader } from '../snapshot/plan.ts'
+import type { SnapshotSchedule } from '../snapshot/schedule.ts'
+import type { Facts } from './facts.ts'
+
+/** Builds what saves and restores snapshots. */
+export function composeBackups(
+  settings: NodeSettings,
+  { membership, ring }: Facts,
+  client: ConsensusClient,
+): Backups {
+  const { cluster, node, dataDir } = settings.running
+  const nodes = (): readonly LogReader[] => {
+    const status = client.status()
+    const unheard = status.peers.filter(({ id }) => membership.get(id) === undefined)
+    return [
+      ...expectedMembers(membership, status).map(({ id, name, meta }) => ({
+        id,
+        name,
+        version: meta.version,
+      })),
+      ...unheard.map(({ id }) => ({ id, name: id, version: undefined })),
+    ]
+  }
+  const storeBytesMax = (): number => settings.running.kv.storeBytesMax
+  return new Backups(
+    { cluster: cluster.name, node: node.name, dataDir },
+    { keys: new KeyBackup(client), client, ring, nodes, storeBytesMax, wall: Date.now },
+  )
+}
+
+/** The findings about the scheduled snapshots of this node. */
+export function scheduleFindings(node: string, schedule: SnapshotSchedule): FindingSource {
+  return {
+    find: () => backupFindings(node, schedule.state()),
+    summaries: () => [ok('backup', 'no scheduled snapshot has failed or is overdue')],
+  }
+}

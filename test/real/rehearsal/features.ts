@@ -1,0 +1,164 @@
+import { randomUUID } from 'node:crypto'
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import type { Test } from 'tap'
+import type { Part } from '../../../agent/snapshot/contents.ts'
+import { ZONE } from '../../providers/dns/servers/test-zone.ts'
+import { startWebhook } from '../../providers/dns/servers/webhook.ts'
+import { fakeReceivers } from '../../providers/notify/fake-receivers.ts'
+import { envOf } from '../../providers/notify/fixtures.ts'
+import { until } from '../../until.ts'
+import type { Host } from './host.ts'
+
+/** How one feature takes part in the rehearsal. */
+export interface Feature {
+  /** Settings of all hosts, old and new, as variables. It may start outside systems, which survive the disaster. */
+  env?(t: Test): Record<string, string> | Promise<Record<string, string>>
+  /** Uses the feature in the old cluster. */
+  use?(host: Host): Promise<unknown>
+  /** What a user sees of it. This is compared on every host. */
+  look(host: Host): Promise<unknown>
+  /** What the JSON of `look` has once the feature is in use. */
+  readonly shows: string
+  /** Set if it must not come back. */
+  readonly isLost?: true
+  /** What docs/backup.md tells the operator to do after the restore, which reports the part as `kept`. */
+  afterwards?(host: Host): Promise<unknown>
+}
+
+const APP_SECRET = randomUUID()
+const STOLEN = `12D3KooW${'x'.repeat(44)}`
+
+/** Each part of a snapshot needs an entry. The other entries are features that keep nothing in one. */
+export const FEATURES: Readonly<Record<Part, Feature> & Record<string, Feature>> = {
+  keys: {
+    use: (host) =>
+      Promise.all(['a?flags=42', '%C3%A4%20b', 'deep/er/'].map((key) => host.put(`/v1/kv/app/${key}`, key))),
+    look: (host) => host.get('/v1/kv/app/?recurse'),
+    shows: '"Flags":42',
+  },
+  'ttl-keys': {
+    use: (host) => host.put('/v1/kv/year?ttl=8760h'),
+    look: (host) => host.get('/v1/kv/year'),
+    shows: 'year',
+  },
+  declared: {
+    use: (host) =>
+      host.put('/v1/catalog/register', {
+        Node: 'nas',
+        Address: '127.0.0.9',
+        Service: { Service: 'files', Port: 445 },
+        Check: { CheckID: 'up', ServiceID: 'files', Status: 'passing' },
+      }),
+    look: (host) => host.get('/v1/health/service/files'),
+    shows: '"CheckID":"up"',
+  },
+  routes: {
+    async use(host) {
+      const Tags = ['traefik.enable=true', 'traefik.http.routers.web.rule=Host(`web.lan`)']
+      await host.put('/v1/agent/service/register', { Name: 'web', Port: 8080, Tags })
+      await until(() => host.get('/v1/kv/constellation/traefik/service/web'))
+    },
+    look: async ({ agent }) =>
+      (await agent.json<{ http: { routers: { web: object } } }>('/api/v1/traefik')).http.routers.web,
+    shows: 'web.lan',
+  },
+  settings: {
+    use: (host) => host.run('settings set kv.keys_max 123456'),
+    look: (host) => host.run('settings get kv.keys_max'),
+    shows: '123456',
+  },
+  access: {
+    env: () => ({ CONSTELLATION_ACCESS_REQUIRED: 'true' }),
+    async use(host) {
+      await host.put('/v1/acl/policy', { Name: 'app', Rules: 'key_prefix "app/" { policy = "read" }' })
+      await host.put('/v1/acl/role', { Name: 'apps', Policies: [{ Name: 'app' }] })
+      await host.put('/v1/acl/token', { SecretID: APP_SECRET, Roles: [{ Name: 'apps' }] })
+    },
+    look: (host) =>
+      Promise.all([
+        ...['app/a', 'year'].map(
+          async (key) => (await host.agent.ask(`/v1/kv/${key}?token=${APP_SECRET}`)).status,
+        ),
+        ...['tokens', 'policies', 'roles'].map((list) => host.get(`/v1/acl/${list}`)),
+      ]),
+    shows: '[200,403,',
+  },
+  'tls-root': {
+    env: () => ({ CONSTELLATION_TLS_AUTO: 'true' }),
+    async look(host) {
+      const root = join(host.agent.dataDir, 'tls-ca.pem')
+      const { status } = await host.overHttps(root, '/healthz')
+      return [status, readFileSync(root, 'utf8')]
+    },
+    shows: '[200,"-----BEGIN CERTIFICATE',
+  },
+  revoked: {
+    use: (host) => host.put(`/api/v1/revoked/${STOLEN}`),
+    look: async ({ agent }) =>
+      (await agent.json<{ id: string; since: string }[]>('/api/v1/revoked')).map(({ id, since }) => [
+        id,
+        since,
+      ]),
+    shows: STOLEN,
+  },
+  autopilot: {
+    use: (host) => host.put('/v1/operator/autopilot/configuration', { MaxTrailingLogs: 777 }),
+    look: (host) => host.get('/v1/operator/autopilot/configuration'),
+    shows: '777',
+  },
+  'public-dns': {
+    async env(t) {
+      const plugin = await startWebhook()
+      t.teardown(() => plugin.stop())
+      const { url } = plugin.options
+      const settings = {
+        providers: { dns_webhook: { zone: ZONE, url } },
+        node: { public_ipv4: '192.0.2.1', public_ipv6: 'off' },
+        lb: { check: new URL(url).host },
+      }
+      return envOf(settings, 'CONSTELLATION')
+    },
+    use: (host) => until(() => host.run('dns apply')),
+    async afterwards(host) {
+      await until(() => host.run('dns apply'))
+      await until(() => host.run(`dns adopt ${ZONE}`))
+    },
+    async look({ agent }) {
+      const [zone] = await agent.json<{ Value: string }[]>('/v1/kv/constellation/public-dns/?recurse')
+      const { cluster, names } = JSON.parse(atob(zone?.Value ?? ''))
+      return (
+        cluster === (await agent.status()).clusterId &&
+        names.find(({ name }: { name: string }) => name === ZONE)
+      )
+    },
+    shows: ZONE,
+  },
+  messages: {
+    env: async (t) => envOf({ ntfy: (await fakeReceivers(t)).settings.ntfy }),
+    look: (host) => host.run('notify test'),
+    shows: 'sent',
+  },
+  audit: {
+    env: () => ({ CONSTELLATION_AUDIT_TO: 'file' }),
+    use: (host) => host.put('/v1/kv/audited'),
+    look: (host) => host.run('audit --match audited'),
+    shows: '/v1/kv/audited',
+    isLost: true,
+  },
+  locks: {
+    async use(host) {
+      const { ID } = await host.agent.json<{ ID: string }>('/v1/session/create', { method: 'PUT' })
+      await host.put(`/v1/kv/locked?acquire=${ID}`)
+    },
+    look: (host) => host.get('/v1/kv/locked'),
+    shows: '"Session"',
+    isLost: true,
+  },
+  cordons: {
+    use: (host) => host.run('cordon n3'),
+    look: ({ agent }) => agent.nodes(),
+    shows: '"cordoned":true',
+    isLost: true,
+  },
+}
