@@ -82,12 +82,12 @@ groups:
           description: 'More than 1 % of the synced writes of {{ $labels.node }} take over 0.5 s.'
           runbook: docs/monitoring/alerts.md#constellationdiskslow
       - alert: ConstellationStoreFilling
-        expr: max by (job) (constellation_kv_usage_ratio) > 0.8 or max by (job) (constellation_kv_bytes) > 200 * 1024 * 1024
+        expr: max by (job) (constellation_kv_usage_ratio) > 0.8
         for: 10m
         labels: { severity: warning }
         annotations:
           summary: The store is nearly full.
-          description: 'The store of {{ $labels.job }} is above 80 % of its bound, or above 200 MiB.'
+          description: 'The store of {{ $labels.job }} is above 80 % of its bound.'
           runbook: docs/monitoring/alerts.md#constellationstorefilling
       - alert: ConstellationBackupOld
         expr: |-
