@@ -6,6 +6,7 @@ import { DnsWriterError } from '../errors.ts'
 import type { Mandate } from '../writer.ts'
 import { Denial } from '../writing/check-steps.ts'
 import { assertHolds } from '../writing/mandate.ts'
+import { isWithin } from '../writing/records.ts'
 import type { TsigKey } from './key-file.ts'
 import { SignedExchange } from './tsig.ts'
 import {
@@ -23,6 +24,7 @@ const TRANSFER_BYTES_MAX = 16 * 1024 * 1024
 
 interface ConnectionOptions {
   readonly zone: string
+  readonly apex: string
   readonly server: { readonly host: string; readonly port: number }
   readonly timeoutMs: number
   /** Without a key, requests are not signed and answers prove nothing. */
@@ -31,13 +33,17 @@ interface ConnectionOptions {
 
 /** Sends one request at a time over TCP, and connects when it has to. Every request throws DnsWriterError. */
 export class Connection {
+  /** The domain in which the cluster keeps its names. */
   readonly zone: string
+  /** The zone of the server that holds this domain. Updates and transfers name it. */
+  apex: string
   readonly #options: ConnectionOptions
   readonly #signal: AbortSignal
   #open: { readonly socket: Socket; readonly messages: AsyncGenerator<Buffer, void> } | null = null
 
   constructor(options: ConnectionOptions, signal: AbortSignal) {
     this.zone = options.zone
+    this.apex = options.apex
     this.#options = options
     this.#signal = signal
   }
@@ -72,14 +78,14 @@ export class Connection {
 
   /** Sends an update and answers its RCODE. Only an update that changes nothing goes without a mandate. */
   async update(update: Update, mandate: Mandate | null): Promise<string> {
-    return (await this.#exchange(encodeUpdate(this.zone, update), mandate, () => true).catch(asRefusal)).rcode
+    return (await this.#exchange(encodeUpdate(this.apex, update), mandate, () => true).catch(asRefusal)).rcode
   }
 
-  /** The whole zone (RFC 5936); null if the server refuses the transfer. */
+  /** All records of the domain (RFC 5936); null if the server refuses the transfer. */
   async transfer(): Promise<readonly WireRecord[] | null> {
     const records: WireRecord[] = []
     let bytes = 0
-    const { rcode } = await this.#exchange(encodeQuery(this.zone, 'AXFR'), null, (answer) => {
+    const { rcode } = await this.#exchange(encodeQuery(this.apex, 'AXFR'), null, (answer) => {
       bytes += answer.bytes.length
       if (bytes > TRANSFER_BYTES_MAX) {
         throw new Denial(
@@ -92,7 +98,8 @@ export class Connection {
     }).catch(asRefusal)
     if (rcode !== 'NOERROR' && records.length === 0) return null
     const last = records.pop()
-    if (rcode === 'NOERROR' && last?.name === this.zone && last.value === records[0]?.value) return records
+    if (rcode === 'NOERROR' && last?.name === this.apex && last.value === records[0]?.value)
+      return records.filter(({ name }) => isWithin(name, this.zone))
     throw this.#unavailable('the transfer does not end as it began')
   }
 

@@ -1,17 +1,19 @@
+import { ancestry } from '../plan/names.ts'
 import { Denial } from '../writing/check-steps.ts'
 import { bookkeepingName, externalDnsNames, markersIn } from '../writing/markers.ts'
 import { isWritableName } from '../writing/obstacles.ts'
 import type { Connection } from './connection.ts'
 import { encodeRecord, type WireRecord } from './wire.ts'
 
-/** @throws DnsWriterError unless the server is an authority for the zone */
-export async function assertServesZone(connection: Connection): Promise<void> {
+/** The zone of the server that holds the domain. @throws DnsWriterError unless the server is an authority for the domain */
+export async function findApex(connection: Connection): Promise<string> {
   const { zone } = connection
-  const { isAuthoritative, records, authority } = await connection.query(zone, 'SOA')
-  const apex = [...records, ...authority].find(({ type }) => type === 'SOA')?.name
-  if (isAuthoritative && apex === zone) return
-  if (isAuthoritative && apex !== undefined)
-    throw new Denial('zone', `${zone} is only a name in the zone ${apex}: name that zone`)
+  // The SOA record in a negative answer may belong to the target of an alias, so each name is asked for its own.
+  for (const name of ancestry(zone)) {
+    const { isAuthoritative, records } = await connection.query(name, 'SOA')
+    if (!isAuthoritative) break
+    if (records.some((record) => record.type === 'SOA' && record.name === name)) return name
+  }
   throw new Denial('zone', `the server is no authority for ${zone}: name the primary server of the zone`)
 }
 
@@ -20,7 +22,6 @@ export async function readByQueries(
   connection: Connection,
   names: readonly string[],
 ): Promise<readonly WireRecord[]> {
-  await assertServesZone(connection)
   const found = new Map<string, WireRecord>()
   for (const name of new Set(names)) {
     if (!isWritableName(name, connection.zone)) continue

@@ -3,17 +3,20 @@ import type { AddressSet, Change, CheckStep, DnsWriter, Mandate, Refusal, ZoneRe
 import { runCheck } from '../writing/check-steps.ts'
 import { bookkeepingName, markedBy, withOwners } from '../writing/markers.ts'
 import { isWritableName } from '../writing/obstacles.ts'
+import { isWithin } from '../writing/records.ts'
 import { readSecretFile } from '../writing/secret-file.ts'
 import { applyChanges } from './apply.ts'
+import { ChildZones } from './child-zones.ts'
 import { Connection } from './connection.ts'
 import { parseKeyFile } from './key-file.ts'
-import { assertServesZone, readByQueries } from './queries.ts'
+import { findApex, readByQueries } from './queries.ts'
 import { updateDenial } from './updates.ts'
 import { encodeAddress, encodeRecord, encodeText, type RecordType, type WireRecord } from './wire.ts'
 
 const TIMEOUT_MS = 5000
 
 export interface Rfc2136Options {
+  /** A zone of the server, or a domain in one. */
   readonly zone: string
   /** The primary server of the zone. */
   readonly server: { readonly host: string; readonly port: number }
@@ -32,16 +35,21 @@ export class Rfc2136Writer implements DnsWriter {
   readonly #options: Rfc2136Options
   /** The records behind each reading, with the markers. */
   readonly #readings = new WeakMap<ZoneReading, readonly WireRecord[]>()
+  readonly #children = new ChildZones()
+  #apex: string
 
   constructor(options: Rfc2136Options) {
     this.zone = options.zone
+    this.#apex = options.zone
     this.#options = options
   }
 
   read(names: readonly string[], signal: AbortSignal): Promise<ZoneReading> {
     return this.#connected(signal, async (connection) => {
-      const whole = await connection.transfer()
-      const records = whole ?? (await readByQueries(connection, names))
+      const whole = await this.#transfer(connection)
+      const children = await this.#children.find(connection, names, whole ?? [])
+      const own = names.filter((name) => !children.some((child) => isWithin(name, child.name)))
+      const records = [...(whole ?? (await readByQueries(connection, own))), ...children]
       const reading = {
         records: withOwners(records, this.zone, markedBy(records, this.zone)),
         isWhole: whole !== null,
@@ -73,7 +81,7 @@ export class Rfc2136Writer implements DnsWriter {
     const askForZone =
       (found: string, isSigned = true) =>
       (): Promise<string> =>
-        this.#connected(signal, assertServesZone, isSigned).then(() => found)
+        this.#connected(signal, (connection) => this.#locate(connection), isSigned).then(() => found)
     return runCheck({
       server: askForZone(`${formatHostPort(this.#options.server)} answers over TCP`, false),
       credentials: askForZone('the server accepts the key'),
@@ -89,6 +97,20 @@ export class Rfc2136Writer implements DnsWriter {
     })
   }
 
+  /** A transfer under the domain's own name proves that it is a zone. Otherwise the server is asked where the domain is today. */
+  async #transfer(connection: Connection): Promise<readonly WireRecord[] | null> {
+    const wasZone = connection.apex === this.zone
+    const whole = wasZone ? await connection.transfer() : null
+    if (whole !== null) return whole
+    await this.#locate(connection)
+    return wasZone && connection.apex === this.zone ? null : connection.transfer()
+  }
+
+  async #locate(connection: Connection): Promise<void> {
+    this.#apex = await findApex(connection)
+    connection.apex = this.#apex
+  }
+
   async #connected<T>(
     signal: AbortSignal,
     work: (connection: Connection) => Promise<T>,
@@ -96,7 +118,7 @@ export class Rfc2136Writer implements DnsWriter {
   ): Promise<T> {
     const { zone, server, keyFile, timeoutMs = TIMEOUT_MS } = this.#options
     const key = isSigned ? parseKeyFile(await readSecretFile(keyFile), keyFile) : null
-    const connection = new Connection({ zone, server, timeoutMs, key }, signal)
+    const connection = new Connection({ zone, apex: this.#apex, server, timeoutMs, key }, signal)
     try {
       return await work(connection)
     } finally {

@@ -30,6 +30,8 @@ interface BindOptions {
   /** The rules of the update policy for the key `agent`. */
   readonly grants?: string
   readonly algorithm?: string
+  /** More zones of the server, each with more of its options. No NS record leads to them. */
+  readonly others?: Readonly<Record<string, string>>
   /** More lines of the zone file. */
   readonly lines?: readonly string[]
 }
@@ -98,6 +100,10 @@ async function configure(folder: string, port: number, options: BindOptions): Pr
   }
   const start = ['$TTL 300', '@ SOA ns admin 1 7200 900 604800 5', '@ NS ns', 'ns A 127.0.0.1']
   writeFileSync(join(folder, 'zone'), [...start, ...lines, ''].join('\n'))
+  writeFileSync(join(folder, 'other'), [...start, ''].join('\n'))
+  const others = Object.entries(options.others ?? {}).map(
+    ([name, more]) => `zone "${name}" { type primary; file "other"; ${more} };`,
+  )
   writeFileSync(
     join(folder, 'named.conf'),
     `options {
@@ -106,6 +112,7 @@ async function configure(folder: string, port: number, options: BindOptions): Pr
       notify no; recursion no; dnssec-validation no;
     };
     controls { };
+    ${others.join('\n')}
     include "${folder}/agent.key";
     include "${folder}/person.key";
     zone "${zone}" {

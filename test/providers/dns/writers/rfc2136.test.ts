@@ -120,8 +120,6 @@ t.test('check names the step that fails', needsBind, async (t) => {
   t.match(await failures(writer), /^write: .*TXT records below _constellation/)
   await t.rejects(write(writer, []), { code: 'DNS_DENIED' })
   t.match(await failures(bind.writer({ zone: 'other.example' })), /^zone: .*REFUSED/)
-  t.match(await failures(bind.writer({ zone: APP })), /^zone: .*only a name in the zone lab.example/)
-  await t.rejects(bind.writer({ zone: APP }).read([], signal), { code: 'DNS_DENIED' })
   const { now } = Date
   Date.now = () => now() + 1_050_000
   const late = await failures(writer).finally(() => {
