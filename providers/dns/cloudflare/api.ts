@@ -4,7 +4,7 @@ import type { Mandate } from '../writer.ts'
 import { Denial } from '../writing/check-steps.ts'
 import { fieldsOf, HTTP_TIMEOUT_MS, type HttpAnswer, HttpService, unusable } from '../writing/http.ts'
 import { assertHolds } from '../writing/mandate.ts'
-import { isWithin } from '../writing/records.ts'
+import { canonicalName, isWithin } from '../writing/records.ts'
 import { readSecretFile } from '../writing/secret-file.ts'
 import { type CloudflareRecord, decodeEnvelope, decodeRecords, type Envelope, isId } from './answers.ts'
 import { RequestBudget } from './request-budget.ts'
@@ -15,6 +15,9 @@ const RECORDS_MAX = 100_000
 const RETRY_AFTER_MS = 100
 /** A malformed or unknown token, as against one that lacks a right. */
 const BAD_TOKEN_CODES: readonly number[] = [1000, 6003, 6111, 9103, 9109]
+/** The code 9109 has two more meanings, which only its text tells. */
+const LACKS_RIGHT = 'Unauthorized to access'
+const WRONG_HOST = 'token from location'
 
 export interface CloudflareOptions {
   readonly zone: string
@@ -119,7 +122,9 @@ export class CloudflareApi {
     if (known !== null)
       throw new Denial('zone', "the id of the zone is malformed: copy it from Cloudflare's dashboard")
     const { result, why } = await this.#call((sdk) => sdk.zones.list({ name: zone }), null, signal)
-    const named = (Array.isArray(result) ? result : []).map(fieldsOf).filter(({ name }) => name === zone)
+    const named = (Array.isArray(result) ? result : [])
+      .map(fieldsOf)
+      .filter(({ name }) => typeof name === 'string' && canonicalName(name) === zone)
     // A zone that moves between two accounts stands in both.
     const id = (named.find(({ status }) => status === 'active') ?? named[0])?.id
     if (!isId(id))
@@ -153,7 +158,15 @@ export class CloudflareApi {
         .catch(() => reject(unusable('Cloudflare', 'its URL cannot be used')))
     })
     const answer = decodeEnvelope(status, status < 300 ? text : text.replaceAll(token, '[token]'))
-    if (status === 401 || answer.codes.some((code) => BAD_TOKEN_CODES.includes(code))) {
+    if (answer.why.includes(WRONG_HOST)) {
+      throw new Denial(
+        'credentials',
+        `Cloudflare refuses the token from this host (${answer.why}): add the IPv4 and IPv6 address of each node that may write to its IP address filter`,
+      )
+    }
+    const hasBadToken =
+      answer.codes.some((code) => BAD_TOKEN_CODES.includes(code)) && !answer.why.includes(LACKS_RIGHT)
+    if (status === 401 || hasBadToken) {
       throw new Denial(
         'credentials',
         `Cloudflare refuses the token (${answer.why}): put a valid API token into ${tokenFile}`,

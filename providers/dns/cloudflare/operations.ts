@@ -4,13 +4,14 @@ import type { SetLookup } from '../writing/records.ts'
 import type { CloudflareRecord, Envelope } from './answers.ts'
 import type { Write } from './api.ts'
 import { stamped } from './comment.ts'
+import { QUOTA_EXCEEDED, ZONE_FULL } from './quota.ts'
 
 /** The limit of the free plan. */
 const BATCH_OPERATIONS_MAX = 200
 /** The code for a record that does not exist. */
 export const NO_SUCH_RECORD = 81044
-/** The record is gone, or another one stands in its way. */
-const CONFLICT_CODES: readonly number[] = [NO_SUCH_RECORD, 81053, 81054, 81056, 81057, 81058]
+/** The record is gone, or another one or a Worker stands in its way. */
+const CONFLICT_CODES: readonly number[] = [NO_SUCH_RECORD, 81053, 81054, 81056, 81057, 81058, 81062]
 
 interface Fields {
   readonly name: string
@@ -103,6 +104,7 @@ export async function sendSingly(
 
 function obstacleOf({ isSuccess, codes, why }: Envelope): Obstacle | null {
   if (isSuccess) return null
+  if (codes.includes(QUOTA_EXCEEDED)) return ZONE_FULL
   return {
     kind: codes.some((code) => CONFLICT_CODES.includes(code)) ? 'conflict' : 'denied',
     why: `Cloudflare answers ${why}`,

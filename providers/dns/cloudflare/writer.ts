@@ -19,6 +19,7 @@ import type { CloudflareRecord, Envelope } from './answers.ts'
 import { CloudflareApi, type CloudflareOptions, type Write } from './api.ts'
 import { stampIn } from './comment.ts'
 import { NO_SUCH_RECORD, operationsFor, sendBatch, sendSingly } from './operations.ts'
+import { growthOf, ZONE_FULL } from './quota.ts'
 
 const TTL_SECONDS = { automatic: 1, min: 60, max: 86_400 }
 /** Cloudflare's proxy cannot reach these. */
@@ -74,15 +75,30 @@ export class CloudflareWriter implements DnsWriter {
     const standing = indexSets(records)
     const [planned, now] = [indexSets(reading.records), indexSets(this.#withOwners(records))]
     const send = (write: Write): Promise<Envelope> => this.#api.write(write, mandate, signal)
-    return applyInBatches(changes, {
-      obstacle: (change) =>
-        wasEdited(change, planned, now) ? EDITED : obstacleTo(change, standing, this.zone),
-      send: async (batch) => {
-        const operations = operationsFor(batch, standing, mandate)
-        const obstacle = await sendBatch(operations, send)
-        return obstacle?.kind === 'denied' && batch.length === 1 ? sendSingly(operations, send) : obstacle
+    // A failover goes before new names, which a full zone refuses.
+    const urgency = (change: Change): number => (growthOf(change) <= 0 ? 0 : change.before === null ? 2 : 1)
+    /** The zone has no room for this many more records. */
+    let tooMany = Number.POSITIVE_INFINITY
+    return applyInBatches(
+      changes.toSorted((a, b) => urgency(a) - urgency(b)),
+      {
+        groupOf: urgency,
+        obstacle: (change) =>
+          wasEdited(change, planned, now) ? EDITED : obstacleTo(change, standing, this.zone),
+        send: async (batch) => {
+          const operations = operationsFor(batch, standing, mandate)
+          const added = operations.posts.length
+          let obstacle = added >= tooMany ? ZONE_FULL : await sendBatch(operations, send)
+          if (obstacle?.kind === 'denied' && batch.length === 1) {
+            // A name that cannot grow still leaves the addresses of dead nodes.
+            if (obstacle === ZONE_FULL) await sendBatch({ ...operations, posts: [] }, send)
+            else obstacle = await sendSingly(operations, send)
+          }
+          if (obstacle === ZONE_FULL && added > 0) tooMany = Math.min(tooMany, added)
+          return obstacle
+        },
       },
-    })
+    )
   }
 
   check(signal: AbortSignal): Promise<readonly CheckStep[]> {

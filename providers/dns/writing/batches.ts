@@ -4,6 +4,8 @@ import { type Obstacle, subjectOf } from './obstacles.ts'
 interface Sender {
   /** What is known to stand against a change without asking the service. */
   obstacle(change: Change): Obstacle | null
+  /** Only changes of one group share a batch. Groups go in the order of their first changes. */
+  groupOf?(change: Change): unknown
   /** Applies a batch. Answers null, or why the service did not take it. */
   send(batch: readonly Change[]): Promise<Obstacle | null>
 }
@@ -39,7 +41,9 @@ export async function applyInBatches(
       await attempt(batch.slice(batch.length >> 1))
     }
   }
-  await attempt(changes.filter(({ after }) => after !== null))
-  await attempt(changes.filter(({ after }) => after === null))
+  for (const deletes of [false, true]) {
+    const part = changes.filter(({ after }) => (after === null) === deletes)
+    for (const group of Map.groupBy(part, (change) => sender.groupOf?.(change)).values()) await attempt(group)
+  }
   return refusals
 }

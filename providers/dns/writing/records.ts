@@ -1,3 +1,4 @@
+import { domainToASCII } from 'node:url'
 import { addressToHex, hexToAddress } from '../../../discovery/dns/address.ts'
 import type { StandingRecord } from '../writer.ts'
 
@@ -14,12 +15,13 @@ export function isAddressType(type: string): type is 'A' | 'AAAA' {
   return type === 'A' || type === 'AAAA'
 }
 
-/** Lower case without a final dot. Some services write the star of a wildcard as an octal escape. */
+/** Lower case ASCII without a final dot. Some services answer in Unicode, or write the star of a wildcard as an octal escape. */
 export function canonicalName(name: string): string {
   return name
     .toLowerCase()
     .replace(/\.$/, '')
     .replace(/^\\052\./, '*.')
+    .replace(/[^.]+/g, (label) => (/\P{ASCII}/u.test(label) && domainToASCII(label)) || label)
 }
 
 /** One spelling for each value: addresses as in RFC 5952, texts without their quotes. */

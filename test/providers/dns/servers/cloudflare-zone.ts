@@ -55,6 +55,10 @@ interface Step {
 /** The records of a zone on the free plan, with Cloudflare's rules. */
 export class CloudflareZone {
   records = new Map<string, ApiRecord>()
+  /** The quota of a free zone that was made since September 2024. */
+  recordsMax = 200
+  /** The names that Workers have as custom domains. */
+  readonly workerNames = new Set<string>()
   /** All operations of writers. */
   readonly history: Step[] = []
   readonly oracles: Oracles = {
@@ -91,6 +95,8 @@ export class CloudflareZone {
         id: before?.id ?? (++this.#ids).toString(16).padStart(32, '0'),
       })
       this.#assertFree(after, draft)
+      if (before === null && draft.size >= this.recordsMax)
+        throw new ApiError(400, 81045, 'Record quota exceeded.')
       draft.set(after.id, after)
       steps.push({ before, after, empties: false })
       return after
@@ -138,6 +144,7 @@ export class CloudflareZone {
   }
 
   #assertFree(record: ApiRecord, draft: ReadonlyMap<string, ApiRecord>): void {
+    if (this.workerNames.has(record.name)) throw new ApiError(400, 81062, 'A Worker has the name')
     for (const other of draft.values()) {
       if (other.name !== record.name || other.id === record.id) continue
       if (other.content === record.content) {
@@ -146,7 +153,7 @@ export class CloudflareZone {
       }
       const pair = [other, record]
       if (pair.some(isAddress) && pair.some(({ type }) => type === 'CNAME' || type === 'NS'))
-        throw new ApiError(400, 81053, 'The name is taken')
+        throw new ApiError(400, { CNAME: 81054, NS: 81056 }[other.type] ?? 81053, 'The name is taken')
     }
   }
 

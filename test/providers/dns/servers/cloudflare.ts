@@ -1,6 +1,7 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { domainToUnicode } from 'node:url'
 import type { CloudflareOptions } from '../../../../providers/dns/cloudflare/api.ts'
 import { CloudflareWriter } from '../../../../providers/dns/cloudflare/writer.ts'
 import { ApiError, CloudflareZone, type Oracles } from './cloudflare-zone.ts'
@@ -14,6 +15,8 @@ export const ZONE_ID = 'c0de'.repeat(8)
 /** A test may change these at any time. */
 interface Switches {
   rights: readonly ('zone' | 'read' | 'write')[]
+  /** Why every request gets the code 9109, which has several meanings. */
+  forbids: string | null
   hasBatches: boolean
   pageRecordsMax: number
   /** Pages after this one come empty. */
@@ -37,6 +40,7 @@ export async function startCloudflare({
   const store = new CloudflareZone(zone)
   const switches: Switches = {
     rights: ['zone', 'read', 'write'],
+    forbids: null,
     hasBatches: true,
     pageRecordsMax: 5000,
     pagesMax: Infinity,
@@ -107,9 +111,10 @@ function route(
   if (headers.authorization !== `Bearer ${TOKEN}` || 'x-auth-key' in headers || 'x-auth-email' in headers) {
     throw new ApiError(401, 10000, `Unknown: ${headers.authorization}`)
   }
+  if (switches.forbids !== null) throw new ApiError(403, 9109, switches.forbids)
   if (method === 'GET' && url.pathname === '/client/v4/zones') {
     const isSeen = switches.rights.includes('zone') && url.searchParams.get('name') === zone
-    return { result: isSeen ? [{ id: ZONE_ID, name: zone, status: 'active' }] : [] }
+    return { result: isSeen ? [{ id: ZONE_ID, name: domainToUnicode(zone), status: 'active' }] : [] }
   }
   const [, zoneId, id] = /^\/client\/v4\/zones\/(\w+)\/dns_records(?:\/(\w+))?$/.exec(url.pathname) ?? []
   if (zoneId !== ZONE_ID) throw new ApiError(404, 7003, 'No such zone')

@@ -36,7 +36,57 @@ async function start(t: Test): Promise<FakeCloudflare> {
 const broken = ({ oracles }: FakeCloudflare): readonly string[] =>
   Object.entries(oracles).flatMap(([name, found]) => (found.length > 0 ? [name] : []))
 
-t.test('Cloudflare', async (t) => writerConformance(t, await startCloudflare()))
+t.test('Cloudflare', async (t) => {
+  const fake = await startCloudflare()
+  fake.store.recordsMax = 1000
+  await writerConformance(t, fake)
+})
+
+t.test('a zone is found although Cloudflare spells it in Unicode', async (t) => {
+  const zone = 'xn--grtnerei-0za.test'
+  const fake = await startCloudflare({ zone })
+  t.teardown(() => fake.stop())
+  t.equal(await failures(fake.writer()), '')
+})
+
+t.test('a full zone takes what fits and every move, in few requests', async (t) => {
+  const fake = await start(t)
+  await write(fake.writer(), [create(APP, ONE), create(at('grows'), ONE)])
+  for (let i = 0; i < 195; i++) await fake.add(at(`theirs-${i}`), 'A', ONE)
+  const names = Array.from({ length: 23 }, (_, i) => create(at(`new-${i}`), ONE))
+  const refusals = await write(fake.writer(), [...names, move(APP, ONE, TWO)])
+  t.equal(refusals.filter(({ why }) => /zone is full/.test(why)).length, 20)
+  t.equal(fake.store.history[2]?.after?.name, APP, 'the move goes first')
+  t.ok(fake.faults.requests.write <= 10, `${fake.faults.requests.write} writes`)
+  const grows = { before: set(at('grows'), ONE), after: set(at('grows'), TWO, THREE) }
+  t.strictSame(kinds(await write(fake.writer(), [grows])), ['denied'])
+  t.strictSame(
+    await fake.addresses(at('grows')),
+    [TWO],
+    'a name that cannot grow still leaves its old address',
+  )
+})
+
+t.test('the name of a Worker is a conflict', async (t) => {
+  const fake = await start(t)
+  fake.store.workerNames.add(APP)
+  t.strictSame(
+    [kinds(await write(fake.writer(), [create(APP, ONE)])), fake.faults.requests.write],
+    [['conflict'], 1],
+  )
+})
+
+t.test('a bad token is told from one that lacks a right or is bound to other hosts', async (t) => {
+  const fake = await start(t)
+  for (const [message, advice] of [
+    ['Invalid access token', /^credentials: .*valid API token/],
+    ['Unauthorized to access requested resource', /^zone: .*Zone . Read/],
+    [`Cannot use the access token from location: ${ONE}`, /^credentials: .*IP address filter/],
+  ] as const) {
+    fake.switches.forbids = message
+    t.match(await failures(fake.writer()), advice)
+  }
+})
 
 for (const hasBatches of [true, false]) {
   t.test(`a name is never without an address, ${hasBatches ? 'with' : 'without'} batches`, async (t) => {
