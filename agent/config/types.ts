@@ -56,10 +56,18 @@ interface CloudflareConfig extends DnsServiceConfig, Pick<ZonePolicy, 'proxied' 
 export interface PublicDnsConfig
   extends DeletionLimits,
     Pick<ZonePolicy, 'names' | 'ttlSeconds' | 'ttlByName'> {
+  /** Whether `public_dns.names` is left to its default. */
+  readonly hasDefaultNames: boolean
   readonly intervalMs: number
   readonly cloudflare: CloudflareConfig | null
   readonly rfc2136: (DnsServiceConfig & { readonly server: HostPort; readonly keyFile: string }) | null
-  readonly dns_webhook: (DnsServiceConfig & { readonly url: string; readonly markers: boolean }) | null
+  readonly dns_webhook:
+    | (DnsServiceConfig & {
+        readonly url: string
+        readonly markers: boolean
+        readonly wildcards: boolean | 'auto'
+      })
+    | null
 }
 
 /** Settings of the document for Traefik. */

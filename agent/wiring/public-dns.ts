@@ -28,6 +28,7 @@ export interface PublicDnsParts {
 }
 
 interface DnsService extends DnsServiceConfig, Partial<Pick<ZonePolicy, 'proxied' | 'proxiedByName'>> {
+  readonly wildcards?: boolean | 'auto'
   readonly secretFile: string | null
   readonly writerOf: (zone: string) => DnsWriter
 }
@@ -91,6 +92,7 @@ export function zonesOf({ publicDns, lb }: Config): readonly ZoneOptions[] {
       siblings: zones,
       everyZone,
       names,
+      wildcards: wildcardsOf(service, publicDns),
       lbAddresses,
       ttlSeconds,
       ttlByName,
@@ -112,6 +114,14 @@ export function zonesOf({ publicDns, lb }: Config): readonly ZoneOptions[] {
       }
     })
   })
+}
+
+function wildcardsOf(
+  { wildcards = true }: DnsService,
+  { hasDefaultNames }: PublicDnsConfig,
+): ZonePolicy['wildcards'] {
+  if (wildcards === 'auto') return hasDefaultNames ? 'in-use' : 'asked'
+  return wildcards ? undefined : 'none'
 }
 
 function servicesOf({ cloudflare, rfc2136, dns_webhook: webhook }: PublicDnsConfig): readonly DnsService[] {

@@ -47,12 +47,20 @@ export interface Mandate {
   readonly fencingToken: number
   /** Whether this node still holds the lease with that token. A writer asks right before each request that writes. */
   holds(): boolean
+  /**
+   * Records foreign addresses for the next holder of the lease, before a write that may delete them. The writer calls the answer once
+   * that write has ended and they stand.
+   */
+  protect?(foreign: AddressSet): Promise<() => Promise<void>>
 }
 
-/** A change that the service did not take: the zone differs from the reading (`conflict`), or the service does not allow it. */
+/**
+ * A change that the service did not take: the zone differs from the reading (`conflict`), the service does not allow it (`denied`), or
+ * it takes no write at all (`failed`).
+ */
 export interface Refusal {
   readonly change: Change
-  readonly kind: 'conflict' | 'denied'
+  readonly kind: 'conflict' | 'denied' | 'failed'
   readonly why: string
 }
 
@@ -81,7 +89,8 @@ export interface DnsWriter {
   normalise(sets: readonly AddressSet[], signal: AbortSignal): Promise<readonly AddressSet[]>
   /**
    * Applies changes that were planned from `reading`, an answer of this writer. A name that has an address before and after has one
-   * at every moment. A writer that `fences` first raises the fence to the token, also for an empty list. It also removes the
+   * at every moment, unless the service itself deletes first.
+   * A writer that `fences` first raises the fence to the token, also for an empty list. It also removes the
    * cluster's markers whose records are gone. Answers the changes that were refused; they do not hold up the others.
    * @throws DnsWriterError after which any of the changes may have been applied
    */
@@ -91,6 +100,12 @@ export interface DnsWriter {
     mandate: Mandate,
     signal: AbortSignal,
   ): Promise<readonly Refusal[]>
+  /**
+   * Adds foreign addresses that a write has deleted, without markers. Only a writer that calls `Mandate.protect` has this.
+   * Answers whether they stand again, beside all that stood.
+   * @throws DnsWriterError
+   */
+  restore?(lost: AddressSet, mandate: Mandate, signal: AbortSignal): Promise<boolean>
   /** Tries each right by itself and leaves the zone as it was. `names` are those to be written. Never rejects. */
   check(signal: AbortSignal, names?: readonly string[]): Promise<readonly CheckStep[]>
 }

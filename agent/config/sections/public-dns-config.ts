@@ -20,6 +20,7 @@ export function publicDnsConfig(given: Given): PublicDnsConfig | null {
   const server = get('providers.rfc2136.server')
   const config: PublicDnsConfig = {
     names: get('public_dns.names') ?? DNS_DEFAULTS.names,
+    hasDefaultNames: get('public_dns.names') === undefined,
     ttlSeconds: get('public_dns.ttl') ?? 60,
     ttlByName: get('public_dns.ttl_by_name') ?? {},
     intervalMs: get('public_dns.interval') ?? 30_000,
@@ -42,6 +43,7 @@ export function publicDnsConfig(given: Given): PublicDnsConfig | null {
     dns_webhook: service('dns_webhook', {
       url: get('providers.dns_webhook.url') ?? DNS_DEFAULTS.webhookUrl,
       markers: get('providers.dns_webhook.markers') ?? true,
+      wildcards: get('providers.dns_webhook.wildcards') ?? 'auto',
     }),
   }
   for (const provider of DNS_PROVIDERS) demand(given, `providers.${provider}.`, 'zone')

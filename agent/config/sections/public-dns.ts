@@ -174,6 +174,14 @@ export const PUBLIC_DNS_SETTINGS = {
     'Whether TXT records mark what the cluster owns. Set false for a plugin without TXT records.',
     (dns) => dns.dns_webhook?.markers,
   ),
+  'providers.dns_webhook.wildcards': setting(
+    text('auto, true, false', (value): boolean | 'auto' =>
+      value === 'auto' ? value : flag().fromText(value),
+    ),
+    'auto',
+    'Whether wildcards are written. With auto, only if the zone has them already, or if a label or your own `public_dns.names` asks for them.',
+    (dns) => dns.dns_webhook?.wildcards,
+  ),
   'providers.dns_webhook.dry_run': dryRun('dns_webhook'),
   'providers.dns_webhook.lb_addresses': lbAddresses('dns_webhook'),
   'public_dns.names': setting(

@@ -131,7 +131,8 @@ export const SERVICE_CODES = {
     severity: 'warn',
     afterMs: 10_000,
     dependsOn: ['zone-failing', 'entry-down'],
-    meaning: 'A name cannot be published, for example because a foreign record has it.',
+    meaning:
+      'A name cannot be published, for example because a foreign record has it, or it may not work as it is published.',
     remedy: 'See `constellation dns plan`; `constellation dns adopt NAME` takes a foreign record over.',
   },
 } as const

@@ -1,6 +1,7 @@
 import type { Problem } from '../plan/desired.ts'
 import type { Plan, Step } from '../plan/planner.ts'
 import type { Change, Refusal } from '../writer.ts'
+import { subjectOf } from '../writing/obstacles.ts'
 
 /** When names that nobody asks for are deleted. */
 export interface DeletionLimits {
@@ -27,6 +28,8 @@ export class Brakes {
     string,
     { readonly count: number; readonly againAt: number; readonly refusal: string | null }
   >()
+  /** Why the changes of these names failed, since the service last took one. */
+  readonly #failed = new Map<string, string>()
 
   constructor(limits: DeletionLimits) {
     this.#limits = limits
@@ -44,6 +47,8 @@ export class Brakes {
     const all = [...plan.steps, ...plan.leftovers]
     const keys = new Set(all.map(keyOf))
     for (const key of this.#tried.keys()) if (!keys.has(key)) this.#tried.delete(key)
+    const names = new Set(all.map(({ name }) => name))
+    for (const name of this.#failed.keys()) if (!names.has(name)) this.#failed.delete(name)
     const problems: Problem[] = []
     const steps = all.map((step) => {
       const { count = 0, againAt = now, refusal = null } = this.#tried.get(keyOf(step)) ?? {}
@@ -66,8 +71,17 @@ export class Brakes {
     return this.#unwantedSince.size > this.#limits.deletionsMax
   }
 
+  /** Why the service takes no write, while a change waits for it; null otherwise. */
+  get writeFailure(): string | null {
+    return this.#failed.values().next().value ?? null
+  }
+
   /** Notes that these steps were sent. One that is in the next plan again has had no effect. */
   tried(steps: readonly Step[], refusals: readonly Refusal[], now: number): void {
+    if (refusals.length < steps.length) this.#failed.clear()
+    for (const { name } of steps) this.#failed.delete(name)
+    for (const { change, kind, why } of refusals)
+      if (kind === 'failed') this.#failed.set(subjectOf(change).name, why)
     const refused = new Map(refusals.map(({ change, why }) => [keyOf(change), why]))
     for (const key of steps.map(keyOf)) {
       const count = this.#tried.get(key)?.count ?? 0

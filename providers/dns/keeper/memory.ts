@@ -11,13 +11,21 @@ import { DnsWriterError } from '../errors.ts'
 import type { Wish } from '../plan/desired.ts'
 import { byName } from '../plan/names.ts'
 import { isAddress, type Ownership, type Step } from '../plan/planner.ts'
+import type { RaisedTtls } from '../plan/raised-ttls.ts'
+import type { WildcardUse } from '../plan/wildcards.ts'
 import type { DnsWriter, StandingRecord } from '../writer.ts'
 
 /** The lease under which the zones are written. */
 export const WRITER_LEASE = 'dns_writer'
 
+/** What the cluster has seen in a zone behind a plugin. Older agents drop it, and it is seen again. */
+export interface Observed {
+  readonly wildcards?: WildcardUse
+  readonly raisedTtls?: RaisedTtls
+}
+
 /** What the cluster knows about its own doings in a zone. */
-export interface Remembered {
+export interface Remembered extends Observed {
   readonly cluster: string
   /** An operator has confirmed the first plan, or a setting has skipped that. */
   readonly isConfirmed: boolean
@@ -48,7 +56,7 @@ export class ZoneMemory {
     const cluster = this.#client.status().clusterId ?? ''
     const found = parse(view.kvGet(this.#key)?.value)
     // A backup that is restored into another cluster must not make that one write the zone too.
-    const isOurs = found !== null && (found.cluster === cluster || supersedes(cluster, found.cluster))
+    const isOurs = found !== null && isOwnOrOrigin(cluster, found.cluster)
     return isOurs ? { ...found, cluster } : { cluster, isConfirmed: false, names: [] }
   }
 
@@ -74,6 +82,7 @@ export class ZoneMemory {
       readonly wishes: readonly Wish[]
       readonly records: readonly StandingRecord[]
       readonly steps: readonly Step[]
+      readonly observed: Observed
     },
     session: string,
     signal: AbortSignal,
@@ -92,15 +101,38 @@ export class ZoneMemory {
       isOfNode: ofNodes.has(name),
       values: this.#marks ? [] : [...new Set(records.map(({ value }) => value))].sort(),
     }))
-    const next: Remembered = { cluster: before.cluster, isConfirmed: true, names: names.sort(byName) }
-    if (isDeepStrictEqual(next, before)) return
-    const operations = [
-      { verb: 'check-session', key: textToKey(LEASE_PREFIX + WRITER_LEASE), session },
-      { verb: 'set', key: this.#key, value: Buffer.from(JSON.stringify(next)), flags: 0n },
-    ] as const
-    const { ok } = await this.#client.propose({ type: 'kv.txn', operations }, { signal })
-    if (!ok) throw new DnsWriterError('DNS_FENCED', `this node has lost the lease ${WRITER_LEASE}`)
+    const next: Remembered = {
+      cluster: before.cluster,
+      isConfirmed: true,
+      names: names.sort(byName),
+      ...zone.observed,
+    }
+    if (!isDeepStrictEqual(next, before)) await setUnderLease(this.#client, this.#key, next, session, signal)
   }
+}
+
+/** Whether `other` is this cluster, or the one from which it was recovered. */
+export function isOwnOrOrigin(cluster: string, other: string): boolean {
+  return other === cluster || supersedes(cluster, other)
+}
+
+/**
+ * Sets a key to a value in JSON, if `session` still holds the lease.
+ * @throws ConsensusError as `ConsensusClient.propose`, DnsWriterError `DNS_FENCED`
+ */
+export async function setUnderLease(
+  client: ConsensusClient,
+  key: string,
+  value: object,
+  session: string,
+  signal: AbortSignal,
+): Promise<void> {
+  const operations = [
+    { verb: 'check-session', key: textToKey(LEASE_PREFIX + WRITER_LEASE), session },
+    { verb: 'set', key, value: Buffer.from(JSON.stringify(value)), flags: 0n },
+  ] as const
+  const { ok } = await client.propose({ type: 'kv.txn', operations }, { signal })
+  if (!ok) throw new DnsWriterError('DNS_FENCED', `this node has lost the lease ${WRITER_LEASE}`)
 }
 
 /** The names that were written for nodes. */

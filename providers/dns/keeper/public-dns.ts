@@ -1,4 +1,3 @@
-import type { Logger } from 'pino'
 import type { Registry } from 'prom-client'
 import { zoneOf } from '../plan/names.ts'
 import { WRITER_LEASE } from './memory.ts'
@@ -8,7 +7,6 @@ import { type Answers, DnsOrderError, type Order, type Report } from './reports.
 import { ZoneKeeper, type ZoneOptions } from './zone-keeper.ts'
 
 interface PublicDnsCollaborators extends ReconcilerCollaborators {
-  readonly log: Logger
   readonly metrics: Registry
   /** Called with the number of zones that this node could write, whenever it changes. */
   readonly onAbility: (zones: number) => void

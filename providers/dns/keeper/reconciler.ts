@@ -1,13 +1,18 @@
 import { createHash } from 'node:crypto'
+import type { Logger } from 'pino'
 import type { ConsensusClient, LeaseInfo } from '../../../consensus/client.ts'
 import type { Catalog } from '../../../discovery/catalog/types.ts'
+import { uncertifiedNames } from '../plan/certificates.ts'
 import { type Desired, desiredRecords, type Problem, type Wish, type ZonePolicy } from '../plan/desired.ts'
 import { hiddenNames } from '../plan/hidden-names.ts'
 import { byName } from '../plan/names.ts'
 import { planZone } from '../plan/planner.ts'
-import type { AddressSet, DnsWriter, Refusal, ZoneReading } from '../writer.ts'
+import { raisedTtlNote, raisedTtls, withRaisedTtls } from '../plan/raised-ttls.ts'
+import { riskyWildcards, wildcardUse, withAllowedWildcards } from '../plan/wildcards.ts'
+import type { AddressSet, DnsWriter, Mandate, Refusal, ZoneReading } from '../writer.ts'
 import { Brakes, type DeletionLimits, keyOf, type TimedStep } from './brakes.ts'
-import { nodeNames, type Remembered, WRITER_LEASE, ZoneMemory } from './memory.ts'
+import { Journal } from './journal.ts'
+import { nodeNames, type Observed, type Remembered, WRITER_LEASE, ZoneMemory } from './memory.ts'
 import { DnsOrderError, type Order, type PlanReport } from './reports.ts'
 
 /** How one zone is reconciled. */
@@ -28,6 +33,7 @@ export interface ReconcilerCollaborators {
   readonly silent: () => Promise<readonly string[]>
   /** Monotonic milliseconds. */
   readonly now: () => number
+  readonly log: Logger
 }
 
 /** What a round found and did. */
@@ -36,6 +42,8 @@ export type Outcome = Omit<PlanReport, 'zone' | 'provider' | 'error'>
 /** A zone as it was read, and the plan for it. */
 interface Survey {
   readonly remembered: Remembered
+  readonly observed: Observed
+  readonly adopt: ReadonlySet<string>
   readonly isConfirmed: boolean
   readonly reading: ZoneReading
   readonly wishes: readonly Wish[]
@@ -52,6 +60,10 @@ export class Reconciler {
   readonly #with: ReconcilerCollaborators
   readonly #memory: ZoneMemory
   #brakes: Brakes
+  #journal: Journal
+  /** The sets that the last round wrote. */
+  #written: readonly AddressSet[] = []
+  #note: string | null = null
   /** The token with which the last round began. */
   #token: number | null = null
 
@@ -60,6 +72,7 @@ export class Reconciler {
     this.#with = collaborators
     this.#memory = new ZoneMemory(options.writer, collaborators)
     this.#brakes = new Brakes(options)
+    this.#journal = new Journal(options.writer, collaborators)
   }
 
   /** The lease, while this node may act on it. */
@@ -72,9 +85,20 @@ export class Reconciler {
     return this.#brakes.needsConsent
   }
 
+  /** As `Brakes.writeFailure`. */
+  get writeFailure(): string | null {
+    return this.#brakes.writeFailure
+  }
+
+  /** What an operator should know about the last plan, though nothing is wrong. */
+  get note(): string | null {
+    return this.#note
+  }
+
   /** What the cluster wants now, as far as this node knows. @throws DnsOrderError while the catalogue is incomplete */
   async desired(signal: AbortSignal): Promise<Desired> {
-    return this.#desired(await this.#memory.load('stale', signal))
+    const remembered = await this.#memory.load('stale', signal)
+    return withAllowedWildcards(await this.#desired(remembered), this.#options.policy, remembered.wildcards)
   }
 
   /**
@@ -86,9 +110,16 @@ export class Reconciler {
     // The lease is taken before the zone is read: a plan is never applied under a later token than it was made with.
     const { lease } = this
     const token = lease?.fencingToken ?? null
-    if (token !== this.#token) this.#brakes = new Brakes(this.#options)
+    if (token !== this.#token) {
+      this.#brakes = new Brakes(this.#options)
+      this.#journal = new Journal(this.#options.writer, this.#with)
+      this.#written = []
+    }
     this.#token = token
-    const survey = await this.#survey(new Set(order?.names), signal)
+    let survey = await this.#survey(new Set(order?.names), signal)
+    const mayRecover = dryRun !== true && order === null && this.#journal.names.size > 0
+    if (mayRecover && (await this.#recover(survey, lease, signal)))
+      survey = await this.#survey(survey.adopt, signal)
     const id = createHash('sha256').update(survey.steps.map(keyOf).join('\n')).digest('hex').slice(0, 12)
     const isLive = dryRun === false || survey.isConfirmed || order?.action === 'apply'
     const mode = dryRun === true ? 'dry-run' : isLive ? 'live' : 'unconfirmed'
@@ -111,28 +142,40 @@ export class Reconciler {
   }
 
   async #survey(adopt: ReadonlySet<string>, signal: AbortSignal): Promise<Survey> {
-    const { writer } = this.#options
+    const { writer, policy } = this.#options
     const remembered = await this.#memory.load('default', signal)
+    await this.#journal.load(remembered.cluster, signal)
     const early = await this.#desired(remembered)
     const asked = new Set([...early.wishes, ...remembered.names].map(({ name }) => name))
     const reading = await writer.read([...asked], signal)
     // The read may have taken long. A quorum confirms that this node is not cut off, and the wishes are made anew.
     await this.#with.client.read('default', { signal })
-    const desired = await this.#desired(remembered)
+    const all = await this.#desired(remembered)
+    const { records } = reading
+    const observed = this.#observe(remembered, all.wishes, reading)
+    // A foreign wildcard counts while it stands: below it, OPNsense takes the name of a node only together with that node's wildcard.
+    const desired = withAllowedWildcards(all, policy, wildcardUse(observed.wildcards, all.wishes, records))
     const known = desired.wishes.filter(({ name }) => reading.isWhole || asked.has(name))
-    const normal = Map.groupBy(
-      await writer.normalise(
-        known.flatMap(({ sets }) => sets),
-        signal,
-      ),
-      ({ name }) => name,
+    const sets = await writer.normalise(
+      known.flatMap((wish) => wish.sets),
+      signal,
     )
+    const { raisedTtls: raised = {} } = observed
+    const normal = Map.groupBy(withRaisedTtls(sets, raised, records), ({ name }) => name)
+    this.#note = raisedTtlNote(sets, raised)
     const wishes = known.map((wish) => ({ ...wish, sets: normal.get(wish.name) ?? [] }))
     const unfit = new Set(
       known.filter(({ name, sets }) => sets.length > 0 && !normal.has(name)).map(({ name }) => name),
     )
     const ownership = this.#memory.ownership(remembered)
-    const plan = planZone({ zone: writer.zone, wishes, records: reading.records, ownership, adopt })
+    const plan = planZone({
+      zone: writer.zone,
+      wishes,
+      records,
+      ownership,
+      adopt,
+      interrupted: this.#journal.names,
+    })
     const planned = plan.problems.map(({ name, message }) => ({
       name,
       message: unfit.has(name) ? 'the DNS service cannot hold such a record' : message,
@@ -150,21 +193,88 @@ export class Reconciler {
       remembered.isConfirmed || reading.records.some((record) => ownership(record) !== 'foreign')
     return {
       remembered,
+      observed,
+      adopt,
       isConfirmed,
       reading,
       wishes,
       steps,
-      problems: [...problems, ...planned, ...hidden, ...desired.problems],
+      problems: [
+        ...problems,
+        ...planned,
+        ...hidden,
+        ...desired.problems,
+        ...this.#journal.problems(records),
+        ...riskyWildcards(wishes, records, policy),
+        ...uncertifiedNames(wishes, policy),
+      ],
     }
   }
 
+  #observe(remembered: Remembered, wishes: readonly Wish[], { records }: ZoneReading): Observed {
+    const { writer, policy } = this.#options
+    if (writer.kind !== 'webhook') return {}
+    const ownership = this.#memory.ownership(remembered)
+    const own = records.filter((record) => ownership(record) !== 'foreign')
+    const wildcards = policy.wildcards === 'in-use' && wildcardUse(remembered.wildcards, wishes, own)
+    return {
+      ...(wildcards ? { wildcards } : {}),
+      raisedTtls: raisedTtls(remembered.raisedTtls ?? {}, this.#written, own),
+    }
+  }
+
+  /** Puts back the foreign addresses that a failed write has deleted. Answers whether it may have changed the zone. */
+  #recover(
+    { remembered, reading: { records } }: Survey,
+    lease: LeaseInfo | undefined,
+    signal: AbortSignal,
+  ): Promise<boolean> {
+    const { writer } = this.#options
+    const { mandate, session } = this.#rights(remembered, lease, signal)
+    const ownership = this.#memory.ownership(remembered)
+    const restore = async (lost: AddressSet): Promise<boolean> => {
+      const { name, type } = lost
+      // This write too may delete the whole set, with what somebody has added since.
+      const foreign = records.filter(
+        (record) => record.name === name && record.type === type && ownership(record) === 'foreign',
+      )
+      await mandate.protect({ ...lost, values: foreign.map(({ value }) => value) })
+      if (!(await writer.restore?.(lost, mandate, signal))) return false
+      this.#with.log.warn(
+        { zone: writer.zone, record: `${name} ${type}`, after: lost.values },
+        'a foreign DNS record was put back',
+      )
+      return true
+    }
+    return this.#journal.recover(records, restore, { session, signal })
+  }
+
   async #apply(
-    { remembered, reading, wishes, steps: planned }: Survey,
+    { remembered, observed, adopt, reading, wishes, steps: planned }: Survey,
     steps: readonly TimedStep[],
     lease: LeaseInfo | undefined,
     signal: AbortSignal,
   ): Promise<readonly Refusal[]> {
-    const { writer } = this.#options
+    const { records } = reading
+    const { mandate, session } = this.#rights(remembered, lease, signal)
+    // A step that waits may have been applied already, if the service lists it late.
+    await this.#memory.save(remembered, { wishes, records, steps: planned, observed }, session, signal)
+    await this.#journal.prune(records, planned, adopt, { session, signal })
+    this.#written = []
+    // Without steps the writer still raises its fence.
+    const refusals = await this.#options.writer.apply(steps, reading, mandate, signal)
+    this.#brakes.tried(steps, refusals, this.#with.now())
+    const refused = new Set(refusals.map(({ change }) => keyOf(change)))
+    this.#written = steps.filter((step) => !refused.has(keyOf(step))).flatMap(({ after }) => after ?? [])
+    return refusals
+  }
+
+  /** @throws DnsOrderError unless this node still holds `lease` */
+  #rights(
+    { cluster }: Remembered,
+    lease: LeaseInfo | undefined,
+    signal: AbortSignal,
+  ): { readonly mandate: Required<Mandate>; readonly session: string } {
     const { fencingToken = null, session = null } = lease ?? {}
     const holds = () => this.lease?.fencingToken === fencingToken
     if (fencingToken === null || session === null || !holds())
@@ -172,17 +282,8 @@ export class Reconciler {
         'DNS_NO_ANSWER',
         `no node with DNS settings holds the lease ${WRITER_LEASE}; try again`,
       )
-    // A step that waits may have been applied already, if the service lists it late.
-    await this.#memory.save(remembered, { wishes, records: reading.records, steps: planned }, session, signal)
-    // Without steps the writer still raises its fence.
-    const refusals = await writer.apply(
-      steps,
-      reading,
-      { cluster: remembered.cluster, fencingToken, holds },
-      signal,
-    )
-    this.#brakes.tried(steps, refusals, this.#with.now())
-    return refusals
+    const protect = (foreign: AddressSet) => this.#journal.protect(foreign, { session, signal })
+    return { mandate: { cluster, fencingToken, holds, protect }, session }
   }
 
   async #desired(remembered: Remembered): Promise<Desired> {

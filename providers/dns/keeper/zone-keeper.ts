@@ -1,4 +1,3 @@
-import type { Logger } from 'pino'
 import { ConsensusError } from '../../../consensus/errors.ts'
 import { DnsWriterError } from '../errors.ts'
 import { readSecretFile } from '../writing/secret-file.ts'
@@ -25,7 +24,6 @@ export interface ZoneOptions extends ReconcilerOptions {
 }
 
 interface ZoneCollaborators extends ReconcilerCollaborators {
-  readonly log: Logger
   readonly metrics: DnsMetrics
 }
 
@@ -40,6 +38,8 @@ export class ZoneKeeper {
   readonly #with: ZoneCollaborators
   #reconciler: Reconciler
   readonly #breaker = new Breaker()
+  /** Counts the rounds in which reading worked and every write failed. It pauses no round: each change has its own backoff. */
+  readonly #writeBreaker = new Breaker()
   /** What the file of the secret held at the last look, or why it was of no use. */
   #secret: { readonly text: string; readonly problem: string | null } = { text: '', problem: null }
   #turn: Promise<unknown> = Promise.resolve()
@@ -60,7 +60,8 @@ export class ZoneKeeper {
 
   /** Whether this node could write the zone, as far as it knows. */
   get isAble(): boolean {
-    return this.#secret.problem === null && !this.#breaker.isOpen(this.#with.now())
+    const now = this.#with.now()
+    return this.#secret.problem === null && !this.#breaker.isOpen(now) && !this.#writeBreaker.isOpen(now)
   }
 
   /** Resolves when the rounds and orders so far have ended. */
@@ -149,6 +150,7 @@ export class ZoneKeeper {
     const failure = this.#secret.problem ?? this.#breaker.error?.message
     if (failure !== undefined) return is('failing', failure)
     if (typeof last === 'string') return is('waiting', last)
+    if (this.#writeBreaker.error !== null) return is('failing', this.#writeBreaker.error.message)
     if (last.mode === 'dry-run' || last.mode === 'unconfirmed') return is(last.mode, NOT_LIVE[last.mode])
     if (this.#reconciler.needsConsent)
       return is(
@@ -159,6 +161,7 @@ export class ZoneKeeper {
       changes.every(({ action, result }) => action === 'delete' && result === 'waiting')
         ? 'in-sync'
         : 'changing',
+      this.#reconciler.note,
     )
   }
 
@@ -200,7 +203,15 @@ export class ZoneKeeper {
     const outcome = await this.#reconciler.round(order, signal)
     if (this.#breaker.error !== null) log.info({ zone }, 'the DNS service answers again')
     this.#breaker.close()
-    metrics.rounds.inc({ zone, result: 'ok' })
+    const { writeFailure } = this.#reconciler
+    const hasFailed = writeFailure !== null && outcome.changes.some(({ result }) => result === 'refused')
+    if (hasFailed)
+      this.#writeBreaker.failed(
+        new DnsWriterError('DNS_UNAVAILABLE', `no write succeeds: ${writeFailure}`),
+        now(),
+      )
+    else if (writeFailure === null) this.#writeBreaker.close()
+    metrics.rounds.inc({ zone, result: hasFailed ? 'unavailable' : 'ok' })
     for (const { action, name, type, before, after, result } of outcome.changes) {
       if (result !== 'applied' && result !== 'refused') continue
       metrics.changes.inc({ zone, action, result })

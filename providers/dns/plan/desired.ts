@@ -15,6 +15,11 @@ export interface ZonePolicy {
   readonly everyZone: readonly string[]
   /** Which names the cluster wants. */
   readonly names: readonly ('apex' | 'wildcard' | 'nodes' | 'services')[]
+  /**
+   * Which wildcards are written; absent = all. `asked`: all, with a warning where they may do harm. `in-use`: likewise, but of those
+   * in `names` only the kinds that the zone has already.
+   */
+  readonly wildcards?: 'asked' | 'in-use' | 'none' | undefined
   /** Where visitors reach the load balancer on whichever node it is; empty = at the public addresses of that node. */
   readonly lbAddresses: readonly string[]
   readonly ttlSeconds: number

@@ -29,6 +29,8 @@ interface PlanInput {
   readonly ownership: (record: StandingRecord) => Ownership
   /** Names whose foreign addresses an operator gives to the cluster. */
   readonly adopt: ReadonlySet<string>
+  /** Names at which a failed write may have taken the cluster's address from beside a foreign one. */
+  readonly interrupted?: ReadonlySet<string>
 }
 
 const TYPES = ['A', 'AAAA'] as const
@@ -87,7 +89,7 @@ function whyUnserved({ sets, source }: Wish): string | null {
 function planName(
   { name, sets }: Wish,
   records: readonly StandingRecord[],
-  { ownership, adopt }: PlanInput,
+  { ownership, adopt, interrupted }: PlanInput,
 ): { readonly steps: readonly Step[]; readonly problem: string | null } {
   // external-dns would take its records back in its next round.
   const isTaken = (record: StandingRecord) => adopt.has(name) && record.owner !== 'external-dns'
@@ -95,7 +97,8 @@ function planName(
     ownership(record) !== 'foreign' || isTaken(record) ? 'own' : 'foreign',
   )
   const problem = foreign.length === 0 ? null : conflict(name, foreign)
-  if (own.length === 0 && foreign.length > 0) return { steps: [], problem }
+  const mayJoin = interrupted?.has(name) === true
+  if (own.length === 0 && foreign.length > 0 && !mayJoin) return { steps: [], problem }
   // An address of the other family goes only once its successor stands, because the service may refuse the successor.
   const isServed = sets.some(({ type }) => setOf(records, type) !== null)
   const steps = TYPES.flatMap((type): Step[] => {
@@ -103,7 +106,7 @@ function planName(
     const others = setOf(foreign, type)
     const wanted = beside(sets.find((set) => set.type === type) ?? null, others)
     if (before === null)
-      return wanted === null || others !== null
+      return wanted === null || (others !== null && !mayJoin)
         ? []
         : [{ action: 'create', name, type, before, after: wanted }]
     if (wanted === null && isServed) return [{ action: 'delete', name, type, before, after: null }]

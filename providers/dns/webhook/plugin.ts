@@ -1,6 +1,7 @@
 import type { AddressSet } from '../writer.ts'
 import { Denial } from '../writing/check-steps.ts'
 import { type HttpAnswer, HttpService, unusable } from '../writing/http.ts'
+import type { Obstacle } from '../writing/obstacles.ts'
 import { isWithin } from '../writing/records.ts'
 import {
   decodeEndpoints,
@@ -75,7 +76,7 @@ export class Plugin {
   }
 
   /** Answers null, or the plugin's objection. After an objection any part of the edits may have been applied. */
-  async write(edits: Partial<Edits>, signal: AbortSignal): Promise<string | null> {
+  async write(edits: Partial<Edits>, signal: AbortSignal): Promise<Obstacle | null> {
     const answer = await this.#request('/records', edits, signal)
     if (answer.status < 300) {
       for (const { name, value } of recordsOf([...(edits.create ?? []), ...(edits.updateNew ?? [])]))
@@ -84,7 +85,10 @@ export class Plugin {
     }
     // Plugins answer 500 whatever went wrong, also for one record that their service does not take.
     if ([400, 409, 422, 500].includes(answer.status))
-      return `${PLUGIN} answers ${describe(answer)}: see its log`
+      return {
+        kind: answer.status === 500 ? 'failed' : 'denied',
+        why: `${PLUGIN} answers ${describe(answer)}: see its log`,
+      }
     throw failure(answer, 'write')
   }
 

@@ -1,7 +1,15 @@
-import type { Change, Mandate, Refusal, StandingRecord, ZoneReading } from '../writer.ts'
+import type { AddressSet, Change, Mandate, Refusal, StandingRecord, ZoneReading } from '../writer.ts'
 import { applyInBatches } from '../writing/batches.ts'
 import { assertHolds } from '../writing/mandate.ts'
-import { bookkeepingName, leftOverMarkers, markedBy, markerText, withOwners } from '../writing/markers.ts'
+import {
+  bookkeepingName,
+  cutMarkers,
+  leftOverMarkers,
+  markedBy,
+  markersIn,
+  markerText,
+  withOwners,
+} from '../writing/markers.ts'
 import {
   bystanders,
   EDITED,
@@ -13,6 +21,7 @@ import {
 } from '../writing/obstacles.ts'
 import { indexSets, type SetLookup } from '../writing/records.ts'
 import { type Endpoint, PLUGIN, type PluginRecord } from './endpoints.ts'
+import type { Failures } from './failures.ts'
 import type { Edits, Plugin } from './plugin.ts'
 
 /** The records of a plugin with their owners. */
@@ -27,6 +36,9 @@ export function ownedRecords(
 /**
  * One application of a plan. The protocol has neither transactions nor conditions, so the round lists the records before and after
  * each write. New markers go first and old ones last: wherever it breaks off, no address of the cluster is without its marker.
+ *
+ * Many plugins delete all old sets of a write first, and stop at the first error. So a set with foreign addresses goes alone, and
+ * updates go apart from creations, which are refused more often.
  */
 export class Round {
   readonly #plugin: Plugin
@@ -35,6 +47,9 @@ export class Round {
   readonly #signal: AbortSignal
   #records: readonly PluginRecord[] = []
   #standing: SetLookup<PluginRecord> = () => []
+  #hasWritten = false
+  /** Set once the plugin has taken markers and lists none at all. Smaller batches would fare no better. */
+  #withoutTexts: Obstacle | null = null
 
   constructor(plugin: Plugin, marks: boolean, mandate: Mandate, signal: AbortSignal) {
     this.#plugin = plugin
@@ -44,7 +59,11 @@ export class Round {
   }
 
   /** @throws DnsWriterError */
-  async apply(changes: readonly Change[], reading: ZoneReading): Promise<readonly Refusal[]> {
+  async apply(
+    changes: readonly Change[],
+    reading: ZoneReading,
+    failures: Failures,
+  ): Promise<readonly Refusal[]> {
     const { zone } = this.#plugin
     const { cluster } = this.#mandate
     await this.#list()
@@ -53,43 +72,87 @@ export class Round {
       indexSets(reading.records),
       indexSets(ownedRecords(this.#records, zone, this.#marks)),
     ]
-    const refusals = await applyInBatches(changes, {
+    const hasForeign = (change: Change): boolean => {
+      const { name, type } = subjectOf(change)
+      return (
+        bystanders(change, first).length > 0 ||
+        (this.#marks && owned(name, type).some(({ owner }) => owner === null))
+      )
+    }
+    const movesFirst = failures
+      .inOrder(changes)
+      .toSorted((a, b) => Number(a.before === null) - Number(b.before === null))
+    const refusals = await applyInBatches(movesFirst, {
+      groupOf: (change) => (hasForeign(change) ? change : change.before === null),
       obstacle: (change) =>
         wasEdited(change, planned, owned)
           ? EDITED
           : (obstacleTo(change, first, zone) ??
             sharedTtlObstacle(change, owned, cluster) ??
-            policyObstacle(change, first)),
-      send: async (batch) => (await this.#mark(batch)) ?? this.#change(batch, first),
+            policyObstacle(change, first) ??
+            hostEntryObstacle(change, first)),
+      send: failures.limited(async (batch) => (await this.#mark(batch)) ?? this.#change(batch, first)),
     })
+    const judged = failures.judge(refusals, this.#hasWritten || refusals.length < changes.length, this.#marks)
     const leftOver = leftOverMarkers(this.#records, zone, cluster).filter(
       ({ name, address }) => !this.#plugin.mayListLate(name, address),
     )
-    if (leftOver.length > 0) await this.#write({ delete: leftOver.map(({ record }) => record.endpoint) })
-    return refusals
+    const useless = [...leftOver.map(({ record }) => record), ...cutMarkers(this.#records, zone, cluster)]
+    if (useless.length > 0) await this.#write({ delete: useless.map(({ endpoint }) => endpoint) })
+    return judged
+  }
+
+  /** As `DnsWriter.restore`. */
+  async restore({ name, type, values, ttlSeconds }: AddressSet): Promise<boolean> {
+    await this.#list()
+    return this.#putBack({ dnsName: name, recordType: type, targets: values, recordTTL: ttlSeconds })
   }
 
   /** Each marker has a name of its own, because some plugins keep only one value for a name. */
   async #mark(batch: readonly Change[]): Promise<Obstacle | null> {
     if (!this.#marks) return null
+    const { zone } = this.#plugin
     const { cluster } = this.#mandate
     const markers = batch
       .flatMap(({ after }) => after ?? [])
       .flatMap(({ name, type, values }) =>
         values.map((address) => ({
-          name: bookkeepingName(this.#plugin.zone, type, `${name} ${address}`),
-          text: markerText({ cluster, name, type, address }),
+          cluster,
+          name,
+          type,
+          address,
+          at: bookkeepingName(zone, type, `${name} ${address}`),
         })),
       )
-    const missing = (): typeof markers => markers.filter(({ name, text }) => !this.#has(name, 'TXT', [text]))
-    const objection = await this.#put(
-      missing().map(({ name, text }) => ({ dnsName: name, recordType: 'TXT', targets: [`"${text}"`] })),
-    )
+    const missing = (): typeof markers =>
+      markers.filter(
+        (marker) =>
+          ![markerText(marker), markerText(marker, '/')].some((text) => this.#has(marker.at, 'TXT', [text])),
+      )
+    if (markers.length > 0 && this.#withoutTexts !== null) return this.#withoutTexts
+    const put = (separator: ',' | '/') =>
+      this.#put(
+        missing().map((marker) => ({
+          dnsName: marker.at,
+          recordType: 'TXT',
+          targets: [`"${markerText(marker, separator)}"`],
+        })),
+      )
+    // The plugin of AdGuard Home can take the end of a value, from its last comma on, for a modifier of the rule.
+    const cutsCommas = (): boolean =>
+      cutMarkers(this.#records, zone, cluster).length > 0 ||
+      markersIn(this.#records, zone).some(({ record }) => !record.value.includes(','))
+    let objection = cutsCommas() ? null : await put(',')
+    if (cutsCommas()) objection = await put('/')
     if (missing().length === 0) return null
-    return {
+    if (objection?.kind === 'failed')
+      return { ...objection, why: `${objection.why} (it was sent a TXT record)` }
+    const obstacle: Obstacle = {
       kind: 'denied',
-      why: `${objection ?? `${PLUGIN} did not store the marker`}; if it cannot hold TXT records, set markers to false`,
+      why: `${objection?.why ?? `${PLUGIN} did not store the marker`}; if it cannot hold TXT records, set markers to false`,
     }
+    if (objection === null && markersIn(this.#records, zone).length === 0) this.#withoutTexts = obstacle
+    return obstacle
   }
 
   async #change(batch: readonly Change[], first: SetLookup<PluginRecord>): Promise<Obstacle | null> {
@@ -124,20 +187,65 @@ export class Round {
         recordTTL: ttlSeconds,
       })
     }
-    const objection = await this.#put(endpoints)
+    const [only] = batch
+    const objection = await (only !== undefined && batch.length === 1
+      ? this.#putAlone(only, endpoints, first)
+      : this.#put(endpoints))
     const stands = sets.every(
       ({ name, type, values, ttlSeconds }) =>
         this.#has(name, type, values) &&
         (objection === null ||
           this.#standing(name, type).every((record) => record.ttlSeconds === ttlSeconds)),
     )
-    return stands
-      ? null
-      : { kind: 'denied', why: objection ?? `${PLUGIN} took the change but does not list it: see its log` }
+    if (stands) return null
+    const keepsOne = sets.some(
+      ({ name, type, values }) => values.length > 1 && this.#has(name, type, values.slice(0, 1)),
+    )
+    const why = keepsOne
+      ? 'lists only the first address of the name: set constellation.dns.target=lb'
+      : 'took the change but does not list it: see its log'
+    return objection ?? { kind: 'denied', why: `${PLUGIN} ${why}` }
+  }
+
+  /** Writes one change, and puts back what the plugin should not have deleted. */
+  async #putAlone(
+    change: Change,
+    endpoints: readonly Endpoint[],
+    first: SetLookup<PluginRecord>,
+  ): Promise<Obstacle | null> {
+    const { name, type } = subjectOf(change)
+    const [old] = first(name, type)
+    if (old === undefined) return this.#put(endpoints)
+    const foreign = bystanders(change, first).map(({ value }) => value)
+    const release =
+      foreign.length === 0
+        ? undefined
+        : await this.#mandate.protect?.({
+            name,
+            type,
+            values: foreign,
+            ttlSeconds: old.ttlSeconds,
+            proxied: false,
+          })
+    const objection = await this.#put(endpoints)
+    const isEmptied = objection !== null && change.after !== null && this.#has(name, type, [])
+    const targets = [...foreign, ...((isEmptied && change.before?.values) || [])]
+    if (await this.#putBack({ ...old.endpoint, dnsName: name, targets })) await release?.()
+    return objection
+  }
+
+  /** Adds the targets that are missing. Answers whether they stand, beside all that stood. */
+  async #putBack(endpoint: Endpoint): Promise<boolean> {
+    const { dnsName: name, recordType: type } = endpoint
+    const standing = this.#standing(name, type)
+    const targets = [...new Set([...endpoint.targets, ...standing.map(({ value }) => value)])]
+    if (!this.#has(name, type, targets) && !areHostEntries(standing))
+      await this.#put([{ ...endpoint, ...standing[0]?.endpoint, dnsName: name, targets }])
+    return this.#has(name, type, targets)
   }
 
   /** Replaces what stands by these endpoints; one without targets deletes. Answers the plugin's objection. */
-  async #put(endpoints: readonly Endpoint[]): Promise<string | null> {
+  async #put(endpoints: readonly Endpoint[]): Promise<Obstacle | null> {
     if (endpoints.length === 0) return null
     const edits: Edits = { create: [], updateOld: [], updateNew: [], delete: [] }
     for (const endpoint of endpoints) {
@@ -153,6 +261,7 @@ export class Round {
       }
     }
     const objection = await this.#write(edits)
+    this.#hasWritten ||= objection === null
     await this.#list()
     return objection
   }
@@ -162,7 +271,7 @@ export class Round {
     return standing.size === values.length && values.every((value) => standing.has(value))
   }
 
-  #write(edits: Partial<Edits>): Promise<string | null> {
+  #write(edits: Partial<Edits>): Promise<Obstacle | null> {
     assertHolds(this.#mandate)
     return this.#plugin.write(edits, this.#signal)
   }
@@ -178,4 +287,22 @@ function policyObstacle(change: Change, standing: SetLookup<PluginRecord>): Obst
   const { name, type } = subjectOf(change)
   const hasPolicy = standing(name, type).some(({ endpoint }) => endpoint.setIdentifier)
   return hasPolicy ? { kind: 'conflict', why: `${name} has records with a routing policy` } : null
+}
+
+/** The plugin of OPNsense lists each address by itself, without a TTL. It deletes the first one of a name, whichever it is sent. */
+function areHostEntries(records: readonly PluginRecord[]): boolean {
+  return (
+    records.length > 1 &&
+    records.every(({ endpoint, ttlSeconds }) => endpoint.targets.length === 1 && ttlSeconds === 0)
+  )
+}
+
+function hostEntryObstacle(change: Change, standing: SetLookup<PluginRecord>): Obstacle | null {
+  const { name, type } = subjectOf(change)
+  const [other] = bystanders(change, standing)
+  if (other === undefined || !areHostEntries(standing(name, type))) return null
+  return {
+    kind: 'conflict',
+    why: `${PLUGIN} might delete ${other.value} instead of the cluster's address: remove one of them by hand`,
+  }
 }

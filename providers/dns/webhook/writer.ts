@@ -5,6 +5,7 @@ import { leftOverMarkers } from '../writing/markers.ts'
 import { isWritableName } from '../writing/obstacles.ts'
 import { indexSets } from '../writing/records.ts'
 import { PLUGIN, type PluginRecord } from './endpoints.ts'
+import { Failures } from './failures.ts'
 import { Plugin } from './plugin.ts'
 import { ownedRecords, Round } from './round.ts'
 
@@ -25,6 +26,7 @@ export class WebhookWriter implements DnsWriter {
   readonly marks: boolean
   readonly zone: string
   readonly #plugin: Plugin
+  readonly #failures = new Failures()
   /** The records of the last reading, with the markers. */
   #lastRead: readonly PluginRecord[] = []
 
@@ -71,7 +73,11 @@ export class WebhookWriter implements DnsWriter {
   ): Promise<readonly Refusal[]> {
     if (changes.length === 0 && leftOverMarkers(this.#lastRead, this.zone, mandate.cluster).length === 0)
       return []
-    return new Round(this.#plugin, this.marks, mandate, signal).apply(changes, reading)
+    return new Round(this.#plugin, this.marks, mandate, signal).apply(changes, reading, this.#failures)
+  }
+
+  restore(lost: AddressSet, mandate: Mandate, signal: AbortSignal): Promise<boolean> {
+    return new Round(this.#plugin, this.marks, mandate, signal).restore(lost)
   }
 
   check(signal: AbortSignal): Promise<readonly CheckStep[]> {
@@ -83,7 +89,7 @@ export class WebhookWriter implements DnsWriter {
       read: async () => `the plugin lists ${(await this.#plugin.list(signal)).length} records of the zone`,
       write: async () => {
         const objection = await this.#plugin.write({}, signal)
-        if (objection !== null) throw new Denial('write', objection)
+        if (objection !== null) throw new Denial('write', objection.why)
         return 'the plugin takes an empty change; only a real one shows its rights at the DNS service'
       },
     })

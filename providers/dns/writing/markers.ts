@@ -31,9 +31,21 @@ export function isBookkeeping(name: string, zone: string): boolean {
   return isWithin(name, `_constellation.${zone}`)
 }
 
-/** The text of a marker's record. */
-export function markerText({ cluster, name, address }: Marker): string {
-  return `cluster=${cluster},name=${name},address=${address}`
+/** The text of a marker's record. Older agents read only the form with commas. */
+export function markerText({ cluster, name, address }: Marker, separator: ',' | '/' = ','): string {
+  return [`cluster=${cluster}`, `name=${name}`, `address=${address}`].join(separator)
+}
+
+/** The cluster's markers that a plugin lists without the part after a comma. They claim nothing. */
+export function cutMarkers<T extends ListedRecord>(
+  records: readonly T[],
+  zone: string,
+  cluster: string,
+): T[] {
+  return records.filter(
+    ({ name, value }) =>
+      isBookkeeping(name, zone) && /^"cluster=([^,]+)(,name=[^,]+)?$/.exec(value)?.[1] === cluster,
+  )
 }
 
 /** The markers among the records of a zone. */
@@ -41,7 +53,7 @@ export function markersIn<T extends ListedRecord>(records: readonly T[], zone: s
   return records.flatMap((record): StandingMarker<T>[] => {
     if (record.type !== 'TXT' || !isBookkeeping(record.name, zone)) return []
     const [, cluster, name, address] =
-      /^cluster=([^,]+),name=([^,]+),address=([0-9a-f.:]+)$/.exec(record.value) ?? []
+      /^cluster=([^,/]+)[,/]name=([^,/]+)[,/]address=([0-9a-f.:]+)$/.exec(record.value) ?? []
     if (cluster === undefined || name === undefined || address === undefined) return []
     return [{ cluster, name, type: address.includes(':') ? 'AAAA' : 'A', address, record }]
   })

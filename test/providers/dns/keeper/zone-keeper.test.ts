@@ -281,3 +281,23 @@ t.test('the first plan warns of a name that a longer one would hide from the wil
   const without = await settled(dns, { policy: { ...POLICY, names: ['services'] } })
   t.strictSame(without.keeper.status().problems, [])
 })
+
+t.test(
+  'a proxied name below the first level stays proxied, with a warning about its certificate',
+  async (t) => {
+    const policy = {
+      ...POLICY,
+      proxied: true,
+      proxiedByName: { [`paid.${APP}`]: true, [`plain.${APP}`]: false },
+    }
+    const world = await settled(`${APP},api.${APP},*.${APP},paid.${APP},plain.${APP}`, { policy })
+    t.strictSame(
+      world.keeper.status().problems.map(({ name, message }) => [name, /certificate/.test(message)]),
+      [
+        [`*.${APP}`, true],
+        [`api.${APP}`, true],
+      ],
+    )
+    t.ok(world.writer.records.find(({ name }) => name === `api.${APP}`)?.proxied)
+  },
+)

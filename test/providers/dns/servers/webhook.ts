@@ -3,6 +3,7 @@ import type { Edits } from '../../../../providers/dns/webhook/plugin.ts'
 import { type WebhookOptions, WebhookWriter } from '../../../../providers/dns/webhook/writer.ts'
 import { Faults } from './faults.ts'
 import { type Asked, type Reply, startHttpServer } from './http-server.ts'
+import { type Backend, listedBy, PLUGINS, type PluginName } from './plugins.ts'
 import { addressesAt, type TestZone, ZONE, type ZoneRecord } from './test-zone.ts'
 
 const MEDIA_TYPE = 'application/external.dns.webhook+json;version=1'
@@ -17,6 +18,8 @@ interface Quirks {
   /** A write fails at the first endpoint with such a name. What came before stays applied. */
   refuses: RegExp | null
   failsAfterApplying: boolean
+  /** For a particular plugin: its service fails when this value is added. */
+  failsToAdd: (target: string) => boolean
 }
 
 /** A fake plugin of external-dns. It has no transactions, deletes first, and wants old endpoints back as it listed them. */
@@ -31,18 +34,20 @@ export interface FakeWebhook extends TestZone<WebhookOptions> {
 const keyOf = ({ recordType, dnsName }: Pick<Endpoint, 'recordType' | 'dnsName'>): string =>
   `${recordType} ${dnsName.toLowerCase()}`
 
-/** Starts the fake with an empty zone. Without `markers` it holds no TXT records of writers. */
+/** Starts the fake with an empty zone. Without `markers` it holds no TXT records of writers. With `plugin` it acts as that one does. */
 export async function startWebhook({
   zone = ZONE,
   markers = true,
+  plugin,
 }: {
   readonly zone?: string
   readonly markers?: boolean
+  readonly plugin?: PluginName
 } = {}): Promise<FakeWebhook> {
   const faults = new Faults()
   const server = await startHttpServer(faults, {
     kindOf: ({ method, url }) => (method === 'POST' && url.pathname === '/records' ? 'write' : 'read'),
-    answer: (asked) => route(asked, fake),
+    answer: (asked) => route(asked, fake, plugin),
   })
   const endpoints = new Map<string, Endpoint>()
   const options = { zone, url: server.url, markers }
@@ -68,6 +73,7 @@ export async function startWebhook({
       targetsMax: Infinity,
       refuses: null,
       failsAfterApplying: false,
+      failsToAdd: () => false,
     },
     writer: (other) => new WebhookWriter({ ...options, ...other }),
     async add(dnsName, recordType, value, recordTTL = 300) {
@@ -89,7 +95,7 @@ export async function startWebhook({
   return fake
 }
 
-function route({ method, url, headers, body }: Asked, fake: FakeWebhook): Reply {
+function route({ method, url, headers, body }: Asked, fake: FakeWebhook, plugin?: PluginName): Reply {
   const { quirks, endpoints } = fake
   const ok = (json: unknown): Reply => ({ status: 200, headers: { 'content-type': MEDIA_TYPE }, json })
   if (headers.accept !== MEDIA_TYPE) return { status: 406 }
@@ -98,10 +104,14 @@ function route({ method, url, headers, body }: Asked, fake: FakeWebhook): Reply 
     case 'GET /':
       return ok(quirks.filter)
     case 'GET /records':
-      return ok(endpoints.size === 0 ? null : [...endpoints.values()])
+      if (endpoints.size === 0) return ok(null)
+      return ok(plugin ? listedBy(plugin, [...endpoints.values()]) : [...endpoints.values()])
     case 'POST /adjustendpoints':
-      return ok(JSON.parse(body).map((endpoint: Endpoint) => adjusted(endpoint, quirks)))
+      return ok(
+        JSON.parse(body).map((endpoint: Endpoint) => (plugin ? endpoint : adjusted(endpoint, quirks))),
+      )
     case 'POST /records':
+      if (plugin) return { status: applyAs(plugin, JSON.parse(body), fake) ? 204 : 500 }
       return { status: applyEdits(JSON.parse(body), fake) && !quirks.failsAfterApplying ? 204 : 500 }
     default:
       return { status: 404 }
@@ -134,4 +144,38 @@ function applyEdits(edits: Partial<Edits>, { endpoints, quirks, emptiedNames }: 
     endpoints.set(keyOf(endpoint), quirks.listsTtls ? { ...stored, recordTTL } : stored)
   }
   return true
+}
+
+function applyAs(plugin: PluginName, edits: Partial<Edits>, { endpoints, quirks }: FakeWebhook): boolean {
+  const backend: Backend = {
+    targetsOf: (endpoint) => endpoints.get(keyOf(endpoint))?.targets ?? [],
+    add(endpoint, recordTTL = 0) {
+      for (const target of endpoint.targets) {
+        if (quirks.refuses?.test(endpoint.dnsName) || quirks.failsToAdd(target)) throw new Error('refused')
+        const targets = [...new Set([...backend.targetsOf(endpoint), target])]
+        endpoints.set(keyOf(endpoint), { ...endpoint, targets, recordTTL })
+      }
+    },
+    remove(endpoint, gone) {
+      const targets = backend.targetsOf(endpoint).filter((target) => !gone.includes(target))
+      if (targets.length === 0) endpoints.delete(keyOf(endpoint))
+      else endpoints.set(keyOf(endpoint), { ...endpoint, targets })
+    },
+    atomically(work) {
+      const before = [...endpoints]
+      try {
+        work()
+      } catch (error) {
+        endpoints.clear()
+        for (const [key, endpoint] of before) endpoints.set(key, endpoint)
+        throw error
+      }
+    },
+  }
+  try {
+    PLUGINS[plugin].apply({ create: [], updateOld: [], updateNew: [], delete: [], ...edits }, backend)
+    return true
+  } catch {
+    return false
+  }
 }

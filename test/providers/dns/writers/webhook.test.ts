@@ -52,6 +52,11 @@ t.test('a 500 in the middle of a write refuses only the record that caused it', 
 t.test('no address is written without its marker', async (t) => {
   const fake = await start(t, { holdsTexts: false })
   t.match(await write(fake.writer(), [create(APP, ONE)]), [{ kind: 'denied', why: /set markers to false/ }])
+  await write(
+    fake.writer(),
+    [...'abcdefgh'].map((label) => create(at(label), ONE)),
+  )
+  t.equal(fake.faults.requests.write, 2, 'one write in a round shows that')
   t.strictSame(await fake.records(), [])
 })
 
@@ -114,6 +119,13 @@ t.test('the domain filter decides which names are served', async (t) => {
   fake.quirks.filter = { include: ['other.example'] }
   t.match(await failures(fake.writer()), /^zone: .*domain filter$/)
   await t.rejects(fake.writer().read([], signal), { code: 'DNS_DENIED' })
+})
+
+t.test('a filter and names in Unicode mean the same as in punycode', async (t) => {
+  const zone = 'xn--grtnerei-0za.test'
+  const fake = await start(t, { filter: { include: ['gärtnerei.test'] } })
+  await fake.add('*.Gärtnerei.test', 'A', ONE)
+  t.strictSame(await owners(fake.writer({ zone }), `*.${zone}`), { [ONE]: null })
 })
 
 t.test('check tells another server from a plugin', async (t) => {
