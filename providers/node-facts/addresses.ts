@@ -37,6 +37,9 @@ export const isForExamples = within(
   '3fff::/20',
 )
 
+/** Whether an address is one of Cloudflare's from which WARP is known to reach the internet. */
+export const isWarpExit = within('104.28.0.0/16', '2a09:bac0::/29')
+
 const isUnicast = within('0.0.0.0/1', '128.0.0.0/2', '192.0.0.0/3', '2000::/3')
 const isInternal = within(
   ...['0.0.0.0/8', '127.0.0.0/8', '10.0.0.0/8', '172.16.0.0/12', '192.168.0.0/16'],

@@ -1,7 +1,7 @@
 import { holds } from '../../discovery/catalog/node-facts.ts'
 import type { NodeFact } from '../../discovery/catalog/types.ts'
 import { reason } from '../../discovery/health/probes/probe.ts'
-import { type Family, isForExamples, isPublic } from './addresses.ts'
+import { type Family, isForExamples, isPublic, isWarpExit } from './addresses.ts'
 import type { Interfaces } from './interfaces.ts'
 import { broken, type FactSource } from './source.ts'
 
@@ -62,7 +62,8 @@ export class PublicAddress implements FactSource {
   }
 
   first(kept: NodeFact | undefined): NodeFact | null {
-    if (kept?.source === 'echo' && this.#with.echo !== null) this.#echoed = kept
+    if (kept?.source === 'echo' && this.#with.echo !== null && !kept.addresses.some(isWarpExit))
+      this.#echoed = kept
     return this.#onInterface() ?? (holds(this.#echoed) ? this.#echoed : null)
   }
 
@@ -105,6 +106,8 @@ export class PublicAddress implements FactSource {
         throw new Error('echo services would see an address of WARP')
       }
       const address = await echo(signal)
+      // Plain WireGuard or the router can lead into WARP too, and no name of an interface tells that.
+      if (isWarpExit(address)) throw new Error('echo services see an address of WARP')
       if (floating.includes(address)) throw new Error('echo services see a floating address')
       this.#echoed = {
         status: 'passing',

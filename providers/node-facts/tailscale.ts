@@ -8,6 +8,7 @@ import { broken, type FactSource } from './source.ts'
 /** tailscaled refuses every other host name. */
 const STATUS_URL = 'http://local-tailscaled.sock/localapi/v0/status?peers=false'
 const EXPIRY_WARNING_MS = 14 * 86_400_000
+const NO_CONTROL_PLANE = 'it does not reach its coordination server; known peers stay reachable'
 /** States that last until somebody acts. */
 const LASTING_STATES: ReadonlyMap<string, string> = new Map([
   ['Stopped', 'it is stopped: run tailscale up'],
@@ -54,13 +55,13 @@ export function readTailscale(body: string, nowMs: number): NodeFact {
     self.Expired === true || leftMs <= 0 ? 'its key has expired: run tailscale up' : LASTING_STATES.get(state)
   if (lasting !== undefined) return { ...broken(lasting), ...expiry }
   if (state !== 'Running') throw new Error(`tailscaled is in the state ${state}`)
-  if (self.Online === false)
-    throw new Error('it is offline: tailscaled does not reach its coordination server')
   const addresses = texts(self.TailscaleIPs ?? status.TailscaleIPs).filter(isAddress)
   if (addresses.length === 0) throw new Error('it has no address')
   const warnings = [...(leftMs < EXPIRY_WARNING_MS ? ['its key expires soon'] : []), ...texts(status.Health)]
-  const output = ['online', ...warnings].join('; ')
-  return { status: warnings.length === 0 ? 'passing' : 'warning', addresses, output, ...expiry }
+  // `Online` only tells whether the poll of the coordination server is up. Traffic does not pass through that server.
+  const isOnline = self.Online !== false
+  const output = [isOnline ? 'online' : NO_CONTROL_PLANE, ...warnings].join('; ')
+  return { status: isOnline && warnings.length === 0 ? 'passing' : 'warning', addresses, output, ...expiry }
 }
 
 function parse(body: string): Fields {

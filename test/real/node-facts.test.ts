@@ -1,7 +1,14 @@
 import { Resolver } from 'node:dns/promises'
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { socksProxy, tailscaled, tailscaleStatus, trace, webServer } from '../providers/node-facts/servers.ts'
+import {
+  socksProxy,
+  tailscaled,
+  tailscaleStatus,
+  trace,
+  WITHOUT_CONTROL_PLANE,
+  webServer,
+} from '../providers/node-facts/servers.ts'
 import { until } from '../until.ts'
 import type { AgentProcess } from './agent-process.ts'
 import { runCli } from './cli.ts'
@@ -77,6 +84,8 @@ providers:
   t.match(first, 'n2 public_ipv6 passing fd00::2 set by node.public_ipv6')
   t.match(first, 'n2 network:vpn critical - missing0 is missing, down or without an address')
 
+  tailscale.status = WITHOUT_CONTROL_PLANE
+  await until(async () => /coordination server/.test(await members()))
   warp.answer = trace('off')
   await routed(n1, 'plain', 'tailed', 'near')
   warp.answer = trace('plus')

@@ -140,3 +140,14 @@ t.test('echo services are asked only for a zone, or on request', async (t) => {
     'fault none, 0 asked',
   )
 })
+
+t.test('an exit of WARP is not the address of a host, whatever leads into the tunnel', async (t) => {
+  for (const exit of ['104.28.200.7', '2a09:bac5:1::7']) {
+    const { host, source, lookAfter } = setUp()
+    t.equal(source.first({ status: 'passing', addresses: [exit], source: 'echo', output: '' }), null)
+    Object.assign(host, { interfaces: [{ name: 'wgcf', address: '172.16.0.2' }], echo: exit })
+    await t.rejects(lookAfter(0), /address of WARP/)
+    host.echo = A
+    t.strictSame((await lookAfter(300_000))?.addresses, [A], 'the tunnel may carry only the other family')
+  }
+})

@@ -48,6 +48,9 @@ export function tailscaleStatus(top: object = {}, self: object = {}): string {
   return JSON.stringify({ BackendState: 'Running', TailscaleIPs, Health: null, Self, Peer: null, ...top })
 }
 
+/** While the coordination server is away, tailscaled keeps its state and addresses, and at first has no warning. */
+export const WITHOUT_CONTROL_PLANE = tailscaleStatus({}, { Online: false })
+
 /** The LocalAPI. Like the real one, it refuses other hosts and whatever a browser would send. */
 export async function tailscaled(t: Test) {
   const fake = { socket: join(tempDir(t), 'ts.sock'), status: tailscaleStatus() }

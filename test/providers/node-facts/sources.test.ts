@@ -10,7 +10,15 @@ import { tailscaleSource } from '../../../providers/node-facts/tailscale.ts'
 import { warpSource } from '../../../providers/node-facts/warp.ts'
 import { certificate } from '../../discovery/health/certificate.ts'
 import { tempDir } from '../../discovery/temp-dir.ts'
-import { listen, socksProxy, tailscaled, tailscaleStatus, trace, webServer } from './servers.ts'
+import {
+  listen,
+  socksProxy,
+  tailscaled,
+  tailscaleStatus,
+  trace,
+  WITHOUT_CONTROL_PLANE,
+  webServer,
+} from './servers.ts'
 
 const names = new NameLookup()
 const patient = () => new AbortController().signal
@@ -43,7 +51,12 @@ t.test('Tailscale is judged by its state, its key and its warnings', async (t) =
     },
   )
   await t.rejects(look(tailscaleStatus({ BackendState: 'Starting' })), /state Starting/)
-  await t.rejects(look(tailscaleStatus({}, { Online: false })), /offline/)
+  t.strictSame(await look(WITHOUT_CONTROL_PLANE), {
+    ...well,
+    status: 'warning',
+    output: 'it does not reach its coordination server; known peers stay reachable',
+  })
+  t.has(await look(tailscaleStatus({}, { Online: false, Expired: true })), { status: 'critical' })
   await t.rejects(look(tailscaleStatus({}, { TailscaleIPs: ['x'] })), /no address/)
   await t.rejects(look('{"AuthURL":secret'), /^the answer is no status of tailscaled$/)
   await t.rejects(look('', `${fake.socket}.gone`), /cannot ask tailscaled: connect ENOENT/)
