@@ -2,21 +2,31 @@
  * - `NTF_UNUSABLE`: a file with a secret is missing or wrong on this node.
  * - `NTF_UNREACHABLE`: no connection was made.
  * - `NTF_FAILED`: a later attempt may work. The message may have arrived.
+ * - `NTF_DEFERRED`: the mail server has put off some recipients, or all.
  * - `NTF_REJECTED`: the receiver will never take this message.
  * - `NTF_GONE`: the receiver wants no more messages.
  */
-type DeliveryErrorCode = 'NTF_UNUSABLE' | 'NTF_UNREACHABLE' | 'NTF_FAILED' | 'NTF_REJECTED' | 'NTF_GONE'
+type DeliveryErrorCode =
+  | 'NTF_UNUSABLE'
+  | 'NTF_UNREACHABLE'
+  | 'NTF_FAILED'
+  | 'NTF_DEFERRED'
+  | 'NTF_REJECTED'
+  | 'NTF_GONE'
 
 /** A message was not delivered. The text is stored and logged, so it never holds a URL or another secret. */
 export class DeliveryError extends Error {
   readonly code: DeliveryErrorCode
   /** The pause that the receiver has asked for. */
   readonly pauseMs: number
+  /** The recipients of a mail who got it in this attempt. */
+  readonly reached: readonly string[]
 
-  constructor(code: DeliveryErrorCode, message: string, pauseMs = 0) {
+  constructor(code: DeliveryErrorCode, message: string, pauseMs = 0, reached: readonly string[] = []) {
     super(message)
     this.code = code
     this.pauseMs = pauseMs
+    this.reached = reached
   }
 }
 

@@ -40,6 +40,8 @@ export interface Message<Body = Notice | Batch> {
   readonly time: string
   readonly cluster: string
   readonly body: Body
+  /** The recipients of a mail who got it in earlier attempts, and are left out of this one. */
+  readonly reached?: readonly string[]
 }
 
 /** An id that depends only on `parts`. */

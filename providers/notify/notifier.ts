@@ -99,8 +99,9 @@ export class Notifier {
     const used = new Set(senders(this.#with.membership).flatMap(receiversOf))
     if (used.size === 0) return { sender: null, receivers: [], messages: [] }
     const stored = await this.#store.read('stale')
-    const own = (await this.#memory?.read()) ?? stored
-    const records = { ...own, outbox: new Map([...stored.outbox, ...own.outbox]) }
+    const own = await this.#memory?.read()
+    const records =
+      own === undefined ? stored : { ...own, outbox: new Map([...stored.outbox, ...own.outbox]) }
     const holder = this.#isCutOff() ? null : (this.#lease()?.holder ?? null)
     return {
       sender: this.#duty === 'direct' ? this.#desk.node : holder,

@@ -1,5 +1,6 @@
 import type { Member, MemberMeta, Membership } from '../../discovery/membership/types.ts'
 import type { NodeReports } from '../../discovery/mesh/reports.ts'
+import { DeliveryError } from './errors.ts'
 import { RECEIVERS, type ReceiverName, type ReceiverOptions } from './options.ts'
 import { ATTEMPT_MS, type Deliver, deliver } from './receivers/deliver.ts'
 
@@ -41,7 +42,10 @@ export function deliverWithPeers(
   reports.offer(REPORT, async (question, _, signal) => {
     const { name, message } = Object(question)
     const receiver = own.find((each) => each.name === name)
-    return receiver !== undefined && (await deliver(receiver, message, signal)) === null
+    if (receiver === undefined) return false
+    const error = await deliver(receiver, message, signal)
+    // An older node takes all but `true` for a failure.
+    return error === null || { code: error.code, reason: error.message, reached: error.reached }
   })
   const turns = new Map<string, number>()
   return async (receiver, message, signal) => {
@@ -54,10 +58,13 @@ export function deliverWithPeers(
     const turn = turns.get(name) ?? 0
     const other = others[turn % others.length]
     if (other === undefined) return error
-    const isSent = await reports
+    const answer = await reports
       .ask(other.id, REPORT, { name, message }, { timeoutMs: ATTEMPT_MS + 1000, signal })
       .catch(() => false)
-    if (isSent === true) return null
+    if (answer === true) return null
+    const { code, reason, reached } = Object(answer)
+    if ((code === 'NTF_DEFERRED' || code === 'NTF_REJECTED') && Array.isArray(reached))
+      return new DeliveryError(code, String(reason), 0, reached.map(String))
     turns.set(name, turn + 1)
     return error
   }

@@ -255,6 +255,8 @@ function receiverOf(name: ReceiverName, first: string, given: Given): ReceiverOp
       'must name only the server; a token or password belongs into its file',
       allowed,
     )
+  if (/^smtp(\+plain)?:.*:465$/.test(url))
+    given.warn(pathOf('url'), 'a server on port 465 expects TLS at once: write smtps://')
   return {
     name,
     severity: get('severity') === 'fail' ? 'fail' : 'warn',

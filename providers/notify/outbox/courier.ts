@@ -3,7 +3,7 @@ import type { DeliveryError } from '../errors.ts'
 import { isQuiet } from '../incidents/local-time.ts'
 import { summaryOf } from '../incidents/wording.ts'
 import type { ReceiverOptions } from '../options.ts'
-import { afterAttempt, pausedMs } from './breaker.ts'
+import { afterAttempt, pauseAfter, pausedMs } from './breaker.ts'
 import { type Change, type Entry, entriesOf, fresh, isWaiting, keyOf, put, remove } from './records.ts'
 
 /** Most messages that wait for one receiver. */
@@ -37,12 +37,18 @@ export class Courier {
     const records = await ledger.read()
     const entries = entriesOf(records, name)
     if ((await this.#release(entries)) || (await this.#tidy(entries))) return 0
-    const entry = entries.find(({ state }) => state === 'due')
-    if (entry === undefined) return entries.some(isWaiting) ? 60_000 - (clock.wall() % 60_000) : IDLE_MS
+    const due = entries.filter(({ state }) => state === 'due')
+    const putOffMs = ({ partly }: Entry): number => pausedMs(partly, clock.wall())
+    const entry = due.find((each) => putOffMs(each) === 0)
+    if (entry === undefined)
+      return entries.some(isWaiting)
+        ? Math.min(60_000 - (clock.wall() % 60_000), ...due.map(putOffMs))
+        : IDLE_MS
     const waitMs = Math.max(pausedMs(records.breakers.get(name), clock.wall()), this.#nextAt - clock.now())
     if (waitMs > 0) return waitMs
     if (!maySend()) return 1000
-    const error = await deliver(this.#receiver, entry.message, signal)
+    const message = { ...entry.message, reached: entry.partly?.reached ?? [] }
+    const error = await deliver(this.#receiver, message, signal)
     if (error !== null && signal.aborted) return 0
     this.#nextAt = clock.now() + (GAPS_MS[name] ?? 0)
     this.#attempt = { entry, error }
@@ -57,15 +63,12 @@ export class Courier {
     const { receiver } = entry
     const { breakers, outbox } = await ledger.read()
     const now = clock.wall()
-    const state = error === null ? 'sent' : error.code === 'NTF_REJECTED' ? 'failed' : 'due'
-    const changes: Change[] = [['breakers', receiver, afterAttempt(breakers.get(receiver), error, now)]]
+    const after = attempted(entry, error, now)
+    const { state, partly } = after
+    const breaker = afterAttempt(breakers.get(receiver), error, now, partly !== undefined)
+    const changes: Change[] = [['breakers', receiver, breaker]]
     // Its end may have taken its place during the attempt.
-    if (state !== 'due' || outbox.has(keyOf(entry))) {
-      const since = state === 'due' ? entry.since : now
-      changes.push(
-        put({ ...entry, state, since, attempts: entry.attempts + 1, error: error?.message ?? null }),
-      )
-    }
+    if (state !== 'due' || outbox.has(keyOf(entry))) changes.push(put(after))
     await ledger.write(changes)
     if (state === 'failed') metrics.dropped.inc({ receiver })
     this.#attempt = null
@@ -106,5 +109,19 @@ export class Courier {
     metrics.dropped.inc({ receiver }, givenUp.length)
     if (givenUp.length > 0) log.warn({ receiver, count: givenUp.length }, 'messages were given up')
     return givenUp.length + forgotten.length > 0
+  }
+}
+
+/** An entry after an attempt. One that is sent forgets whom it has reached, so a replay goes to all. */
+function attempted({ partly, ...entry }: Entry, error: DeliveryError | null, now: number): Entry {
+  const attempts = entry.attempts + 1
+  if (error === null) return { ...entry, state: 'sent', since: now, attempts, error: null }
+  const reached = [...(partly?.reached ?? []), ...error.reached]
+  return {
+    ...entry,
+    ...(error.code === 'NTF_REJECTED' && { state: 'failed', since: now }),
+    ...(reached.length > 0 && { partly: { reached, retryAt: now + pauseAfter(attempts) } }),
+    attempts,
+    error: error.message,
   }
 }

@@ -2,15 +2,13 @@ import {
   type CallOptions,
   type ConsensusClient,
   type Consistency,
-  type KvEntry,
   type KvOperation,
   LEASE_PREFIX,
   NOTIFY_PREFIX,
-  type StateView,
 } from '../../../consensus/client.ts'
 import { refused } from '../../../consensus/errors.ts'
-import { parseJson } from '../../dns/writing/http.ts'
-import { type Change, fits, type Records } from './records.ts'
+import type { Breaker, Change, Entry, Incident, Records } from './records.ts'
+import { StoredTable } from './stored-table.ts'
 
 /** The holder of this lease sends. */
 export const NOTIFIER_LEASE = 'notifier'
@@ -28,7 +26,9 @@ export interface Ledger {
 export class StoreLedger implements Ledger {
   readonly #client: ConsensusClient
   readonly #fence: readonly KvOperation[]
-  readonly #parsed = new WeakMap<KvEntry, unknown>()
+  readonly #outbox = new StoredTable<Entry>('outbox')
+  readonly #breakers = new StoredTable<Breaker>('breakers')
+  readonly #incidents = new StoredTable<Incident>('incidents')
 
   /** @param session if given, writes succeed only while it holds the lease */
   constructor(client: ConsensusClient, session?: string) {
@@ -40,9 +40,9 @@ export class StoreLedger implements Ledger {
   async read(consistency: Consistency = 'default'): Promise<Records> {
     const { view } = await this.#client.read(consistency)
     return {
-      outbox: this.#table(view, 'outbox'),
-      breakers: this.#table(view, 'breakers'),
-      incidents: this.#table(view, 'incidents'),
+      outbox: this.#outbox.read(view),
+      breakers: this.#breakers.read(view),
+      incidents: this.#incidents.read(view),
     }
   }
 
@@ -64,17 +64,6 @@ export class StoreLedger implements Ledger {
   watch(listener: () => void): () => void {
     return this.#client.watch({ kind: 'prefix', prefix: NOTIFY_PREFIX }, listener)
   }
-
-  #table<Row>(view: StateView, table: keyof Records): ReadonlyMap<string, Row> {
-    const prefix = `${NOTIFY_PREFIX}${table}/`
-    const rows = new Map<string, Row>()
-    for (const entry of view.kvList(prefix).toSorted((a, b) => a.createIndex - b.createIndex)) {
-      const value = this.#parsed.get(entry) ?? parseJson(new TextDecoder().decode(entry.value))
-      this.#parsed.set(entry, value)
-      if (fits(table, value)) rows.set(entry.key.slice(prefix.length), value as Row)
-    }
-    return rows
-  }
 }
 
 /** The records of a node that sends without a quorum. */
@@ -83,7 +72,8 @@ export class MemoryLedger implements Ledger {
   readonly #listeners = new Set<() => void>()
 
   async read(): Promise<Records> {
-    return structuredClone(this.#tables)
+    const { outbox, breakers, incidents } = this.#tables
+    return { outbox: new Map(outbox), breakers: new Map(breakers), incidents: new Map(incidents) }
   }
 
   async write(changes: readonly Change[]): Promise<void> {

@@ -14,7 +14,7 @@ export interface ReceiverReport {
 export interface QueueReport {
   readonly sender: string | null
   readonly receivers: readonly ReceiverReport[]
-  readonly messages: readonly (Omit<Entry, 'message' | 'since'> & Omit<Message, 'cluster'>)[]
+  readonly messages: readonly (Omit<Entry, 'message' | 'since' | 'partly'> & Omit<Message, 'cluster'>)[]
 }
 
 /** Narrows a retry. With an id, a message that was sent is sent again. */
@@ -65,8 +65,10 @@ export function retryOf(
       id === undefined ? state === 'due' || state === 'failed' : message.id === id,
     )
   const changes = chosen
-    .filter(({ state }) => state !== 'due')
-    .map((entry) => put({ ...entry, state: 'due', since: now }))
+    .filter(({ state, partly }) => state !== 'due' || partly !== undefined)
+    .map(({ partly, ...entry }) =>
+      put({ ...entry, state: 'due', since: now, ...(partly && { partly: { ...partly, retryAt: 0 } }) }),
+    )
   for (const [name, breaker] of breakers) {
     if (chosen.some((entry) => entry.receiver === name))
       changes.push(['breakers', name, { ...breaker, retryAt: 0 }])

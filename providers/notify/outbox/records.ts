@@ -10,6 +10,8 @@ export interface Entry {
   readonly since: number
   readonly attempts: number
   readonly error: string | null
+  /** Of a mail that only some recipients got: those, and when the others are tried again. */
+  readonly partly?: { readonly reached: readonly string[]; readonly retryAt: number }
 }
 
 /** The breaker of a receiver. It exists from a failed attempt until one succeeds. */
@@ -85,11 +87,12 @@ export function entriesOf({ outbox }: Records, name: string): readonly Entry[] {
 
 /** Whether a stored value has the outline of its table. A node of an older release lets anybody write these keys. */
 export function fits(table: keyof Records, value: unknown): boolean {
-  const { message, since, failures, retryAt, findings } = Object(value)
+  const { message, since, failures, retryAt, findings, partly } = Object(value)
   if (table === 'breakers') return Number.isFinite(failures) && (retryAt === null || Number.isFinite(retryAt))
   if (!Number.isFinite(since)) return false
   if (table === 'incidents')
     return Array.isArray(findings) && findings.every((each) => typeof each?.id === 'string')
+  if (partly && !(Array.isArray(partly.reached) && Number.isFinite(partly.retryAt))) return false
   const { type, events, title } = Object(message?.body)
   return type === 'events' ? Array.isArray(events) : typeof title === 'string'
 }

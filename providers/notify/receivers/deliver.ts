@@ -2,6 +2,7 @@ import { asDeliveryError, type DeliveryError } from '../errors.ts'
 import type { Message, Notice } from '../message.ts'
 import type { ReceiverOptions } from '../options.ts'
 import { email } from './email.ts'
+import { heartbeatObjection, serviceObjection } from './objections.ts'
 import { send } from './request.ts'
 import { readUrl } from './secrets.ts'
 import { SERVICES } from './services.ts'
@@ -47,8 +48,12 @@ async function open(
   if (name === 'email') return email(receiver)
   if (name === 'heartbeat') {
     const url = await readUrl(receiver.urlFile)
-    return (_, signal) => send({ url, method: 'GET' }, signal)
+    return (_, signal) => send({ url, method: 'GET', objection: heartbeatObjection }, signal)
   }
-  const requestOf = await (name === 'webhook' || name === 'relay' ? webhook : SERVICES[name])(receiver)
-  return (message, signal) => send(requestOf(message), signal)
+  if (name === 'webhook' || name === 'relay') {
+    const signed = await webhook(receiver)
+    return (message, signal) => send(signed(message), signal)
+  }
+  const requestOf = await SERVICES[name](receiver)
+  return (message, signal) => send({ ...requestOf(message), objection: serviceObjection }, signal)
 }

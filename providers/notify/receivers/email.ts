@@ -1,18 +1,27 @@
 import { once } from 'node:events'
-import { connect } from 'node:net'
+import { connect, isIPv6 } from 'node:net'
+import { hostname as ownHostname } from 'node:os'
 import { DeliveryError } from '../errors.ts'
 import type { Message, Notice } from '../message.ts'
 import type { ReceiverOptions } from '../options.ts'
-import { textOf, titleOf } from './layout.ts'
+import { subjectOf, textOf } from './layout.ts'
 import { readSecret } from './secrets.ts'
 
 const PORTS: Readonly<Record<string, number>> = { 'smtp:': 587, 'smtps:': 465, 'smtp+plain:': 25 }
 const REASONS: Readonly<Record<string, string>> = {
   EAUTH: 'the server refused the user or the password',
-  EENVELOPE: 'the server refused the sender or the recipients',
+  EENVELOPE: 'the server refused the sender',
   EMESSAGE: 'the server refused the message',
   ETLS: 'STARTTLS failed; for a server without TLS write smtp+plain://',
   ESOCKET: 'the connection broke; check the port, the scheme and the certificate of the server',
+}
+const NO_GREETING = 'the server sent no greeting; if it expects TLS at once, as on port 465, write smtps://'
+const FULL_NAME = /^(?!localhost\.)([a-z\d-]+\.)+[a-z][a-z\d-]*$/i
+
+/** What the server has answered to the recipients, in nodemailer's terms. */
+interface Verdicts {
+  readonly accepted?: readonly unknown[]
+  readonly rejectedErrors?: readonly { readonly responseCode?: number | undefined }[] | undefined
 }
 
 /** Sends plain text over SMTP, on a connection of its own. A problem and its end make one thread. */
@@ -31,10 +40,13 @@ export async function email({
     requireTLS: protocol === 'smtp:',
     ignoreTLS: protocol === 'smtp+plain:',
   }
-  const reference = (id: string): string => `<${id}@${from.split('@')[1]}>`
+  const [, domain = ''] = from.split('@')
+  const reference = (id: string): string => `<${id}@${domain}>`
   return async (message, signal) => {
     const { createTransport } = await import('nodemailer')
-    const { id, body } = message
+    const { id, body, reached = [] } = message
+    const rest = to.filter((address) => !reached.includes(address.toLowerCase()))
+    if (rest.length === 0) return
     // nodemailer takes no signal, so it gets a socket that does.
     const connection = connect({ ...server, signal }).on('error', () => {})
     await once(connection, 'connect').catch(({ code }: NodeJS.ErrnoException) => {
@@ -43,12 +55,13 @@ export async function email({
         `the connection failed (${signal.aborted ? 'ETIMEDOUT' : code})`,
       )
     })
-    const { rejected } = await createTransport({ ...server, ...tls, ...login, connection })
+    const name = greetingName([ownHostname(), domain], connection.localAddress ?? '')
+    const verdicts: Verdicts = await createTransport({ ...server, ...tls, ...login, name, connection })
       .sendMail({
         from,
         to: [...to],
-        // Mail programs would decode an encoded word (RFC 2047) in the name of a service.
-        subject: titleOf(message).replaceAll('=?', '= ?'),
+        envelope: { from, to: rest },
+        subject: subjectOf(message),
         text: textOf(message, 16_000),
         messageId: reference(id),
         ...(id === body.thread
@@ -57,24 +70,43 @@ export async function email({
         headers: { 'Auto-Submitted': 'auto-generated' },
       })
       .catch((error: unknown) => {
+        const { rejectedErrors, command } = Object(error)
+        if (command === 'RCPT TO' && rejectedErrors?.length > 0) return { rejectedErrors }
+        if (!tls.secure && connection.bytesRead === 0) throw new DeliveryError('NTF_FAILED', NO_GREETING)
         throw signal.aborted ? new DeliveryError('NTF_FAILED', 'it did not answer in time') : refusal(error)
       })
       .finally(() => connection.destroy())
-    // Another attempt would repeat the message for the other recipients.
-    if (rejected.length > 0)
-      throw new DeliveryError(
-        'NTF_REJECTED',
-        `the server refused ${rejected.length} of ${to.length} recipients`,
-      )
+    if (verdicts.rejectedErrors?.length) throw recipientsRefusal(verdicts, to.length)
   }
+}
+
+/** What follows EHLO (RFC 5321, 4.1.4): the first of `names` that is a full name, else our address of the connection. */
+export function greetingName(names: readonly string[], address: string): string {
+  const literal = isIPv6(address) ? `[IPv6:${address.replace(/%.*/, '')}]` : `[${address}]`
+  return names.find((name) => FULL_NAME.test(name)) ?? literal
+}
+
+/** 4xx asks for another attempt. 530 asks for a login, and the mail can go once that is set up. */
+function isFinal(responseCode = 0): boolean {
+  return responseCode >= 500 && responseCode !== 530
+}
+
+function recipientsRefusal({ accepted = [], rejectedErrors = [] }: Verdicts, total: number): DeliveryError {
+  const codes = [...new Set(rejectedErrors.map(({ responseCode }) => responseCode))]
+  return new DeliveryError(
+    codes.every(isFinal) ? 'NTF_REJECTED' : 'NTF_DEFERRED',
+    `the server refused ${rejectedErrors.length} of ${total} recipients (${codes.join(', ')})`,
+    0,
+    accepted.map((address) => String(address).toLowerCase()),
+  )
 }
 
 /** The words of the server are left out, because they may repeat the login. */
 function refusal(error: unknown): DeliveryError {
-  const { code, responseCode } = Object(error)
-  const isFinal = code === 'EMESSAGE' && responseCode >= 500
+  const { code, responseCode, command } = Object(error)
+  const kind = command === 'DATA' ? 'EMESSAGE' : code
   return new DeliveryError(
-    isFinal ? 'NTF_REJECTED' : 'NTF_FAILED',
-    `${REASONS[code] ?? 'the exchange with the server failed'} (${responseCode ?? code})`,
+    kind === 'EMESSAGE' && isFinal(responseCode) ? 'NTF_REJECTED' : 'NTF_FAILED',
+    `${REASONS[kind] ?? 'the exchange with the server failed'} (${responseCode ?? code})`,
   )
 }

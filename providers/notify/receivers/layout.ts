@@ -5,6 +5,11 @@ export function titleOf({ cluster, body }: Message<Notice>): string {
   return cut(`[${cluster}] ${body.title}`, 200)
 }
 
+/** The title for mail programs and ntfy, which would decode an encoded word (RFC 2047) in the name of a service. */
+export function subjectOf(message: Message<Notice>): string {
+  return titleOf(message).replaceAll('=?', '= ?')
+}
+
 /** The text within a limit. The id always ends it, because people know a repeat by that. */
 export function textOf({ id, body }: Message<Notice>, bytesMax: number, text = body.text): string {
   const footer = `\nid ${id}`

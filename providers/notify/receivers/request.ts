@@ -14,13 +14,15 @@ export interface Request {
   readonly json?: object
   /** A secret within `json`. */
   readonly secret?: string
+  /** Reads the body of a 2xx, and answers why the message was not taken after all. */
+  readonly objection?: (body: string) => string | undefined
+  /** Reads the body of a refusal. If the recipient has moved, it answers the JSON for the new one, and what to change. */
+  readonly moved?: (body: string) => { readonly json: object; readonly advice: string } | undefined
 }
 
 /** Sends it, by default as a POST. Follows no redirect, which could take a token elsewhere. @throws DeliveryError */
-export async function send(
-  { url, method, headers, json, secret = '' }: Request,
-  signal: AbortSignal,
-): Promise<void> {
+export async function send({ moved, ...request }: Request, signal: AbortSignal): Promise<void> {
+  const { url, method, headers, json, secret = '', objection } = request
   const login = percentDecoded(`${url.username}:${url.password}`)
   const own = {
     ...(login === ':' ? {} : { authorization: `Basic ${Buffer.from(login).toString('base64')}` }),
@@ -41,7 +43,17 @@ export async function send(
     )
   })
   const text = await beginningOf(response).catch(() => '')
-  if (!response.ok) throw refusal(response, text, [url.href, login, secret, ...Object.values(own)])
+  const said = summary(response, text, [url.href, login, secret, ...Object.values(own)])
+  if (response.ok) {
+    const why = objection?.(text)
+    if (why !== undefined) throw new DeliveryError('NTF_FAILED', `${said}, but ${why}`)
+    return
+  }
+  const next = moved?.(text)
+  if (next === undefined) throw refusal(response, text, said)
+  await send({ ...request, json: next.json }, signal).catch(({ code, message, pauseMs }: DeliveryError) => {
+    throw new DeliveryError(code, `${message}; ${next.advice}`, pauseMs)
+  })
 }
 
 async function beginningOf({ body }: Response): Promise<string> {
@@ -53,10 +65,14 @@ async function beginningOf({ body }: Response): Promise<string> {
   return bytes.toString()
 }
 
-function refusal({ status, headers }: Response, text: string, secrets: readonly string[]): DeliveryError {
+function summary({ status }: Response, text: string, secrets: readonly string[]): string {
   const fields = fieldsOf(parseJson(text))
   const words = fields.description ?? fields.error ?? fields.message ?? text.trim()
-  const said = `it answered ${status}${isHarmless(words, secrets) ? ` "${words}"` : ''}`
+  return `it answered ${status}${isHarmless(words, secrets) ? ` "${words}"` : ''}`
+}
+
+function refusal({ status, headers }: Response, text: string, said: string): DeliveryError {
+  const fields = fieldsOf(parseJson(text))
   if (status === 410) return new DeliveryError('NTF_GONE', `${said}: it wants no more messages`)
   if ([400, 413, 422].includes(status)) return new DeliveryError('NTF_REJECTED', said)
   if (status < 400) return new DeliveryError('NTF_FAILED', `${said}: use the URL that it redirects to`)

@@ -1,6 +1,7 @@
+import { fieldsOf, parseJson } from '../../dns/writing/http.ts'
 import type { Message, Notice } from '../message.ts'
 import type { ReceiverOptions } from '../options.ts'
-import { textOf, titleOf, urgencyOf, wholeOf } from './layout.ts'
+import { subjectOf, textOf, titleOf, urgencyOf, wholeOf } from './layout.ts'
 import type { Request } from './request.ts'
 import { mustHold, readToken, readUrl } from './secrets.ts'
 
@@ -22,9 +23,9 @@ const ntfy: Service = async ({ urlFile, secretFile }) => {
     secret: topic,
     json: {
       topic,
-      title: titleOf(message),
-      // ntfy also limits the whole JSON, in which quotes count twice.
-      message: textOf(message, 3500),
+      title: subjectOf(message),
+      // ntfy also limits the whole JSON, in which quotes count twice and control characters six times.
+      message: textOf(message, 3500, message.body.text.replace(/[^\P{Cc}\n\t]/gu, ' ')),
       priority: { low: 2, normal: 3, high: 4 }[urgencyOf(message)],
       // It takes the place of the earlier message with this id.
       sequence_id: message.body.thread,
@@ -46,14 +47,23 @@ const gotify: Service = async ({ url, secretFile }) => {
   })
 }
 
+/** Chats that imitate Slack ignore `blocks` and `mrkdwn`. They find Markdown and mentions everywhere but in a block of code. */
+function codeBlockOf(message: Message<Notice>): string {
+  const fence = '```'
+  // Mattermost rewrites Slack's <…> even there, and would show an entity as it is written.
+  const inert = (text: string) => text.replaceAll(fence, "'''").replaceAll('<', '‹').replaceAll('>', '›')
+  return `${fence}\n${wholeOf(message, 3000, inert)}\n${fence}`
+}
+
 const slack: Service = async ({ urlFile }) => {
   const url = await readUrl(urlFile)
+  const isSlack = /(^|\.)slack(-gov)?\.com$/.test(url.hostname)
   const escaped = (text: string) =>
     text.replaceAll('&', '&amp;').replaceAll('<', '&lt;').replaceAll('>', '&gt;')
   return (message) => ({
     url,
     json: {
-      text: escaped(titleOf(message)),
+      text: isSlack ? escaped(titleOf(message)) : codeBlockOf(message),
       mrkdwn: false,
       unfurl_links: false,
       unfurl_media: false,
@@ -87,17 +97,24 @@ const telegram: Service = async ({ url, secretFile, to: [chat] }) => {
     throw mustHold(secretFile, 'the token of a bot: digits, a colon and letters')
   return (message) => {
     const text = wholeOf(message, 4096)
-    return {
-      url: new URL(`${url}/bot${token}/sendMessage`),
-      json: {
-        chat_id: chat,
-        text,
-        // Telegram finds mentions and commands even in plain text, but not in a preformatted block.
-        entities: [{ type: 'pre', offset: 0, length: text.length }],
-        link_preview_options: { is_disabled: true },
-        disable_notification: urgencyOf(message) === 'low',
-      },
+    const json = {
+      chat_id: chat,
+      text,
+      // Telegram finds mentions and commands even in plain text, but not in a preformatted block.
+      entities: [{ type: 'pre', offset: 0, length: text.length }],
+      link_preview_options: { is_disabled: true },
+      disable_notification: urgencyOf(message) === 'low',
     }
+    // A group gets a new id when it becomes a supergroup, which a change of its settings can cause.
+    const moved: Request['moved'] = (body) => {
+      const id = fieldsOf(fieldsOf(parseJson(body)).parameters).migrate_to_chat_id
+      if (!Number.isSafeInteger(id)) return undefined
+      return {
+        json: { ...json, chat_id: String(id) },
+        advice: `the group has a new id: set notify.telegram.chat to ${id}`,
+      }
+    }
+    return { url: new URL(`${url}/bot${token}/sendMessage`), json, moved }
   }
 }
 

@@ -13,6 +13,9 @@ import type { Test } from 'tap'
 export const SECRET = 'swordfishsecret'
 export const SIGNING_KEY = Buffer.alloc(32, 7).toString('base64')
 
+/** Telegram's groups that have a new id. The bot is only in -100. */
+const SUPERGROUPS: Readonly<Record<string, number>> = { '-1': -100, '-2': -200 }
+
 interface Received {
   /** The method and the path below the name of the receiver. */
   readonly line: string
@@ -46,6 +49,7 @@ const SERVICES: Readonly<Record<string, (request: Received) => string>> = {
     )
     assert([1, 2, 3, 4, 5].includes(json.priority))
     assert.match(json.sequence_id, /^[\w-]{1,64}$/)
+    assert.doesNotMatch(json.title, /=\?.*\?=/, 'it decodes encoded words')
     return `${json.title}\n${json.message}`
   },
   gotify({ line, headers, json }) {
@@ -62,6 +66,12 @@ const SERVICES: Readonly<Record<string, (request: Received) => string>> = {
     assert(block.text.length <= 3000 && !/[<>]/.test(raw))
     return block.text.replaceAll('&lt;', '<').replaceAll('&gt;', '>').replaceAll('&amp;', '&')
   },
+  /** It takes Slack's webhooks, but ignores `blocks` and `mrkdwn`. Only code is safe from Markdown and mentions. */
+  mattermost({ json: { text } }) {
+    const [before, code, ...after] = text.split('```')
+    assert.deepEqual([before, after], ['', ['']])
+    return code.trim()
+  },
   discord({ line, json: { content, allowed_mentions } }) {
     assert.deepEqual([line, allowed_mentions], [`POST /${SECRET}?wait=true`, { parse: [] }])
     assert(content.length <= 2000)
@@ -69,10 +79,7 @@ const SERVICES: Readonly<Record<string, (request: Received) => string>> = {
     return content.replace(/\\(\W|_)/g, '$1')
   },
   telegram({ line, json }) {
-    assert.deepEqual(
-      [line, json.chat_id, json.parse_mode],
-      [`POST /bot1:${SECRET}/sendMessage`, '-100', undefined],
-    )
+    assert.deepEqual([line, json.parse_mode], [`POST /bot1:${SECRET}/sendMessage`, undefined])
     assert(json.text.length <= 4096 && json.entities[0].length === json.text.length)
     return json.text
   },
@@ -91,9 +98,23 @@ const SERVICES: Readonly<Record<string, (request: Received) => string>> = {
   webhook: signed,
   relay: signed,
   heartbeat({ line }) {
-    assert.equal(line, `GET /${SECRET}`)
+    assert.match(line, /^GET /)
     return ''
   },
+}
+
+/** The status and the body with which a service answers a well-formed request. */
+function answerOf(name: string, { line, json }: Received): readonly [number, string] {
+  // healthchecks.io answers 200 even for a check that it does not know.
+  if (name === 'heartbeat') return [200, line === `GET /${SECRET}` ? 'OK' : 'OK (not found)']
+  if (name !== 'telegram') return [200, '{}']
+  if (json.chat_id === '-100') return [200, '{"ok":true}']
+  const successor = SUPERGROUPS[json.chat_id]
+  const description = `Bad Request: ${successor ? 'group chat was upgraded to a supergroup chat' : 'chat not found'}`
+  return [
+    400,
+    JSON.stringify({ ok: false, description, parameters: successor && { migrate_to_chat_id: successor } }),
+  ]
 }
 
 /** Every HTTP receiver on one port of loopback, with the settings that lead to them. It ends with the test. */
@@ -109,7 +130,8 @@ export async function fakeReceivers(t: Test) {
       if (raw !== '') assert.equal(headers['content-type'], 'application/json')
       const received = { line: `${method} ${path}`, headers, raw, json: JSON.parse(raw || '{}') }
       taken.push({ ...received, name, shown: SERVICES[name]?.(received) ?? assert.fail(url) })
-      const answer = answers.get(name) ?? (() => response.end('{}'))
+      const [status, body] = answerOf(name, received)
+      const answer = answers.get(name) ?? (() => response.writeHead(status).end(body))
       answer(response)
     } catch (error) {
       t.comment(`${name} refuses: ${error}`)

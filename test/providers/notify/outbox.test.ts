@@ -4,7 +4,7 @@ import { noLeader } from '../../../consensus/errors.ts'
 import { DeliveryError } from '../../../providers/notify/errors.ts'
 import { StoreLedger } from '../../../providers/notify/outbox/ledger.ts'
 import { queueOf, retryOf, type Selection } from '../../../providers/notify/outbox/queue.ts'
-import { fresh, put } from '../../../providers/notify/outbox/records.ts'
+import { fresh, put, type Records, remove } from '../../../providers/notify/outbox/records.ts'
 import { Bench, cause, messageOf } from './fixtures.ts'
 
 const down = () => new DeliveryError('NTF_FAILED', 'down')
@@ -102,4 +102,34 @@ t.test('the outbox is bounded, and passes over keys that are no records', async 
   await bench.run(1)
   t.same([tried(bench), (await queue(bench)).messages.length], ['m150@0', 600])
   t.equal((await bench.desk.metrics.dropped.get()).values[0]?.value, 150)
+})
+
+t.test('a read follows the changes, and lists the keys again only if it has missed some', async (t) => {
+  const {
+    client,
+    desk: { ledger },
+  } = await benchWith('c', 'b', 'a')
+  const entry = (id: string) => fresh('ntfy', messageOf(id), 1)
+  const ids = ({ outbox }: Records) => [...outbox.values()].map(({ message }) => message.id).join('')
+  const first = await ledger.read()
+  const { view } = await client.read('stale')
+  const listings = t.capture(view, 'kvList', view.kvList)
+  t.ok((await ledger.read()).outbox === first.outbox, 'nothing is copied without a change')
+  await ledger.write([put(entry('d')), remove(entry('a')), put(entry('b'))])
+  await ledger.write([remove(entry('c')), put(entry('c'))])
+  const later = await ledger.read()
+  t.strictSame([ids(first), ids(later), listings().length], ['cba', 'bdc', 0])
+  t.strictSame([...later.outbox], [...(await new StoreLedger(client).read()).outbox])
+  await ledger.write([remove(entry('b'))])
+  t.capture(view, 'kvChanges', () => null)
+  t.equal(ids(await ledger.read()), 'dc')
+})
+
+t.test('a mail that all recipients put off keeps its place, and a replay goes to all', async (t) => {
+  const bench = await benchWith('a', 'b')
+  const answers = [[], ['x']].map((reached) => new DeliveryError('NTF_DEFERRED', '450', 0, reached))
+  bench.answer = () => answers.shift() ?? null
+  await bench.run(100)
+  t.equal(tried(bench), 'a@0 a@5 b@5 a@35')
+  t.equal((await bench.desk.ledger.read()).outbox.get('ntfy/a')?.partly, undefined)
 })

@@ -2,12 +2,17 @@ import { execFileSync, spawn, spawnSync } from 'node:child_process'
 import { join } from 'node:path'
 import { getCACertificates, setDefaultCACertificates } from 'node:tls'
 import t, { type Test } from 'tap'
+import type { NodeReports } from '../../../discovery/mesh/reports.ts'
 import type { ReceiverOptions } from '../../../providers/notify/options.ts'
+import { queueOf, retryOf } from '../../../providers/notify/outbox/queue.ts'
+import { fresh, put } from '../../../providers/notify/outbox/records.ts'
+import { deliverWithPeers, receiversMeta } from '../../../providers/notify/peers.ts'
 import { deliver } from '../../../providers/notify/receivers/deliver.ts'
+import { FakeMembership } from '../../discovery/catalog/fixtures.ts'
 import { reservePorts } from '../../real/ports.ts'
 import { until } from '../../until.ts'
 import { fakeReceivers, SECRET } from './fake-receivers.ts'
-import { HOSTILE, messageOf, NEVER, optionsOf } from './fixtures.ts'
+import { Bench, HOSTILE, messageOf, NEVER, optionsOf } from './fixtures.ts'
 
 const PYTHON = '/usr/bin/python3'
 const END = messageOf('m2', { type: 'resolved', thread: 'm1' })
@@ -93,6 +98,59 @@ t.test(
       (await sendTo(via('smtp+plain', plain, { to: 'a@example.com,nobody@example.com' })))?.message,
       '1 of 2 recipients',
     )
+    const sendPlain = (to: string) => sendTo(via('smtp+plain', plain, { to }))
+    t.equal((await sendPlain('nobody@example.com'))?.code, 'NTF_REJECTED', '550 for all is final')
+
+    await t.test('a node that sends for another tells whom it has reached', async (t) => {
+      const to = 'a@x.test,full@x.test'
+      const membership = new FakeMembership('n1')
+      const working = optionsOf(via('smtp+plain', plain, { to })).receivers
+      const cutOff = optionsOf(via('smtp+plain', await ports.next(), { to })).receivers[0] as ReceiverOptions
+      membership.set('n2', { meta: receiversMeta(working) })
+      let answer: Parameters<NodeReports['offer']>[1]
+      const reports: Pick<NodeReports, 'ask' | 'offer'> = {
+        offer(_, given) {
+          answer = given
+        },
+        ask: async (node, _, question) => answer(question, node, NEVER),
+      }
+      const send = deliverWithPeers(working, { membership, reports })
+      const error = await send(cutOff, messageOf('p'), NEVER)
+      t.strictSame([error?.code, error?.reached], ['NTF_DEFERRED', ['a@x.test']])
+      t.strictSame((await send(cutOff, { ...messageOf('p'), reached: ['a@x.test'] }, NEVER))?.reached, [])
+    })
+
+    await t.test('a recipient who is put off gets the mail later, and holds up nobody', async (t) => {
+      const bench = new Bench(
+        via('smtp+plain', plain, { to: 'A@X.test,grey@x.test,full@x.test,nobody@x.test' }),
+      )
+      const { ledger, clock } = bench.desk
+      bench.replaceSender({ deliver })
+      for (const id of ['q1', 'q2']) await ledger.write([put(fresh('email', messageOf(id), clock.wall()))])
+      await bench.run(1)
+      bench.replaceSender({ deliver })
+      await bench.run(9)
+      await ledger.write(retryOf(await ledger.read(), { id: 'q2' }, clock.wall()).changes)
+      await bench.run(1)
+      await sendPlain('last@x.test')
+      await until(() => out().includes('last@x.test'))
+      t.strictSame(
+        jsonLines(out())
+          .filter((mail) => mail['Message-ID'].startsWith('<q'))
+          .map((mail) => `${mail['Message-ID']} ${mail.recipients}`),
+        [
+          '<q1@example.com> A@x.test',
+          '<q2@example.com> A@x.test,grey@x.test',
+          '<q1@example.com> grey@x.test',
+        ],
+      )
+      const { messages, receivers } = queueOf(await ledger.read(), ['email'])
+      t.strictSame(
+        messages.map(({ state, attempts }) => `${state} ${attempts}`),
+        ['due 2', 'due 3'],
+      )
+      t.match(receivers[0], { state: 'failing', error: '2 of 4 recipients (452, 550)' })
+    })
   },
 )
 
@@ -111,12 +169,14 @@ t.test(
       messageOf('m1'),
       END,
       messageOf('m3', { title: '"'.repeat(300), text: '"'.repeat(7000) }),
+      messageOf('m4', { title: '=?utf-8?q?x?=', text: '\x01'.repeat(3000) }),
     ])
       t.equal(await sendTo({ ntfy }, message), null)
     t.match(jsonLines(await (await fetch(`http://${address}/${SECRET}/json?poll=1`)).text()), [
       { sequence_id: 'm1', priority: 4, title: `[home] ${HOSTILE}`, message: `${HOSTILE}\nid m1` },
       { sequence_id: 'm1', priority: 2 },
       { message: /…\nid m3$/ },
+      { title: 'utf-8?q?x' },
     ])
   },
 )

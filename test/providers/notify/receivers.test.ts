@@ -1,6 +1,7 @@
 import t from 'tap'
 import type { ReceiverOptions } from '../../../providers/notify/options.ts'
 import { deliver, whyUnusable } from '../../../providers/notify/receivers/deliver.ts'
+import { SERVICES } from '../../../providers/notify/receivers/services.ts'
 import { fakeReceivers, SECRET } from './fake-receivers.ts'
 import { HOSTILE, messageOf, NEVER, optionsOf } from './fixtures.ts'
 
@@ -57,6 +58,49 @@ t.test('refusals are told apart, and none repeats a secret', async (t) => {
   fake.answers.set('slack', () => late.abort())
   t.match((await deliver(slack, messageOf('m'), late.signal))?.message, 'in time')
 })
+
+t.test('a 200 is no success if its body says otherwise', async (t) => {
+  const { file, base, settings, answers } = await fakeReceivers(t)
+  const errorOf = async (name: keyof typeof settings, body?: string) => {
+    if (body) answers.set(name, (response) => response.end(body))
+    return (await deliver(only({ [name]: settings[name] }), messageOf('m'), NEVER))?.message ?? 'sent'
+  }
+  file('heartbeat', `${base}/heartbeat/mistyped`)
+  t.match(await errorOf('heartbeat'), 'knows no such check')
+  t.match(await errorOf('heartbeat', 'OK (rate limited)'), 'raise notify.heartbeat.every')
+  t.match(await errorOf('slack', '{"ok":false,"error":"not_authed"}'), '"not_authed"')
+  const page = '<!DOCTYPE html><title>Log in</title>'
+  t.match(await errorOf('ntfy', page), 'a web page')
+  t.equal(await errorOf('heartbeat', page), 'sent', 'any URL may count heartbeats')
+  t.equal(await errorOf('webhook', '{"ok":false}'), 'sent', 'a webhook may answer with any 2xx')
+})
+
+t.test('a Telegram group that has become a supergroup still gets its messages', async (t) => {
+  const { settings, got } = await fakeReceivers(t)
+  const sendTo = (chat: number) =>
+    deliver(only({ telegram: { ...settings.telegram, chat } }), messageOf('m'), NEVER)
+  t.equal(await sendTo(-1), null)
+  t.strictSame(
+    got('telegram').map(({ json }) => json.chat_id),
+    ['-1', '-100'],
+  )
+  t.match((await sendTo(-2))?.message, /chat not found.*notify.telegram.chat to -200/)
+})
+
+t.test(
+  "a chat that imitates Slack shows the whole message, and Slack's notification only the title",
+  async (t) => {
+    const { file, base, settings, got } = await fakeReceivers(t)
+    const slack = only({ slack: settings.slack })
+    const message = messageOf('m', { title: 'Down', text: '```\n@all <!here> a && `b`' })
+    file('slack', `${base}/mattermost/${SECRET}`)
+    t.equal(await deliver(slack, message, NEVER), null)
+    t.equal(got('mattermost')[0]?.shown, "[home] Down\n'''\n@all ‹!here› a && `b`\nid m")
+    // This request is only built.
+    file('slack', 'https://hooks.slack.com/services/x')
+    t.has((await SERVICES.slack(slack))(message).json, { text: '[home] Down' })
+  },
+)
 
 t.test('a login in a secret URL becomes a header', async (t) => {
   const fake = await fakeReceivers(t)

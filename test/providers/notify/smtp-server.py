@@ -14,16 +14,31 @@ context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
 context.load_cert_chain(pem)
 
 
+greylisted = set()
+
+
 class Handler:
+    async def handle_EHLO(self, server, session, envelope, name, responses):
+        # Public relays turn away a client that has no full name or calls itself loopback.
+        if "." not in name or name == "[127.0.0.1]" or name.startswith("localhost"):
+            return ["421 4.7.0 try again later"]
+        session.host_name = name
+        return responses
+
     async def handle_RCPT(self, server, session, envelope, address, options):
         if address.startswith("nobody@"):
             return "550 no such user"
+        if address.startswith("full@"):
+            return "452 4.2.2 over quota"
+        if address.startswith("grey") and address not in greylisted:
+            greylisted.add(address)
+            return "450 4.2.0 greylisted"
         envelope.rcpt_tos.append(address)
         return "250 OK"
 
     async def handle_DATA(self, server, session, envelope):
         mail = email.message_from_bytes(envelope.content, policy=email.policy.default)
-        print(json.dumps({**dict(mail.items()), "text": mail.get_content()}), flush=True)
+        print(json.dumps({**dict(mail.items()), "text": mail.get_content(), "recipients": envelope.rcpt_tos}), flush=True)
         return "250 OK"
 
 
