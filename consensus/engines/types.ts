@@ -23,9 +23,12 @@ export interface EndpointStatus {
   /** Empty if it did not answer. */
   readonly version: string
   readonly isOld: boolean
-  /** Size of its store, and the quota. Where etcd does not tell them: 0, and its default quota. */
+  /** Size of its store; 0 if etcd does not tell it. */
   readonly bytes: number
+  /** Its quota; 0 if it has none. */
   readonly bytesMax: number
+  /** etcd does not tell its quota, so `bytesMax` is the default. */
+  readonly isQuotaAssumed: boolean
   /** Its NOSPACE alarm is on. */
   readonly isFull: boolean
 }

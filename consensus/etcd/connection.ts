@@ -5,12 +5,17 @@ import { checkServerIdentity } from 'node:tls'
 import { type ChannelCredentials, Client, credentials, Metadata, type ServiceError } from '@grpc/grpc-js'
 import { decodeAscii, decodeText } from '../../runtime/encoding.ts'
 import type { EndpointStatus, EtcdSettings } from '../engines/types.ts'
+import { askSizes, askVersion, type Sizes } from './http-pages.ts'
 import { Fields, message } from './protobuf.ts'
-import { askVersion, isOldVersion, oldVersionProblem } from './version.ts'
+import { isOldVersion, oldVersionProblem } from './version.ts'
 
 /** Enough to connect, and for etcd to hash a password. */
 const GREETING_MS = 3000
 const DEFAULT_QUOTA_BYTES = 2 ** 31
+/** The metrics are a long page, and every agent asks every member. */
+const METRICS_KEPT_MS = 300_000
+/** A change of the endpoint waits for the metrics, so they get little time. */
+const METRICS_MS = 1000
 
 const asIs = (bytes: Buffer): Buffer => bytes
 const decode = (bytes: Buffer): Fields => new Fields(bytes)
@@ -23,6 +28,7 @@ export class Connection {
   readonly #metadata = new Metadata()
   /** Each ends a call that is under way. */
   readonly #calls = new Set<(reason: Error) => void>()
+  #metrics: { readonly sizes: Sizes; readonly at: number } | null = null
 
   /** @throws Error if a certificate cannot be read or has expired */
   constructor(url: string, settings: EtcdSettings) {
@@ -51,25 +57,50 @@ export class Connection {
     const { user, passwordFile, allowOldVersion } = this.#settings
     if (user !== null && passwordFile !== null && this.#metadata.get('token').length === 0) {
       const password = readAs(decodeText, passwordFile).replace(/\r?\n$/, '')
-      const login = await this.call('Auth/Authenticate', message({ 1: user, 2: password }), GREETING_MS)
-      this.#metadata.set('token', login.text(2))
+      const login = await this.call(
+        'Auth/Authenticate',
+        message({ 1: user, 2: password }),
+        GREETING_MS,
+      ).catch((error: Error) => {
+        // Once etcd demands a login, it refuses a call, and the next connection logs in.
+        if (/authentication is not enabled/.test(error.message)) return null
+        throw error
+      })
+      if (login !== null) this.#metadata.set('token', login.text(2))
     }
     const status = await this.call('Maintenance/Status', message({}), GREETING_MS).catch((error: Error) => {
-      // etcd 3.6 tells its status to root only.
+      // etcd 3.6 before 3.6.12 tells its status to root only.
       if (/permission denied/.test(error.message)) return new Fields(new Uint8Array())
       throw error
     })
     const version = status.text(2) || (await askVersion(this.url, tlsFiles(this.#settings), GREETING_MS))
     const isOld = isOldVersion(version)
+    const { bytes, quota } = await this.#sizes(status)
     return {
       url: this.url,
       problem: isOld && !allowOldVersion ? oldVersionProblem(version) : null,
       version,
       isOld,
-      bytes: status.number(3),
-      bytesMax: status.number(12) || DEFAULT_QUOTA_BYTES,
+      bytes,
+      // A negative quota in the status is decoded as a huge number.
+      bytesMax: quota < 0 || !Number.isSafeInteger(quota) ? 0 : quota || DEFAULT_QUOTA_BYTES,
+      isQuotaAssumed: quota === 0,
       isFull: status.text(8).includes('NOSPACE'),
     }
+  }
+
+  /** The status has the quota only from 3.6 on. The metrics supply what it lacks. */
+  async #sizes(status: Fields): Promise<Sizes> {
+    const [bytes, quota] = [status.number(3), status.number(12)]
+    if (quota !== 0) return { bytes, quota }
+    const at = performance.now()
+    if (!this.#metrics?.sizes.quota || at - this.#metrics.at > METRICS_KEPT_MS) {
+      const sizes = await askSizes(this.url, tlsFiles(this.#settings), METRICS_MS)
+      // One slow answer must not turn a known quota into a guess.
+      this.#metrics = { at, sizes: sizes.quota === 0 ? (this.#metrics?.sizes ?? sizes) : sizes }
+    }
+    const { sizes } = this.#metrics
+    return { bytes: bytes || sizes.bytes, quota: sizes.quota }
   }
 
   /** @throws Error with etcd's words */

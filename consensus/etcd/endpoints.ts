@@ -1,7 +1,7 @@
 import type { EndpointStatus, EtcdSettings } from '../engines/types.ts'
 import { Connection } from './connection.ts'
 
-const UNKNOWN = { version: '', isOld: false, bytes: 0, bytesMax: 0, isFull: false }
+const UNKNOWN = { version: '', isOld: false, bytes: 0, bytesMax: 0, isQuotaAssumed: false, isFull: false }
 const CLOSED = 'the connection to etcd is closed'
 
 /** The endpoints of one etcd cluster. One is in use; after a failure the first that answers takes its place. */

@@ -61,7 +61,7 @@ export const ETCD_SETTINGS = {
   'etcd.allow_old_version': {
     kind: flag(),
     default: 'false',
-    doc: 'Whether to use an etcd older than 3.5.28 or 3.6.9, although it can give stale reads.',
+    doc: 'Whether to use an etcd without the fixes of 3.4.42, 3.5.28 and 3.6.9, although it can give stale reads.',
     read: (config) => config.etcd.allowOldVersion,
   },
 } satisfies Section

@@ -5,12 +5,14 @@ const FILLING_SHARE = 0.75
 
 /** What is wrong with single endpoints of etcd. `standing.ts` has what keeps the node from being ready. */
 export function etcdFindings(node: string, etcd: EtcdStatus | undefined): readonly Finding[] {
-  return (etcd?.endpoints ?? []).flatMap(({ url: subject, problem, bytes, bytesMax }) => {
+  return (etcd?.endpoints ?? []).flatMap(({ url: subject, problem, bytes, bytesMax, isQuotaAssumed }) => {
     if (problem !== null)
       return finding('etcd-member-silent', { node, subject, seen: `${subject}: ${problem}` })
+    if (bytesMax === 0 || bytes < FILLING_SHARE * bytesMax) return []
     // A store beyond the assumed quota has a larger one.
-    if (bytes < FILLING_SHARE * bytesMax || bytes > bytesMax) return []
-    const seen = `${subject} stores ${Math.round(bytes / 2 ** 20)} of ${Math.round(bytesMax / 2 ** 20)} MiB`
+    if (isQuotaAssumed && bytes > bytesMax) return []
+    const doubt = isQuotaAssumed ? ', if it has the default quota; its /metrics did not tell' : ''
+    const seen = `${subject} stores ${Math.round(bytes / 2 ** 20)} of ${Math.round(bytesMax / 2 ** 20)} MiB${doubt}`
     return finding('etcd-filling', { node, subject, seen })
   })
 }
