@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import t, { type Test } from 'tap'
 import { ROOT } from '../../scripts/package/files.ts'
 import { type Host, Hosts, hostsUnavailable } from '../real/hosts/hosts.ts'
+import { until } from '../until.ts'
 import { ARCHITECTURE, built } from './built.ts'
 
 const CONFIG = '/etc/constellation/constellation.yaml'
@@ -28,6 +29,7 @@ t.test('the Debian package on one host', { skip: hostsUnavailable() ?? false }, 
   const host = await hosts.boot('n1')
   await t.test('installing starts nothing', (t) => installs(t, host))
   await t.test('an upgrade restarts the agent and keeps its files', (t) => upgrades(t, host))
+  await t.test('a reload needs no package beyond the dependencies', (t) => reloads(t, host))
   await t.test('remove keeps the data, purge deletes it', (t) => leaves(t, host))
   await t.test('a host of install.sh is told how to switch', (t) => switches(t, host))
   await t.test('it installs where systemd is missing', async (t) => withoutSystemd(t, await hosts.boot('n2')))
@@ -92,9 +94,19 @@ async function upgrades(t: Test, host: Host): Promise<void> {
   await host.must('sed -i s/=no/=yes/ /etc/default/constellation')
 }
 
+async function reloads(t: Test, host: Host): Promise<void> {
+  await host.must('dpkg --remove procps')
+  t.equal((await host.run('systemctl reload constellation')).code, 0)
+  await until(() => host.must('journalctl -u constellation | grep "configuration changed"'))
+}
+
 async function leaves(t: Test, host: Host): Promise<void> {
   await host.must('dpkg --remove constellation')
-  t.equal((await host.run('pgrep -u constellation')).code, 1, 'the agent has ended')
+  t.equal(
+    await host.must('find /proc -ignore_readdir_race -maxdepth 1 -user constellation'),
+    '',
+    'the agent has ended',
+  )
   t.match(await host.must(INSTALL), 'does not run')
   t.equal(await host.must(STATE), 'inactive enabled')
   t.equal(await host.must('constellation init >&2; constellation kv get greeting'), 'hello')

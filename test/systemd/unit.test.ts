@@ -69,7 +69,7 @@ t.test('the unit says what the agent relies on', async (t) => {
     'TimeoutStopSec=15s',
     'LimitCORE=0',
     'ExecStart=/usr/local/bin/constellation agent --config /etc/constellation/constellation.yaml',
-    'ExecReload=/bin/kill -HUP $MAINPID',
+    "ExecReload=/bin/sh -c 'kill -HUP $MAINPID'",
     'LoadCredential=cluster-key:/etc/constellation/cluster.key',
     'MemoryDenyWriteExecute=no',
   ]) {
