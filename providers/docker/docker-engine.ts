@@ -1,3 +1,4 @@
+import { statSync } from 'node:fs'
 import { DockerClient, DockerRefusal } from '../../discovery/health/probes/docker-client.ts'
 import { reason } from '../../discovery/health/probes/probe.ts'
 import { type Container, readContainer } from './container.ts'
@@ -16,6 +17,8 @@ interface DockerEngineOptions {
 /** The range of API versions that this client knows. Newer and older engines speak one of them too. */
 const NEWEST: readonly [number, number] = [1, 52]
 const OLDEST: readonly [number, number] = [1, 24]
+/** Some proxies allow only paths with a version. Every engine within the range takes one of these. */
+const VERSIONS_TO_ASK = ['', NEWEST.join('.'), '1.44', OLDEST.join('.')]
 const TIMEOUT_MS = 10_000
 /** A stop or a restart may take as long as this many answers, on top of the time that its container asks for. */
 const STOP_TIMEOUTS = 12
@@ -23,7 +26,7 @@ const START_TIMEOUT_MS = 60_000
 const GROUP_ADD = 'start the container with --group-add $(stat -c %g /var/run/docker.sock)'
 
 /**
- * Talks to Docker, and to Podman over its compatible socket. Negotiates the version of the API, because Docker 29 refuses
+ * Talks to Docker, and to Podman over its compatible socket. Negotiates the version of the API, because Docker 29.0 refuses
  * versions below 1.44 and an old Docker refuses versions above its own.
  */
 export class DockerEngine implements Engine {
@@ -37,15 +40,7 @@ export class DockerEngine implements Engine {
   }
 
   async connect(signal: AbortSignal): Promise<EngineInfo> {
-    const plain = this.#open('')
-    const info = await this.#call(signal, async (abortSignal) => {
-      // A proxy of the socket may not let this request through. The paths then get no version.
-      const answer = await plain.ask('GET', '/version', abortSignal).catch((error: unknown) => {
-        if (statusOf(error) === 403) return null
-        throw error
-      })
-      return answer === null ? { product: 'docker' as const, version: '', apiVersion: '' } : agree(answer)
-    })
+    const info = await this.#call(signal, (abortSignal) => this.#negotiate(abortSignal))
     this.#client = this.#open(info.apiVersion)
     return info
   }
@@ -136,6 +131,19 @@ export class DockerEngine implements Engine {
     return engineName(this.#address)
   }
 
+  async #negotiate(signal: AbortSignal): Promise<EngineInfo> {
+    for (const version of VERSIONS_TO_ASK) {
+      try {
+        return agree(await this.#open(version).ask('GET', '/version', signal))
+      } catch (error) {
+        const status = statusOf(error)
+        if (status === undefined || (version === '' && status !== 403)) throw error
+      }
+    }
+    // The proxy lets no such request through. The paths then get no version.
+    return { product: 'docker', version: '', apiVersion: '' }
+  }
+
   async #connected(signal: AbortSignal): Promise<DockerClient> {
     if (this.#client === null) await this.connect(signal)
     if (this.#client === null) throw this.#garbled('its version')
@@ -169,14 +177,18 @@ export class DockerEngine implements Engine {
 
   #failure(cause: unknown): DockerError {
     const status = statusOf(cause)
-    if (status === 403) {
-      const what = `${this.#name} does not allow this request: ${reason(cause)}`
-      return new DockerError('DKR_DENIED', what, { cause })
+    if (cause instanceof DockerRefusal && status === 403) {
+      const what = `${this.#name} does not allow ${cause.request}: ${reason(cause)}`
+      return new DockerError('DKR_FILTERED', what, { cause })
     }
     if (status !== undefined) {
       return new DockerError('DKR_REFUSED', `${this.#name} refused a request: ${reason(cause)}`, { cause })
     }
     const code = cause instanceof Error && 'code' in cause ? cause.code : undefined
+    if (code === 'EACCES' && this.#address.kind === 'unix' && isInClosedFolder(this.#address.path)) {
+      const what = `${this.#name} lies in a folder that the agent may not enter`
+      return new DockerError('DKR_FOLDER_CLOSED', what, { cause })
+    }
     if (code === 'EACCES') {
       const what = `${this.#name} may not be opened by this user: the group of the socket must be one of its groups`
       return new DockerError('DKR_DENIED', ownContainerId() === '' ? what : `${what}; ${GROUP_ADD}`, {
@@ -234,6 +246,16 @@ async function unlessDone(call: Promise<unknown>): Promise<void> {
   await call.catch((error: unknown) => {
     if (statusOf(error) !== 304) throw error
   })
+}
+
+/** `stat` needs no right on the file itself, only on the folders above it. */
+function isInClosedFolder(path: string): boolean {
+  try {
+    statSync(path)
+    return false
+  } catch (error) {
+    return (error as NodeJS.ErrnoException).code === 'EACCES'
+  }
 }
 
 function statusOf(error: unknown): number | undefined {

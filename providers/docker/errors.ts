@@ -2,6 +2,8 @@
 export type DockerErrorCode =
   | 'DKR_UNREACHABLE'
   | 'DKR_DENIED'
+  | 'DKR_FOLDER_CLOSED'
+  | 'DKR_FILTERED'
   | 'DKR_TIMEOUT'
   | 'DKR_VERSION'
   | 'DKR_REFUSED'

@@ -6,7 +6,8 @@ export const SERVICE_CODES = {
   'docker-forbidden': {
     check: 'docker',
     severity: 'fail',
-    meaning: 'The agent may not use the socket of the container engine.',
+    meaning:
+      'The agent may not use the socket of the container engine. For Podman, a rootless engine or a proxy the finding names another remedy.',
     remedy:
       'Run `usermod -aG docker constellation` and restart the agent; a container gets the group with `--group-add`. That group is as good as root.',
   },
@@ -16,7 +17,7 @@ export const SERVICE_CODES = {
     afterMs: 5000,
     meaning: '`providers.docker` is on, and no engine answers.',
     remedy:
-      'Start the engine. Rootless Docker and Podman use another path: set `providers.docker.socket`. Without containers, turn `providers.docker` off.',
+      'Start the engine. Rootless Docker and Podman use another path: set `providers.docker.socket` as docs/docker.md describes. Without containers, turn `providers.docker` off.',
   },
   'port-on-loopback': {
     check: 'docker',

@@ -107,6 +107,13 @@ interface Engine {
   }[]
 }
 
+/** For the refusals against which the group `docker` does not help. */
+const ENGINE_REMEDIES: Partial<Record<DockerErrorCode, string>> = {
+  DKR_FILTERED: 'Allow this request in the proxy of the socket.',
+  DKR_FOLDER_CLOSED:
+    'Let systemd pass the socket on to the agent: see "Podman and rootless engines" in docs/docker.md.',
+}
+
 /** An engine that cannot be used, and mistakes in labels. Ports are judged from the catalogue. */
 export function dockerFindings(node: string, { error, containers }: Engine): readonly Finding[] {
   const labels = containers.flatMap(({ name, service, problems }) =>
@@ -122,10 +129,12 @@ export function dockerFindings(node: string, { error, containers }: Engine): rea
       ),
   )
   if (error === null) return labels
+  const remedy = ENGINE_REMEDIES[error.code]
   return [
-    finding(error.code === 'DKR_DENIED' ? 'docker-forbidden' : 'docker-missing', {
+    finding(error.code === 'DKR_DENIED' || remedy ? 'docker-forbidden' : 'docker-missing', {
       node,
       seen: error.message,
+      ...(remedy && { remedy }),
     }),
     ...labels,
   ]

@@ -14,11 +14,14 @@ const STREAM_MAX = 3
 export class DockerRefusal extends Error {
   readonly code = 'HLT_DOCKER_REFUSAL'
   readonly status: number
+  /** The method and the path, without the query. */
+  readonly request: string
 
-  constructor(status: number, message: string) {
+  constructor(status: number, message: string, request: string) {
     super(message)
     this.name = 'DockerRefusal'
     this.status = status
+    this.request = request
   }
 }
 
@@ -69,7 +72,11 @@ export class DockerClient {
     addAbortSignal(signal, response)
     const { statusCode = 0 } = response
     if (statusCode >= 200 && statusCode < 300) return response
-    throw new DockerRefusal(statusCode, messageOf(await textOf(response)) || `status ${statusCode}`)
+    throw new DockerRefusal(
+      statusCode,
+      messageOf(await textOf(response)) || `status ${statusCode}`,
+      `${method} ${this.#prefix}${path.split('?')[0]}`,
+    )
   }
 }
 

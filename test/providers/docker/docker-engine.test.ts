@@ -2,6 +2,7 @@ import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import t, { type Test } from 'tap'
+import { dockerFindings } from '../../../agent/findings/rules/services.ts'
 import { agree, DockerEngine } from '../../../providers/docker/docker-engine.ts'
 import type { EngineEvent } from '../../../providers/docker/events.ts'
 import { until } from '../../until.ts'
@@ -23,7 +24,16 @@ async function pair(t: Test, dialect: Dialect) {
   return { server, path, engine: new DockerEngine({ address: { kind: 'unix', path } }) }
 }
 
-for (const [dialect, { api, version, product }] of Object.entries(DIALECTS)) {
+for (const [dialect, { api: newest, version, product }] of Object.entries(DIALECTS)) {
+  const api = dialect === 'docker 29.5' ? '1.52' : newest
+  t.test(`${dialect}: works behind a proxy that allows only paths with a version`, async (t) => {
+    const { server, engine } = await pair(t, dialect as Dialect)
+    server.allowed = /^\/v1\.\d\d\/(version|events|containers\/.*)$/
+    server.containers.set('c1', inspection({}))
+    t.has(await engine.connect(never), { version, apiVersion: api })
+    t.strictSame(await engine.list(never), ['c1'])
+  })
+
   t.test(`${dialect}: agrees on a version, lists, inspects, restarts`, async (t) => {
     const { server, engine } = await pair(t, dialect as Dialect)
     server.containers.set('c1', inspection({ health: 'healthy' }))
@@ -67,6 +77,17 @@ t.test('a proxy that keeps the version for itself is asked without one', async (
   t.match(await engine.connect(never), { apiVersion: '' })
   t.same(await engine.list(never), [])
   t.match(server.requests.at(-1), /^GET \/containers\/json/)
+})
+
+t.test('a proxy that refuses a request is not blamed on the group docker', async (t) => {
+  const { server, engine } = await pair(t, 'docker 29')
+  server.allowed = /version$/
+  const error = await engine.list(never).catch((error) => error)
+  t.match(dockerFindings('n1', { error, containers: [] })[0], {
+    code: 'docker-forbidden',
+    seen: 'GET /v1.52/containers/json: Forbidden',
+    remedy: /^Allow this request in the proxy/,
+  })
 })
 
 t.test('the environment of the docker command changes nothing', async (t) => {
@@ -125,8 +146,8 @@ t.test('failures say what to do', async (t) => {
   const impatient = new DockerEngine({ address: { kind: 'unix', path }, timeoutMs: 200 })
   server.refused.set('/containers/json', 403)
   await t.rejects(engine.list(never), {
-    code: 'DKR_DENIED',
-    message: /does not allow this request: not for you/,
+    code: 'DKR_FILTERED',
+    message: 'does not allow GET /v1.52/containers/json: not for you',
   })
   server.refused.set('/containers/json', 500)
   await t.rejects(engine.list(never), { code: 'DKR_REFUSED', message: /not for you/ })

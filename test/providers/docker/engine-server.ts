@@ -3,7 +3,9 @@ import type { Socket } from 'node:net'
 
 /** The engines that the server can imitate, each with its rules. */
 export const DIALECTS = {
+  'docker 29.5': { product: 'Engine', version: '29.5.0', api: '1.54', min: '1.40' },
   'docker 29': { product: 'Engine', version: '29.0.1', api: '1.52', min: '1.44' },
+  'docker 28': { product: 'Engine', version: '28.0.0', api: '1.48', min: '1.24' },
   'docker 20.10': { product: 'Engine', version: '20.10.24', api: '1.41', min: '1.12' },
   'podman 4.3': { product: 'Podman Engine', version: '4.3.1', api: '1.41', min: '1.24' },
 } as const
@@ -25,6 +27,8 @@ export class EngineServer {
   exec: { readonly chunks: readonly Uint8Array[]; readonly exitCode: number } = { chunks: [], exitCode: 0 }
   /** Error statuses by path. */
   readonly refused = new Map<string, number>()
+  /** Whole paths that a proxy in front of the engine lets through. */
+  allowed = /^/
   /** Paths that get no answer. */
   readonly silent = new Set<string>()
 
@@ -66,6 +70,7 @@ export class EngineServer {
     this.requests.push(`${request.method} ${request.url}`)
     const { pathname, searchParams } = new URL(request.url ?? '/', 'http://engine')
     const [, prefix, rest = pathname] = /^\/v([0-9]+\.[0-9]+)(\/.*)$/.exec(pathname) ?? []
+    if (!this.allowed.test(pathname)) return void response.writeHead(403).end('Forbidden\n')
     if (this.silent.has(rest)) return
     const refusal = this.#refusal(prefix, rest)
     const [status, body] = refusal ?? this.#read(request, rest, searchParams)
