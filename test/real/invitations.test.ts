@@ -123,6 +123,15 @@ t.test('a copy of a member is not called a member', async (t) => {
     { code: 1, err: /identity of the living node n2/ },
     'copied before its first start',
   )
+
+  rmSync(join(copy.folder, 'data'), { recursive: true })
+  writeFileSync(copy.file, original)
+  const flags = ['--node', 'n9', '--advertise', `127.0.0.1:${await ports.next()}`]
+  t.match(
+    await copy.run('join', await n1.invite(), ...flags),
+    { code: 0, out: /admits it as n9/ },
+    'the advice works',
+  )
 })
 
 t.test('a host with a cluster of its own', async (t) => {

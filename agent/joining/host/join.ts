@@ -1,5 +1,8 @@
+import { existsSync } from 'node:fs'
+import { join } from 'node:path'
 import { formatHostPort } from '../../../discovery/host-port.ts'
 import { parseRing } from '../../../discovery/keyring/ring-codec.ts'
+import { IDENTITY_FILE } from '../../../discovery/mesh/identity.ts'
 import { refusal } from '../errors.ts'
 import type { Reply } from '../messages.ts'
 import { secretOf, type Token } from '../token.ts'
@@ -84,10 +87,10 @@ async function enter(
     throw refusal(`invitation ${token.id} is for a host called ${name}: leave --node out`)
   }
   const place = options.named ?? placeAt(await sourceTowards(address), mesh)
-  const changesFor = (join: readonly string[]): Changes => ({
+  const changesFor = (addresses: readonly string[]): Changes => ({
     ...(name === node.name ? {} : { 'node.name': name }),
     'cluster.name': clusterName,
-    'cluster.join': join,
+    'cluster.join': addresses,
     'cluster.bootstrap_expect': null,
     ...placeSettings(place),
   })
@@ -123,7 +126,10 @@ async function withoutAgent({ installation, unit }: Setup, redeem: () => Promise
   if (unit?.wasActive) await unit.run('stop')
   try {
     // The lock of an agent in another container cannot be seen from here, but that agent answers.
-    const answer = await askOwnAgent(installation, { order: 'standing' }).catch(() => null)
+    // No agent runs in a folder without an identity: on a clone, the original would answer.
+    const answer = existsSync(join(dataDir, IDENTITY_FILE))
+      ? await askOwnAgent(installation, { order: 'standing' }).catch(() => null)
+      : null
     if (answer !== null || (await isInUse(dataDir)))
       throw refusal(`an agent runs with ${dataDir}: stop it, then repeat this`)
     return await redeem()
