@@ -1,9 +1,10 @@
 import type { Logger } from 'pino'
 import type { ConsensusStatus, RaftPeer } from '../client.ts'
 import type { Clock } from '../clock.ts'
+import { noLeader } from '../errors.ts'
 import type { Feed } from '../feed/feed.ts'
 import { FeedFollower } from '../feed/feed-follower.ts'
-import type { FeedMembers } from '../feed/feed-messages.ts'
+import { type FeedMembers, feedMembers } from '../feed/feed-messages.ts'
 import { cordonedNodes, drainingNodes } from '../members/cordon.ts'
 import type { FeedMetrics } from '../metrics/feed-metrics.ts'
 import type { ReplicaMetrics } from '../metrics/metrics.ts'
@@ -44,8 +45,9 @@ interface LocalCopyCollaborators {
 
 /**
  * This node's copy of the state. On a member it is the replica's. On a client, for which the Raft group has no place,
- * it is the copy that a member feeds. A node switches between the two only when the new copy is at least as far as the
- * old one, so a reader never sees the state go back.
+ * it is the copy that a member feeds. A member with a full disk is fed too, because its replica applies only what is on
+ * disk. A node switches between the two only when the new copy is at least as far as the old one, so a reader never sees
+ * the state go back.
  */
 export class LocalCopy implements LocalReplica {
   readonly #tickMs: number
@@ -55,6 +57,9 @@ export class LocalCopy implements LocalReplica {
   #follower: FeedFollower | null = null
   /** True while reads use the follower's copy. */
   #isFed = false
+  #isClient = false
+  /** Ends the waits for the replica, which may never get further once this node is fed. */
+  readonly #interrupts = new Set<(error: Error) => void>()
   #seen = ''
   #stopped = false
   /** Resolves when all former followers have stopped. */
@@ -80,6 +85,16 @@ export class LocalCopy implements LocalReplica {
    * members if it already runs. The replica keeps what it has stored, if the node was a member before.
    */
   follow(members: FeedMembers, leader: string): void {
+    if (!this.#isClient)
+      this.#with.log.info(
+        { members: members.voters.length + members.learners.length },
+        'this node is a client',
+      )
+    this.#isClient = true
+    this.#startFeed(members, leader)
+  }
+
+  #startFeed(members: FeedMembers, leader: string): void {
     const clusterId = this.#replica.identity?.clusterId
     if (clusterId === undefined || this.#stopped) return
     if (this.#follower !== null) {
@@ -101,29 +116,33 @@ export class LocalCopy implements LocalReplica {
       },
     )
     this.#follower = follower
-    log.info({ members: members.voters.length + members.learners.length }, 'this node is a client')
     follower.start(members, leader)
   }
 
   /** True from `follow` until the replica takes over again. */
   get isClient(): boolean {
-    return this.#follower !== null
+    return this.#isClient
   }
 
   /** Switches to the other copy if that one counts now and is at least as far. Call regularly. */
   settle(): void {
+    const { diskFull, leader, protocol } = this.#replica
+    if (this.#follower === null && diskFull !== null && protocol !== null && ![this.id, ''].includes(leader))
+      this.#startFeed(feedMembers(protocol.configuration), leader)
     const follower = this.#follower
     if (follower === null) return
     const { index } = follower.copy.position
     const { appliedIndex } = this.#replica.state
     if (!this.#isFed && index > 0 && index >= appliedIndex) {
       this.#isFed = true
+      for (const interrupt of this.#interrupts) interrupt(noLeader())
       this.#replica.watchers.notifyAll()
       this.#noticeStatus()
     }
-    const isBack = this.#replica.isMember && this.#replica.leader !== ''
+    const isBack = this.#replica.isMember && leader !== '' && diskFull === null
     if (!isBack || appliedIndex < index) return
     this.#isFed = false
+    this.#isClient = false
     this.#follower = null
     this.#ending = Promise.all([this.#ending, follower.stop()]).then(() => {})
     this.#with.log.info('this node is a member again and fed no more')
@@ -159,7 +178,7 @@ export class LocalCopy implements LocalReplica {
 
   get leader(): string {
     const fed = this.#fed
-    if (fed === null) return this.#replica.leader
+    if (fed === null || (!this.#isClient && this.#replica.leader !== '')) return this.#replica.leader
     return this.ended === null ? fed.leader : ''
   }
 
@@ -185,8 +204,16 @@ export class LocalCopy implements LocalReplica {
 
   waitApplied(index: number): ReturnType<Replica['waitApplied']> {
     const fed = this.#fed
-    if (fed === null || this.ended !== null) return this.#replica.waitApplied(index)
-    return fed.waitApplied(index)
+    if (fed !== null && this.ended === null) return fed.waitApplied(index)
+    const wait = this.#replica.waitApplied(index)
+    const { promise, resolve, reject } = Promise.withResolvers<void>()
+    const cancel = (): void => {
+      this.#interrupts.delete(reject)
+      wait.cancel()
+    }
+    this.#interrupts.add(reject)
+    wait.promise.then(resolve, reject)
+    return { promise: promise.finally(cancel), cancel }
   }
 
   onStatus(listener: (status: ConsensusStatus) => void): () => void {
@@ -201,6 +228,16 @@ export class LocalCopy implements LocalReplica {
     const { leader } = this
     const { transport } = this.#with
     const cordoned = cordonedNodes(this.state)
+    const { index } = fed.copy.position
+    const ofFeed = {
+      leader: leader === '' ? null : leader,
+      commitIndex: fed.commitIndex,
+      appliedIndex: index,
+      lastContactMs: fed.lastContactMs,
+      cordoned,
+      draining: drainingNodes(this.state),
+    }
+    if (!this.#isClient) return { ...status, ...ofFeed }
     const peers = [...voters, ...learners].sort().map(
       (id): RaftPeer => ({
         id,
@@ -216,18 +253,12 @@ export class LocalCopy implements LocalReplica {
         flapping: null,
       }),
     )
-    const { index } = fed.copy.position
     return {
       ...status,
+      ...ofFeed,
       role: 'client',
       term: fed.term,
-      leader: leader === '' ? null : leader,
-      commitIndex: fed.commitIndex,
-      appliedIndex: index,
-      lastContactMs: fed.lastContactMs,
       peers,
-      cordoned,
-      draining: drainingNodes(this.state),
       feed: { feeder: fed.feeder, lag: fed.commitIndex - index, restarts: fed.restarts },
     }
   }
