@@ -228,12 +228,22 @@ export interface LeaseTenure {
   readonly reason: string
 }
 
+/** Keeps a write from committing under access rules that were replaced before it was sent. */
+export interface RulesGuard {
+  /** The rules that have allowed the write hold every change below `ACCESS_PREFIX` up to this log index. */
+  readonly index: number
+  /** Called if there may be newer rules. It reads them, and stops the write by throwing. */
+  recheck(call: CallOptions): Promise<void>
+}
+
 /** Options of every call that may wait. `timeoutMs` bounds the wait for a leader and for the result (default 2,500). */
 export interface CallOptions {
   readonly signal?: AbortSignal
   readonly timeoutMs?: number
   /** Hears of each command that the call has proposed, before the call resolves. */
   readonly onApplied?: ((command: Command, result: CommandResult) => void) | undefined
+  /** Set on the proposals of a client. Those of the agent itself need no permission. */
+  readonly guard?: RulesGuard | undefined
 }
 
 /** Options of a renewal. */
@@ -256,7 +266,7 @@ export interface ConsensusClient {
    * Replicates one command and answers the result of applying it.
    * @throws ConsensusError `CST_NO_LEADER` (nothing written), `CST_OUTCOME_UNKNOWN` (may have been written),
    *   `CST_PROPOSAL_DROPPED` (refused for overload, nothing written), `CST_STORAGE_FAILED`, `CST_STOPPED`,
-   *   `CST_DISK_FULL` (nothing written; only where no other node can lead).
+   *   `CST_DISK_FULL` (nothing written; only where no other node can lead); what the guard throws (nothing written).
    */
   propose(command: Command, options?: CallOptions): Promise<CommandResult>
   /**

@@ -211,17 +211,19 @@ export class ConsensusNode {
   }
 
   #proposeAll(request: Extract<RpcRequest, { op: 'proposeAll' }>): Promise<RpcResponses['proposeAll']> {
-    const { origin, acknowledged, sequences, commands } = request
+    const { origin, acknowledged, sequences, commands, rulesIndexes } = request
     const failed = (error: unknown): RpcResponses['proposeAll'][number] => {
       if (!isConsensusError(error)) throw error
       return { code: error.code, message: error.message }
     }
     return Promise.all(
-      commands.map((command, at) =>
-        this.#replica
-          .proposeLocal({ origin, sequence: sequences[at] ?? Number.NaN, acknowledged, command })
-          .catch(failed),
-      ),
+      commands.map((command, at) => {
+        const sequence = sequences[at] ?? Number.NaN
+        const rulesIndex = rulesIndexes?.[at] ?? undefined
+        return this.#replica
+          .proposeLocal({ origin, sequence, acknowledged, command, rulesIndex })
+          .catch(failed)
+      }),
     )
   }
 

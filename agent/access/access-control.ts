@@ -1,16 +1,18 @@
 import type { Socket } from 'node:net'
 import type { Logger } from 'pino'
-import type { CallOptions, ConsensusClient } from '../../consensus/client.ts'
+import type { CallOptions, ConsensusClient, RulesGuard } from '../../consensus/client.ts'
 import type { Membership } from '../../discovery/membership/types.ts'
-import { announced } from './announcement.ts'
+import { announced, isClosed } from './announcement.ts'
 import { ANYBODY, type Caller, type Callers, type Peer, uniformCaller } from './caller.ts'
+import { isShutOut } from './cluster-boundary.ts'
+import { RightsChanged } from './errors.ts'
 import { KnownCallers } from './known-callers.ts'
 import type { Directory } from './state/directory.ts'
 import { OwnCopy } from './state/own-copy.ts'
 import type { Purpose } from './state/records.ts'
 
 const UNDECIDED = uniformCaller('undecided', 'unknown', false)
-/** How long a starting node waits to hear from its cluster before it trusts that access control is off. */
+/** How long a starting node waits to hear from its cluster before it trusts what it knew when it stopped. */
 const LISTEN_MS = 3_000
 const TIMER_MS_MAX = 2 ** 31 - 1
 
@@ -32,8 +34,11 @@ interface AccessCollaborators {
   readonly wall: () => number
 }
 
-/** `listening`: the node has just started and heard from nobody. `behind`: there are rules, and it lacks them. */
-type Standing = 'off' | 'on' | 'listening' | 'behind'
+/**
+ * `listening`: the node has just started and has had no news. `behind`: there are rules, and it lacks them. `foreign`: its
+ * peers have rules, and it belongs to another cluster.
+ */
+type Standing = 'off' | 'on' | 'listening' | 'behind' | 'foreign'
 
 /** Decides on this node who may do what, from its own copy of the rules. Start it before anything listens. */
 export class AccessControl implements Callers {
@@ -65,7 +70,7 @@ export class AccessControl implements Callers {
     this.#stops.push(() => clearTimeout(timer))
     await this.#copy.start()
     const unfollow = membership.onChange((member) => {
-      if (this.#standing !== 'off' || announced(member).onSince > 0) this.#review()
+      if (this.#standing !== 'off' || isClosed(member)) this.#review()
     })
     this.#stops.push(unfollow, client.onStatus(this.#review))
     this.#review()
@@ -86,6 +91,20 @@ export class AccessControl implements Callers {
     return this.#standing
   }
 
+  /** Whether there are rules that this node does not have. It refuses everybody but root then. */
+  get lacksRules(): boolean {
+    return this.#standing === 'behind' || this.#standing === 'foreign'
+  }
+
+  /** Whether a leader has confirmed the rules of this node since its start. */
+  get isConfirmed(): boolean {
+    return this.#copy.basis === 'leader'
+  }
+
+  get #isSwitchedOn(): boolean {
+    return this.directory.onSince('access') !== null || this.#options.isRequired
+  }
+
   /** The tokens, policies and roles as this node has them. */
   get directory(): Directory {
     return this.#copy.directory
@@ -94,6 +113,18 @@ export class AccessControl implements Callers {
   /** The directory with every change that was acknowledged before this call. @throws ConsensusError as `read` */
   current(call: CallOptions): Promise<Directory> {
     return this.#copy.current(call)
+  }
+
+  /** The guard for the writes of a caller who is judged now. Its `recheck` throws `RightsChanged`, or as `current`. */
+  guard(secret: string | null, socket: Socket): RulesGuard {
+    const { scope } = this.identify(secret, socket)
+    return {
+      index: this.#copy.seenIndex,
+      recheck: async (call) => {
+        await this.current(call)
+        if (this.identify(secret, socket).scope !== scope) throw new RightsChanged()
+      },
+    }
   }
 
   identify(secret: string | null, socket: Socket): Caller {
@@ -116,8 +147,8 @@ export class AccessControl implements Callers {
 
   /** The rights that a node has for a purpose of its own. */
   forPurpose(purpose: Purpose, node = this.node): Caller {
-    if (this.#standing === 'on') return this.#callers.forPurpose(purpose, node)
-    return this.#standing === 'behind' ? UNDECIDED : ANYBODY
+    if (this.lacksRules) return UNDECIDED
+    return this.#isSwitchedOn ? this.#callers.forPurpose(purpose, node) : ANYBODY
   }
 
   /** Whether nodes may announce only the services that their tokens may register. */
@@ -160,11 +191,14 @@ export class AccessControl implements Callers {
 
   #judge(): Standing {
     const { basis, directory } = this.#copy
-    if (directory.onSince('access') !== null || this.#options.isRequired || basis === 'unusable') {
+    const status = this.#with.client.status()
+    if (isShutOut(this.#with.membership.members(), status)) return 'foreign'
+    if (this.#isSwitchedOn || basis === 'unusable') {
+      if (basis === 'file') return this.#isListening ? 'listening' : 'on'
       // A new node that is half-way through the log would accept tokens that were revoked later.
-      return basis === 'leader' || basis === 'file' ? 'on' : 'behind'
+      return basis === 'leader' ? 'on' : 'behind'
     }
-    const { id, clusterId, leader } = this.#with.client.status()
+    const { id, clusterId, leader } = status
     // A node that follows a leader learns of the switch from the log.
     if (basis === 'leader' && leader !== null && this.#standing === 'off') return 'off'
     const others = this.#with.membership

@@ -15,6 +15,12 @@ export function announced({ meta }: Member): { readonly onSince: number; readonl
   return { onSince: Number.parseInt(text, 10) || 0, isRequired: text.endsWith('!') }
 }
 
+/** Whether a member says that it enforces access control. */
+export function isClosed(member: Member): boolean {
+  const { onSince, isRequired } = announced(member)
+  return onSince > 0 || isRequired
+}
+
 /** The members that run or may come back. A stopped agent has left the membership, but keeps its place in the Raft group. */
 export function expectedMembers(
   membership: Pick<Membership, 'members'>,

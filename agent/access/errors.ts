@@ -18,3 +18,10 @@ export function invalid(message: string): AccessError {
 export function conflict(message: string): AccessError {
   return new AccessError('ACL_CONFLICT', message)
 }
+
+/** The newest rules give the caller other rights than those that allowed its write. Nothing was written: judge it again. */
+export class RightsChanged extends AccessError {
+  constructor() {
+    super('ACL_CONFLICT', 'the rights of the caller have changed: try again')
+  }
+}

@@ -68,6 +68,7 @@ export class RouteTable {
         permissionsByBody: spec.permissionsByBody,
         orPermission: spec.orPermission,
         andPermissions: spec.andPermissions,
+        rules: spec.rules,
         streamsBody: spec.streamsBody === true,
         filters:
           spec.query !== undefined && 'filter' in ((spec.query as { properties?: object }).properties ?? {}),

@@ -8,6 +8,7 @@ import { addApiRoutes } from './api/routes.ts'
 import { hasBody, installBodyReader } from './base/body.ts'
 import { limitConnections } from './base/connection-limit.ts'
 import { Connections, keepWritesInOrder } from './base/connections.ts'
+import { requireCurrentRules } from './base/current-rules.ts'
 import { answerFor } from './base/error-answers.ts'
 import { badRequest } from './base/errors.ts'
 import { installFailureReplies, sendFailure } from './base/failure-replies.ts'
@@ -125,7 +126,7 @@ export function buildHttpServer(options: HttpOptions, collaborators: HttpCollabo
   recordRequests(app, collaborators.record)
   keepOutWebPages(app, collaborators.hosts, collaborators.log)
   const open = limitConnections(app, limits, collaborators)
-  keepWritesInOrder(app, () => context.consensus.status().etcd !== undefined)
+  keepWritesInOrder(app)
   limitRequests(app, collaborators.requestLimits)
   limitTransfers(app, limits, collaborators)
   installClosing(app, parking)
@@ -137,6 +138,7 @@ export function buildHttpServer(options: HttpOptions, collaborators: HttpCollabo
   installBodyReader(app)
   installConsulParams(app)
   enforcePermissions(app)
+  requireCurrentRules(app)
   installDescription(app, options.version)
   const routes = new RouteTable(app)
   addConsulRoutes(routes, context)

@@ -4,10 +4,20 @@ import type { Member, Membership } from '../../discovery/membership/types.ts'
 
 const REPORT_MS = 60_000
 
+/** A node of another cluster that has to give way to this one. */
+export interface Stray {
+  readonly node: string
+  /** Its cluster is over, because ours was recovered from it. */
+  readonly isSuperseded: boolean
+  /** The names on its side, and on ours. */
+  readonly theirs: readonly string[]
+  readonly ours: readonly string[]
+}
+
 /**
  * Notices when nodes of two clusters gossip with each other: they have the same name and key, but each side has its own log and
- * leader. This happens when a node was started alone before it was told whom to join. Facts of the two merge, but decisions never
- * do, so the smaller side must stand back until its operator starts it again with an empty data directory. If one cluster was
+ * leader. This happens when a node was started alone before it was told whom to join. Their decisions never merge,
+ * so the smaller side must stand back until its operator starts it again with an empty data directory. If one cluster was
  * recovered from the other, the recovered one stays whatever its size, because an operator decided that.
  */
 export class ForeignCluster {
@@ -16,6 +26,7 @@ export class ForeignCluster {
   readonly #log: Logger
   readonly #now: () => number
   #reason: string | null = null
+  #strays: readonly Stray[] = []
   #reportedAt = Number.NEGATIVE_INFINITY
 
   constructor(collaborators: {
@@ -35,6 +46,11 @@ export class ForeignCluster {
     return this.#reason
   }
 
+  /** As of the last `check`. They cannot tell it themselves, because no reports pass between two clusters. */
+  get strays(): readonly Stray[] {
+    return this.#strays
+  }
+
   /** Checks again. While there are two clusters, both sides log one line a minute. */
   check(): void {
     const own = this.#consensus.status().clusterId
@@ -43,6 +59,7 @@ export class ForeignCluster {
     const other = others.find(([id]) => own !== null && supersedes(id, own)) ?? others[0]
     if (own === null || other === undefined) {
       this.#reason = null
+      this.#strays = []
       return
     }
     const [otherId, otherNames] = other
@@ -58,6 +75,9 @@ export class ForeignCluster {
           ? 'this node is on the smaller side and stands back; to make it join the other, stop it, move its data_dir away and start it again'
           : 'the nodes on the smaller side stand back until they are started with an empty data_dir'
     this.#reason = yields ? `${sentence}; ${way}` : null
+    this.#strays = (yields ? [] : others).flatMap(([id, theirs]) =>
+      theirs.map((node) => ({ node, isSuperseded: supersedes(own, id), theirs, ours: ownNames })),
+    )
     if (this.#now() - this.#reportedAt < REPORT_MS) return
     this.#reportedAt = this.#now()
     this.#log.error(`${sentence}; ${way}`)

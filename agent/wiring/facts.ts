@@ -13,6 +13,7 @@ import { Libp2pMesh } from '../../discovery/mesh/libp2p-mesh.ts'
 import { NodeReports } from '../../discovery/mesh/reports.ts'
 import { mayResume, resultBeforeFirstLook } from '../../providers/docker/checks.ts'
 import { FactMonitor } from '../../providers/node-facts/monitor.ts'
+import { ClusterBoundary } from '../access/cluster-boundary.ts'
 import type { Config } from '../config/types.ts'
 import type { DescriptorShares } from '../process/descriptors.ts'
 import { SelfDescription } from '../self-description.ts'
@@ -25,6 +26,7 @@ export interface Facts {
   readonly mesh: Libp2pMesh
   readonly reports: NodeReports
   readonly membership: SwimMembership
+  readonly boundary: ClusterBoundary
   readonly catalog: GossipCatalog
   readonly monitor: FactMonitor
   readonly health: CheckRunner
@@ -92,12 +94,27 @@ export async function composeFacts(
     ring,
     mesh,
     membership,
+    boundary: composeBoundary({ mesh, membership, catalog }),
     catalog,
     monitor,
     health,
     events,
     reports: new NodeReports({ mesh }),
   }
+}
+
+function composeBoundary({
+  mesh,
+  membership,
+  catalog,
+}: Pick<Facts, 'mesh' | 'membership' | 'catalog'>): ClusterBoundary {
+  const boundary = new ClusterBoundary(mesh.id, membership)
+  mesh.gate.refusal = (peer, channel, direction) => boundary.refusal(peer, channel, direction)
+  boundary.onChange((changed) => {
+    const ids = changed === mesh.id ? membership.members().map(({ id }) => id) : [changed]
+    for (const id of ids) catalog.store.setHidden(id, !boundary.sharesFacts(id))
+  })
+  return boundary
 }
 
 function composeMonitor(

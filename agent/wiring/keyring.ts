@@ -10,14 +10,19 @@ import type { Facts } from './facts.ts'
 
 /** Builds the keyring. A change of keys waits for every node of the Raft configuration, even one that is no member now. */
 export function composeKeyring(
-  { ring, mesh, membership }: Pick<Facts, 'ring' | 'mesh' | 'membership'>,
+  { ring, mesh, membership, boundary }: Facts,
   { client, log }: { readonly client: Pick<ConsensusClient, 'status'>; readonly log: Logger },
 ): ClusterKeyring {
   const belonging = () => {
     const ids = client.status().peers.map(({ id }) => id)
     return ids.length === 0 ? null : ids
   }
-  return new ClusterKeyring({}, { store: ring, mesh, membership, belonging, log })
+  const keyring = new ClusterKeyring({}, { store: ring, mesh, membership, belonging, log })
+  // A peer connects before gossip has said that it is one of ours.
+  boundary.onChange((id) =>
+    keyring.exchange(mesh.connected().filter((peer) => id === mesh.id || id === peer)),
+  )
+  return keyring
 }
 
 /** Builds what puts hosts out, and the list that keeps them out. */

@@ -155,7 +155,7 @@ export function composeSurface(
       { ...config.dns, datacenter: 'dc1', maxConnections: descriptors.dnsClients },
       {
         catalog: store,
-        complete: (): boolean => readiness.complete && parts.access.standing !== 'behind',
+        complete: (): boolean => readiness.complete && !parts.access.lacksRules,
         log: logger('dns'),
         metrics,
       },

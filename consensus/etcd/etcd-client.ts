@@ -24,10 +24,13 @@ export class EtcdClient extends RaftClient {
   }
 
   override async propose(command: Command, options?: CallOptions): Promise<CommandResult> {
-    if (dependsOnTime(command)) return super.propose(command, options)
     const replica = this.#replica
     if (replica.ended !== null) throw replica.ended
     const deadline = this.#deadlines.begin(options)
+    // No leader sees every write, so none could tell that the rules have changed.
+    await options?.guard?.recheck(deadline.rest)
+    if (dependsOnTime(command))
+      return super.propose(command, { ...options, ...deadline.rest, guard: undefined })
     const result = await this.#proposer.propose(
       command,
       (record) =>

@@ -57,6 +57,11 @@ export class Deadline {
     return this.signal?.aborted ? 0 : Math.max(0, this.#end - this.#all.clock.now())
   }
 
+  /** Options for a call that must end with this one. */
+  get rest(): CallOptions {
+    return { timeoutMs: this.leftMs, ...(this.signal === undefined ? {} : { signal: this.signal }) }
+  }
+
   /**
    * Settles like `promise`, or rejects with `late()` when the time is over or the caller has aborted. It may notice an abort
    * 40 ms late.

@@ -1,5 +1,5 @@
 import { isConsensusError, outcomeUnknown } from '../errors.ts'
-import type { LogRecord } from '../state/codec.ts'
+import type { Proposal } from '../state/codec.ts'
 import type { Command, CommandResult } from '../state/types.ts'
 import { RpcRefusal } from '../transport/rpc.ts'
 import type { Deadline, Deadlines } from './deadline.ts'
@@ -12,7 +12,7 @@ const WRITE_BYTES_MAX = 2048
 const ASK_AGAIN_MS = 60_000
 
 interface Write {
-  readonly record: Omit<LogRecord, 'at'>
+  readonly record: Proposal
   readonly deadline: Deadline
   readonly resolve: (result: CommandResult | Promise<CommandResult>) => void
   readonly reject: (error: unknown) => void
@@ -68,11 +68,12 @@ export class ForwardedWrites {
     const { origin, acknowledged } = first.record
     const sequences = writes.map(({ record }) => record.sequence)
     const commands = writes.map(({ record }) => record.command)
+    const rulesIndexes = writes.map(({ record }) => record.rulesIndex ?? null)
     const longest = this.#deadlines.begin({
       timeoutMs: Math.max(...writes.map(({ deadline }) => deadline.leftMs)),
     })
     try {
-      const request = { op: 'proposeAll', origin, acknowledged, sequences, commands } as const
+      const request = { op: 'proposeAll', origin, acknowledged, sequences, commands, rulesIndexes } as const
       const outcomes = await this.#calls.call(leader, request, longest)
       writes.forEach(({ resolve, reject }, at) => {
         const outcome = outcomes[at]

@@ -22,7 +22,7 @@ import {
   readAutopilot,
 } from '../members/autopilot.ts'
 import { cordonCommand, uncordonCommand } from '../members/cordon.ts'
-import type { LogRecord } from '../state/codec.ts'
+import type { Proposal } from '../state/codec.ts'
 import { SEALED } from '../state/types.ts'
 import { mayHaveHappened, type RpcRequest, type RpcResponses } from '../transport/rpc.ts'
 import type { Transport } from '../transport/transport.ts'
@@ -99,11 +99,18 @@ export class RaftClient implements ConsensusClient {
     const sequence = ++this.#sequence
     this.#outstanding.add(sequence)
     let uncertain = false
+    let guard = options?.guard
     try {
       for (;;) {
         const leader = await this.#leader.find(deadline, uncertain, this.#replica.diskFull)
         while (!this.#outstanding.has(this.#oldest)) this.#oldest++
-        const record = { origin: this.#origin, sequence, acknowledged: this.#oldest, command }
+        const record = {
+          origin: this.#origin,
+          sequence,
+          acknowledged: this.#oldest,
+          command,
+          rulesIndex: guard?.index,
+        }
         try {
           const result = await this.#proposeAt(leader, record, deadline)
           if (result.error === SEALED) throw new LogSealed()
@@ -111,6 +118,14 @@ export class RaftClient implements ConsensusClient {
           return result
         } catch (error) {
           if (error instanceof LogSealed) throw error
+          if (guard !== undefined && isConsensusError(error, 'CST_STALE_RULES')) {
+            await guard.recheck(deadline.rest).catch((refusal: unknown) => {
+              throw uncertain ? outcomeUnknown(refusal) : refusal
+            })
+            // These rules were read after the write was sent, so no further change can hold it up.
+            guard = undefined
+            continue
+          }
           if (isConsensusError(error, 'CST_DISK_FULL')) throw uncertain ? outcomeUnknown(error) : error
           if (isConsensusError(error, 'CST_PROPOSAL_DROPPED') && !uncertain) throw error
           uncertain ||= mayHaveHappened(error)
@@ -122,7 +137,7 @@ export class RaftClient implements ConsensusClient {
     }
   }
 
-  #proposeAt(leader: string, record: Omit<LogRecord, 'at'>, deadline: Deadline): Promise<CommandResult> {
+  #proposeAt(leader: string, record: Proposal, deadline: Deadline): Promise<CommandResult> {
     if (leader === this.#replica.id) return deadline.race(this.#replica.proposeLocal(record), outcomeUnknown)
     return this.#forwarded.send(leader, record, deadline)
   }

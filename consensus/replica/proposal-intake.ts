@@ -1,7 +1,7 @@
 import type { Clock } from '../clock.ts'
 import { ConsensusError } from '../errors.ts'
 import type { ReplicaMetrics } from '../metrics/metrics.ts'
-import { encodeLogRecord, type LogRecord } from '../state/codec.ts'
+import { encodeLogRecord, type Proposal } from '../state/codec.ts'
 import { isProposal } from '../state/command-check.ts'
 import type { StateMachine } from '../state/state-machine.ts'
 import type { CommandResult } from '../state/types.ts'
@@ -11,6 +11,7 @@ import { LogClock } from './log-clock.ts'
 import type { LogWriter } from './log-writer.ts'
 import type { Participation } from './participation.ts'
 import type { Proposals } from './proposals.ts'
+import { RulesFence } from './rules-fence.ts'
 
 /** Longest wait for the write under way. Proposals must not pile up here, where no bound counts them. */
 const COLLECT_MS_MAX = 5
@@ -33,6 +34,7 @@ interface ProposalIntakeCollaborators {
 export class ProposalIntake {
   readonly #with: ProposalIntakeCollaborators
   readonly #clock: LogClock
+  readonly #fence = new RulesFence()
 
   constructor(collaborators: ProposalIntakeCollaborators) {
     this.#with = collaborators
@@ -41,17 +43,18 @@ export class ProposalIntake {
 
   /**
    * Proposes on this node and answers the result of applying it.
-   * @throws ConsensusError `CST_NOT_LEADER` or `CST_PROPOSAL_DROPPED` (not in the log), `CST_OUTCOME_UNKNOWN`
-   *   (leadership was lost meanwhile).
+   * @throws ConsensusError `CST_NOT_LEADER`, `CST_PROPOSAL_DROPPED` or `CST_STALE_RULES` (not in the log),
+   *   `CST_OUTCOME_UNKNOWN` (leadership was lost meanwhile).
    */
-  propose(record: Omit<LogRecord, 'at'>): Promise<CommandResult> {
-    const refusal = this.#refusal(record)
+  propose(record: Proposal): Promise<CommandResult> {
+    const refusal = this.#refusal(record) ?? this.#staleRules(record)
     if (refusal !== null) return Promise.reject(refusal)
     const { proposals, driver, state } = this.#with
     const at = this.#clock.stamp(driver.raft?.term ?? 0, state())
     const { origin, sequence, acknowledged, command } = record
     const payload = encodeLogRecord({ origin, sequence, acknowledged, command, at })
     const { result, isFirst } = proposals.add(payload)
+    this.#fence.queued(command)
     if (isFirst) this.#collect()
     return result
   }
@@ -80,12 +83,20 @@ export class ProposalIntake {
     return null
   }
 
+  #staleRules({ rulesIndex }: Proposal): ConsensusError | null {
+    const { raft } = this.#with.driver
+    if (rulesIndex === undefined || raft === null) return null
+    if (this.#fence.isCurrent(rulesIndex, raft.term, raft.log.lastIndex)) return null
+    return new ConsensusError('CST_STALE_RULES', 'the access rules may have changed', { retryable: true })
+  }
+
   #flush(): void {
     const { driver, proposals, participation, metrics } = this.#with
     const { raft } = driver
     if (raft === null) return
     try {
       const dropped = proposals.flush((payloads) => raft.propose(payloads))
+      this.#fence.appended(raft.log.lastIndex)
       if (dropped !== null && dropped.reason !== 'change-pending')
         metrics?.dropped(dropped.reason, dropped.count)
     } catch (error) {

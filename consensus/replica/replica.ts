@@ -7,7 +7,7 @@ import { allNodes, allVoters } from '../raft/configuration.ts'
 import { EMPTY_STATE, PACE, RAFT_DEFAULTS } from '../raft/options.ts'
 import { Raft } from '../raft/raft.ts'
 import type { SnapshotPart, SnapshotSubject } from '../snapshots/snapshot-transfer.ts'
-import type { LogRecord } from '../state/codec.ts'
+import type { Proposal } from '../state/codec.ts'
 import type { StateMachine } from '../state/state-machine.ts'
 import type { CommandResult, Session } from '../state/types.ts'
 import type { Pledge, StoredState, StoreIdentity } from '../storage/log-store.ts'
@@ -243,7 +243,7 @@ export class Replica {
   // ---- proposals and reads -------------------------------------------------------------------------------------
 
   /** `ProposalIntake.propose`: proposes on this node. @throws ConsensusError */
-  proposeLocal(record: Omit<LogRecord, 'at'>): Promise<CommandResult> {
+  proposeLocal(record: Proposal): Promise<CommandResult> {
     return this.#parts.intake.propose(record)
   }
 

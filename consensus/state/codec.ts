@@ -17,6 +17,12 @@ export interface LogRecord {
   readonly command: Command
 }
 
+/** A log record on its way to the leader. */
+export interface Proposal extends Omit<LogRecord, 'at'> {
+  /** `RulesGuard.index`. It does not enter the log, and an older leader ignores it. */
+  readonly rulesIndex?: number | undefined
+}
+
 /** Bytes that cannot be decoded: they are damaged, or in a newer format than this program knows. */
 export class CodecError extends Error {
   readonly code = 'CST_CODEC'

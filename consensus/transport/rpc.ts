@@ -2,14 +2,14 @@ import { ConsensusError, type ConsensusErrorCode, isConsensusError } from '../er
 import type { FeedMembers, FollowAnswer, FollowRequest } from '../feed/feed-messages.ts'
 import type { LeaderReport } from '../members/server-health.ts'
 import type { SnapshotMeta } from '../raft/types.ts'
-import { CodecError, decodeRecord, encodeRecord, type LogRecord } from '../state/codec.ts'
+import { CodecError, decodeRecord, encodeRecord, type Proposal } from '../state/codec.ts'
 import type { Command, CommandResult, Session } from '../state/types.ts'
 import type { Pledge } from '../storage/log-store.ts'
 import { type Transport, TransportError } from './transport.ts'
 
 /** Requests between the nodes of a cluster, and from nodes that want to join one. */
 export type RpcRequest =
-  | { readonly op: 'propose'; readonly record: Omit<LogRecord, 'at'> }
+  | { readonly op: 'propose'; readonly record: Proposal }
   /** Several proposals of one origin. Each succeeds or fails by itself. */
   | {
       readonly op: 'proposeAll'
@@ -17,6 +17,7 @@ export type RpcRequest =
       readonly acknowledged: number
       readonly sequences: readonly number[]
       readonly commands: readonly Command[]
+      readonly rulesIndexes?: readonly (number | null)[]
     }
   | { readonly op: 'readIndex'; readonly mayUseLease: boolean }
   /** `unconfirmed`: see `RenewOptions`. An older leader ignores it. */

@@ -68,6 +68,7 @@ export class CatalogStore implements Catalog, DigestedCatalog {
   readonly #indexes: { nodes: number; services: number; checks: number; lost: number }
   readonly #subscriptions: Subscriptions
   #cordoned: ReadonlySet<PeerId> = new Set()
+  readonly #hidden = new Set<PeerId>()
   #mayAnnounce: ((node: string, service: string) => boolean) | null = null
   #stopFollowing: (() => void) | null = null
   #nodes: readonly CatalogNode[] | null = null
@@ -255,6 +256,14 @@ export class CatalogStore implements Catalog, DigestedCatalog {
     }
   }
 
+  /** Hides a member as if it had left, or shows it again. */
+  setHidden(id: PeerId, isHidden: boolean): void {
+    if (isHidden === this.#hidden.has(id)) return
+    if (isHidden) this.#hidden.add(id)
+    else this.#hidden.delete(id)
+    this.#refresh(id, this.#membership.get(id))
+  }
+
   /** Shows only the services that their nodes may announce, or with null all. The records stay whole, as gossip has them. */
   restrict(mayAnnounce: ((node: string, service: string) => boolean) | null): void {
     if (mayAnnounce === this.#mayAnnounce) return
@@ -264,6 +273,7 @@ export class CatalogStore implements Catalog, DigestedCatalog {
 
   /** Drops the records of nodes that the membership has forgotten or never knew. */
   prune(now: number): void {
+    for (const id of this.#hidden) if (!this.#membership.get(id)) this.#hidden.delete(id)
     for (const id of [...this.#records.keys()]) {
       if (this.#membership.get(id)) {
         this.#unknownSince.delete(id)
@@ -298,7 +308,7 @@ export class CatalogStore implements Catalog, DigestedCatalog {
   }
 
   #shown(id: PeerId, member: Member | undefined): ShownNode | null {
-    if (!member || member.status === 'left') return null
+    if (!member || member.status === 'left' || this.#hidden.has(id)) return null
     const told = shownRecord(member, this.#records.get(id))
     const may = this.#mayAnnounce
     const allowed = may === null ? told : withOnlyServices(told, (service) => may(member.name, service))

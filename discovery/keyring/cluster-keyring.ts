@@ -83,7 +83,7 @@ export class ClusterKeyring implements Keys {
       }),
       store.onChange((ring) => this.#tell(ring)),
     ]
-    for (const peer of mesh.connected()) this.#pullSoon(peer)
+    this.exchange(mesh.connected())
     this.#timer = setInterval(() => this.#pullFromAnybody(), this.#pullIntervalMs).unref()
   }
 
@@ -322,11 +322,17 @@ export class ClusterKeyring implements Keys {
     return encodePulled(ring === null || ringDigest(ring) === request.digest ? null : ring)
   }
 
-  /** The ring has changed: sends its digest to every connected peer, which then asks for the ring. */
-  #tell(ring: Ring): void {
-    const { mesh } = this.#with
+  /** Exchanges rings with these peers, in both directions. */
+  exchange(peers: readonly PeerId[]): void {
+    const { ring } = this.#with.store
+    if (ring !== null) this.#tell(ring, peers)
+    for (const peer of peers) this.#pullSoon(peer)
+  }
+
+  /** Sends the digest of the ring. A peer that has another ring then asks for this one. */
+  #tell(ring: Ring, peers = this.#with.mesh.connected()): void {
     const digest = Buffer.from(ringDigest(ring))
-    for (const peer of mesh.connected()) mesh.send(peer, CHANNEL, digest)
+    for (const peer of peers) this.#with.mesh.send(peer, CHANNEL, digest)
   }
 
   #hint(from: PeerId, payload: Uint8Array): void {

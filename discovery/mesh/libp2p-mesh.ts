@@ -4,6 +4,7 @@ import type { Logger } from 'pino'
 import type { Registry } from 'prom-client'
 import { formatHostPort } from '../host-port.ts'
 import { advertisedHost, type MeshAddress } from './address.ts'
+import { ChannelGate } from './channel-gate.ts'
 import { Channels, PARTING_CHANNEL } from './channels/channels.ts'
 import { Connections } from './connections/connections.ts'
 import { DuplicateConnections } from './connections/duplicate-connections.ts'
@@ -74,6 +75,7 @@ export class Libp2pMesh implements Mesh {
   /** Who talks with a guest of the mesh port, by the purpose that the guest names. */
   readonly guests = new Map<string, GuestHandler>()
   readonly revoked = new RevokedPeers()
+  readonly gate = new ChannelGate()
   readonly #options: Libp2pMeshOptions
   readonly #privateKey: Ed25519PrivateKey
   readonly #keys: Keyring
@@ -280,11 +282,11 @@ export class Libp2pMesh implements Mesh {
   }
 
   send(peer: PeerId, channel: string, payload: Uint8Array): boolean {
-    return this.#channels.send(peer, channel, payload)
+    return this.gate.refusal(peer, channel, 'out') === null && this.#channels.send(peer, channel, payload)
   }
 
   onMessage(channel: string, handler: (from: PeerId, payload: Uint8Array) => void): void {
-    this.#channels.setHandler(channel, 'message', handler)
+    this.#channels.setHandler(channel, 'message', this.gate.filter(channel, handler))
   }
 
   async request(
@@ -293,14 +295,15 @@ export class Libp2pMesh implements Mesh {
     payload: Uint8Array,
     options: RequestOptions,
   ): Promise<Uint8Array> {
+    this.gate.demand(peer, channel, 'out')
     return await this.#channels.request(peer, channel, payload, options)
   }
 
-  onRequest(
-    channel: string,
-    handler: (from: PeerId, payload: Uint8Array, signal: AbortSignal) => Promise<Uint8Array>,
-  ): void {
-    this.#channels.setHandler(channel, 'request', handler)
+  onRequest(channel: string, handler: Parameters<Mesh['onRequest']>[1]): void {
+    this.#channels.setHandler(channel, 'request', async (from, payload, signal) => {
+      this.gate.demand(from, channel, 'in')
+      return await handler(from, payload, signal)
+    })
   }
 
   async publish(topic: string, payload: Uint8Array): Promise<void> {
@@ -308,7 +311,7 @@ export class Libp2pMesh implements Mesh {
   }
 
   subscribe(topic: string, handler: (from: PeerId, payload: Uint8Array) => void): void {
-    this.#gossip.subscribe(topic, handler)
+    this.#gossip.subscribe(topic, this.gate.filter(topic, handler))
   }
 
   sign(context: string, payload: Uint8Array): Uint8Array {

@@ -83,9 +83,9 @@ export class OwnCopy {
   #take(view: StateView, isCurrent: boolean): void {
     const { directory: before, basis } = this
     if (!isCurrent && view.appliedIndex < before.index) return
+    this.seenIndex = view.appliedIndex
     if (basis === 'leader' && isUnchanged(view, before)) return
     if (isCurrent) this.basis = 'leader'
-    this.seenIndex = view.appliedIndex
     const entries = view.kvList(ACCESS_PREFIX).map(({ key, value, createIndex, modifyIndex }): Entry => {
       const known = basis === 'leader' ? before.entries.get(key) : undefined
       if (known?.modifyIndex === modifyIndex) return known

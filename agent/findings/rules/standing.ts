@@ -1,4 +1,5 @@
 import type { ConsensusStatus } from '../../../consensus/client.ts'
+import type { Stray } from '../../lease-eligibility/foreign-cluster.ts'
 import type { Code } from '../catalogue.ts'
 import { type Finding, finding } from '../finding.ts'
 
@@ -57,6 +58,13 @@ export function obstacles(standing: Standing): ReadonlyMap<Code, string> {
 /** The obstacles as findings. */
 export function standingFindings(node: string, standing: Standing): readonly Finding[] {
   return [...obstacles(standing)].map(([code, reason]) => finding(code, { node, seen: seenIn(code, reason) }))
+}
+
+/** What a node of another cluster would find about itself. */
+export function strayFinding({ node, isSuperseded, theirs, ours }: Stray): Finding {
+  if (isSuperseded) return finding('superseded', { node, seen: `the cluster was recovered without ${node}` })
+  const seen = `two clusters share this name and key: one of ${theirs.join(', ')}, and one of ${ours.join(', ')}`
+  return finding('own-cluster', { node, seen })
 }
 
 /** Some lines of /readyz also hold ids, a guess or advice. A finding has its remedy apart. */

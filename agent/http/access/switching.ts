@@ -11,6 +11,7 @@ import { put } from '../../access/state/records.ts'
 import { waitFor } from '../../wait-for.ts'
 import { nodeName } from '../api/node-names.ts'
 import { HttpError } from '../base/errors.ts'
+import { withoutRules } from '../base/permissions.ts'
 import { type AccessContext, change } from './acl-route.ts'
 import { idOfNamed } from './definitions.ts'
 import { tokenAt } from './tokens.ts'
@@ -32,7 +33,7 @@ interface Switched {
 /**
  * Makes an operator token and denies by default, in one entry of the log. `anonymous`: names of the policies of callers without
  * a token; null leaves them as they are. `earlierTokens` counts the tokens that become valid with it.
- * @throws HttpError 403 if it is on; AccessError if a node could not follow
+ * @throws HttpError 403 if it is on, 500 among the members of another cluster; AccessError if a node could not follow
  */
 export async function enable(
   context: AccessContext,
@@ -42,6 +43,7 @@ export async function enable(
   const now = Date.now()
   const token = operatorToken(secret, 'Bootstrap Token (Global Management)', now)
   const after = await change(context, reply, (directory) => {
+    if (context.access.lacksRules) throw withoutRules(context.access)
     const since = directory.onSince('access')
     if (since !== null) {
       const text = `Permission denied: ACL bootstrap no longer allowed (reset index: ${since})`

@@ -28,6 +28,7 @@ export function addDebugRoutes(routes: RouteTable, context: HttpContext): void {
     url: '/api/v1/nodes/:node/debug/:part',
     // The parts name every key, service and node, and hold the logs of all agents. No lesser right covers that.
     permission: 'acl:write',
+    rules: 'own-copy',
     tag: 'api',
     summary: `A part of a bug report about a node, without values and secrets: ${names}.`,
     query: query({ page: 'Of the log; default: the newest' }),

@@ -73,6 +73,7 @@ export function addDnsRoutes(routes: RouteTable, { publicDns }: HttpContext): vo
       method,
       url: action === 'status' ? '/api/v1/dns' : `/api/v1/dns/${action}`,
       permission: method === 'GET' ? 'operator:read' : 'operator:write',
+      rules: action === 'check' ? 'own-copy' : undefined,
       tag: 'api',
       summary,
       query: query({ zone: 'Only this zone', ...parameters }),

@@ -30,6 +30,7 @@ export function addRemoteMaintenance(routes: RouteTable, context: HttpContext): 
     method: 'PUT',
     url: '/api/v1/nodes/:node/maintenance',
     permission: 'node:write',
+    rules: 'own-copy',
     permissionsByBody: ['service:write'],
     resource: 'demanded',
     tag: 'api',

@@ -56,6 +56,7 @@ export function addNotifyRoutes(routes: RouteTable, { notifier }: HttpContext): 
     method: 'PUT',
     url: '/api/v1/notify/test',
     permission: 'operator:write',
+    rules: 'own-copy',
     tag: 'api',
     summary: 'Send a test from this node to its receivers.',
     query: query({ receiver: 'Only this receiver' }),

@@ -19,6 +19,7 @@ export function addReloadRoute(routes: RouteTable, { operations, files, settings
     method: 'PUT',
     url: '/api/v1/reload',
     permission: 'agent:write',
+    rules: 'own-copy',
     resource: 'own-node',
     tag: 'api',
     summary: 'Read the configuration and the service files again.',

@@ -84,14 +84,17 @@ export class Connections {
 }
 
 /**
- * Gives each write that is sent behind another request a step of the event loop of its own. Otherwise a write without a body would
- * overtake the one before it, whose body has arrived but is not read yet. While `mayReorder` says that the engine does not keep
- * the order of writes under way, each waits until the request before it is answered.
+ * Holds a pipelined write until the write before it is answered (RFC 9112 §9.3.2). Writes under way can overtake each other:
+ * etcd keeps no order, and the leader may send one back to have its rights checked again.
  */
-export function keepWritesInOrder(app: FastifyInstance, mayReorder: () => boolean): void {
-  app.addHook('onRequest', ({ method }, { raw }, done) => {
-    if (raw.socket !== null || method === 'GET') done()
-    else if (mayReorder()) raw.once('socket', () => setImmediate(done))
+export function keepWritesInOrder(app: FastifyInstance): void {
+  const lastWrites = new WeakMap<Socket, ServerResponse>()
+  app.addHook('onRequest', ({ method, socket }, { raw }, done) => {
+    if (method === 'GET') return done()
+    const before = lastWrites.get(socket)
+    lastWrites.set(socket, raw)
+    if (raw.socket !== null) done()
+    else if (before?.writableEnded === false) raw.once('socket', () => setImmediate(done))
     else setImmediate(done)
   })
 }

@@ -27,6 +27,7 @@ const CONSENSUS_ANSWERS: Readonly<Record<ConsensusErrorCode, string | null>> = {
   CST_STOPPED: 'No cluster leader',
   CST_OUTCOME_UNKNOWN: null,
   CST_PROPOSAL_DROPPED: null,
+  CST_STALE_RULES: null,
   CST_MEMBERSHIP_CHANGE_IN_PROGRESS: null,
   CST_REFUSED: null,
   CST_RESTORE_FAILED: null,

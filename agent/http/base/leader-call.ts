@@ -16,6 +16,8 @@ declare module 'fastify' {
   interface FastifyRequest {
     /** Set on a traced request. Call it when a proposal begins; its result also tells the trail. */
     traceProposals?: () => CallOptions['onApplied']
+    /** Set while a route with `rules: 'with-proposal'` runs on rules that no leader has confirmed. */
+    guard: CallOptions['guard']
   }
 }
 
@@ -56,6 +58,7 @@ export function leaderCall(reply: FastifyReply): RequestCall {
     signal: connectionSignal(reply),
     timeoutMs: LEADER_WAIT_MS,
     onApplied: appliedListener(reply),
+    guard: reply.request.guard,
   }
 }
 

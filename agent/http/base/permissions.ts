@@ -36,6 +36,13 @@ export interface RouteAccess {
   readonly orPermission?: Right | undefined
   /** Permissions that are needed as well, each on everything of its kind. */
   readonly andPermissions?: readonly Right[] | undefined
+  /**
+   * How a route that needs a right to write makes sure that its rules are the newest. Without it, the node asks the leader first.
+   * - `with-proposal`: the leader checks each proposal, which saves a round trip. The handler passes `leaderCall` to all of them,
+   *   and changes nothing before the first, because it may run again.
+   * - `own-copy`: the route commits nothing and must work without a leader, so the rules that this node has count.
+   */
+  readonly rules?: 'with-proposal' | 'own-copy' | undefined
 }
 
 /** A right on a resource, or without one on everything of its kind. */
@@ -94,7 +101,7 @@ export function refusalOf(request: FastifyRequest): HttpError | null {
   // Only an unknown path has no permission.
   if (permission === undefined || permission === 'public') return null
   const caller = callerOf(request)
-  const stranger = refusalOfStranger(caller)
+  const stranger = refusalOfStranger(request, caller)
   if (stranger !== null || resource === 'filtered') return stranger
   if (resource === 'demanded') {
     return caller.maySome(permission) || permissionsByBody?.some(caller.maySome)
@@ -116,7 +123,7 @@ export function callerOf(request: FastifyRequest): Caller {
 /** As `callerOf`, for a handler: a revoked token must get an error, and not an empty list. @throws HttpError as `admitted` */
 export function knownCaller(request: FastifyRequest): Caller {
   const caller = callerOf(request)
-  const refusal = refusalOfStranger(caller)
+  const refusal = refusalOfStranger(request, caller)
   if (refusal !== null) throw refusal
   return caller
 }
@@ -155,8 +162,16 @@ export function tokenOf({ query, headers }: FastifyRequest): string | null {
   )
 }
 
-function refusalOfStranger({ kind }: Caller): HttpError | null {
+function refusalOfStranger({ server }: FastifyRequest, { kind }: Caller): HttpError | null {
   if (kind === 'unknown') return new HttpError('HTTP_FORBIDDEN', 403, 'ACL not found')
-  if (kind !== 'undecided') return null
-  return new HttpError('HTTP_UNAVAILABLE', 500, 'No cluster leader has told this node yet who may do what')
+  return kind === 'undecided' ? withoutRules(server.access) : null
+}
+
+/** The answer of a node that lacks the rules. Clients try again, or elsewhere, after a 500. */
+export function withoutRules({ standing }: AccessControl): HttpError {
+  const text =
+    standing === 'foreign'
+      ? 'This node belongs to another cluster than its peers, which have access control: run `constellation invite` on one of them, and here the `constellation join` that it prints'
+      : 'No cluster leader has told this node yet who may do what'
+  return new HttpError('HTTP_UNAVAILABLE', 500, text)
 }

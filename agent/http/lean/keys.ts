@@ -25,8 +25,8 @@ const RAW_TYPE = 'content-type: text/plain\r\ncontent-security-policy: sandbox\r
 
 /**
  * Reads or writes one key. Null leaves the request to the general server, which alone words refusals. A write is never left to it
- * once it was proposed.
- * @throws HttpError, ConsensusError, ClientGoneError, always as a rejection
+ * once it may be in the log.
+ * @throws HttpError, ConsensusError, ClientGoneError, RightsChanged, always as a rejection
  */
 export function answerKey(
   context: HttpContext,
@@ -49,7 +49,8 @@ export function answerKey(
     if ('session' in command && !sender.caller.may('session:write')) return null
     const isRecorded = context.record.covers(sender.caller)
     if (isRecorded && context.record.whyNoWrites() !== null) return null
-    const proposal = context.quota.propose(command, { signal: client.gone, timeoutMs: LEADER_WAIT_MS })
+    const guard = context.access.guard(request.secret, client.socket)
+    const proposal = context.quota.propose(command, { signal: client.gone, timeoutMs: LEADER_WAIT_MS, guard })
     if (isRecorded) recordWrite(context.record, sender, key, command, proposal)
     return proposal.then((result) => {
       if (result.error !== undefined) throw refused(result.error)

@@ -1,5 +1,6 @@
 import { type ByteKey, type Command, type CommandResult, keyToText } from '../../../consensus/client.ts'
 import type { Caller } from '../../access/caller.ts'
+import { RightsChanged } from '../../access/errors.ts'
 import type { AuditRecord } from '../../audit/audit-record.ts'
 import { outcomeOf } from '../../audit/outcome.ts'
 import { answerFor } from '../base/error-answers.ts'
@@ -31,6 +32,8 @@ export function recordWrite(
   proposal.then(
     (result) => add(result.error === undefined ? 200 : 500, result),
     (error) => {
+      // The general server takes the request over, and records it.
+      if (error instanceof RightsChanged) return
       const { status, code } = answerFor(error)
       add(status, undefined, code)
     },

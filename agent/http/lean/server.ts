@@ -1,6 +1,7 @@
 import { STATUS_CODES } from 'node:http'
 import type { Socket } from 'node:net'
 import type { FastifyInstance } from 'fastify'
+import { RightsChanged } from '../../access/errors.ts'
 import { clientAddress } from '../../process/client-address.ts'
 import type { OpenConnections } from '../base/connection-limit.ts'
 import { answerFor } from '../base/error-answers.ts'
@@ -94,7 +95,10 @@ class LeanServer implements LeanHost {
     try {
       answer = await answerKey(context, request, body, client, { caller, from })
     } catch (error) {
-      answer = error instanceof ClientGoneError ? null : this.#failure(request, error)
+      answer =
+        error instanceof ClientGoneError || error instanceof RightsChanged
+          ? null
+          : this.#failure(request, error)
     }
     connections.answered(socket)
     if (answer === null) {

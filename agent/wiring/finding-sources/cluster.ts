@@ -12,8 +12,9 @@ import { clockFindings } from '../../findings/rules/host.ts'
 import { memberFindings } from '../../findings/rules/members.ts'
 import { answering, raftFindings } from '../../findings/rules/raft.ts'
 import { reachFindings } from '../../findings/rules/reach.ts'
-import { standingFindings } from '../../findings/rules/standing.ts'
+import { standingFindings, strayFinding } from '../../findings/rules/standing.ts'
 import type { FindingSource } from '../../findings/source.ts'
+import type { ForeignCluster } from '../../lease-eligibility/foreign-cluster.ts'
 import type { PeerNames } from '../../peer-names/peer-names.ts'
 import type { AgentReadiness } from '../../readiness.ts'
 import type { Facts } from '../facts.ts'
@@ -22,6 +23,7 @@ import type { Facts } from '../facts.ts'
 export interface ClusterParts {
   readonly readiness: AgentReadiness
   readonly peerNames: PeerNames
+  readonly foreign: ForeignCluster
 }
 
 /** The members besides this node that count as alive. */
@@ -36,7 +38,7 @@ export function clusterSources(
   node: string,
   { membership, mesh }: Facts,
   client: ConsensusClient,
-  { readiness, peerNames }: ClusterParts,
+  { readiness, peerNames, foreign }: ClusterParts,
 ): readonly FindingSource[] {
   const nameOf = (id: string) => (membership.get(id) ?? peerNames.get(id))?.name ?? id
   return [
@@ -45,6 +47,7 @@ export function clusterSources(
       summaries: () => (readiness.ready() ? [ok('ready', `${node} is ready`)] : []),
       onChange: (listener) => client.onStatus(listener),
     },
+    { isShared: true, find: () => foreign.strays.map(strayFinding) },
     {
       find: () => etcdFindings(node, client.status().etcd),
       summaries: () => etcdSummaries(client.status().etcd),

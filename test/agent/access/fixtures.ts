@@ -24,7 +24,15 @@ export function allowing(allows: (right: Right) => boolean): AccessControl {
     mayBelow: allows,
     maySome: allows,
   }
-  const fake = { standing: 'on', identify: () => caller, catchUp: async () => {}, onChange: () => () => {} }
+  const fake = {
+    standing: 'on',
+    identify: () => caller,
+    catchUp: async () => {},
+    current: async () => {},
+    guard: () => undefined,
+    peerOf: () => undefined,
+    onChange: () => () => {},
+  }
   return fake as unknown as AccessControl
 }
 

@@ -48,6 +48,23 @@ const PROMISES: Record<string, (t: Test, scene: Scene) => Promise<void>> = {
     const entry = (await view(b)).kvGet(write.key)
     t.ok(entry?.flags === write.flags && Buffer.from(entry.value).equals(write.value))
   },
+  async 'a write that older access rules have allowed waits for its guard'(t, { a, b, c }) {
+    const { index } = await a.propose(set('constellation/access/token/x', ''))
+    const refusing = { index: index - 1, recheck: () => Promise.reject(new Error('denied')) }
+    for (const client of [a, b, c]) {
+      // Writes of one turn travel in one request.
+      const results = await Promise.allSettled([
+        client.propose(set('denied', 'x'), { guard: refusing }),
+        client.propose(set('allowed', 'x'), { guard: { index: index - 1, recheck: async () => {} } }),
+        client.propose(set('own', 'x')),
+      ])
+      t.strictSame(
+        results.map((each) => (each.status === 'rejected' ? each.reason.message : each.value.ok)),
+        ['denied', true, true],
+      )
+    }
+    t.equal(await get(a, 'denied'), undefined)
+  },
   async 'a malformed command is refused'(t, { a }) {
     await t.rejects(a.propose({ type: 'kv.set' } as Command), { code: 'CST_PROPOSAL_DROPPED' })
   },

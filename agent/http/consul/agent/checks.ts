@@ -33,6 +33,7 @@ const OUTPUT_LENGTH_MAX = 4_096
 /** A check needs the right on its service, or on the node if it has none. */
 const OF_OWNER = {
   permission: 'service:write',
+  rules: 'own-copy',
   permissionsByBody: ['node:write'],
   resource: 'demanded',
 } as const

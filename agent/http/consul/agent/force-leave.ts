@@ -21,6 +21,7 @@ export function addForceLeaveRoute(routes: RouteTable, { membership }: HttpConte
     url: '/v1/agent/force-leave/*',
     wildcard: 'node',
     permission: PERMISSION,
+    rules: 'own-copy',
     tag: 'agent',
     summary: 'Declare a failed member left, for everybody. PUT; GET is answered for old clients.',
     query: query({ prune: 'Forget the member entirely; also one that left' }),

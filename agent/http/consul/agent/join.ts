@@ -20,6 +20,7 @@ export function addJoinRoute(routes: RouteTable, { operations }: HttpContext): v
     url: '/v1/agent/join/*',
     wildcard: 'address',
     permission: 'agent:write',
+    rules: 'own-copy',
     resource: 'own-node',
     tag: 'agent',
     summary: 'Connect to a member of the cluster, once. PUT; GET is answered for old clients.',

@@ -37,6 +37,7 @@ export function addEventRoutes(routes: RouteTable, context: HttpContext): void {
     url: '/v1/event/fire/*',
     wildcard: 'name',
     permission: 'event:write',
+    rules: 'own-copy',
     resource: textTail,
     tag: 'event',
     summary: 'Send an event with the body as its payload to every agent whose node the filters match.',

@@ -37,6 +37,7 @@ export function addSessionRoutes(routes: RouteTable, context: HttpContext): void
     method: 'PUT',
     url: '/v1/session/create',
     permission: 'session:write',
+    rules: 'with-proposal',
     resource: 'demanded',
     tag: 'session',
     summary:
@@ -50,6 +51,7 @@ export function addSessionRoutes(routes: RouteTable, context: HttpContext): void
     url: '/v1/session/destroy/*',
     wildcard: 'id',
     permission: 'session:write',
+    rules: 'with-proposal',
     resource: 'demanded',
     tag: 'session',
     summary: 'End a session, known or not. The keys it holds are unlocked or deleted.',
@@ -66,6 +68,7 @@ export function addSessionRoutes(routes: RouteTable, context: HttpContext): void
     url: '/v1/session/renew/*',
     wildcard: 'id',
     permission: 'session:write',
+    rules: 'own-copy',
     resource: 'demanded',
     tag: 'session',
     summary: 'Give a session its full time again.',

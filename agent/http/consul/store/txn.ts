@@ -31,6 +31,7 @@ export function addTransactionRoutes(routes: RouteTable, context: HttpContext): 
     method: 'PUT',
     url: '/v1/txn',
     permission: 'key:write',
+    rules: 'with-proposal',
     resource: 'filtered',
     permissionsByBody: ['key:read', 'node:write', 'service:write', 'node:read', 'service:read'],
     tag: 'kv',
@@ -139,7 +140,9 @@ async function carryOut(
     ? await read(context, request, reply, operations)
     : await write(context, reply, operations)
   const { results, errors } = translate(outcome)
-  const shown = results.filter(({ key }) => mayHaveResult(caller, key))
+  // A read may have brought newer rules with it. A write is answered by those that have allowed it.
+  const reader = isReadOnly(operations) ? knownCaller(request) : caller
+  const shown = results.filter(({ key }) => mayHaveResult(reader, key))
   if (shown.length < results.length) markFiltered(reply)
   return { results: shown, errors }
 }

@@ -37,8 +37,12 @@ t.test('a write is given up when its client goes away, and that of another clien
 
 t.test('requests that are under way together on one connection share no signal', async (t) => {
   const signals = hangingWrites()
-  const socket = await dial(port, WRITE.repeat(3))
-  await until(() => signals.length === 3, { why: 'all writes wait' })
+  // Only reads are under way together.
+  const { read } = consensus
+  t.teardown(() => Object.assign(consensus, { read }))
+  Object.assign(consensus, { read: consensus.propose })
+  const socket = await dial(port, 'GET /v1/kv/k HTTP/1.1\r\nHost: x\r\n\r\n'.repeat(3))
+  await until(() => signals.length === 3, { why: 'all reads wait' })
   t.equal(new Set(signals).size, 3)
   socket.destroy()
 })

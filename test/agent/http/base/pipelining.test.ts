@@ -27,3 +27,20 @@ t.test('of two writes that a client sends without waiting, the second counts', a
     }
   }
 })
+
+t.test('a write does not overtake one that takes longer', async (t) => {
+  const { app, consensus } = harness()
+  t.teardown(() => app.close())
+  const propose = consensus.propose.bind(consensus)
+  consensus.propose = async (command, options) => {
+    for (let turn = 0; command.type === 'kv.set' && turn < 20; turn++) await new Promise(setImmediate)
+    return propose(command, options)
+  }
+  await readAll(
+    await dial(await listen(app), request('PUT /v1/kv/k', 'v') + request('DELETE /v1/kv/k') + LAST),
+  )
+  t.strictSame(
+    consensus.proposals.map(({ command }) => command.type),
+    ['kv.set', 'kv.delete'],
+  )
+})
