@@ -2,12 +2,14 @@ import { setTimeout as delay } from 'node:timers/promises'
 import type { Random } from '../sim/random.ts'
 import type { SmallDisk } from '../small-disk.ts'
 import { until } from '../until.ts'
+import type { AccessWorkload } from './access-workload.ts'
 import type { Nodes, Place } from './nodes.ts'
 import type { Workload } from './workload.ts'
 
 export interface FaultContext {
   readonly nodes: Nodes
   readonly workload: Workload
+  readonly access: AccessWorkload
   readonly random: Random
   readonly disk: SmallDisk | null
 }
@@ -21,8 +23,10 @@ export interface Fault {
   readonly sentence: string
   /** It affects only the links, so that another fault can happen at the same time. */
   readonly isBackground?: boolean
+  /** Access control is off until the fault has it switched on. */
+  readonly beginsOpen?: boolean
   /** Why it cannot happen in this cluster; null if it can. */
-  unavailable?(context: Omit<FaultContext, 'workload'>): string | null
+  unavailable?(context: Omit<FaultContext, 'workload' | 'access'>): string | null
   run(context: FaultContext): Promise<string>
 }
 

@@ -11,22 +11,13 @@ export const CLUSTER_FAULTS: readonly Fault[] = [
     name: 'leave-join',
     sentence: 'a node leaves and is removed, and one that has never been there takes its place',
     async run(context) {
-      const { nodes, random, disk } = context
-      // The node with the small disk stays, for the fault that needs it.
-      const places = disk === null ? nodes.places : nodes.places.slice(0, -1)
-      const place = random.pick(places)
+      const place = replaceable(context)
       const { name: old } = place.agent
       const { id } = await place.raft()
       const began = performance.now()
       const code = await place.stop()
-      try {
-        if (code !== 0) throw new Error(`${old} ended with ${code} when it was told to stop`)
-        await removePeer(context, place, id)
-      } finally {
-        place.replace(nodes.replacement(place))
-        place.start()
-      }
-      await isVoter(context, place, id)
+      await replaceNode(context, place, id)
+      if (code !== 0) throw new Error(`${old} ended with ${code} when it was told to stop`)
       return `${old} left, ${place.agent.name} was a voter in its place after ${since(began)}`
     },
   },
@@ -60,7 +51,7 @@ export const CLUSTER_FAULTS: readonly Fault[] = [
   },
   {
     name: 'disk-full',
-    sentence: 'the disk of one node is full, and later has room again',
+    sentence: 'the disk of one node is full while a token is deleted, and later has room again',
     unavailable: ({ disk, nodes }) =>
       nodes.etcd !== null
         ? 'the agents write no log'
@@ -71,12 +62,14 @@ export const CLUSTER_FAULTS: readonly Fault[] = [
       const { nodes, disk } = context
       const place = nodes.places.at(-1)
       if (disk === null || place === undefined) throw new Error('there is no small disk')
+      const removeToken = await context.access.tokenKnownTo(place)
       disk.fill()
       try {
         await until(async () => (await place.raft()).diskFull, {
           within: 20_000,
           why: () => [`${place.agent.name} says that its disk is full`, nodes.describe()],
         })
+        await removeToken()
         await progress(context, 30, [place])
         await hold(context, 1000, 3000)
       } finally {
@@ -91,6 +84,22 @@ export const CLUSTER_FAULTS: readonly Fault[] = [
     },
   },
 ]
+
+/** A random place. The one with the small disk stays, for the fault that needs it. */
+export function replaceable({ nodes, random, disk }: FaultContext): Place {
+  return random.pick(disk === null ? nodes.places : nodes.places.slice(0, -1))
+}
+
+/** Removes the ended node `id` from the cluster, and waits until a new one votes in its place. */
+export async function replaceNode(context: FaultContext, place: Place, id: string): Promise<void> {
+  try {
+    await removePeer(context, place, id)
+  } finally {
+    place.replace(context.nodes.replacement(place))
+    place.start()
+  }
+  await isVoter(context, place, id)
+}
 
 async function removePeer({ nodes, random }: FaultContext, gone: Place, id: string): Promise<void> {
   await until(

@@ -5,15 +5,15 @@ import { reportViolations } from '../safety.ts'
 import { FAULTS } from './faults.ts'
 import { endEverything, runNemesis } from './run.ts'
 
-/** Those that leave a leader behind which does not know that another leads. */
-const NAMES = ['pause-leader', 'partition-leader']
+/** Those that leave a node behind which does not know that another leads, or that the rules have changed. */
+const NAMES = ['pause-leader', 'partition-leader', 'missed-deletion', 'missed-switch']
 
 const skip = existsSync('/proc/net/tcp') ? false : 'needs /proc to tell connections apart'
 
 process.on('exit', endEverything)
 
 t.test(
-  'three nodes lose their leader in two ways and clients see one register',
+  'three nodes lose their leader and miss changes of the rules, and clients see one register',
   { skip, timeout: 110_000 },
   async (t) => {
     const stop = new AbortController()
@@ -28,8 +28,7 @@ t.test(
       tell: (line) => t.comment(line),
       signal: stop.signal,
     })
-    // Replicas that differ show as a wait in vain, so every problem counts but the timeout of this test.
-    reportViolations(result.problems.filter((problem) => problem !== 'stopped before its time'))
+    reportViolations(result.violations)
     t.strictSame(result.problems, [])
     for (const name of NAMES) {
       const count = result.faults.find((fault) => fault.name === name)
@@ -43,6 +42,10 @@ t.test(
     // The numbers depend on the machine, but each kind of operation must have been done and judged.
     const did = [locks.acquired > NAMES.length, locks.writes > 0, locks.abandoned > 0, locks.judged > 0]
     t.strictSame(did, [true, true, true, true], `locks: ${JSON.stringify(locks)}`)
+    t.ok(
+      Object.values(result.access).every((count) => count > 0),
+      JSON.stringify(result.access),
+    )
     t.equal(result.folder, null, 'nothing is left behind')
   },
 )

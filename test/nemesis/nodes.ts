@@ -137,6 +137,8 @@ export class Nodes {
   readonly #ports = reservePorts()
   readonly #places: Place[] = []
   readonly #fronts = new Map<string, number>()
+  /** By place. */
+  readonly #wiped = new Map<string, AgentProcess>()
   #named = 0
 
   private constructor(options: NodesOptions) {
@@ -191,7 +193,8 @@ export class Nodes {
   }
 
   #pids(): Map<string, number> {
-    return new Map(this.#places.flatMap(({ name, agent }) => (agent.running ? [[name, agent.pid]] : [])))
+    const all = [...this.#places.map(({ name, agent }) => [name, agent] as const), ...this.#wiped]
+    return new Map(all.flatMap(([name, agent]) => (agent.running ? [[name, agent.pid]] : [])))
   }
 
   #agent(
@@ -202,7 +205,7 @@ export class Nodes {
   ): AgentProcess {
     const { folder, program, env } = this.options
     const join_ = [...this.#fronts]
-      .filter(([other]) => other !== place)
+      .filter(([other]) => other !== place && bootstrapExpect !== 1)
       .map(([, port]) => `127.0.0.1:${port}`)
     const endpoints = this.etcd?.relaysOf(place).map(({ url }) => url)
     const etcd = endpoints && { ...this.etcd?.env, CONSTELLATION_ETCD_ENDPOINTS: endpoints.join() }
@@ -278,6 +281,16 @@ export class Nodes {
     const name = `n${++this.#named}`
     const dataDir = join(this.options.folder, name)
     return this.#agent(place.name, name, place.agent.ports, { dataDir, bootstrapExpect: null })
+  }
+
+  /** The ended agent of a place as a first host without its data. Its HTTP port is new, because its keys are not the cluster's. */
+  async wiped(place: Place): Promise<AgentProcess> {
+    const { name, ports, dataDir } = place.agent
+    rmSync(dataDir, { recursive: true })
+    const http = this.#wiped.get(place.name)?.ports.http ?? (await this.#ports.next())
+    const agent = this.#agent(place.name, name, { ...ports, http }, { dataDir, bootstrapExpect: 1 })
+    this.#wiped.set(place.name, agent)
+    return agent
   }
 
   /** One line about every node. */

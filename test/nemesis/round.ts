@@ -4,6 +4,7 @@ import { byKey } from '../linearizability/history.ts'
 import { checkAndReport } from '../linearizability/report.ts'
 import { checkWatch } from '../linearizability/watch-check.ts'
 import { until } from '../until.ts'
+import { type AccessCounts, AccessWorkload } from './access-workload.ts'
 import { converge } from './converge.ts'
 import type { Fault, FaultContext } from './fault.ts'
 import { KeyWatchers } from './key-watchers.ts'
@@ -17,24 +18,32 @@ export interface RoundResult {
   readonly faults: readonly string[]
   /** The observed effect of each fault. */
   readonly evidence: readonly string[]
-  /** The violations, for people; empty: the round passed. */
+  /** All that went wrong, for people; empty: the round passed. */
   readonly problems: readonly string[]
+  /** Those of the problems that no slow machine explains. */
+  readonly violations: readonly string[]
   readonly history: readonly Operation[]
   readonly keys: number
   readonly watchAnswers: number
   readonly counts: Workload['counts']
   readonly locks: LockCounts
+  readonly access: AccessCounts
   readonly notes: ReadonlyMap<string, number>
 }
 
 const CALM_OPERATIONS = 30
+/** So many rounds begin with access control off. */
+const OPEN_SHARE = 0.3
 const RECOVERY_MS = 30_000
 const FINAL_READ_MS = 15_000
 const WATCH_MS = 15_000
 
 /** Runs one load with one or two faults, waits for the recovery, and judges everything that clients saw. */
 export async function runRound(
-  context: Omit<FaultContext, 'workload'> & { readonly leadership: Leadership },
+  context: Omit<FaultContext, 'workload' | 'access'> & {
+    readonly leadership: Leadership
+    readonly operator: string
+  },
   name: string,
   faults: readonly Fault[],
 ): Promise<RoundResult> {
@@ -43,14 +52,18 @@ export async function runRound(
   const watchers = new KeyWatchers(nodes.places, workload.watchedKey, (read) => workload.record(read))
   const record = (operation: Operation): void => workload.record(operation)
   const locks = new LockWorkload(nodes.places, random, name, { leadership, record })
+  const access = new AccessWorkload(nodes, random, name, context.operator)
+  const offMs = random.chance(OPEN_SHARE) ? random.between(200, 3000) : 0
   const problems: string[] = []
+  const violations: string[] = []
   const evidence: string[] = []
   workload.start()
   locks.start()
   try {
+    await access.start(faults.some(({ beginsOpen }) => beginsOpen) ? Number.POSITIVE_INFINITY : offMs)
     await until(() => workload.counts.ok >= CALM_OPERATIONS, { within: RECOVERY_MS, why: 'the load runs' })
     const runs = faults.map(async (fault) => {
-      evidence.push(`${fault.name}: ${await fault.run({ ...context, workload })}`)
+      evidence.push(`${fault.name}: ${await fault.run({ ...context, workload, access })}`)
     })
     for (const [i, run] of (await Promise.allSettled(runs)).entries()) {
       if (run.status === 'rejected') problems.push(`${faults[i]?.name}: ${(run.reason as Error).message}`)
@@ -66,33 +79,37 @@ export async function runRound(
   }
   await Promise.all([workload.stop(), locks.stop()])
   try {
+    await access.stop()
     await readAll(context, workload)
     await nodes.ready()
-    await converge(nodes, name)
+    // Replicas that differ show as a wait in vain.
+    await converge(nodes, name).catch((error: Error) => violations.push(error.message))
     await allTold(watchers, workload)
   } catch (error) {
     problems.push((error as Error).message)
   }
   await watchers.stop()
-  problems.push(...locks.check())
+  violations.push(...locks.check(), ...access.violations)
   const keys = byKey(workload.history)
   for (const [key, operations] of keys) {
     const finding = checkAndReport(key, operations)
-    if (finding !== null) problems.push(finding.text)
+    if (finding !== null) violations.push(finding.text)
     // The proxies of the cluster also run in this process.
     await delay(0)
   }
   const writes = workload.history.filter(({ call, key }) => key === workload.watchedKey && call.f !== 'get')
-  for (const watch of watchers.watches) problems.push(...checkWatch(watch, null, writes))
+  for (const watch of watchers.watches) violations.push(...checkWatch(watch, null, writes))
   return {
     faults: faults.map(({ name }) => name),
     evidence,
-    problems,
+    problems: [...violations, ...problems],
+    violations,
     history: workload.history,
     keys: keys.size,
     watchAnswers: watchers.watches.reduce((sum, { answers }) => sum + answers.length, 0),
     counts: workload.counts,
     locks: locks.counts,
+    access: access.counts,
     notes: workload.notes,
   }
 }

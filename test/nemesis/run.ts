@@ -2,6 +2,7 @@ import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { Random } from '../sim/random.ts'
 import { mountSmallDisk, type SmallDisk } from '../small-disk.ts'
+import { type AccessCounts, setUpAccess } from './access-workload.ts'
 import { NemesisError } from './errors.ts'
 import type { Fault } from './fault.ts'
 import { Leadership } from './leadership.ts'
@@ -51,9 +52,12 @@ export interface RunResult {
   readonly watchAnswers: number
   readonly leases: { looks: number; tokens: number; writes: number; refused: number }
   readonly locks: LockCounts
+  readonly access: AccessCounts
   /** Refusals and errors that clients got, by their text. */
   readonly answers: Readonly<Record<string, number>>
   readonly problems: readonly string[]
+  /** Those of the problems that no slow machine explains. */
+  readonly violations: readonly string[]
   /** Folder with histories and logs, if something was wrong. */
   readonly folder: string | null
 }
@@ -110,12 +114,14 @@ class Run {
   readonly #random: Random
   readonly #folder: string
   readonly #problems: string[] = []
+  readonly #violations: string[] = []
   readonly #faults: readonly Fault[]
   readonly #skipped: string[] = []
   readonly #counts = new Map<string, FaultCount>()
   readonly #operations = { ok: 0, failed: 0, unknown: 0 }
   readonly #answers = new Map<string, number>()
   readonly #locks = noCounts()
+  readonly #access: AccessCounts = { switches: 0, deleted: 0, forbidden: 0 }
   #rounds = 0
   #keys = 0
   #watchAnswers = 0
@@ -143,6 +149,7 @@ class Run {
     if (this.#faults.length === 0) throw new NemesisError('NEM_USAGE', 'none of these faults can happen here')
     await this.#nodes.start()
     tell(`${this.#nodes.places.length} nodes are ready after ${this.#seconds()} s; files in ${this.#folder}`)
+    const operator = await setUpAccess(this.#nodes)
     const leases = new LeaseObserver(this.#nodes.places)
     const leadership = new Leadership(this.#nodes)
     const progress = setInterval(() => tell(this.#progressLine()), PROGRESS_MS)
@@ -150,9 +157,9 @@ class Run {
       while (this.#problems.length === 0 && !signal.aborted) {
         const isOver = performance.now() - this.#began > ms
         if (isOver && [...this.#counts.values()].every(({ seen }) => seen > 0)) break
-        await this.#round(leadership)
-        this.#problems.push(...leases.check())
-        this.#problems.push(...this.#nodes.crashes.map(({ node, how }) => `${node} ended by itself: ${how}`))
+        await this.#round(leadership, operator)
+        this.#violated(...leases.check())
+        this.#violated(...this.#nodes.crashes.map(({ node, how }) => `${node} ended by itself: ${how}`))
       }
     } finally {
       clearInterval(progress)
@@ -174,29 +181,37 @@ class Run {
       watchAnswers: this.#watchAnswers,
       leases: { looks, tokens: leases.tokens, writes, refused },
       locks: this.#locks,
+      access: this.#access,
       answers: Object.fromEntries([...this.#answers].sort(([, a], [, b]) => b - a)),
       problems: this.#problems,
+      violations: this.#violations,
       folder: this.#problems.length === 0 && this.#options.keep !== true ? null : this.#folder,
     }
   }
 
-  /** Violations that only show at the end: faults whose effect was never seen, and fatal errors of the agents. */
+  #violated(...violations: readonly string[]): void {
+    this.#violations.push(...violations)
+    this.#problems.push(...violations)
+  }
+
+  /** Problems that only show at the end: faults whose effect was never seen, and fatal errors of the agents. */
   #judge(): void {
     if (this.#problems.length > 0) return
     for (const { name, seen } of this.#counts.values())
       if (seen === 0) this.#problems.push(`${name} never happened`)
     for (const { agent } of this.#nodes.places) {
       const fatal = agent.log().find(({ level }) => level >= FATAL_LEVEL)
-      if (fatal !== undefined) this.#problems.push(`${agent.name} logged: ${fatal.msg}`)
+      if (fatal !== undefined) this.#violated(`${agent.name} logged: ${fatal.msg}`)
     }
   }
 
-  async #round(leadership: Leadership): Promise<void> {
+  async #round(leadership: Leadership, operator: string): Promise<void> {
     const faults = this.#draw()
     const name = `round-${String(++this.#rounds).padStart(4, '0')}`
-    const context = { nodes: this.#nodes, random: this.#random, disk: this.#disk, leadership }
+    const context = { nodes: this.#nodes, random: this.#random, disk: this.#disk, leadership, operator }
     const result = await runRound(context, name, faults)
     this.#add(result)
+    this.#violations.push(...result.violations)
     if (result.problems.length === 0) return
     this.#problems.push(
       ...result.problems.map((problem) => `${name} (${result.faults.join(' + ')}): ${problem}`),
@@ -217,7 +232,7 @@ class Run {
     return isMixed ? [fault, this.#random.pick(extra)] : [fault]
   }
 
-  #add({ faults, evidence, counts, locks, keys, watchAnswers, notes }: RoundResult): void {
+  #add({ faults, evidence, counts, locks, access, keys, watchAnswers, notes }: RoundResult): void {
     for (const name of faults) {
       const count = this.#counts.get(name)
       if (count === undefined) continue
@@ -231,6 +246,7 @@ class Run {
     this.#operations.failed += counts.failed
     this.#operations.unknown += counts.unknown
     addCounts(this.#locks, locks)
+    for (const count of ['switches', 'deleted', 'forbidden'] as const) this.#access[count] += access[count]
     this.#keys += keys
     this.#watchAnswers += watchAnswers
     for (const [note, times] of notes) this.#answers.set(note, (this.#answers.get(note) ?? 0) + times)

@@ -2,8 +2,20 @@ import type { RunResult } from './run.ts'
 
 /** The result of a run as a table for people. */
 export function resultText(result: RunResult): string {
-  const { nodes, seed, seconds, rounds, faults, skipped, operations, keys, watchAnswers, leases, locks } =
-    result
+  const {
+    nodes,
+    seed,
+    seconds,
+    rounds,
+    faults,
+    skipped,
+    operations,
+    keys,
+    watchAnswers,
+    leases,
+    locks,
+    access,
+  } = result
   const { ok, failed, unknown } = operations
   const width = Math.max(...faults.map(({ name }) => name.length), 5)
   return [
@@ -17,6 +29,7 @@ export function resultText(result: RunResult): string {
     `operations: ${ok} ok, ${failed} failed, ${unknown} of unknown outcome; ${keys} keys checked`,
     `watches: ${watchAnswers} answers; leases: ${leases.looks} looks, ${leases.tokens} tokens, ${leases.writes} fenced writes seen, ${leases.refused} refused`,
     `locks: ${locks.acquired} acquired; ${locks.released} released, ${locks.destroyed} sessions destroyed, ${locks.expired} of ${locks.abandoned} left to expire seen to be gone (${locks.judged} looks judged); ${locks.writes} fenced writes, ${locks.refused} refused`,
+    `access: switched on ${access.switches} times, ${access.deleted} tokens deleted, ${access.forbidden} forbidden writes tried`,
     ...Object.entries(result.answers).map(([text, times]) => `  ${String(times).padStart(6)} × ${text}`),
     ...result.problems.map((problem) => `WRONG ${problem}`),
     ...(result.folder === null ? [] : [`files: ${result.folder}`]),
