@@ -18,6 +18,9 @@ export const REBOOT_PREFIX = `${CLAIM_PREFIX}reboot/`
 /** Prefix of the outbox of messages (`providers/notify`). As a claim it is in no backup, so a restore sends nothing again. */
 export const NOTIFY_PREFIX = `${CLAIM_PREFIX}notify/`
 
+/** Prefix of the DNS writes under way (`providers/dns/keeper/journal.ts`). As a claim it is in no backup, so no restore repeats one. */
+export const DNS_JOURNAL_PREFIX = `${CLAIM_PREFIX}dns-journal/`
+
 /** Prefix of the revoked hosts (`agent/revocation`). It is below the claims, so that no restore lets one in again. */
 export const REVOKED_PREFIX = `${CLAIM_PREFIX}revoked/`
 

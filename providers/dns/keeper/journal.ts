@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util'
-import { type ConsensusClient, DNS_PREFIX, textToKey } from '../../../consensus/client.ts'
+import { type ConsensusClient, DNS_JOURNAL_PREFIX, textToKey } from '../../../consensus/client.ts'
 import type { Problem } from '../plan/desired.ts'
 import type { Step } from '../plan/planner.ts'
 import type { AddressSet, DnsWriter, StandingRecord } from '../writer.ts'
@@ -40,7 +40,7 @@ export class Journal {
     { kind, zone }: DnsWriter,
     { client, now }: { readonly client: ConsensusClient; readonly now: () => number },
   ) {
-    this.#key = textToKey(`${DNS_PREFIX}${kind}/${zone}/journal`)
+    this.#key = textToKey(`${DNS_JOURNAL_PREFIX}${kind}/${zone}`)
     this.#client = client
     this.#now = now
   }
