@@ -100,3 +100,36 @@ t.test('a node that has just started registers no service for a deleted token', 
     await node.access.stop()
   }
 })
+
+t.test('a read that brings the deletion of its token answers nothing', async (t) => {
+  const { consensus, grant } = await closedServer(t)
+  const backups = {
+    save: async () => {
+      await lagging.read('default')
+      return { meta: { index: 1 }, knownLeader: true, lastContactMs: 0, open: () => Buffer.from('all') }
+    },
+  }
+  // It applies the log only while a read waits for that.
+  const watchers = []
+  const lagging = Object.assign(new FakeConsensus(), {
+    watch: (_selector, listener) => {
+      watchers.push(listener)
+      return () => {}
+    },
+    async read(consistency) {
+      if (consistency !== 'stale') await Promise.all(watchers.map((listener) => listener()))
+      return consensus.read(consistency)
+    },
+  })
+  const { app, access } = await openServer(t, { consensus: lagging, backups })
+  for (const [line, body] of [
+    ['GET /v1/kv/a'],
+    ['GET /v1/snapshot'],
+    ['PUT /v1/txn', [{ KV: { Verb: 'get-tree', Key: 'a' } }]],
+  ]) {
+    const { secret, revoke } = await grant('', { Policies: [{ Name: 'global-management' }] })
+    await access.current({})
+    await revoke()
+    t.equal((await clientOf(app, secret)(line, body)).statusCode, 403, line)
+  }
+})

@@ -1,6 +1,7 @@
 import { RESTORE_ROUTE, restoreFrom } from '../../api/snapshot.ts'
 import { refused } from '../../base/errors.ts'
 import { leaderCall } from '../../base/leader-call.ts'
+import { admitted } from '../../base/permissions.ts'
 import { sendEmpty } from '../../base/replies.ts'
 import { query } from '../../base/schemas.ts'
 import type { HttpContext } from '../../collaborators.ts'
@@ -28,6 +29,8 @@ export function addSnapshotRoutes(routes: RouteTable, context: HttpContext): voi
       const { consistency } = readOptions(request)
       const options = leaderCall(reply)
       const saved = await backups.save(consistency, options)
+      // The read may have brought newer rules with it.
+      await admitted(request)
       const { knownLeader, lastContactMs, meta } = saved
       setReadHeaders(reply, { index: meta.index, knownLeader, lastContactMs, consistency })
       return reply.header('content-type', 'application/gzip').send(saved.open())
