@@ -42,7 +42,8 @@ export class Installation extends Place {
   async compareSettings(t: Test, old: string): Promise<void> {
     const { loadConfig } = await import(join(old, 'agent/config/load.ts'))
     const { SETTINGS } = await import(join(old, 'agent/config/schema.ts'))
-    const config = loadConfig({ file: `${this.agent.dataDir}.yaml`, flags: {}, env: {}, hostname: this.name })
+    const env = { CONSTELLATION_DATA_DIR: this.agent.dataDir }
+    const config = loadConfig({ file: `${this.agent.dataDir}.yaml`, flags: {}, env, hostname: this.name })
     const rows = new Map(
       (await this.agent.json<SettingRow[]>('/api/v1/config')).map((row) => [row.name, row]),
     )

@@ -2,8 +2,9 @@ import { execFileSync, spawnSync } from 'node:child_process'
 import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 
-/** The commit of release 0.1.0. */
-export const OLD_COMMIT = 'd3eb4e1'
+const EARLY_COMMIT = 'd3eb4e1'
+/** The builds that a cluster can be upgraded from: early and late 0.1.0. */
+export const OLD_COMMITS = [EARLY_COMMIT, 'd44af02d'] as const
 const ROOT = join(import.meta.dirname, '../../..')
 
 /** Why the history cannot give this commit; false if it can. */
@@ -20,12 +21,12 @@ export function unpack(commit: string, folder: string, libraries: 'own' | 'ours'
   if (libraries === 'ours') lendLibraries(folder)
   else {
     // Later commits bundle their libraries, and list them all as tools.
-    const omit = commit === OLD_COMMIT ? ['--omit=dev'] : []
+    const omit = commit === EARLY_COMMIT ? ['--omit=dev'] : []
     execFileSync('npm', ['ci', ...omit, '--ignore-scripts', '--no-audit', '--no-fund'], { cwd: folder })
   }
 }
 
-/** 0.1.0 starts with one library that we no longer have. It only checks requests, so a stand-in accepts them all. */
+/** Early 0.1.0 starts with one library that we no longer have. It only checks requests, so a stand-in accepts them all. */
 function lendLibraries(folder: string): void {
   symlinkSync(join(ROOT, 'node_modules'), join(folder, 'node_modules'))
   const standIn = join(folder, 'agent/node_modules/@fastify/type-provider-typebox')

@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Test } from 'tap'
 import { byKey } from '../../linearizability/history.ts'
@@ -6,8 +7,9 @@ import { Workload } from '../../nemesis/workload.ts'
 import { reportAtEnd, safety } from '../../safety.ts'
 import { Random } from '../../sim/random.ts'
 import { until } from '../../until.ts'
-import { runCli } from '../cli.ts'
 import { Cluster } from '../cluster.ts'
+import { Operator } from '../tokens/operator.ts'
+import { type AccessCheck, enableAccess } from './access.ts'
 import { Installation } from './installation.ts'
 import { Ledger } from './ledger.ts'
 
@@ -20,9 +22,21 @@ interface UpgradeOptions {
   readonly isThorough: boolean
 }
 
+interface Stage extends UpgradeOptions {
+  readonly hosts: readonly Installation[]
+  readonly ledger: Ledger
+  readonly program: string
+  /** Null for early 0.1.0, which has neither access control nor settings of the cluster. */
+  readonly checkAccess: AccessCheck | null
+}
+
+const SHARED = 'shared'
 const PATIENCE = { within: 120_000 }
 
-/** Upgrades three agents in place, one after the other and under load. In each mixed phase both releases lead. */
+/**
+ * Upgrades three agents in place, one after the other and under load. In each mixed phase both releases lead. Access control is
+ * on if the old release has it.
+ */
 export async function upgrade(t: Test, options: UpgradeOptions): Promise<void> {
   const cluster = await Cluster.create(t)
   const hosts = await Installation.three(t, cluster)
@@ -31,18 +45,16 @@ export async function upgrade(t: Test, options: UpgradeOptions): Promise<void> {
     for (const host of hosts) host.install([process.execPath, join(options.old, 'agent/main.ts')])
     await start(...hosts)
     const session = await seed(hosts)
+    const agents = hosts.map(({ agent }) => agent)
+    const checkAccess = existsSync(join(options.old, 'agent/access'))
+      ? await enableAccess(agents, SHARED)
+      : null
     const before = await viewsOf(hosts)
-    load = [
-      new Ledger(
-        hosts.map(({ agent }) => agent),
-        session,
-      ),
-      new Workload(hosts, new Random(1), 'shared'),
-    ]
+    load = [new Ledger(agents, session), new Workload(hosts, new Random(1), SHARED)]
     const [ledger, workload] = load
     reportAtEnd(t, 'every answer is right', () => ledger.problems)
     if (options.isThorough) workload.start()
-    await replaceAll(t, { ...options, hosts, ledger, program: cluster.program })
+    await replaceAll(t, { ...options, hosts, ledger, checkAccess, program: cluster.program })
     await Promise.all(load.map((each) => each.stop()))
     if (options.isThorough) {
       await Promise.all(hosts.map((host) => host.kill()))
@@ -68,7 +80,7 @@ export async function upgrade(t: Test, options: UpgradeOptions): Promise<void> {
     if (options.isThorough)
       t.strictSame(violations, [], safety(`${workload.counts.ok} calls on shared keys are linearizable`))
     t.match(
-      (await runCli(hosts[0].agent, ['settings', 'adopt'])).out,
+      await command(hosts[0], 'settings adopt'),
       'set dns.node_ttl to 1s',
       'the cluster takes settings now',
     )
@@ -82,13 +94,7 @@ export async function upgrade(t: Test, options: UpgradeOptions): Promise<void> {
 
 async function replaceAll(
   t: Test,
-  {
-    hosts,
-    ledger,
-    program,
-    rounds,
-    isThorough,
-  }: UpgradeOptions & { hosts: readonly Installation[]; ledger: Ledger; program: string },
+  { hosts, ledger, program, rounds, isThorough, checkAccess }: Stage,
 ): Promise<void> {
   const [n1, n2, n3] = hosts
   const serve = async (leader: Installation, phase: string): Promise<void> => {
@@ -105,6 +111,7 @@ async function replaceAll(
       )
     }
     t.pass(`${phase}: every node serves`)
+    await checkAccess?.(t, leader.agent)
   }
   const replace = async (host: Installation, meanwhile?: () => Promise<void>): Promise<void> => {
     t.equal(await host.stop(), 0, `${host.name} stops in order`)
@@ -127,13 +134,19 @@ async function replaceAll(
       t.ok(agent.logText().includes('took over a snapshot'), `${agent.name} did need a snapshot`)
   }
   await serve(n3, 'two new nodes, the old one leads')
-  t.match(
-    (await runCli(n1.agent, ['settings', 'adopt'])).err,
-    /the voter n3 .* upgrade it first/,
-    'settings wait for the old voter',
-  )
+  if (checkAccess === null) {
+    await t.rejects(
+      command(n1, 'settings adopt'),
+      /the voter n3 .* upgrade it first/,
+      'settings wait for the old voter',
+    )
+  }
   await replace(n3)
   await serve(n3, 'three new nodes')
+}
+
+function command({ agent }: Installation, line: string): Promise<string> {
+  return new Operator([agent]).run(line)
 }
 
 async function start(...hosts: readonly Installation[]): Promise<void> {
@@ -146,7 +159,8 @@ function lead(host: Installation): Promise<number> {
   return until(async () => {
     const { role, term } = await host.raft()
     if (role === 'leader') return term
-    throw new Error((await runCli(host.agent, ['raft', 'transfer', host.name])).err)
+    await command(host, `raft transfer ${host.name}`)
+    return null
   }, PATIENCE)
 }
 
