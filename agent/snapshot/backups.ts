@@ -39,6 +39,11 @@ interface Keys {
   ): Promise<void>
 }
 
+interface RestoreCall extends CallOptions {
+  /** Throws if the caller has lost the right to restore. It is called last, when no token can change any more. */
+  confirm(call: CallOptions): Promise<void>
+}
+
 /** Names of the cluster and of this node, and the folder in which an archive waits while it is restored. */
 interface BackupsOptions {
   readonly cluster: string
@@ -90,9 +95,9 @@ export class Backups {
   /**
    * Checks a whole archive, and then replaces all keys with those in it. The archive waits on the disk meanwhile, and the next
    * is not read before that has ended.
-   * @throws ArchiveError, RestoreRefusal (nothing changed); ConsensusError as `KeyBackup.restore`
+   * @throws ArchiveError, RestoreRefusal (nothing changed); ConsensusError as `KeyBackup.restore`; what `confirm` throws
    */
-  restore(chunks: AsyncIterable<Uint8Array>, choices: Choices, call: CallOptions): Promise<RestoreReport> {
+  restore(chunks: AsyncIterable<Uint8Array>, choices: Choices, call: RestoreCall): Promise<RestoreReport> {
     const restored = this.#restored.then(async () => {
       const file = await spool(this.#options.dataDir, chunks)
       return this.#restore(file, choices, call).finally(() => file.close())
@@ -101,7 +106,7 @@ export class Backups {
     return restored
   }
 
-  async #restore(file: FileHandle, choices: Choices, call: CallOptions): Promise<RestoreReport> {
+  async #restore(file: FileHandle, choices: Choices, call: RestoreCall): Promise<RestoreReport> {
     const { client, keys } = this.#with
     const { archive, contents } = await this.#check(file, call.signal)
     const planNow = async (options: CallOptions) => {
@@ -119,6 +124,7 @@ export class Backups {
       // What the cluster keeps is read last, because tokens and settings may have changed while the rest was sent.
       await lock.take({ timeoutMs: LAST_STEPS_TIMEOUT_MS })
       plan = await planNow({ timeoutMs: LAST_STEPS_TIMEOUT_MS })
+      await call.confirm({ timeoutMs: LAST_STEPS_TIMEOUT_MS })
       yield plan.records
     }
     await keys.restore(batches(), call, plan)

@@ -1,5 +1,6 @@
 import {
   AUTOPILOT_KEY,
+  CATALOG_PREFIX,
   DNS_PREFIX,
   type KeyRecord,
   needsFullRestore,
@@ -125,17 +126,24 @@ function decide(contents: Contents, target: Target, around: Surroundings): Recor
     if (count === 0 && part !== 'keys') return { outcome: 'absent', detail: '', records: [] }
     return { outcome: 'restored', detail: counted(count, noun) + remark, records: contents.records(part) }
   }
+  const replacing = (part: Part, noun: string, prefix: string): Verdict => {
+    const gone = contents.count(part) === 0 ? target.view.kvList(prefix).length : 0
+    return {
+      ...whole(part, noun),
+      ...(gone > 0 && { detail: `dropped: ${counted(gone, noun)} of this cluster` }),
+    }
+  }
   return {
     keys: whole('keys', 'key'),
     'ttl-keys': whole('ttl-keys', 'key', '; each TTL begins again'),
-    declared: whole('declared', 'declaration'),
+    declared: replacing('declared', 'declaration', CATALOG_PREFIX),
     routes: whole('routes', 'service', ' remembered for Traefik'),
     settings: decideSettings(contents.records('settings'), target),
     access: decideAccess(contents.records('access'), target),
     'tls-root': decideAuthority(contents.records('tls-root'), target, around.ring),
     revoked: decideRevoked(whole('revoked', 'host'), target, around.nodes()),
     autopilot: decideAutopilot(whole('autopilot', 'configuration'), target),
-    'public-dns': decideZones(whole('public-dns', 'zone'), target),
+    'public-dns': decideZones(replacing('public-dns', 'zone', DNS_PREFIX), target),
   }
 }
 
@@ -159,7 +167,7 @@ function decideAutopilot(saved: Verdict, { view }: Target): Decision {
 function decideZones(saved: Verdict, { view, isOwn }: Target): Decision {
   if (isOwn) return saved
   const records = view.kvList(DNS_PREFIX)
-  if (saved.outcome === 'absent') return { ...saved, records }
+  if (saved.outcome === 'absent') return { ...saved, detail: '', records }
   const detail = `the names in ${saved.detail} stay the old cluster's until \`constellation dns apply\` and \`dns adopt\``
   return { outcome: 'kept', detail, records }
 }

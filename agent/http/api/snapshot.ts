@@ -1,5 +1,6 @@
 import type { FastifyReply, FastifyRequest } from 'fastify'
 import { Type } from 'typebox'
+import type { CallOptions } from '../../../consensus/client.ts'
 import { parseClusterKey } from '../../../discovery/mesh/handshake/cluster-key.ts'
 import { ARCHIVE_BYTES_MAX } from '../../snapshot/archive.ts'
 import { type Choice, type Choices, OLD_KEY_HEADER, OUTCOMES } from '../../snapshot/decision.ts'
@@ -8,6 +9,7 @@ import type { RestoreReport } from '../../snapshot/plan.ts'
 import { streamBody } from '../base/body.ts'
 import { badRequest, type HttpError } from '../base/errors.ts'
 import { operationCall } from '../base/leader-call.ts'
+import { admitted } from '../base/permissions.ts'
 import { firstParam } from '../base/query.ts'
 import { sendJson } from '../base/replies.ts'
 import { query } from '../base/schemas.ts'
@@ -61,11 +63,15 @@ export function addRestoreRoute(routes: RouteTable, context: HttpContext): void 
  */
 export async function restoreFrom(
   reply: FastifyReply,
-  { backups, log }: HttpContext,
+  { access, backups, log }: HttpContext,
   unusable: (text: string) => HttpError,
 ): Promise<RestoreReport> {
   const choices = choicesOf(reply.request)
-  const call = operationCall(reply)
+  const confirm = async (options: CallOptions): Promise<void> => {
+    await access.current(options)
+    await admitted(reply.request)
+  }
+  const call = { ...operationCall(reply), confirm }
   try {
     const report = await streamBody(reply.request, (body) => backups.restore(body, choices, call))
     log.info({ parts: report.parts }, 'a snapshot was restored')

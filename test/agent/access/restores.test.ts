@@ -97,6 +97,18 @@ t.test('not even on request does a restore open a cluster', async (t) => {
   t.equal((await anonymous('GET /v1/kv/a')).statusCode, 403)
 })
 
+t.test('a restore ends with the token that has ordered it', async (t) => {
+  const { consensus, grant } = await closedServer(t)
+  const admin = await grant('', { Policies: [{ Name: 'global-management' }] })
+  const archive = (await admin('GET /v1/snapshot')).rawPayload
+  const held = holdAt(consensus, 'restore.begin')
+  const restored = admin('PUT /v1/snapshot?access=restore', archive).then(({ statusCode }) => statusCode)
+  const resume = await held
+  await admin.revoke()
+  resume()
+  t.same([await restored, (await admin('GET /v1/kv/a')).body], [403, 'ACL not found'])
+})
+
 for (const [step, status] of [
   ['restore.begin', 200],
   ['restore.commit', 500],

@@ -9,6 +9,7 @@ import { parseSealed, seal, unseal } from '../../../agent/tls/sealed-authority.t
 import {
   AUTHORITY_KEY,
   AUTOPILOT_KEY,
+  CATALOG_PREFIX,
   DNS_PREFIX,
   type KeyRecord,
   REVOKED_PREFIX,
@@ -87,6 +88,17 @@ t.test('the zones and the autopilot of another cluster do not replace ours', asy
     ['ours'],
   )
   t.same(kept, ['autopilot', 'public-dns'])
+})
+
+t.test('the report tells what goes because the snapshot lacks it', async (t) => {
+  const { parts } = plan([], {
+    present: [record(`${CATALOG_PREFIX}node/a`), record(`${DNS_PREFIX}zone`)],
+    isOwn: true,
+  }).report
+  t.same(
+    parts.filter(({ detail }) => detail.startsWith('dropped')).map(({ detail }) => detail),
+    ['dropped: 1 declaration of this cluster', 'dropped: 1 zone of this cluster'],
+  )
 })
 
 t.test('a TLS root is opened with the old key, or dropped by choice', async (t) => {
