@@ -133,6 +133,13 @@ t.test('a real Prometheus scrapes three agents', { skip, timeout: 120_000 }, asy
     for (const [, label = ''] of legendFormat.matchAll(/{{(\w+)}}/g))
       t.ok(metric[label], `${expr} has ${label}`)
   }
+  // Grafana leaves a panel that shows names blank if there is no series: `noValue` only replaces a value.
+  const leader = PANELS.find(({ title }) => title === 'Leader')?.targets?.[0]?.expr ?? ''
+  const leaders = async (job: string) =>
+    (await ask(leader.replaceAll('$job', job))).map(({ metric }) => metric.node)
+  await until(async () => /^n\d$/.test((await leaders('constellation')).join()))
+  t.strictSame(await leaders('leaderless'), ['none'])
+
   const raised = async () => {
     const found = await Promise.all(
       RULES.map(async ({ alert, expr }) => ((await ask(expr)).length > 0 ? [alert] : [])),
