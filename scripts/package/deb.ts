@@ -12,6 +12,8 @@ type Files = Record<string, string | Buffer>
 const VERSION = manifest.version.replace('-', '~')
 const MAINTAINER = `${process.env.DEBFULLNAME ?? 'Constellation maintainers'} <${process.env.DEBEMAIL ?? 'maintainers@constellation.invalid'}>`
 const DOC = 'usr/share/doc/constellation'
+/** Debian Policy 12.5 wants a reference in place of this text. The bound keeps a match within one licence. */
+const APACHE_TERMS = /TERMS AND CONDITIONS FOR USE, REPRODUCTION.{0,12000}?END OF TERMS AND CONDITIONS/gs
 const COMPLETIONS = {
   bash: 'usr/share/bash-completion/completions/constellation',
   zsh: 'usr/share/zsh/vendor-completions/_constellation',
@@ -25,6 +27,7 @@ export async function makeDeb(release: Release, executable: Executable): Promise
     'usr/lib/constellation/restart-in-turn': debian('restart-in-turn'),
     'etc/constellation/constellation.yaml': source('systemd/constellation.yaml'),
     'etc/default/constellation': debian('default'),
+    'usr/share/lintian/overrides/constellation': debian('lintian-overrides'),
     ...systemdFiles(),
     ...(await helpFiles(join(release.work, 'man'))),
     ...documents(release, executable),
@@ -113,13 +116,16 @@ async function helpFiles(folder: string): Promise<Files> {
 
 function documents({ epoch, notices }: Release, { nodeLicence }: Executable): Files {
   const date = new Date(epoch * 1000).toUTCString().replace('GMT', '+0000')
+  const licences = `${notices}\n${nodeLicence}`
+    .replaceAll('\r', '')
+    .replace(APACHE_TERMS, 'See /usr/share/common-licenses/Apache-2.0.')
   return {
     [`${DOC}/copyright`]: `Copyright the authors of Constellation. Licence: /usr/share/common-licenses/${manifest.license}
 
-The program contains Node.js and libraries. Their authors and licences are in
-NOTICES.gz, beside this file.
-`,
-    [`${DOC}/NOTICES.gz`]: gzip(`${notices}\n${nodeLicence}`),
+The program contains Node.js and libraries. All come from the npm registry.
+Their authors and licences follow.
+
+${licences}`,
     [`${DOC}/NEWS.gz`]: gzip(source('CHANGELOG.md')),
     [`${DOC}/changelog.gz`]: gzip(`constellation (${VERSION}) stable; urgency=medium
 
