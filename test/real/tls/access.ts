@@ -29,12 +29,13 @@ export async function certificateRoles(t: Test, cluster: Cluster, clients: PairF
   await curl(n2, `/v1/acl/token/${token.SecretID}`, '-XDELETE', ...operator)
   await curl(n2, `/v1/acl/token/${token.AccessorID}?token=${secret}`, '-XDELETE')
   const record = await administer(n1, 'audit', '--json', '--since', since)
+  const tokenKey = `constellation/access/token/${token.AccessorID}`
   const byOperator = { kind: 'rights', who: accessor, by: 'token', outcome: 'ok', index: Number }
   t.match(JSON.parse(record).entries, [
     { kind: 'rights', who: 'unix:operator', path: '/api/v1/access/enable', index: Number },
     { ...byOperator, names: ['keys'] },
     { ...byOperator, names: ['app'] },
-    { ...byOperator, names: [token.AccessorID] },
+    { ...byOperator, names: [tokenKey] },
     { who: 'cert:app.lan', status: 200, outcome: 'ok' },
     { who: 'cert:app.lan', status: 403, outcome: 'denied' },
     { who: 'cert:app.lan', status: 409, outcome: 'denied', names: ['delete other'] },
@@ -43,7 +44,7 @@ export async function certificateRoles(t: Test, cluster: Cluster, clients: PairF
     { path: '/api/v1/audit', status: 403 },
     { who: 'unix:operator', from: 'unix', outcome: 'ok' },
     { method: 'DELETE' },
-    { ...byOperator, method: 'DELETE', names: [token.AccessorID] },
+    { ...byOperator, method: 'DELETE', names: [tokenKey] },
   ])
   t.notMatch(record, new RegExp(`${secret}|${token.SecretID}`))
 }
