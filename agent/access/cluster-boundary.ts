@@ -82,8 +82,8 @@ export class ClusterBoundary {
 }
 
 /**
- * Whether this node has strayed among the members of another cluster that has access control. The larger cluster, or the one
- * that was recovered from the other, is never shut out: one stray host must not stop it.
+ * Whether this node has strayed among the members of another cluster that has access control. The one that was recovered
+ * from the other, or else the larger one, is never shut out: one stray host must not stop it.
  */
 export function isShutOut(
   members: readonly Member[],
@@ -94,6 +94,7 @@ export function isShutOut(
   const ownSize = Math.max(peers.length, sides.get(clusterId)?.length ?? 0)
   return sides.entries().some(([id, side]) => {
     if (id === '' || id === clusterId || supersedes(clusterId, id)) return false
-    return side.length >= ownSize && side.some((member) => member.status !== 'left' && isClosed(member))
+    const prevails = supersedes(id, clusterId) || side.length >= ownSize
+    return prevails && side.some((member) => member.status !== 'left' && isClosed(member))
   })
 }

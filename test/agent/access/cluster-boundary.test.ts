@@ -49,4 +49,5 @@ t.test('a stray host is shut out, and shuts nobody out', async (t) => {
   t.notOk(judge(3, 'a/0', 'a/0', 'b/3'))
   t.notOk(judge(1, 'b/0', 'a/0', 'a/0'))
   t.notOk(judge(1, 'a+1-0123abcd/12', 'a/12', 'a/12'), 'the survivor of a recovery')
+  t.ok(judge(3, 'a/12', 'a/12', 'a+1-0123abcd/12'), 'those that it has left behind')
 })
