@@ -201,9 +201,10 @@ export class ApiClient {
         options,
       )
     }
+    const doubt = message === 'socket hang up' ? '; a write may still have been done' : ''
     return new CliError(
       'CLI_FAILED',
-      `talking to the agent at ${this.address} failed: ${tlsAdvice(code) ?? message}`,
+      `talking to the agent at ${this.address} failed: ${tlsAdvice(code) ?? message}${doubt}`,
       options,
     )
   }
