@@ -294,12 +294,18 @@ export class Agent {
     await this.#parts.start('service files', files)
   }
 
-  async #startSnapshots({ backups, findings, backupMetrics: metrics }: Surface): Promise<void> {
+  async #startSnapshots({ backups, findings, foreign, backupMetrics: metrics }: Surface): Promise<void> {
     const { snapshots, node } = this.#config
     if (snapshots === null) return
     const schedule = new SnapshotSchedule(
       { node: node.name, ...snapshots },
-      { backups, log: this.#logger('snapshots'), metrics, clock: systemClock },
+      {
+        backups,
+        isStray: () => foreign.reason !== null,
+        log: this.#logger('snapshots'),
+        metrics,
+        clock: systemClock,
+      },
     )
     findings.add(scheduleFindings(node.name, schedule))
     await this.#parts.start('scheduled snapshots', schedule)

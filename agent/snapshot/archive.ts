@@ -151,6 +151,15 @@ export async function readArchive(
   }
 }
 
+/** The id of the cluster that an archive of ours names at its beginning. Nothing is checked. @throws as `readArchive`, SyntaxError */
+export async function peekClusterId(source: Chunks): Promise<string> {
+  for await (const { name, size, content } of filesOf(source)) {
+    if (name !== META || size > OTHER_BYTES_MAX) break
+    return String(JSON.parse(String(Buffer.concat(await Array.fromAsync(content)))).ClusterID)
+  }
+  throw foreign(`it does not begin with ${META}`)
+}
+
 /** The records of an archive in batches. The sums are checked after the last one. @throws as `readArchive` */
 export async function* readRecords(source: Chunks): AsyncGenerator<readonly KeyRecord[], Archive> {
   const texts = new Map<string, Buffer>()

@@ -3,9 +3,10 @@ import { lstat, readdir, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { addAbortSignal } from 'node:stream'
 import type { Logger } from 'pino'
+import { supersedes } from '../../consensus/client.ts'
 import { isConsensusError } from '../../consensus/errors.ts'
 import { makeDirectory } from '../process/data-dir.ts'
-import { type ArchiveMeta, readArchive } from './archive.ts'
+import { type ArchiveMeta, peekClusterId, readArchive } from './archive.ts'
 import type { Backups, SavedArchive } from './backups.ts'
 import { UNFINISHED_SUFFIX, writeDurably } from './durable-file.ts'
 import { parseSnapshotFileName, type SnapshotFile, snapshotFileName } from './file-names.ts'
@@ -23,6 +24,8 @@ interface SnapshotScheduleOptions {
 /** `clock`: monotonic (`now`) and Unix (`wall`) milliseconds. */
 interface SnapshotScheduleCollaborators {
   readonly backups: Pick<Backups, 'save'>
+  /** Whether this node has to give way to another cluster. Its keys are then not worth the newest snapshot. */
+  readonly isStray: () => boolean
   readonly log: Logger
   readonly metrics: BackupMetrics
   readonly clock: { now(): number; wall(): number }
@@ -98,7 +101,7 @@ export class SnapshotSchedule {
         this.#dueAt = await this.#firstDue()
         this.#owedAt = this.#dueAt
       }
-      if (clock.now() < this.#dueAt || this.#abort.signal.aborted) return
+      if (clock.now() < this.#dueAt || this.#abort.signal.aborted || this.#with.isStray()) return
       await this.#save()
       this.#dueAt = clock.now() + everyMs
       this.#owedAt = this.#dueAt
@@ -165,7 +168,7 @@ export class SnapshotSchedule {
     this.#tookMs = ms
     metrics.saved({ ms, bytes, wallMs: clock.wall() })
     log.info({ path, index: saved.meta.index, keys: saved.meta.keys, bytes }, 'saved a scheduled snapshot')
-    await this.#removeOldest(name)
+    await this.#removeOldest(name, String(saved.meta.clusterId))
   }
 
   /** True if the newest file holds the same keys. A change raises the highest ModifyIndex, and a deletion lowers the count. */
@@ -197,11 +200,20 @@ export class SnapshotSchedule {
 
   /**
    * Removes all but the newest files. It never removes the one just made, which looks like the oldest if the clock was set back.
+   * Nor does it remove those of another cluster: on a host that has lost its data, they may be all that is left.
    */
-  async #removeOldest(justMade: string): Promise<void> {
+  async #removeOldest(justMade: string, clusterId: string): Promise<void> {
     const { directory, keep } = this.#options
-    const others = (await this.#files()).filter(({ name }) => name !== justMade)
-    for (const { name } of others.slice(0, Math.max(0, others.length - (keep - 1)))) {
+    const others: string[] = []
+    for (const { name } of await this.#files()) {
+      if (name === justMade) continue
+      const file = createReadStream(join(directory, name))
+      // A file that cannot be read saves nobody.
+      const madeBy = await peekClusterId(file).catch(() => clusterId)
+      file.destroy()
+      if (madeBy === clusterId || supersedes(clusterId, madeBy)) others.push(name)
+    }
+    for (const name of others.slice(0, Math.max(0, others.length - (keep - 1)))) {
       await rm(join(directory, name), { force: true })
     }
   }

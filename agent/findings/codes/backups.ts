@@ -5,7 +5,8 @@ export const BACKUP_CODES = {
     severity: 'fail',
     meaning: 'The last scheduled snapshot of a node could not be saved.',
     remedy:
-      'Make room in `snapshots.directory`, and check that the agent may write there. It tries again within a minute.',
+      'Check that `snapshots.directory` is a folder with room, in which the agent may write. It tries again within a minute.',
+    dependsOn: ['superseded'],
   },
   'backup-overdue': {
     check: 'backup',
@@ -14,6 +15,6 @@ export const BACKUP_CODES = {
       'A scheduled snapshot is late by more than 5 minutes plus twice the time that the last one took.',
     remedy:
       'Check that the node reaches a leader and that the disk of `snapshots.directory` answers. Meanwhile run `constellation snapshot save --stale FILE`.',
-    dependsOn: ['no-quorum'],
+    dependsOn: ['no-quorum', 'own-cluster', 'superseded'],
   },
 } as const

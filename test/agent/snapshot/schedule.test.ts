@@ -32,13 +32,21 @@ async function scheduled(t: Test, given: { directory?: string; keep?: number } =
     failure: null as Error | null,
     breakAfter: Number.POSITIVE_INFINITY,
     saves: 0,
+    clusterId: 'ours',
+    isStray: false,
   }
   const save = async (): Promise<SavedArchive> => {
     if (store.failure !== null) throw store.failure
     store.saves++
     const records = recordsOf(...store.keys)
-    const { index } = store
-    const meta = { ...META, index, modifyIndex: index, created: new Date(clock.wall()).toISOString() }
+    const { index, clusterId } = store
+    const meta = {
+      ...META,
+      clusterId,
+      index,
+      modifyIndex: index,
+      created: new Date(clock.wall()).toISOString(),
+    }
     return {
       meta: { ...meta, keys: records.length },
       open: () => (store.breakAfter > 0 ? writeArchive(meta, records) : broken()),
@@ -49,7 +57,8 @@ async function scheduled(t: Test, given: { directory?: string; keep?: number } =
   const options = { node: 'n1', everyMs: HOUR_MS, keep: given.keep ?? 2, directory }
   const log = pino({ level: 'info' }, { write: (line: string) => void lines.push(line) })
   const metrics = new BackupMetrics(registry)
-  const create = () => new SnapshotSchedule(options, { backups: { save }, log, metrics, clock })
+  const create = () =>
+    new SnapshotSchedule(options, { backups: { save }, isStray: () => store.isStray, log, metrics, clock })
   const files = async () => (await readdir(directory).catch(() => [])).toSorted()
   const metric = async (name: string) => (await registry.getSingleMetric(name)?.get())?.values ?? []
   return { schedule: create(), create, clock, store, files, lines, metric, directory }
@@ -103,6 +112,21 @@ t.test('saves at once and then every hour, if a key changed, and keeps the newes
   t.match(await metric('constellation_backup_bytes'), [
     { value: (await stat(join(directory, 'constellation-n1-20261121T040000Z-70.tgz'))).size },
   ])
+})
+
+t.test('a host that has lost its data keeps the snapshots of its former cluster', async (t) => {
+  const { schedule, clock, store, files } = await scheduled(t, { keep: 1 })
+  const after = async (change: object) => {
+    Object.assign(store, change)
+    clock.ms += HOUR_MS
+    await schedule.check()
+    return (await files()).map((name) => parseSnapshotFileName('n1', name)?.index)
+  }
+  t.same(await after({}), [45])
+  t.same(await after({ clusterId: 'new', index: 2 }), [45, 2])
+  t.same(await after({ index: 3 }), [45, 3])
+  t.same(await after({ isStray: true, index: 4 }), [45, 3], 'it saves none once it has met the others')
+  t.same(await after({ isStray: false, clusterId: 'ours+1-0123abcd', index: 90 }), [3, 90])
 })
 
 t.test('a deleted key counts as a change', async (t) => {
