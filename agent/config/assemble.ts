@@ -38,7 +38,7 @@ export function assemble(given: Given): Config {
     dataDir,
     mesh: meshConfig(given, cluster.join),
     http: httpConfig(given),
-    tls: tlsConfig(given, cluster.keyFile !== null),
+    tls: tlsConfig(given, cluster.keyFile !== null || given.surroundings.isKeyOptional === true),
     ...requestConfig(given, dataDir),
     access: accessConfig(given),
     etcd: etcdConfig(given, cluster),

@@ -111,3 +111,10 @@ t.test('private addresses come before public ones, and bridges of containers nev
     'tailscale0',
   ])
 })
+
+t.test('settings may need the key that is about to be written', async (t) => {
+  const text = 'data_dir: data\ntls: { auto: true }\ncluster: { bootstrap_expect: 3 }'
+  const config = join(t.testdir({ 'c.yaml': text, data: {} }), 'c.yaml')
+  await joinWith(config)
+  t.match(readFileSync(config, 'utf8'), /auto: true.*key_file/s)
+})
