@@ -59,8 +59,8 @@ export function outcomeUnknown(cause?: unknown): ConsensusError {
 export function superseded(clusterId: string): ConsensusError {
   return new ConsensusError(
     'CST_SUPERSEDED',
-    `the cluster of this node was recovered without it and goes on as ${clusterId}: stop this agent, move its whole ` +
-      'data directory away, identity.key included, and start it again as a new node',
+    `the cluster of this node was recovered without it and goes on as ${clusterId}: ` +
+      'run "constellation invite" in that cluster, and then on this host the "constellation join" that it prints, with --replace',
   )
 }
 

@@ -4,7 +4,7 @@ import type { Finding } from './finding.ts'
 
 /** What is wrong, with the causes apart from their effects. */
 export interface Diagnosis {
-  /** Failures first, then by id. */
+  /** Failures first, led by nodes that are in the wrong cluster; then by id. */
   readonly findings: readonly Finding[]
   /** Still wrong, but explained by the finding with the id `cause`. */
   readonly hidden: readonly (Finding & { readonly cause: string })[]
@@ -51,5 +51,11 @@ function place(code: string, node: string | null, service: string | null): strin
 
 function worstFirst(a: Finding, b: Finding): number {
   if (a.severity !== b.severity) return a.severity === 'fail' ? -1 : 1
+  if (isStray(a) !== isStray(b)) return isStray(a) ? -1 : 1
   return a.id < b.id ? -1 : 1
+}
+
+/** Nothing else is worth mending on such a node, and `status` shows only the first findings. */
+function isStray({ code }: Finding): boolean {
+  return code === 'superseded' || code === 'own-cluster'
 }

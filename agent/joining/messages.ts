@@ -91,6 +91,8 @@ export interface Reply {
   /** The IP address that the newcomer came from. */
   readonly seenAs: string
   readonly clusterName: string
+  /** Earlier releases leave it out. */
+  readonly clusterId?: string | null
   readonly dialBack?: ProbeResult
   /** Set once the use is counted. */
   readonly welcome?: Welcome

@@ -1,6 +1,7 @@
 import type { Logger } from 'pino'
 import { type ConsensusClient, supersedes } from '../../consensus/client.ts'
 import type { Member, Membership } from '../../discovery/membership/types.ts'
+import { listed } from '../findings/words.ts'
 
 const REPORT_MS = 60_000
 
@@ -14,10 +15,17 @@ export interface Stray {
   readonly ours: readonly string[]
 }
 
+/** How the hosts `strays` get into the cluster of the hosts `staying`. An empty data directory alone may found one more cluster. */
+export function rejoinAdvice(strays: readonly string[], staying: readonly string[]): string {
+  const member =
+    staying[0] === undefined ? 'a host of the cluster that stays' : `${staying[0]}, whose cluster stays`
+  return `\`constellation invite\` on ${member}, and then on ${listed(strays)} the \`constellation join\` that it prints, with \`--replace\``
+}
+
 /**
  * Notices when nodes of two clusters gossip with each other: they have the same name and key, but each side has its own log and
  * leader. This happens when a node was started alone before it was told whom to join. Their decisions never merge,
- * so the smaller side must stand back until its operator starts it again with an empty data directory. If one cluster was
+ * so the smaller side must stand back until its operator joins its hosts to the other. If one cluster was
  * recovered from the other, the recovered one stays whatever its size, because an operator decided that.
  */
 export class ForeignCluster {
@@ -27,6 +35,7 @@ export class ForeignCluster {
   readonly #now: () => number
   #reason: string | null = null
   #strays: readonly Stray[] = []
+  #staying: readonly string[] = []
   #reportedAt = Number.NEGATIVE_INFINITY
 
   constructor(collaborators: {
@@ -46,6 +55,11 @@ export class ForeignCluster {
     return this.#reason
   }
 
+  /** The names on the side before which this node stands back, as of the last `check`. */
+  get staying(): readonly string[] {
+    return this.#staying
+  }
+
   /** As of the last `check`. They cannot tell it themselves, because no reports pass between two clusters. */
   get strays(): readonly Stray[] {
     return this.#strays
@@ -60,6 +74,7 @@ export class ForeignCluster {
     if (own === null || other === undefined) {
       this.#reason = null
       this.#strays = []
+      this.#staying = []
       return
     }
     const [otherId, otherNames] = other
@@ -67,13 +82,15 @@ export class ForeignCluster {
     const isOld = supersedes(otherId, own)
     const yields = isOld || (!supersedes(own, otherId) && bySize([own, ownNames], other) > 0)
     const sentence = `two clusters share this name and key: ${ownNames.join(', ')} (${own}) and ${otherNames.join(', ')} (${otherId})`
-    const way = isOld
-      ? 'the second was recovered from the first, which is over: stop this node, move its data_dir away and start it again as a new one'
+    const verdict = isOld
+      ? 'the second was recovered from the first, which is over'
       : supersedes(own, otherId)
-        ? 'the first was recovered from the second, whose nodes stand back until they are started with an empty data_dir'
+        ? 'the first was recovered from the second, whose nodes stand back'
         : yields
-          ? 'this node is on the smaller side and stands back; to make it join the other, stop it, move its data_dir away and start it again'
-          : 'the nodes on the smaller side stand back until they are started with an empty data_dir'
+          ? 'this node is on the smaller side and stands back'
+          : 'the nodes on the smaller side stand back'
+    const way = `${verdict}: run ${yields ? rejoinAdvice(ownNames, otherNames) : rejoinAdvice(otherNames, ownNames)}`
+    this.#staying = yields ? otherNames : []
     this.#reason = yields ? `${sentence}; ${way}` : null
     this.#strays = (yields ? [] : others).flatMap(([id, theirs]) =>
       theirs.map((node) => ({ node, isSuperseded: supersedes(own, id), theirs, ours: ownNames })),

@@ -22,5 +22,10 @@ export function addSettingFindings(findings: Findings, settings: NodeSettings, {
     find: () => ownSettingFindings(settings.effective, settings.pending),
     summaries: () => [{ check: 'settings', status: 'ok', message: `${count()} set for the cluster` }],
   })
-  findings.add({ isShared: true, find: () => deviationFindings(membership.members(), count() > 0) })
+  // The settings of this cluster do not reach a node of another.
+  const ours = () =>
+    membership
+      .members()
+      .filter(({ meta }) => !meta.cluster || meta.cluster === membership.local().meta.cluster)
+  findings.add({ isShared: true, find: () => deviationFindings(ours(), count() > 0) })
 }

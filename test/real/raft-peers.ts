@@ -15,7 +15,8 @@ interface PeerRow {
 }
 
 /** The fields of /api/v1/raft that the tests read. */
-interface RaftStatus {
+export interface RaftStatus {
+  readonly id: string
   readonly clusterId: string | null
   readonly leader: string | null
   readonly problem: string | null

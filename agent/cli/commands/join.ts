@@ -16,7 +16,7 @@ export function joinCommand(io: CliIo): Command {
     .description('Make this host a member of the cluster that invited it, and start its agent.')
     .argument('<token>', 'what init or invite printed; a file with it; or - for standard input')
   return addHostOptions(command)
-    .option('--replace', 'take the place of a dead node with the same name')
+    .option('--replace', "take the place of a dead node with the same name, or of this host's former node")
     .option('--discard-own', 'join although this host has keys or services of its own; they are moved aside')
     .addHelpText(
       'after',

@@ -93,6 +93,6 @@ function recovered({ recovered, backup, dataDir }: RecoveryDone): readonly strin
 What was replaced is in ${backup} until the agent leads.
 
 1. Start the agent of this node with data_dir ${dataDir}.
-2. On every other node move the whole data directory away, then start its agent with --join (cluster.join) naming this node.`
+2. For every other node, run "constellation invite" here, and there the "constellation join" that it prints, with --replace.`
   return text.split('\n')
 }

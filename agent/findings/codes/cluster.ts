@@ -2,7 +2,16 @@ import { CUT_OFF } from './network.ts'
 
 const OUTSIDE = [...CUT_OFF, 'nobody-listens', 'join-unreachable'] as const
 const OUT_OF_RAFT = ['storage-failed', 'disk-full', 'superseded', 'own-cluster'] as const
-const SILENCED = [...CUT_OFF, 'nobody-listens', 'no-quorum', 'overloaded', 'superseded'] as const
+const SILENCED = [
+  ...CUT_OFF,
+  'nobody-listens',
+  'no-quorum',
+  'overloaded',
+  'superseded',
+  'own-cluster',
+] as const
+const REJOIN =
+  'Run `constellation invite` in the cluster that stays, and then on the host that the finding names the `constellation join` that it prints, with `--replace`.'
 
 /** What can be wrong with the members and with Raft. */
 export const CLUSTER_CODES = {
@@ -34,14 +43,13 @@ export const CLUSTER_CODES = {
     dependsOn: ['superseded'],
     meaning:
       'A node founded a cluster before it met the others. The two clusters gossip, but share no keys or leases.',
-    remedy:
-      'Run `constellation invite` in the cluster that stays, and the `constellation join` that it prints on this host.',
+    remedy: REJOIN,
   },
   superseded: {
     check: 'members',
     severity: 'fail',
     meaning: 'The cluster was recovered from another node while this one was away.',
-    remedy: 'Stop the agent, move its `data_dir` away and start it as a new node.',
+    remedy: REJOIN,
   },
   'host-failed': {
     check: 'members',
@@ -62,7 +70,7 @@ export const CLUSTER_CODES = {
     check: 'members',
     severity: 'warn',
     afterMs: 60_000,
-    dependsOn: [...OUTSIDE, 'no-quorum', 'no-cluster', 'own-cluster', 'host-failed'],
+    dependsOn: [...OUTSIDE, 'no-quorum', 'no-cluster', 'own-cluster', 'superseded', 'host-failed'],
     meaning: 'One of two hosts is no majority, so it cannot take over from the other.',
     remedy: 'Add a third agent anywhere, however small; it needs no Docker: `constellation invite`.',
   },

@@ -94,14 +94,14 @@ export const NETWORK_CODES = {
   'nobody-listens': {
     check: 'mesh',
     severity: 'fail',
-    dependsOn: NOT_DIALLED,
+    dependsOn: [...NOT_DIALLED, 'superseded'],
     meaning: 'The host of a failed member, or one in `cluster.join`, is up and refuses the connection.',
     remedy: 'Start the agent there: `systemctl start constellation`. If it runs, look at its `mesh.listen`.',
   },
   'join-unreachable': {
     check: 'mesh',
     severity: 'fail',
-    dependsOn: NOT_DIALLED,
+    dependsOn: [...NOT_DIALLED, 'superseded'],
     meaning:
       'An address in `cluster.join` gives no answer, has no route, or is a name that does not resolve.',
     remedy:

@@ -57,7 +57,7 @@ export function raftProblem(
 ): string | null {
   if (status.failure !== null) return `consensus has stopped on this node: ${status.failure}`
   if (status.supersededBy !== null) {
-    return `this node's cluster was recovered without it as ${status.supersededBy}: stop it, move its data directory away and start it as a new node`
+    return `this node's cluster was recovered without it as ${status.supersededBy}: run "constellation invite" in that cluster, and then on this host the "constellation join" that it prints, with --replace`
   }
   if (status.moving !== undefined) return status.moving
   if (status.etcd?.problem) return `etcd cannot be used: ${status.etcd.problem}`

@@ -1,5 +1,5 @@
 import type { ConsensusStatus } from '../../../consensus/client.ts'
-import type { Stray } from '../../lease-eligibility/foreign-cluster.ts'
+import { rejoinAdvice, type Stray } from '../../lease-eligibility/foreign-cluster.ts'
 import type { Code } from '../catalogue.ts'
 import { type Finding, finding } from '../finding.ts'
 
@@ -55,16 +55,32 @@ export function obstacles(standing: Standing): ReadonlyMap<Code, string> {
   return reasons
 }
 
-/** The obstacles as findings. */
-export function standingFindings(node: string, standing: Standing): readonly Finding[] {
-  return [...obstacles(standing)].map(([code, reason]) => finding(code, { node, seen: seenIn(code, reason) }))
+/**
+ * The obstacles as findings.
+ * @param staying the nodes of the cluster before which this node stands back
+ * @param known all nodes that it knows. Once its cluster is over, it is no matter that they are silent.
+ */
+export function standingFindings(
+  node: string,
+  standing: Standing,
+  staying: readonly string[] = [],
+  known: readonly string[] = [],
+): readonly Finding[] {
+  return [...obstacles(standing)].map(([code, reason]) => {
+    const seen = seenIn(code, reason)
+    if (code !== 'superseded' && code !== 'own-cluster') return finding(code, { node, seen })
+    const remedy = `Run ${rejoinAdvice([node], staying)}.`
+    return finding(code, { node, seen, remedy, affects: code === 'superseded' ? known : [] })
+  })
 }
 
 /** What a node of another cluster would find about itself. */
 export function strayFinding({ node, isSuperseded, theirs, ours }: Stray): Finding {
-  if (isSuperseded) return finding('superseded', { node, seen: `the cluster was recovered without ${node}` })
+  const remedy = `Run ${rejoinAdvice([node], ours)}.`
+  if (isSuperseded)
+    return finding('superseded', { node, remedy, seen: `the cluster was recovered without ${node}` })
   const seen = `two clusters share this name and key: one of ${theirs.join(', ')}, and one of ${ours.join(', ')}`
-  return finding('own-cluster', { node, seen })
+  return finding('own-cluster', { node, seen, remedy })
 }
 
 /** Some lines of /readyz also hold ids, a guess or advice. A finding has its remedy apart. */

@@ -1,5 +1,6 @@
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
+import { supersedes } from '../../../consensus/client.ts'
 import { formatHostPort } from '../../../discovery/host-port.ts'
 import { parseRing } from '../../../discovery/keyring/ring-codec.ts'
 import { IDENTITY_FILE } from '../../../discovery/mesh/identity.ts'
@@ -11,7 +12,7 @@ import { Applicant } from './applicant.ts'
 import type { Changes } from './installation.ts'
 import { identityFor, keepIdentity, moveIn } from './move-in.ts'
 import { askOwnAgent, keysOf, untilMember } from './own-agent.ts'
-import { checkDispensable, inspect, isInUse } from './own-data.ts'
+import { checkDispensable, inspect, isInUse, type OwnData } from './own-data.ts'
 import { checkSameHost } from './same-host.ts'
 import { type Setup, startAdvice } from './setup.ts'
 
@@ -39,8 +40,11 @@ export async function joinCluster(token: Token, options: JoinOptions, setup: Set
     await checkSameHost(installation, data.member, options.advertise)
     return await stay(token, setup)
   }
-  checkDispensable(data, dataDir, options.discardOwn === true)
+  const isOver = options.replace === true && (await isSuperseded(data, token, setup))
+  if (!isOver) checkDispensable(data, dataDir, options.discardOwn === true)
   const { hosts, isOnEtcd } = await enter(token, { ...options, named }, setup)
+  if (isOver && data.services > 0)
+    say('warning: register the services again that this host got through the API.')
   const joined = installation.reread()
   if (unit === null) say(...startAdvice(joined))
   else {
@@ -50,6 +54,15 @@ export async function joinCluster(token: Token, options: JoinOptions, setup: Set
     say(`${joined.config.node.name} has joined. The cluster has ${hosts} hosts.`)
   }
   if (hosts === 2 && !isOnEtcd) say(TWO_HOSTS)
+}
+
+/** Whether the cluster of the token was recovered from the one whose data this host has. */
+async function isSuperseded(data: OwnData, token: Token, { installation }: Setup): Promise<boolean> {
+  if (data.clusterId === null) return false
+  const { dataDir, node } = installation.config
+  const identity = await identityFor(dataDir, token.cluster)
+  const { clusterId } = await new Applicant(token, identity, { name: node.name, replace: true }).ask()
+  return supersedes(clusterId ?? '', data.clusterId)
 }
 
 /** Sees that the agent of a host that belongs already runs. */

@@ -14,7 +14,8 @@ const COPY_ATTEMPTS = 3
 const NAMED_MAX = 10
 
 /** What a data directory holds. */
-interface OwnData {
+export interface OwnData {
+  readonly clusterId: string | null
   /** The tag of its cluster; null without one. */
   readonly cluster: string | null
   /** The node whose data it is; null unless that is in the Raft group. */
@@ -35,6 +36,7 @@ export async function inspect(dataDir: string): Promise<OwnData> {
   // A client keeps no log, but it remembers the names of the Raft group.
   const ids = stored?.nodes.length === 0 ? [...(names?.keys() ?? ['unknown members'])] : (stored?.nodes ?? [])
   return {
+    clusterId: stored?.clusterId ?? null,
     cluster: stored === null ? null : clusterTag(stored.clusterId),
     member: names?.get(stored?.nodeId ?? '') ?? null,
     others: ids
@@ -55,7 +57,7 @@ export function checkDispensable(
   if (others.length > 0) {
     const more = others.length > NAMED_MAX ? ` and ${others.length - NAMED_MAX} more` : ''
     throw refusal(
-      `this host belongs to another cluster, with ${others.slice(0, NAMED_MAX).join(', ')}${more}. To take it out, stop its agent, run "constellation raft remove NODE" on one of them, and move ${dataDir} away`,
+      `this host belongs to another cluster, with ${others.slice(0, NAMED_MAX).join(', ')}${more}. If the inviting cluster was recovered from that one, --replace is enough. Else take the host out first: stop its agent, run "constellation raft remove NODE" on one of them, and move ${dataDir} away`,
     )
   }
   if (discardOwn || keys + services === 0) return

@@ -85,7 +85,7 @@ export class Reception {
     const { clusterId, role, leader, appliedIndex } = this.#with.client.status()
     const cluster = clusterId === null ? null : clusterTag(clusterId)
     const isMember = cluster !== null && role !== 'none' && leader !== null && appliedIndex > 0
-    return { cluster, isMember, hosts: roster(this.#with).length }
+    return { cluster, isMember, hosts: roster(this.#with).filter(({ isStray }) => !isStray).length }
   }
 
   async #invite(message: Message): Promise<OrderResults['invite']> {
@@ -108,18 +108,19 @@ export class Reception {
   async #consider({ peer, ip }: Visit, id: string, application: Message): Promise<Reply> {
     const { invitation } = await this.#invitations.check(id, peer)
     const name = invitation.name ?? field('the name', nodeName(), application.name)
-    const newcomer = { peer, name, replace: application.replace === true }
+    const address = application.step === 'ask' ? null : textOf(application.address)
+    const newcomer = { peer, name, address, replace: application.replace === true }
     let replaced = claimName(newcomer, roster(this.#with), invitation.usedBy)
     const isOnEtcd = this.#with.client.status().etcd !== undefined
     const reply = {
       member: this.#options.node,
       clusterName: this.#options.clusterName,
       name,
+      clusterId: this.#with.client.status().clusterId,
       seenAs: ip,
       ...(isOnEtcd ? { isOnEtcd } : {}),
     }
-    if (application.step === 'ask') return reply
-    const address = textOf(application.address)
+    if (address === null) return reply
     const probeKey = bytesOf(application.probeKey)
     if (probeKey.length !== CLUSTER_KEY_BYTES)
       throw refusal('the member cannot read this request: run the same release on both hosts')
@@ -139,7 +140,7 @@ export class Reception {
   async #welcome(newcomer: string): Promise<Welcome> {
     const { ring } = this.#with.ring
     if (ring === null) throw refusal('the member has no cluster key')
-    const others = roster(this.#with).filter(({ name }) => name !== newcomer)
+    const others = roster(this.#with).filter(({ name, isStray }) => name !== newcomer && !isStray)
     const { client } = this.#with
     const settings = seenIn((await client.read('stale')).view, client.status().clusterId)
     return {
@@ -169,7 +170,9 @@ export class Reception {
 }
 
 function addressesOf(hosts: readonly Host[], max: number): readonly string[] {
-  return hosts.flatMap(({ isAlive, address }) => (isAlive ? [address] : [])).slice(0, max)
+  return hosts
+    .flatMap(({ isAlive, isStray, address }) => (isAlive && !isStray ? [address] : []))
+    .slice(0, max)
 }
 
 function field<T>(what: string, kind: ScalarKind<T>, value: unknown): T {

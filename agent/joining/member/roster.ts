@@ -6,7 +6,7 @@ import type { PeerNames } from '../../peer-names/peer-names.ts'
 import { refusal } from '../errors.ts'
 import type { Use } from '../messages.ts'
 
-const REMOVAL = { attempts: 20, pauseMs: 500 }
+const REMOVAL = { attempts: 40, pauseMs: 500 }
 
 /** A node that belongs to the cluster. */
 export interface Host {
@@ -15,6 +15,8 @@ export interface Host {
   readonly address: string
   readonly isAlive: boolean
   readonly isVoter: boolean
+  /** It gossips with this cluster, but has the log of another. */
+  readonly isStray: boolean
 }
 
 /** Who knows of nodes. */
@@ -36,8 +38,14 @@ export function roster({ client, membership, peerNames }: RosterSources): readon
 /** What is known of the node with this id. */
 export function hostOf({ client, membership, peerNames }: RosterSources, id: string): Host {
   const { name = id, address = '', status } = membership.get(id) ?? peerNames.get(id) ?? {}
-  const isVoter = client.status().peers.some((peer) => peer.id === id && peer.voter)
-  return { id, name, address, isAlive: status === 'alive' || status === 'suspect', isVoter }
+  const { peers, clusterId } = client.status()
+  const peer = peers.find((each) => each.id === id)
+  const isStray = peer === undefined && !['', clusterId].includes(membership.get(id)?.meta.cluster ?? '')
+  return { id, name, address, isAlive: isLiving(status), isVoter: peer?.voter === true, isStray }
+}
+
+function isLiving(status: string | undefined): boolean {
+  return status === 'alive' || status === 'suspect'
 }
 
 /** Takes a dead node out of the Raft group and the members. @throws ConsensusError, MembershipError */
@@ -52,15 +60,25 @@ export async function removeHost({ client, membership }: RosterSources, id: stri
       await sleep(REMOVAL.pauseMs, undefined, { ref: false })
     }
   }
+  // An agent that was killed a moment ago still counts as alive.
+  for (let attempt = 1; attempt < REMOVAL.attempts && isLiving(membership.get(id)?.status); attempt++)
+    await sleep(REMOVAL.pauseMs, undefined, { ref: false })
   if (membership.get(id) !== undefined) membership.forceLeave(id, { prune: true })
 }
 
 /**
  * Checks that a newcomer may have its name, and returns the dead nodes that it replaces. `invited` may not have started yet.
+ * A node of another cluster counts as dead if it has the newcomer's `address`, since the dial back proves that it listens there
+ * no more. The address is null in the first step, which changes nothing.
  * @throws JoinError that proposes a free name, or says whose copy the newcomer is
  */
 export function claimName(
-  newcomer: { readonly peer: string; readonly name: string; readonly replace: boolean },
+  newcomer: {
+    readonly peer: string
+    readonly name: string
+    readonly replace: boolean
+    readonly address: string | null
+  },
   hosts: readonly Host[],
   invited: readonly Use[],
 ): readonly Host[] {
@@ -76,14 +94,24 @@ export function claimName(
   const wanted = newcomer.name.toLowerCase()
   if (!taken.has(wanted)) return []
   const holders = others.filter(({ name }) => name.toLowerCase() === wanted)
-  const living = holders.find(({ isAlive }) => isAlive)
+  const givesWay = ({ isStray, address }: Host): boolean =>
+    isStray && [null, address].includes(newcomer.address)
+  const living = holders.find((host) => host.isAlive && !givesWay(host))
   if (living === undefined && newcomer.replace) return holders
   const stem = wanted.replace(/\d+$/, '').slice(0, 56)
   let number = 2
   while (taken.has(`${stem}${number}`)) number++
   const rename = `give this host another name with --node ${stem}${number}`
   const holder = `the name ${newcomer.name} belongs to`
-  if (living !== undefined) throw refusal(`${holder} the living node at ${living.address}: ${rename}`)
+  if (living !== undefined) {
+    const stop = living.isStray ? 'stop its agent and repeat this, or ' : ''
+    throw refusal(`${holder} the living node at ${living.address}: ${stop}${rename}`)
+  }
+  const stray = holders.find(({ isStray }) => isStray)
+  if (stray !== undefined)
+    throw refusal(
+      `${holder} a node of another cluster at ${stray.address}. If that is this host, repeat this with --replace; else ${rename}`,
+    )
   const who =
     holders[0] === undefined
       ? 'another host that used this invitation'

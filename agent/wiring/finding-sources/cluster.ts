@@ -41,9 +41,12 @@ export function clusterSources(
   { readiness, peerNames, foreign }: ClusterParts,
 ): readonly FindingSource[] {
   const nameOf = (id: string) => (membership.get(id) ?? peerNames.get(id))?.name ?? id
+  const known = () => [
+    ...new Set([...membership.members(), ...client.status().peers].map(({ id }) => nameOf(id))),
+  ]
   return [
     {
-      find: () => standingFindings(node, readiness.standing()),
+      find: () => standingFindings(node, readiness.standing(), foreign.staying, known()),
       summaries: () => (readiness.ready() ? [ok('ready', `${node} is ready`)] : []),
       onChange: (listener) => client.onStatus(listener),
     },

@@ -27,12 +27,12 @@ t.test('the smaller side of two clusters that meet stands back, the larger one o
   const members = [member('a', 'one'), member('b', 'two'), member('c', 'two'), member('d', '')]
   const small = watcher('one', members)
   small.foreign.check()
-  t.match(small.foreign.reason, /a \(one\) and b, c \(two\).*move its data_dir away/)
+  t.match(small.foreign.reason, /a \(one\) and b, c \(two\).*invite` on b.* on a .*--replace/)
   t.equal(small.lines.length, 1)
   const large = watcher('two', members)
   large.foreign.check()
   t.equal(large.foreign.reason, null)
-  t.match(large.lines[0], /smaller side stand back/)
+  t.match(large.lines[0], /smaller side stand back.*invite` on b.* on a /)
 })
 
 t.test('of two equal sides exactly one stands back', async (t) => {
@@ -70,7 +70,10 @@ t.test(
     const members = [member('a', recovered), member('b', 'one'), member('c', 'one'), member('d', 'two')]
     const old = watcher('one', members)
     old.foreign.check()
-    t.match(old.foreign.reason, /b, c \(one\) and a \(one\+1-00000000\).*move its data_dir away/)
+    t.match(
+      old.foreign.reason,
+      /b, c \(one\) and a \(one\+1-00000000\).*invite` on a.* on b and c .*--replace/,
+    )
     const next = watcher(recovered, members.slice(0, 3))
     next.foreign.check()
     t.equal(next.foreign.reason, null)

@@ -72,14 +72,14 @@ export async function recoverFromOne(t: Test, cluster: Cluster): Promise<void> {
         { why: () => [`${dead.name} knows that its cluster is over`, raftStatus(dead)] },
       )
       t.match(status, { leader: null, clusterId })
-      t.match(status.problem, /move its data directory away and start it as a new node/)
+      t.match(status.problem, /constellation invite.*--replace/)
       t.equal((await dead.ask('/readyz')).status, 503)
       t.equal(await dead.put('k0', 'of the dead'), false)
       const line = await until(
         () => dead.log().find(({ level, msg }) => level === 50 && msg.includes('was recovered without it')),
         { why: `${dead.name} says what to do` },
       )
-      t.match(line.msg, /move its whole data directory away, identity\.key included/)
+      t.match(line.msg, /constellation invite.*--replace/)
       t.equal(ledBy(dead), before.get(dead), `${dead.name} has not led again`)
     }
     t.equal(await n1.get('k0'), 'value 0')

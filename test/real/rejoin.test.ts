@@ -1,0 +1,108 @@
+import { mkdtempSync, rmSync } from 'node:fs'
+import { join } from 'node:path'
+import t from 'tap'
+import type { Diagnosis } from '../../agent/findings/diagnosis.ts'
+import { Installation } from '../../agent/joining/host/installation.ts'
+import { joinCluster } from '../../agent/joining/host/join.ts'
+import { parseToken } from '../../agent/joining/token.ts'
+import { runInProcess } from '../agent/cli/run.ts'
+import { MEMORY_DIR } from '../memory-dir.ts'
+import { until } from '../until.ts'
+import { startCommand } from './command.ts'
+import { executable } from './executable.ts'
+import { Host } from './invitations/host.ts'
+import { reservePorts } from './ports.ts'
+import type { RaftStatus } from './raft-peers.ts'
+
+t.setTimeout(240_000)
+const base = mkdtempSync(join(MEMORY_DIR, 'rejoin-'))
+const ports = reservePorts()
+const create = (name: string) => Host.create(base, name, ports)
+const [n1, n2, n3] = [await create('n1'), await create('n2'), await create('n3')]
+const killAll = () => Promise.all([n1, n2, n3].map((host) => host.kill()))
+t.teardown(async () => {
+  await killAll()
+  ports.release()
+  rmSync(base, { recursive: true })
+})
+
+const get = async (host: Host, path: string) => (await fetch(`http://${host.http}${path}`)).text()
+const raft = async (host: Host): Promise<RaftStatus> => JSON.parse(await get(host, '/api/v1/raft'))
+
+/** Starts an agent that will not be ready, and waits until it has met the other cluster. */
+async function startStray(host: Host): Promise<void> {
+  host.agent = startCommand(await executable(), ['agent', '--config', host.file], { timeoutMs: 240_000 })
+  await until(async () => (await get(host, '/readyz')).includes('two clusters'))
+}
+
+/** Waits until `status` on `host` has this finding and no other, and returns its remedy. */
+function remedyOn(host: Host, wanted: string): Promise<string> {
+  let ids = ''
+  return until(
+    async () => {
+      const { findings }: Diagnosis = JSON.parse((await host.client('status', '--json')).out)
+      ids = findings.map(({ id }) => id).join()
+      return ids === wanted && findings[0]?.remedy
+    },
+    { why: () => `only ${wanted} is found, not ${ids}` },
+  )
+}
+
+t.before(async () => {
+  await n1.run('init', '--advertise', '127.0.0.1')
+  await n1.start()
+  await n1.client('kv', 'put', 'kept', 'precious')
+  await n1.client('settings', 'set', 'dns.domain', 'home')
+  for (const host of [n2, n3]) await host.run('join', await n1.invite())
+  await Promise.all([n2.start(), n3.start()])
+  await until(async () => (await raft(n2)).peers.filter(({ voter }) => voter).length === 3)
+})
+
+t.test(
+  'the first host has lost its data and founded a cluster: one join under a unit mends it',
+  async (t) => {
+    await n1.kill('SIGTERM')
+    rmSync(join(n1.folder, 'data'), { recursive: true })
+    await startStray(n1)
+    const recipe = /invite. on n2.*on n1 .*--replace/
+    t.match(await get(n1, '/readyz'), recipe)
+    for (const host of [n1, n2]) t.match(await remedyOn(host, 'own-cluster:n1'), recipe)
+
+    const token = await until(() => n2.invite())
+    t.equal(parseToken(token).addresses.length, 2, 'the invitation does not lead to the other cluster')
+    t.match(await n1.run('join', token), { code: 1, err: /another cluster.*--replace/ })
+    t.match(await n1.run('join', token, '--replace'), { code: 1, err: /stop it, then repeat/ })
+    const other = await create('other')
+    for (const name of ['n1', 'n3'])
+      t.match(await other.run('join', token, '--node', name, '--replace'), { code: 1, err: /living node/ })
+
+    const run = async (verb: string): Promise<void> => {
+      if (verb !== 'enable') await (verb === 'stop' ? n1.kill('SIGTERM') : n1.start())
+    }
+    const installation = new Installation({ config: n1.file }, {})
+    await joinCluster(
+      parseToken(token),
+      { replace: true },
+      { installation, unit: { wasActive: true, run }, say() {} },
+    )
+    t.match(await n1.client('kv', 'get', 'kept'), { out: /precious/ })
+    const ids = await Promise.all([n1, n2, n3].map(async (host) => (await raft(host)).id))
+    t.strictSame((await raft(n1)).peers.map(({ id }) => id).sort(), ids.sort(), 'the former voter is gone')
+  },
+)
+
+t.test('the same join brings back a node that a recovery left out, right after it was killed', async (t) => {
+  const { clusterId } = await raft(n2)
+  await killAll()
+  await runInProcess(['raft', 'recover', '--data-dir', join(n2.folder, 'data'), '--confirm', `${clusterId}`])
+  await Promise.all([n2.start(), startStray(n3)])
+  t.match(await remedyOn(n2, 'superseded:n3'), /invite. on n2.*on n3 .*--replace/)
+  t.match(await remedyOn(n3, 'superseded:n3'), /invite. on n2.*on n3 .*--replace/)
+
+  const token = await n2.invite()
+  t.match(await n3.run('join', token), { code: 1, err: /recovered.*--replace/ })
+  await n3.kill()
+  t.match(await n3.run('join', token, '--replace'), { code: 0, out: /before-join-/, err: /^$/ })
+  await n3.start()
+  t.match(await n3.client('kv', 'get', 'kept'), { out: /precious/ })
+})
