@@ -14,7 +14,14 @@ import { type Archive, type ArchiveMeta, readArchive, readRecords, writeArchive 
 import { Contents, isStreamed, partOf } from './contents.ts'
 import type { Choices } from './decision.ts'
 import { RestoreRefusal } from './errors.ts'
-import { planRestore, type RestoreReport, restorableBytes, type Surroundings, tooLargeFor } from './plan.ts'
+import {
+  planRestore,
+  type RestoreReport,
+  requireRoomIn,
+  restorableBytes,
+  type Surroundings,
+  tooLargeFor,
+} from './plan.ts'
 import { bytesOf, spool } from './spool.ts'
 
 /** The parts of a large restore keep the nodes busy, and giving up then would waste them. */
@@ -116,6 +123,7 @@ export class Backups {
       return planRestore(archive, contents, { view, isOwn, choices }, this.#with)
     }
     let plan = await planNow(call)
+    requireRoomIn(client.status().etcd, contents)
     const lock = new RestoreLock(client)
     await lock.clear(call, { isRestoring: true })
     async function* batches(): AsyncGenerator<readonly KeyRecord[]> {

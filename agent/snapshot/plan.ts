@@ -2,6 +2,7 @@ import {
   AUTOPILOT_KEY,
   CATALOG_PREFIX,
   DNS_PREFIX,
+  type EtcdStatus,
   type KeyRecord,
   needsFullRestore,
   RESTORE_BYTES_MAX,
@@ -20,6 +21,8 @@ import { RestoreRefusal } from './errors.ts'
 
 /** Locks, the agents' own keys and writes through several nodes at once take a store beyond its bound. */
 const OVERFULL_SHARE = 1.25
+/** etcd stores the keys in the log and again in a snapshot, each time with overhead. */
+const ETCD_ROOM_SHARE = 3
 const BOUND = 'kv.store_bytes_max'
 const NOT_IN_OLD_ARCHIVES: readonly Part[] = ['ttl-keys', 'revoked', 'autopilot']
 const NEVER_SAVED = [
@@ -107,6 +110,17 @@ export function restorableBytes(storeBytesMax: number): number {
 /** The refusal of a snapshot of so many bytes. */
 export function tooLargeFor(bytes: number): string {
   return `the snapshot is larger than this store may be; if every host has the memory, run \`constellation settings set ${BOUND} ${bytes}\` first`
+}
+
+/** A full etcd takes no writes from anybody, so a restore must not be what fills it. @throws RestoreRefusal */
+export function requireRoomIn(etcd: EtcdStatus | undefined, contents: Contents): void {
+  const needed = ETCD_ROOM_SHARE * contents.bytes
+  // A store above the assumed quota has a larger one.
+  const tight = etcd?.endpoints.find(({ bytes, bytesMax }) => bytes < bytesMax && bytes + needed > bytesMax)
+  if (tight === undefined) return
+  throw new RestoreRefusal([
+    `etcd at ${tight.url} has no room for ${needed} more bytes; compact and defragment it, or raise its --quota-backend-bytes`,
+  ])
 }
 
 function olderNodes(nodes: readonly LogReader[]): readonly string[] {

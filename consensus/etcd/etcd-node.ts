@@ -207,6 +207,8 @@ export class EtcdNode implements Engine {
       entries >= (this.#options.snapshotEntries ?? GENERATION.entries) || bytes >= GENERATION.bytes
     // A large state is written less often, so that the cost for each command stays the same.
     if (!isLeader || !isLong || 2 * bytes < this.state.size.bytes) return
+    // Each snapshot would repeat the parts of a restore under way, and etcd keeps all of them until it compacts.
+    if (this.state.stagedBytes > 0) return
     await this.#replica.append({ kind: 'cut' })
     const { state, group, position } = copy
     if (position === null) return

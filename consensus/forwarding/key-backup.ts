@@ -1,4 +1,5 @@
 import { randomUUID } from 'node:crypto'
+import { setImmediate as nextTurn } from 'node:timers/promises'
 import type {
   CallOptions,
   Command,
@@ -16,6 +17,8 @@ import { recordBytes } from '../state/size.ts'
 
 /** Approximate size of one part of a restore, so that no log entry outgrows a network frame. */
 const PART_BYTES = 512 << 10
+/** A walk over a full store in one turn of the event loop would cost a leader its place. */
+const KEYS_PER_TURN = 10_000
 const PROPOSAL_TIMEOUT_MS = 30_000
 /** Every node puts all keys in place before it answers. */
 const COMMIT_TIMEOUT_MS = 120_000
@@ -37,13 +40,17 @@ export class KeyBackup {
   async read(consistency: Consistency, options: CallOptions = {}): Promise<SavedKeys> {
     const { view, knownLeader, lastContactMs } = await this.#client.read(consistency, options)
     const { term, clusterId } = this.#client.status()
-    const entries = view.kvList('').filter(isSaved)
-    const modifyIndex = entries.reduce((max, entry) => Math.max(max, entry.modifyIndex), 0)
-    const records = entries.map((entry) => {
+    const index = view.appliedIndex
+    const records: KeyRecord[] = []
+    let modifyIndex = 0
+    for (const entry of view.kvFrozen()) {
+      if (!isSaved(entry)) continue
       const { key, value, flags, ttl } = entry
-      return ttl === undefined ? entry : { key, value, flags, ttlMs: ttl.ms }
-    })
-    return { index: view.appliedIndex, term, clusterId, records, modifyIndex, knownLeader, lastContactMs }
+      records.push(ttl === undefined ? entry : { key, value, flags, ttlMs: ttl.ms })
+      modifyIndex = Math.max(modifyIndex, entry.modifyIndex)
+      if (records.length % KEYS_PER_TURN === 0) await nextTurn()
+    }
+    return { index, term, clusterId, records, modifyIndex, knownLeader, lastContactMs }
   }
 
   /**

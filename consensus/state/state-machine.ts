@@ -100,6 +100,10 @@ export class StateMachine implements StateView {
     return this.#kv.list(prefix)
   }
 
+  kvFrozen(): Iterable<KvEntry> {
+    return this.#kv.freeze().records()
+  }
+
   kvPrefixIndex(prefix: ByteKey): number {
     return this.#kv.prefixIndex(prefix)
   }

@@ -202,6 +202,8 @@ export interface StateView {
   kvGet(key: ByteKey): KvEntry | undefined
   /** Entries whose key starts with `prefix`, in bytewise order. */
   kvList(prefix: ByteKey): KvEntry[]
+  /** All entries as they are now, in bytewise order. Unlike the view, they stay valid while the caller yields. */
+  kvFrozen(): Iterable<KvEntry>
   /**
    * Index for a read of a missing key or of a prefix: the largest ModifyIndex or tombstone below `prefix`, or the index
    * of the table if there is none. At least 1.

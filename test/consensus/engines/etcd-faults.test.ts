@@ -2,6 +2,7 @@ import { cpSync, renameSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Test } from 'tap'
 import { eraTransport } from '../../../consensus/engines/era-transport.ts'
+import { restoreCrc } from '../../../consensus/state/restore.ts'
 import { callRpc } from '../../../consensus/transport/rpc.ts'
 import { base64, type EtcdServers } from '../../real/etcd-servers.ts'
 import type { Relay } from '../../real/relay.ts'
@@ -51,6 +52,20 @@ faultTest('no session ends because etcd was away', async (t, { hosts, etcd }) =>
   t.equal((await b.read('stale')).knownLeader, false)
   await etcd.heal()
   t.ok(await b.renewSession('s'))
+})
+
+faultTest('the parts of a restore are not stored again in snapshots', async (t, { hosts }) => {
+  const a = hosts.client('a')
+  const records = [{ key: 'k', value: new Uint8Array(1), flags: 0n }]
+  const { index } = await a.propose({ type: 'restore.beginFull', id: 'r' })
+  let crc = 0
+  for (let part = 0; part < 300; part++) {
+    await a.propose({ type: 'restore.part', id: 'r', part, records })
+    crc = restoreCrc(records, crc)
+  }
+  t.ok(a.status().snapshotIndex < index)
+  t.ok((await a.propose({ type: 'restore.commit', id: 'r', parts: 300, crc })).ok)
+  await until(() => a.status().snapshotIndex > index)
 })
 
 faultTest('a log that went back is not written on', async (t, { hosts, etcd }) => {

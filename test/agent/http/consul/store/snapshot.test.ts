@@ -69,6 +69,39 @@ t.test('a store beyond 256 MiB is saved', async (t) => {
   t.equal((await new KeyBackup(consensus).read('default')).records.length, 520)
 })
 
+t.test('many keys are gathered between other work, as they were at one moment', async (t) => {
+  const consensus = new FakeConsensus()
+  for (let i = 0; i < 12_000; i++) await consensus.propose(set(`k${i}`, ''))
+  setImmediate(() => consensus.propose({ type: 'kv.deleteTree', prefix: '' }))
+  const { appliedIndex } = consensus.state
+  const { records, index } = await new KeyBackup(consensus).read('default')
+  t.same([records.length, index, consensus.state.size.keys], [12_000, appliedIndex, 0])
+})
+
+t.test('a restore that would fill etcd does not begin', async (t) => {
+  const { app, consensus } = harness()
+  t.teardown(() => app.close())
+  const status = consensus.status()
+  const payload = await archiveOf(recordsOf('x'))
+  const restore = async (bytes: number, bytesMax: number) => {
+    const endpoint = {
+      url: 'e1',
+      problem: null,
+      version: '',
+      isOld: false,
+      isQuotaAssumed: true,
+      isFull: false,
+    }
+    consensus.status = () => ({
+      ...status,
+      etcd: { problem: null, endpoints: [{ ...endpoint, bytes, bytesMax }] },
+    })
+    return app.inject({ method: 'PUT', url: '/v1/snapshot', payload })
+  }
+  t.match(await restore(900, 1000), { statusCode: 409, body: /--quota-backend-bytes/ })
+  for (const bytesMax of [2000, 0, 800]) t.equal((await restore(900, bytesMax)).statusCode, 200)
+})
+
 t.test('an upload may outlast the time for a request while it makes progress', async (t) => {
   const { app } = harness(
     {},
