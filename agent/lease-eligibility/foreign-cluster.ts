@@ -69,6 +69,7 @@ export class ForeignCluster {
   check(): void {
     const own = this.#consensus.status().clusterId
     const sides = this.#sides()
+    const bySize = orderOfSides(this.#membership.members())
     const others = [...sides].filter(([id]) => id !== own).sort(bySize)
     const other = others.find(([id]) => own !== null && supersedes(id, own)) ?? others[0]
     if (own === null || other === undefined) {
@@ -116,10 +117,16 @@ function isAlive({ status }: Member): boolean {
   return status === 'alive' || status === 'suspect'
 }
 
-/** Larger first. Of two equal ones the smaller id comes first, so that both sides decide alike. */
-function bySize(
-  [idA, a]: readonly [string, readonly string[]],
-  [idB, b]: readonly [string, readonly string[]],
-): number {
-  return b.length - a.length || (idA < idB ? -1 : 1)
+type Side = readonly [clusterId: string, names: readonly string[]]
+
+/**
+ * Larger first. Of two equal ones, that with a node which cannot have founded it alone: the other may be a wiped first host.
+ * Then the smaller id, so that both sides decide alike.
+ */
+function orderOfSides(members: readonly Member[]): (a: Side, b: Side) => number {
+  const joined = new Set(
+    members.filter((member) => isAlive(member) && member.meta.expect !== '1').map(({ meta }) => meta.cluster),
+  )
+  return ([idA, a], [idB, b]) =>
+    b.length - a.length || Number(joined.has(idB)) - Number(joined.has(idA)) || (idA < idB ? -1 : 1)
 }

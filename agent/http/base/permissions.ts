@@ -171,7 +171,7 @@ function refusalOfStranger({ server }: FastifyRequest, { kind }: Caller): HttpEr
 export function withoutRules({ standing }: AccessControl): HttpError {
   const text =
     standing === 'foreign'
-      ? 'This node belongs to another cluster than its peers, which have access control: run `constellation invite` on one of them, and here the `constellation join` that it prints'
+      ? 'This node belongs to another cluster than its peers, which have access control: run `constellation invite` on one of them, and here the `constellation join` that it prints, with `--replace`'
       : 'No cluster leader has told this node yet who may do what'
   return new HttpError('HTTP_UNAVAILABLE', 500, text)
 }

@@ -42,6 +42,24 @@ t.test('of two equal sides exactly one stands back', async (t) => {
   t.equal(sides.filter(({ foreign }) => foreign.reason !== null).length, 1)
 })
 
+t.test('of two hosts, the one that founded a cluster by itself stands back', async (t) => {
+  for (const [wiped, kept] of [
+    ['one', 'two'],
+    ['two', 'one'],
+  ]) {
+    const members = [
+      { ...member('first', wiped), meta: { cluster: wiped, expect: '1' } },
+      { ...member('second', kept), meta: { cluster: kept, expect: '0' } },
+    ]
+    const sides = [wiped, kept].map((id) => watcher(id, members).foreign)
+    for (const side of sides) side.check()
+    t.strictSame(
+      sides.map(({ reason }) => reason !== null),
+      [true, false],
+    )
+  }
+})
+
 t.test('the dead, the undecided and a node without a cluster of its own are no conflict', async (t) => {
   const members = [member('a', 'one'), member('b', 'two', 'failed'), member('c', '')]
   for (const own of ['one', null]) {

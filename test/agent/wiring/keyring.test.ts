@@ -21,6 +21,7 @@ t.test('the keyring counts the nodes of the Raft configuration', async (t) => {
   const keys = composeKeyring(
     {
       ring,
+      boundary: { onChange: () => {} },
       mesh: new FakeNetwork().add('a') as unknown as Libp2pMesh,
       membership: membership as unknown as SwimMembership,
     },
