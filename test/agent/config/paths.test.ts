@@ -1,6 +1,6 @@
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import t from 'tap'
+import t, { type Test } from 'tap'
 import { Document } from 'yaml'
 import { loadConfig } from '../../../agent/config/load.ts'
 import { envName, SETTING_PATHS, SETTINGS, type SettingPath } from '../../../agent/config/schema.ts'
@@ -8,8 +8,14 @@ import { certificate, NO_OPENSSL } from '../tls/openssl.ts'
 
 const base = t.testdir({ etc: { in: {} }, cwd: { in: {} }, home: { in: {} }, in: {} })
 const before = process.cwd()
-t.beforeEach(() => process.chdir(join(base, 'cwd')))
-t.afterEach(() => process.chdir(before))
+
+/** Hooks of the root would also run for the other files of this process. */
+function testInFolder(name: string, body: (t: Test) => Promise<void>): void {
+  t.test(name, (t) => {
+    process.chdir(join(base, 'cwd'))
+    return body(t).finally(() => process.chdir(before))
+  })
+}
 
 /** These also take a word or an address, which a relative path could be mistaken for. */
 const ABSOLUTE_ONLY: readonly SettingPath[] = ['http.socket', 'providers.docker.socket']
@@ -51,7 +57,7 @@ function load(settings: Record<string, string>, env: Record<string, string> = {}
   return { read: (key: SettingPath) => SETTINGS[key].read(config), warnings }
 }
 
-t.test('every path follows the same rule', { skip: NO_OPENSSL }, async (t) => {
+testInFolder('every path follows the same rule', { skip: NO_OPENSSL }, async (t) => {
   const all = (value: (key: SettingPath) => unknown, name: (key: SettingPath) => string = String) =>
     Object.fromEntries(PATHS.map((key) => [name(key), String(value(key))]))
   const below = (start: string) => (key: SettingPath) =>
@@ -68,7 +74,7 @@ t.test('every path follows the same rule', { skip: NO_OPENSSL }, async (t) => {
   for (const key of ABSOLUTE_ONLY) t.throws(() => load({ [key]: './a' }), /absolute|start with "\/"/, key)
 })
 
-t.test('a file that was found from the working directory stays in use, with a warning', async (t) => {
+testInFolder('a file that was found from the working directory stays in use, with a warning', async (t) => {
   for (const folder of ['cwd', 'etc']) writeFileSync(join(base, folder, 'old'), '')
   for (const key of ['notify.ntfy.url_file', 'etcd.ca_file', 'tracing.headers_file'] as const) {
     const { read, warnings } = load({ [key]: './old' })
@@ -83,7 +89,7 @@ t.test('a file that was found from the working directory stays in use, with a wa
   t.strictSame(load({ 'tracing.headers_file': './old' }).warnings, [], 'both are the same folder')
 })
 
-t.test('a secret in the place of its file is refused and not repeated', async (t) => {
+testInFolder('a secret in the place of its file is refused and not repeated', async (t) => {
   mkdirSync(join(base, 'cwd/T0'))
   for (const secret of ['hunter2', 'T0/hunter2'])
     t.throws(() => load({ 'notify.ntfy.url_file': secret }), { message: /^(?!.*hunter2).*must name a file/s })

@@ -28,7 +28,7 @@ async function answering(
   await once(server.listen(0, '127.0.0.1'), 'listening')
   const { port } = server.address() as AddressInfo
   const connection = new Connection(
-    { zone: ZONE, server: { host: '127.0.0.1', port }, timeoutMs: 30_000, key },
+    { zone: ZONE, apex: ZONE, server: { host: '127.0.0.1', port }, timeoutMs: 30_000, key },
     signal,
   )
   t.teardown(() => {
