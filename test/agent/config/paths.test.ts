@@ -10,11 +10,9 @@ const base = t.testdir({ etc: { in: {} }, cwd: { in: {} }, home: { in: {} }, in:
 const before = process.cwd()
 
 /** Hooks of the root would also run for the other files of this process. */
-function testInFolder(name: string, body: (t: Test) => Promise<void>): void {
-  t.test(name, (t) => {
-    process.chdir(join(base, 'cwd'))
-    return body(t).finally(() => process.chdir(before))
-  })
+function enterFolder(t: Test): void {
+  process.chdir(join(base, 'cwd'))
+  t.teardown(() => process.chdir(before))
 }
 
 /** These also take a word or an address, which a relative path could be mistaken for. */
@@ -57,7 +55,8 @@ function load(settings: Record<string, string>, env: Record<string, string> = {}
   return { read: (key: SettingPath) => SETTINGS[key].read(config), warnings }
 }
 
-testInFolder('every path follows the same rule', { skip: NO_OPENSSL }, async (t) => {
+t.test('every path follows the same rule', { skip: NO_OPENSSL }, async (t) => {
+  enterFolder(t)
   const all = (value: (key: SettingPath) => unknown, name: (key: SettingPath) => string = String) =>
     Object.fromEntries(PATHS.map((key) => [name(key), String(value(key))]))
   const below = (start: string) => (key: SettingPath) =>
@@ -74,7 +73,8 @@ testInFolder('every path follows the same rule', { skip: NO_OPENSSL }, async (t)
   for (const key of ABSOLUTE_ONLY) t.throws(() => load({ [key]: './a' }), /absolute|start with "\/"/, key)
 })
 
-testInFolder('a file that was found from the working directory stays in use, with a warning', async (t) => {
+t.test('a file that was found from the working directory stays in use, with a warning', async (t) => {
+  enterFolder(t)
   for (const folder of ['cwd', 'etc']) writeFileSync(join(base, folder, 'old'), '')
   for (const key of ['notify.ntfy.url_file', 'etcd.ca_file', 'tracing.headers_file'] as const) {
     const { read, warnings } = load({ [key]: './old' })
@@ -89,7 +89,8 @@ testInFolder('a file that was found from the working directory stays in use, wit
   t.strictSame(load({ 'tracing.headers_file': './old' }).warnings, [], 'both are the same folder')
 })
 
-testInFolder('a secret in the place of its file is refused and not repeated', async (t) => {
+t.test('a secret in the place of its file is refused and not repeated', async (t) => {
+  enterFolder(t)
   mkdirSync(join(base, 'cwd/T0'))
   for (const secret of ['hunter2', 'T0/hunter2'])
     t.throws(() => load({ 'notify.ntfy.url_file': secret }), { message: /^(?!.*hunter2).*must name a file/s })
