@@ -143,6 +143,7 @@ export class ConsensusNode {
       await this.#copy.stop()
     } finally {
       await this.#replica.stop()
+      this.#copy.noticeEnd()
     }
   }
 

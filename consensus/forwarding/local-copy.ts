@@ -157,6 +157,11 @@ export class LocalCopy implements LocalReplica {
     await this.#ending
   }
 
+  /** Call it once the replica has stopped. A node without a leader has no other news to wake the calls that wait for one. */
+  noticeEnd(): void {
+    this.#noticeStatus()
+  }
+
   /** The connection to a peer broke, or the failure detector gave it up. */
   peerLost(peer: string): void {
     this.#follower?.peerLost(peer)
@@ -276,7 +281,17 @@ export class LocalCopy implements LocalReplica {
     const status = this.status()
     const { role, term, leader, peers, failure, diskFull, clusterId, feed } = status
     const roles = peers.map((peer) => [peer.id, peer.voter, peer.leader])
-    const seen = JSON.stringify([role, term, leader, roles, failure, diskFull, clusterId, feed?.feeder])
+    const seen = JSON.stringify([
+      role,
+      term,
+      leader,
+      roles,
+      failure,
+      diskFull,
+      clusterId,
+      feed?.feeder,
+      this.ended?.code,
+    ])
     if (seen === this.#seen) return
     this.#seen = seen
     if (this.#isFed) this.#with.metrics?.statusChanged(status)

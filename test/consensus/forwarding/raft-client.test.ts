@@ -222,3 +222,12 @@ t.test('a leader hands over without losing what clients send meanwhile', async (
   t.not(c.client(leader).status().role, 'leader')
   for (const { ok } of await Promise.all(writes)) t.equal(ok, true)
 })
+
+t.test('a call that waits for a leader ends when its node stops', async (t) => {
+  const cluster = new TestCluster()
+  t.teardown(() => cluster.close())
+  await cluster.add('alone', { expect: 0 })
+  const ended = t.rejects(cluster.client('alone').read('default'), { code: 'CST_STOPPED' })
+  await cluster.stop('alone')
+  await ended
+})
