@@ -2,7 +2,7 @@ import type { EngineName, EtcdSettings, EtcdStatus } from './engines/types.ts'
 import { Rounds } from './leases/rounds.ts'
 import { isAgentSession } from './leases/session-names.ts'
 import type { AutopilotConfig, AutopilotEntry } from './members/autopilot.ts'
-import { supersedes } from './members/cluster-id.ts'
+import { isOwnOrOrigin, supersedes } from './members/cluster-id.ts'
 import { cordonCommand, uncordonCommand } from './members/cordon.ts'
 import type { LeaderReport } from './members/server-health.ts'
 import {
@@ -63,6 +63,7 @@ export {
   growthBy,
   INVITATION_PREFIX,
   isAgentSession,
+  isOwnOrOrigin,
   keyToText,
   LEASE_PREFIX,
   NOTIFY_PREFIX,

@@ -1,4 +1,4 @@
-import { type ConsensusStatus, supersedes } from '../../consensus/client.ts'
+import { type ConsensusStatus, isOwnOrOrigin, supersedes } from '../../consensus/client.ts'
 import type { Member, Membership } from '../../discovery/membership/types.ts'
 import type { Direction } from '../../discovery/mesh/channel-gate.ts'
 import type { PeerId } from '../../discovery/mesh/types.ts'
@@ -93,7 +93,7 @@ export function isShutOut(
   const sides = Map.groupBy(members, ({ meta }) => meta.cluster ?? '')
   const ownSize = Math.max(peers.length, sides.get(clusterId)?.length ?? 0)
   return sides.entries().some(([id, side]) => {
-    if (id === '' || id === clusterId || supersedes(clusterId, id)) return false
+    if (id === '' || isOwnOrOrigin(clusterId, id)) return false
     const prevails = supersedes(id, clusterId) || side.length >= ownSize
     return prevails && side.some((member) => member.status !== 'left' && isClosed(member))
   })

@@ -8,8 +8,8 @@ export function listed(names: readonly string[]): string {
 }
 
 /** "1 host", "2 hosts". */
-export function counted(count: number, noun: string): string {
-  return `${count} ${noun}${count === 1 ? '' : 's'}`
+export function counted(count: number, one: string, many = `${one}s`): string {
+  return `${count} ${count === 1 ? one : many}`
 }
 
 /** A duration in its largest fitting unit: "380 ms", "1.4 s", "7 min", "3 h", "12 days". */

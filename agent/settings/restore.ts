@@ -1,6 +1,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import { type KeyRecord, SETTINGS_KEY } from '../../consensus/client.ts'
-import { counted, type Decision, type Target } from '../snapshot/decision.ts'
+import { counted } from '../findings/words.ts'
+import type { Decision, Target } from '../snapshot/decision.ts'
 import { decodeRecord } from './record.ts'
 
 /** Decides whose settings count after a restore. A snapshot of this cluster needs no choice and brings its settings back. */

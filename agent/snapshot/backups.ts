@@ -4,9 +4,9 @@ import {
   type CallOptions,
   type ConsensusClient,
   type Consistency,
+  isOwnOrOrigin,
   type KeyRecord,
   type SavedKeys,
-  supersedes,
 } from '../../consensus/client.ts'
 import { restoreFailed } from '../../consensus/errors.ts'
 import { RestoreLock } from '../access/state/restore-lock.ts'
@@ -119,7 +119,7 @@ export class Backups {
     const planNow = async (options: CallOptions) => {
       const { view } = await client.read('consistent', options)
       const [here, there] = [client.status().clusterId ?? '', archive.meta.clusterId]
-      const isOwn = here === there || supersedes(here, there ?? '')
+      const isOwn = there !== null && isOwnOrOrigin(here, there)
       return planRestore(archive, contents, { view, isOwn, choices }, this.#with)
     }
     let plan = await planNow(call)

@@ -44,8 +44,3 @@ export function areSame(ours: readonly KeyRecord[], theirs: readonly KeyRecord[]
     ours.every(({ key, value }, i) => key === theirs[i]?.key && Buffer.compare(value, theirs[i].value) === 0)
   )
 }
-
-/** A number with its noun. */
-export function counted(count: number, one: string, many = `${one}s`): string {
-  return `${count} ${count === 1 ? one : many}`
-}

@@ -11,12 +11,13 @@ import {
 } from '../../consensus/client.ts'
 import type { RingStore } from '../../discovery/keyring/ring-store.ts'
 import { decideAccess } from '../access/state/restores.ts'
+import { counted } from '../findings/words.ts'
 import { decodeRecord } from '../settings/record.ts'
 import { decideSettings } from '../settings/restore.ts'
 import { decideAuthority } from '../tls/restore.ts'
 import type { Archive } from './archive.ts'
 import type { Contents, Part } from './contents.ts'
-import { areSame, counted, type Decision, type Target, type Verdict } from './decision.ts'
+import { areSame, type Decision, type Target, type Verdict } from './decision.ts'
 import { RestoreRefusal } from './errors.ts'
 
 /** Locks, the agents' own keys and writes through several nodes at once take a store beyond its bound. */

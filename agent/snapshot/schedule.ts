@@ -3,7 +3,7 @@ import { lstat, readdir, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { addAbortSignal } from 'node:stream'
 import type { Logger } from 'pino'
-import { supersedes } from '../../consensus/client.ts'
+import { isOwnOrOrigin } from '../../consensus/client.ts'
 import { isConsensusError } from '../../consensus/errors.ts'
 import { makeDirectory } from '../process/data-dir.ts'
 import { type ArchiveMeta, peekClusterId, readArchive } from './archive.ts'
@@ -211,7 +211,7 @@ export class SnapshotSchedule {
       // A file that cannot be read saves nobody.
       const madeBy = await peekClusterId(file).catch(() => clusterId)
       file.destroy()
-      if (madeBy === clusterId || supersedes(clusterId, madeBy)) others.push(name)
+      if (isOwnOrOrigin(clusterId, madeBy)) others.push(name)
     }
     for (const name of others.slice(0, Math.max(0, others.length - (keep - 1)))) {
       await rm(join(directory, name), { force: true })

@@ -25,3 +25,8 @@ export function supersedes(newer: string, older: string): boolean {
   const [a, b] = [parse(newer), parse(older)]
   return a.root === b.root && a.generation > b.generation
 }
+
+/** Whether `other` is `cluster` itself, or one from which it was recovered. */
+export function isOwnOrOrigin(cluster: string, other: string): boolean {
+  return other === cluster || supersedes(cluster, other)
+}

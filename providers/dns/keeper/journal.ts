@@ -1,11 +1,16 @@
 import { isDeepStrictEqual } from 'node:util'
-import { type ConsensusClient, DNS_JOURNAL_PREFIX, textToKey } from '../../../consensus/client.ts'
+import {
+  type ConsensusClient,
+  DNS_JOURNAL_PREFIX,
+  isOwnOrOrigin,
+  textToKey,
+} from '../../../consensus/client.ts'
 import type { Problem } from '../plan/desired.ts'
 import type { Step } from '../plan/planner.ts'
 import type { AddressSet, DnsWriter, StandingRecord } from '../writer.ts'
 import { fieldsOf, parseJson } from '../writing/http.ts'
 import { indexSets } from '../writing/records.ts'
-import { isOwnOrOrigin, setUnderLease } from './memory.ts'
+import { setUnderLease } from './memory.ts'
 
 /** How long a write without an answer may still take effect. */
 const WATCH_MS = 5 * 60_000

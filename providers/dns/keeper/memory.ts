@@ -3,6 +3,7 @@ import {
   type ConsensusClient,
   type Consistency,
   DNS_PREFIX,
+  isOwnOrOrigin,
   LEASE_PREFIX,
   supersedes,
   textToKey,
@@ -109,11 +110,6 @@ export class ZoneMemory {
     }
     if (!isDeepStrictEqual(next, before)) await setUnderLease(this.#client, this.#key, next, session, signal)
   }
-}
-
-/** Whether `other` is this cluster, or the one from which it was recovered. */
-export function isOwnOrOrigin(cluster: string, other: string): boolean {
-  return other === cluster || supersedes(cluster, other)
 }
 
 /**

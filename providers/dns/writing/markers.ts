@@ -3,7 +3,7 @@
  * A marker below the marked name would make that name exist, so that a left-over one would hide a wildcard (RFC 4592 §2.2.2).
  */
 import { createHash } from 'node:crypto'
-import { supersedes } from '../../../consensus/client.ts'
+import { isOwnOrOrigin } from '../../../consensus/client.ts'
 import type { StandingRecord } from '../writer.ts'
 import { indexSets, isAddressType, isWithin, type ListedRecord } from './records.ts'
 
@@ -68,7 +68,7 @@ export function leftOverMarkers<T extends ListedRecord>(
   const standing = new Set(records.map(({ name, type, value }) => `${name} ${type} ${value}`))
   return markersIn(records, zone).filter(
     (marker) =>
-      (marker.cluster === cluster || supersedes(cluster, marker.cluster)) &&
+      isOwnOrOrigin(cluster, marker.cluster) &&
       !standing.has(`${marker.name} ${marker.type} ${marker.address}`),
   )
 }
