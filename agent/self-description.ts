@@ -7,7 +7,7 @@ import type { MemberMeta, Membership } from '../discovery/membership/types.ts'
 import { receiversMeta } from '../providers/notify/peers.ts'
 import { ACCESS_META, accessMeta } from './access/announcement.ts'
 import type { Config } from './config/types.ts'
-import type { Fitness } from './lease-eligibility/entry-placement.ts'
+import type { Fitness } from './features/load-balancer/placement.ts'
 import { announce } from './settings/announcement.ts'
 import { VERSION } from './version.ts'
 

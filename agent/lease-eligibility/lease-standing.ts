@@ -2,7 +2,7 @@
  * A lease lets one node at a time do a job, such as writing DNS records. `consensus/leases` grants and renews them; this folder
  * decides which node should hold them. The lower the rank of a node (`leaseRank`), the sooner it takes a free lease, so the
  * preferred one gets it. `mayHoldLeases` says whether a node may take or keep one at all. `StandBack` stops the jobs of a node
- * that has met another cluster. Services that run once in the cluster have a lease each (`agent/wiring/run-once-leases.ts`).
+ * that has met another cluster. Services that run once in the cluster have a lease each (`agent/features/docker/run-once-leases.ts`).
  */
 
 import type { ConsensusStatus } from '../../consensus/client.ts'

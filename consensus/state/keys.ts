@@ -12,7 +12,7 @@ export const ADDRESS_PREFIX = `${CLAIM_PREFIX}address/`
 /** Prefix of the invitations (`agent/joining`). It is below the claims, so that no release puts them into a backup. */
 export const INVITATION_PREFIX = `${CLAIM_PREFIX}invitation/`
 
-/** Prefix of the turn to reboot (`agent/reboot`). As a claim it is in no backup. */
+/** Prefix of the turn to reboot (`agent/features/reboot`). As a claim it is in no backup. */
 export const REBOOT_PREFIX = `${CLAIM_PREFIX}reboot/`
 
 /** Prefix of the outbox of messages (`providers/notify`). As a claim it is in no backup, so a restore sends nothing again. */
@@ -49,7 +49,7 @@ export const DNS_PREFIX = 'constellation/public-dns/'
 /** Prefix of the keys that bound how many containers restart at once (`providers/docker/restart-brake.ts`). */
 export const RESTART_PREFIX = 'constellation/restart/'
 
-/** Prefix of the services whose routes outlive their last instance (`agent/traefik/route-memory.ts`). */
+/** Prefix of the services whose routes outlive their last instance (`agent/features/traefik/route-memory.ts`). */
 export const ROUTES_PREFIX = 'constellation/traefik/service/'
 
 /** Prefix of tokens, policies and roles (`agent/access`). */

@@ -1,9 +1,9 @@
 import { Type } from 'typebox'
+import { TraefikStatusSchema, traefikStatus } from '../../features/traefik/routes.ts'
 import { nullable } from '../base/schemas.ts'
 import type { HttpContext } from '../collaborators.ts'
 import { nodeName } from './node-names.ts'
 import { FeedSchema, feedJson } from './raft-clients.ts'
-import { TraefikStatusSchema, traefikStatus } from './traefik.ts'
 
 /** Schema of /api/v1/status. */
 export const StatusSchema = Type.Object({

@@ -1,5 +1,7 @@
 import { systemClock } from '../../../consensus/clock.ts'
 import type { ServiceFilesReport } from '../../../providers/files/service-files.ts'
+import type { PublicDnsParts } from '../../features/public-dns/part.ts'
+import type { ReloadableTraefik } from '../../features/traefik/reloadable-traefik.ts'
 import { ok, skipped } from '../../findings/finding.ts'
 import { listeners } from '../../findings/probes/sockets.ts'
 import {
@@ -12,10 +14,8 @@ import {
 import { checkFindings, loopbackFindings, serviceFileFindings } from '../../findings/rules/services.ts'
 import type { FindingSource } from '../../findings/source.ts'
 import { counted, lasting, listed } from '../../findings/words.ts'
-import type { ReloadableTraefik } from '../../traefik/reloadable-traefik.ts'
 import type { Decisions } from '../decisions.ts'
 import type { Facts } from '../facts.ts'
-import type { PublicDnsParts } from '../public-dns.ts'
 
 /** The checks of all nodes, and the ports and service files of this one. */
 export function serviceSources(

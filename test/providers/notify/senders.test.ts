@@ -1,7 +1,7 @@
 import { Registry } from 'prom-client'
 import t, { type Test } from 'tap'
+import { lookout } from '../../../agent/features/notify/alert-source.ts'
 import { type Finding, finding } from '../../../agent/findings/finding.ts'
-import { lookout } from '../../../agent/findings/lookout.ts'
 import { systemClock } from '../../../consensus/clock.ts'
 import { Notifier } from '../../../providers/notify/notifier.ts'
 import type { QueueReport } from '../../../providers/notify/outbox/queue.ts'

@@ -1,0 +1,211 @@
+import { readFile, writeFile } from 'node:fs/promises'
+import { hostname } from 'node:os'
+import { basename } from 'node:path'
+import { Command } from 'commander'
+import { host, nonEmpty } from '../../cli/argument-values.ts'
+import { examplesText } from '../../cli/client-command.ts'
+import { loadWithoutAgent } from '../../cli/config-options.ts'
+import { CliError } from '../../cli/errors.ts'
+import { utf8Text } from '../../cli/input.ts'
+import type { CliIo } from '../../cli/io.ts'
+import { paragraphs, renderTable } from '../../cli/table.ts'
+
+interface ComposeOptions {
+  readonly config?: string
+  readonly node?: string
+  readonly address?: string
+  readonly exposeByDefault?: boolean
+  readonly json?: boolean
+  readonly output?: string
+}
+
+/** Stands for the address of the host if no option gives it. */
+const HOST = 'HOST'
+const FILE_BYTES_MAX = 4 * 1024 * 1024
+
+/**
+ * `constellation compose`: shows what a Compose file would publish, or makes service definitions from it. Needs no agent.
+ */
+export function composeCommand(io: CliIo): Command {
+  return new Command('compose')
+    .description('Show what the agent would make of Compose files. Starts nothing and needs no engine.')
+    .addHelpText(
+      'after',
+      examplesText([
+        'constellation compose lint compose.yaml',
+        'constellation compose import compose.yaml --output /etc/constellation/services/shop.yaml',
+      ]),
+    )
+    .addCommand(lintCommand(io))
+    .addCommand(importCommand(io))
+}
+
+function lintCommand(io: CliIo): Command {
+  return withFiles('lint')
+    .description(
+      'Explain what a stack would publish, at which addresses, and what is wrong with it. Exit code 1 if something would not work as asked for.',
+    )
+    .option('--json', 'print the whole report as JSON')
+    .addHelpText(
+      'after',
+      examplesText([
+        'constellation compose lint compose.yaml',
+        'constellation compose lint compose.yaml compose.override.yaml --config /etc/constellation/constellation.yaml',
+        'constellation compose lint --expose-by-default --json compose.yaml',
+      ]),
+    )
+    .action(async (files: string[], options: ComposeOptions) => {
+      const { report } = await lint(io, files, options)
+      if (options.json === true) io.writeJson(withoutInstances(report), 2)
+      else io.print(renderReport(report))
+      if (report.findings.some(({ severity }) => severity === 'error')) io.exitCode = 1
+    })
+}
+
+function importCommand(io: CliIo): Command {
+  return withFiles('import')
+    .description(
+      'Make service definitions for a watched folder from a stack, for a host whose agent does not watch the engine. ' +
+        'Parts that cannot be converted are listed on standard error.',
+    )
+    .option(
+      '--output <file>',
+      'where to write; a file that is there is not overwritten (default: standard output)',
+      nonEmpty,
+    )
+    .addHelpText(
+      'after',
+      examplesText([
+        'constellation compose import compose.yaml',
+        'constellation compose import compose.yaml --output /etc/constellation/services/shop.yaml',
+      ]),
+    )
+    .action(async (files: string[], options: ComposeOptions) => {
+      const { report } = await lint(io, files, options)
+      const { importProject } = await import('../../../providers/compose/import.ts')
+      const { yaml, names, notes } = importProject(report)
+      for (const note of notes) io.note(note)
+      for (const finding of report.findings) {
+        const isSaid = notes.includes(`${finding.service} is left out: ${finding.message}`)
+        if (finding.severity !== 'note' && !isSaid) io.note(findingLine(finding))
+      }
+      if (names.length === 0) throw new CliError('CLI_FAILED', 'no service of these files can be taken over')
+      if (options.output === undefined) {
+        io.write(yaml)
+        return
+      }
+      try {
+        await writeFile(options.output, yaml, { flag: 'wx' })
+      } catch (cause) {
+        const { code, message } = cause as NodeJS.ErrnoException
+        const why = code === 'EEXIST' ? 'it is there already: choose another, or remove it' : message
+        throw new CliError('CLI_FAILED', `cannot write ${options.output}: ${why}`, { cause })
+      }
+      io.print(`wrote ${options.output}: ${names.join(', ')}`)
+    })
+}
+
+function withFiles(name: string): Command {
+  return new Command(name)
+    .argument('<files...>', 'Compose files, each merged over those before it')
+    .option(
+      '--config <file>',
+      'configuration of the agent: its settings of Docker and Traefik decide',
+      nonEmpty,
+    )
+    .option('--node <name>', 'name of the host (default: from the configuration, or this host)', nonEmpty)
+    .option('--address <address>', `where others reach the host (default: ${HOST}, to stand for it)`, host)
+    .option('--expose-by-default', 'as providers.docker.expose_by_default')
+}
+
+async function lint(io: CliIo, files: readonly string[], options: ComposeOptions) {
+  const { loadProject } = await import('../../../providers/compose/project.ts')
+  const { lintProject } = await import('../../../providers/compose/lint.ts')
+  const { ComposeError } = await import('../../../providers/compose/errors.ts')
+  const { traefikOptions } = await import('../traefik/options.ts')
+  const { suggest } = await import('../../config/suggest.ts')
+  const config = options.config === undefined ? null : (await loadWithoutAgent({}, options.config, io)).config
+  const docker = config?.providers.docker ?? null
+  const traefik = config?.providers.traefik ?? null
+  try {
+    const project = await loadProject(files, { read: readText, env: io.env })
+    const report = lintProject(project, {
+      node: options.node ?? config?.node.name ?? hostname(),
+      address: options.address ?? docker?.address ?? config?.mesh.advertise?.host ?? HOST,
+      exposeByDefault: options.exposeByDefault ?? docker?.exposeByDefault ?? false,
+      routableNetworks: new Set(docker?.routableNetworks),
+      mayRestart: docker?.restart ?? true,
+      mayRunOnce: docker?.runOnce ?? true,
+      suggest,
+      traefik:
+        traefik === null ? (config === null ? { entryPoints: [] } : null) : traefikOptions(traefik).render,
+    })
+    return { report }
+  } catch (error) {
+    if (error instanceof ComposeError) throw new CliError('CLI_FAILED', error.message, { cause: error })
+    throw error
+  }
+}
+
+async function readText(path: string): Promise<string | null> {
+  try {
+    const bytes = await readFile(path)
+    if (bytes.length > FILE_BYTES_MAX) {
+      throw new CliError('CLI_FAILED', `${path} has more than ${FILE_BYTES_MAX} bytes: it is no Compose file`)
+    }
+    return utf8Text(bytes, path)
+  } catch (cause) {
+    const { code, message } = cause as NodeJS.ErrnoException
+    // A folder .env is an environment of Python, which Compose passes over too.
+    if (code === 'ENOENT' || (code === 'EISDIR' && basename(path) === '.env')) return null
+    if (cause instanceof CliError) throw cause
+    throw new CliError('CLI_FAILED', `cannot read ${path}: ${message}`, { cause })
+  }
+}
+
+type Report = Awaited<ReturnType<typeof lint>>['report']
+
+function withoutInstances({ services, ...rest }: Report): object {
+  return {
+    ...rest,
+    services: services.map(({ instance: _instance, planned: _planned, ...service }) => service),
+  }
+}
+
+function renderReport({ project, services, findings }: Report): readonly string[] {
+  const rows = services.flatMap((service) => {
+    const [first, ...more] = [
+      ...service.endpoints.map(({ name, address, port, problem }) =>
+        problem === undefined
+          ? `${name} at ${address}:${port}`
+          : `${name} ${service.isPlaceKnown ? 'not reachable' : 'not known'}`,
+      ),
+    ]
+    const head = [service.name, service.service ?? 'no', first ?? '-']
+    return [head, ...more.map((text) => ['', '', text])]
+  })
+  const published = services.filter((each) => each.service !== null).length
+  const absent = services
+    .filter((each) => each.service === null)
+    .map(({ name, reason }) => `${name} is not published: ${reason}`)
+  const routes = services.flatMap(({ name, routes: found }) =>
+    found.map(({ protocol, router, rule, entryPoints }) => [
+      name,
+      `${protocol} ${router}`,
+      rule === '' ? '-' : rule,
+      entryPoints.length === 0 ? '(default)' : entryPoints.join(','),
+    ]),
+  )
+  const parts = [
+    [`project ${project}: ${published} of ${services.length} services would be published`],
+    renderTable(['SERVICE', 'IN THE CATALOGUE', 'REACHED BY OTHERS'], rows, ''),
+    absent,
+    routes.length === 0 ? [] : renderTable(['SERVICE', 'ROUTER', 'RULE', 'ENTRY POINTS'], routes, ''),
+    findings.map(findingLine),
+  ]
+  return paragraphs(parts)
+}
+
+function findingLine({ severity, where, service, message }: Report['findings'][number]): string {
+  return `${where}: ${severity}: ${service === '' ? '' : `${service}: `}${message}`
+}

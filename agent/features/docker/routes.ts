@@ -1,0 +1,66 @@
+import { Type } from 'typebox'
+import { FAILURES, Failure } from '../../http/api/failures.ts'
+import { notFound } from '../../http/base/errors.ts'
+import { sendJson } from '../../http/base/replies.ts'
+import { nullable } from '../../http/base/schemas.ts'
+import type { HttpContext } from '../../http/collaborators.ts'
+import type { RouteTable } from '../../http/route-table.ts'
+
+const TextOrNull = nullable(Type.String())
+
+/** Schema of GET /api/v1/docker. */
+const DockerSchema = Type.Object({
+  engine: Type.Object({
+    address: Type.String(),
+    connected: Type.Boolean(),
+    product: TextOrNull,
+    version: TextOrNull,
+    apiVersion: TextOrNull,
+    error: TextOrNull,
+    forMs: Type.Integer({ description: 'How long it has been connected, or not' }),
+  }),
+  containers: Type.Array(
+    Type.Object({
+      id: Type.String(),
+      name: Type.String(),
+      state: Type.String(),
+      health: TextOrNull,
+      service: TextOrNull,
+      instance: TextOrNull,
+      status: TextOrNull,
+      output: TextOrNull,
+      reason: Type.String({ description: 'Why it is in the catalogue, or why not' }),
+      runOnce: Type.Union(
+        [Type.Object({ service: Type.String(), holder: TextOrNull, note: TextOrNull }), Type.Null()],
+        { description: 'For a copy of a run-once service: who holds the lease to run it' },
+      ),
+      problems: Type.Array(
+        Type.Object({ code: Type.String(), about: Type.String(), message: Type.String() }),
+      ),
+    }),
+  ),
+})
+
+/** The containers of this host: /api/v1/docker. */
+export function addDockerRoutes(routes: RouteTable, context: HttpContext): void {
+  const { docker } = context
+  routes.add({
+    method: 'GET',
+    url: '/api/v1/docker',
+    permission: 'agent:read',
+    resource: 'own-node',
+    tag: 'api',
+    summary: 'Every container of this host: whether it is a service in the catalogue, and why.',
+    responses: {
+      200: { description: 'The engine and its containers', json: DockerSchema },
+      404: { description: 'The Docker source is off on this node', json: Failure },
+      ...FAILURES,
+    },
+    handler: (request, reply) => {
+      if (docker === undefined || docker === null) {
+        throw notFound('the Docker source is off on this node: see providers.docker')
+      }
+      return sendJson(request, reply, docker())
+    },
+  })
+}

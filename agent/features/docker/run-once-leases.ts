@@ -1,0 +1,96 @@
+import type { LeaseInfo } from '../../../consensus/client.ts'
+import { LeaseClaims, type LeaseClaimsOptions } from '../../../consensus/leases/lease-claims.ts'
+import type { RunOnceLeases } from '../../../providers/docker/run-once.ts'
+import {
+  canHoldInstead,
+  leaseRank,
+  mayHoldLeases,
+  type StandingCollaborators,
+} from '../../lease-eligibility/lease-standing.ts'
+
+/**
+ * The lease of a run-once service, of which one copy runs in the cluster, is the key
+ * `constellation/lease/run-once/SERVICE`.
+ */
+const RUN_ONCE_PREFIX = 'run-once/'
+
+/**
+ * All leases. `heldBySelf` is also true for those of run-once services that this node holds, which the keeper does not
+ * know.
+ */
+export function allLeases(
+  keeper: { list(): readonly LeaseInfo[] },
+  runOnce: ClusterRunOnceLeases | null,
+): readonly LeaseInfo[] {
+  const held = new Set(runOnce?.claims.list().flatMap((l) => (l.heldBySelf ? [l.fencingToken] : [])))
+  return keeper
+    .list()
+    .map((lease) =>
+      lease.fencingToken !== null && held.has(lease.fencingToken) ? { ...lease, heldBySelf: true } : lease,
+    )
+}
+
+type RunOnceLeasesCollaborators = StandingCollaborators & ConstructorParameters<typeof LeaseClaims>[1]
+
+/** The identity of this node, and how long leases last. The defaults are those of `LeaseClaims`. */
+type RunOnceLeasesOptions = Pick<LeaseClaimsOptions, 'node' | 'nodeId' | 'ttlMs' | 'lockDelayMs' | 'settleMs'>
+
+/**
+ * The leases of run-once services. Only nodes that have a copy of a service claim its lease, so a node ranks only among
+ * them.
+ */
+export class ClusterRunOnceLeases implements RunOnceLeases {
+  readonly claims: LeaseClaims
+  readonly #standing: StandingCollaborators
+
+  constructor(options: RunOnceLeasesOptions, collaborators: RunOnceLeasesCollaborators) {
+    const { membership, status } = collaborators
+    const standing = { membership, status }
+    this.#standing = standing
+    this.claims = new LeaseClaims(
+      {
+        ...options,
+        prefix: RUN_ONCE_PREFIX,
+        rank: (claimants) => leaseRank(standing, new Set(claimants)),
+        mayHold: (claimants) => mayHoldLeases(standing, new Set(claimants)),
+      },
+      collaborators,
+    )
+  }
+
+  get known(): boolean {
+    return this.claims.known
+  }
+
+  claim(services: ReadonlySet<string>): void {
+    this.claims.claim(services)
+  }
+
+  held(): readonly string[] {
+    return this.claims.list().flatMap(({ name, heldBySelf }) => (heldBySelf ? [name] : []))
+  }
+
+  holder(service: string): string | null {
+    return this.claims.get(service)?.holder ?? null
+  }
+
+  mayKeep(service: string): boolean {
+    return mayHoldLeases(this.#standing, this.#claimants(service))
+  }
+
+  othersCan(service: string): boolean {
+    return canHoldInstead(this.#standing, this.#claimants(service))
+  }
+
+  release(service: string): void {
+    this.claims.release(service)
+  }
+
+  onChange(listener: () => void): () => void {
+    return this.claims.onChange(listener)
+  }
+
+  #claimants(service: string): ReadonlySet<string> {
+    return new Set(this.claims.get(service)?.claimants)
+  }
+}

@@ -1,0 +1,148 @@
+import type { LeaseInfo } from '../../../consensus/client.ts'
+import { priority, type StandingCollaborators } from '../../lease-eligibility/lease-standing.ts'
+
+/**
+ * What a node announces as `lb` in its meta, the best first. With `floating` it can take all its floating addresses; `down` means that
+ * its entry check fails. A node that announces nothing comes last.
+ */
+const FITNESS = ['floating', 'floating-down', 'up', 'down'] as const
+export type Fitness = (typeof FITNESS)[number]
+
+interface Candidate {
+  readonly name: string
+  /** Position in `FITNESS`. */
+  readonly fitness: number
+  readonly cordoned: boolean
+  readonly priority: number
+  /** How many of the earlier entry leases it has. */
+  readonly load: number
+}
+
+interface EntryPlacementCollaborators extends StandingCollaborators {
+  readonly leases: () => readonly Pick<LeaseInfo, 'name' | 'holder' | 'fencingToken'>[]
+  /** A monotonic clock in milliseconds. */
+  readonly now: () => number
+}
+
+/**
+ * Decides where the entry leases belong: `lb_leader`, and one for each further floating address. Nodes are compared by fitness,
+ * cordon, load and priority, in this order. No fitness excludes a node, so the leases always have a holder. The load counts only
+ * leases that come earlier in the list: the place of a lease never depends on later ones, so they cannot chase each other.
+ */
+export class EntryPlacement {
+  readonly #names: readonly string[]
+  #minHoldMs: number
+  readonly #with: EntryPlacementCollaborators
+  /** For each lease of this node: since when each other node has been preferred without a break. */
+  readonly #rivals = new Map<string, { token: number | null; since: ReadonlyMap<string, number> }>()
+
+  constructor(
+    options: { readonly names: readonly string[]; readonly minHoldMs: number },
+    collaborators: EntryPlacementCollaborators,
+  ) {
+    this.#names = options.names
+    this.#minHoldMs = options.minHoldMs
+    this.#with = collaborators
+  }
+
+  configure({ minHoldMs }: { readonly minHoldMs: number }): void {
+    this.#minHoldMs = minHoldMs
+  }
+
+  /** Whether this class decides about a lease. In a cluster in which no node checks its entry point, it decides nothing. */
+  governs(lease: string): boolean {
+    const members = this.#names.includes(lease) ? this.#with.membership.members() : []
+    return members.some(({ meta, status }) => meta.lb !== undefined && status === 'alive')
+  }
+
+  /** How many nodes are preferred over this one; -1 while it drains. */
+  rank(lease: string): number {
+    const { name } = this.#with.membership.local()
+    return this.#candidates(lease).findIndex((each) => each.name === name)
+  }
+
+  /**
+   * Why this node should give its lease to another one now; null if it should not. Call it regularly while the lease is held.
+   * @param wasChosen an operator has moved the lease here, which outweighs load and priority
+   */
+  whyYield(lease: string, wasChosen: boolean): string | null {
+    const { membership, leases, now } = this.#with
+    const candidates = this.#candidates(lease)
+    const own = candidates.find(({ name }) => name === membership.local().name)
+    if (own === undefined) return null
+    const fault = faultOf(own, candidates[0] ?? own)
+    if (fault !== null || wasChosen) return fault
+    const token = leases().find(({ name }) => name === lease)?.fencingToken ?? null
+    const known = this.#rivals.get(lease)
+    const before = known?.token === token ? known.since : undefined
+    const better = candidates.filter((each) => compare(each, own) < 0)
+    const since = new Map(better.map(({ name }) => [name, before?.get(name) ?? now()]))
+    this.#rivals.set(lease, { token, since })
+    // Only the best one counts, because that one would take the lease.
+    const [best] = better
+    if (best === undefined || now() - (since.get(best.name) ?? now()) < this.#minHoldMs) return null
+    return `${best.name} has ${best.load < own.load ? 'fewer addresses' : 'a lower priority number'} than ${own.name}`
+  }
+
+  /** Why a living node that does not drain would pass this lease on at once; null if it would keep it. */
+  whyNot(lease: string, node: string): string | null {
+    const candidates = this.#candidates(lease)
+    const found = candidates.find(({ name }) => name === node)
+    return found === undefined ? `${node} cannot hold ${lease}` : faultOf(found, candidates[0] ?? found)
+  }
+
+  /** The nodes that could hold a lease, the best first. */
+  #candidates(lease: string): Candidate[] {
+    const { membership, status, leases } = this.#with
+    const { cordoned, draining } = status()
+    const { cluster } = membership.local().meta
+    const nodes = membership
+      .members()
+      .filter(
+        (each) => each.status === 'alive' && each.meta.cluster === cluster && !draining.includes(each.id),
+      )
+      .map((member) => {
+        const { name, meta } = member
+        const isCordoned = cordoned.includes(member.id)
+        return { name, meta, fitness: 0, cordoned: isCordoned, priority: priority(member), load: 0 }
+      })
+    const holders = new Map(leases().map(({ name, holder }) => [name, holder]))
+    for (const [position, earlier] of this.#names.entries()) {
+      for (const node of nodes) node.fitness = fitnessFor(position, node.meta)
+      nodes.sort((a, b) => compare(a, b) || (a.name < b.name ? -1 : 1))
+      if (earlier === lease) break
+      const holder = nodes.find(({ name }) => name === holders.get(earlier)) ?? nodes[0]
+      if (holder !== undefined) holder.load++
+    }
+    // Nodes that cannot take addresses may not even know the leases of the further ones.
+    return lease === this.#names[0] || canFloat(nodes[0]?.fitness ?? 0)
+      ? nodes
+      : nodes.filter(({ name }) => name === membership.local().name)
+  }
+}
+
+/** How fit a node is for the address at this position of `lb.address`. Without `floats`, as from an older agent, `lb` counts for all. */
+function fitnessFor(position: number, { lb, floats }: Readonly<Record<string, string>>): number {
+  const overall = FITNESS.indexOf(lb as Fitness)
+  if (overall < 0) return FITNESS.length
+  if (floats === undefined) return overall
+  const isUp = lb === 'floating' || lb === 'up'
+  if (floats.includes(String(position))) return FITNESS.indexOf(isUp ? 'floating' : 'floating-down')
+  return FITNESS.indexOf(isUp ? 'up' : 'down')
+}
+
+function canFloat(fitness: number): boolean {
+  return fitness < FITNESS.indexOf('up')
+}
+
+function compare(a: Candidate, b: Candidate): number {
+  const byCordon = Number(a.cordoned) - Number(b.cordoned)
+  return a.fitness - b.fitness || byCordon || a.load - b.load || a.priority - b.priority
+}
+
+/** What is wrong with a node and not with the best one. */
+function faultOf({ name, fitness, cordoned }: Candidate, best: Candidate): string | null {
+  if (fitness === best.fitness) return cordoned && !best.cordoned ? `${name} is cordoned` : null
+  if (canFloat(best.fitness) && !canFloat(fitness)) return `${name} cannot take the floating address`
+  return fitness === FITNESS.length ? `${name} has no entry check` : `the entry check of ${name} fails`
+}

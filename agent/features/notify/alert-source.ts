@@ -1,0 +1,106 @@
+import type { Catalog } from '../../../discovery/catalog/types.ts'
+import { NODE_MAINTENANCE, serviceMaintenanceId } from '../../../discovery/health/maintenance.ts'
+import type { Membership } from '../../../discovery/membership/types.ts'
+import {
+  type Cause,
+  type Lookout,
+  newsAfter,
+  type Situation,
+} from '../../../providers/notify/incidents/situation.ts'
+import type { Told } from '../../../providers/notify/outbox/records.ts'
+import type { Diagnosis } from '../../findings/diagnosis.ts'
+import type { Finding } from '../../findings/finding.ts'
+import type { Findings } from '../../findings/findings.ts'
+import { counted, listed } from '../../findings/words.ts'
+import { visible } from '../../visible-text.ts'
+
+/** A side without a quorum cannot know whether the others are dead or it is cut off itself. */
+const ABOUT_OTHERS = ['host-failed', 'host-suspect', 'voter-silent']
+/** Each further node of such a side reports these about itself. */
+const WITHOUT_QUORUM = ['no-leader', 'catching-up', 'catalogue-incomplete']
+/** What only another node knows is fetched about every 15 s, or 25 s after a look just too early. */
+const VIEW_LAG_MS = 26_000
+
+interface Cluster {
+  readonly findings: Pick<Findings, 'subscribe'>
+  readonly catalog: Pick<Catalog, 'node' | 'instances'>
+  readonly membership: Pick<Membership, 'members'>
+}
+
+/** The findings as a sender of messages needs them. @param toldBefore set without a quorum: what the cluster had told */
+export function lookout(cluster: Cluster, toldBefore: readonly Told[] | null): Lookout {
+  const isNews = newsAfter(toldBefore ?? [])
+  let latest: Diagnosis | null = null
+  return {
+    watch: (listener) =>
+      cluster.findings.subscribe((diagnosis) => {
+        latest = diagnosis
+        listener()
+      }),
+    situation() {
+      if (latest === null) return null
+      const { findings, hidden } = latest
+      const present = new Set([...findings, ...hidden].map(({ id }) => id))
+      const unsaid = [...ABOUT_OTHERS, ...(present.has('no-quorum') ? WITHOUT_QUORUM : [])]
+      const effects = Map.groupBy(hidden, ({ cause }) => cause)
+      const causes = findings
+        .filter((each) => toldBefore === null || (isNews(each) && !unsaid.includes(each.code)))
+        .map((each) => causeOf(each, effects.get(each.id) ?? [], cluster))
+      return { causes, present, standing: standingIn(cluster) }
+    },
+  }
+}
+
+function causeOf(found: Finding, hidden: readonly Finding[], { catalog }: Cluster): Cause {
+  const { id, code, severity, node, service, remedy } = found
+  const record = code === 'host-failed' ? catalog.node(node ?? '')?.record : undefined
+  const names = [...new Set([...(record?.services.values() ?? [])].map(({ name }) => name))].sort()
+  const byFate = Map.groupBy(names, (name) =>
+    catalog.instances(name).every(({ status }) => status === 'critical')
+      ? 'down with it'
+      : 'still served elsewhere',
+  )
+  const services = [...byFate].map(
+    ([fate, all]) => `${counted(all.length, 'service')} ${fate}: ${listed(all.map((name) => `"${name}"`))}`,
+  )
+  const effects = [...services, ...hidden.map(seenOf)].map(visible)
+  return {
+    id,
+    code,
+    severity,
+    node,
+    service,
+    seen: visible(seenOf(found)),
+    remedy: visible(remedy),
+    effects,
+    lagMs: found.toldBy === undefined ? 0 : VIEW_LAG_MS,
+  }
+}
+
+/** Adds what `doctor` shows beside the text, such as which one "this node" is. */
+function seenOf({ code, node, seen }: Finding): string {
+  if (code === 'no-quorum') return `no quorum, so nothing can be written: ${seen}`
+  return node === null || seen.includes(node) ? seen : `${node}: ${seen}`
+}
+
+function standingIn({ catalog, membership }: Cluster): Situation['standing'] {
+  const members = Map.groupBy(
+    membership.members().filter(({ status }) => status !== 'left'),
+    ({ name }) => name,
+  )
+  return ({ code, node, service }) => {
+    // The node of an unfinished reboot is drained, which is the very thing to tell.
+    if (node === null || code === 'reboot-unfinished') return 'watched'
+    const host = catalog.node(node)
+    const isAlive = members.get(node)?.some(({ status }) => status === 'alive')
+    if (code === 'host-failed' && isAlive !== false) return isAlive ? 'watched' : 'removed'
+    if (host?.cordoned || host?.record.checks.has(NODE_MAINTENANCE)) return 'silenced'
+    if (isAlive === false) return 'unseen'
+    if (!host) return 'removed'
+    if (service === null) return 'watched'
+    const instances = catalog.instances(service).filter((each) => each.node.record.name === node)
+    const paused = instances.filter((each) => host.record.checks.has(serviceMaintenanceId(each.service.id)))
+    if (instances.length === 0) return 'removed'
+    return paused.length === 0 ? 'watched' : paused.length === instances.length ? 'silenced' : 'unseen'
+  }
+}

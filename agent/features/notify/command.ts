@@ -1,0 +1,115 @@
+import { Argument, Command } from 'commander'
+import { RECEIVERS } from '../../../providers/notify/options.ts'
+import type { QueueReport, Selection } from '../../../providers/notify/outbox/queue.ts'
+import {
+  type ClientOptions,
+  clientCommand,
+  connect,
+  examplesText,
+  printBody,
+  record,
+  records,
+} from '../../cli/client-command.ts'
+import type { CliIo } from '../../cli/io.ts'
+import { cell, paragraphs, renderTable } from '../../cli/table.ts'
+import { counted } from '../../findings/words.ts'
+
+/** Longer than the agent waits for a receiver. */
+const ORDER = { method: 'PUT', timeoutMs: 30_000 } as const
+
+type Options = ClientOptions & Selection & { readonly all?: boolean }
+
+/** `constellation notify`: try the receivers of messages, and look after the outbox. */
+export function notifyCommand(io: CliIo): Command {
+  const only = () => new Argument('[receiver]', 'only this receiver').choices(RECEIVERS)
+  const commands = [
+    clientCommand('test', 'Send a test message from this node, and say what each receiver answered.', [
+      'constellation notify test',
+      'constellation notify test ntfy',
+    ])
+      .addArgument(only())
+      .action((receiver: string | undefined, options: Options) => test(io, { ...options, receiver })),
+    clientCommand('queue', 'Show the receivers, and the messages that wait or were given up.', [
+      'constellation notify queue --all',
+    ])
+      .option('--all', 'also the latest messages that were sent')
+      .action((options: Options) => queue(io, options)),
+    clientCommand('retry', 'Try now what waits or was given up.', [
+      'constellation notify retry',
+      'constellation notify retry relay --id 3f9c2a7be01d4c58',
+    ])
+      .addArgument(only())
+      .option('--id <id>', 'only this message, even if it was sent')
+      .action((receiver: string | undefined, options: Options) => retry(io, { ...options, receiver })),
+  ]
+  const notify = new Command('notify')
+    .description('Messages about what is wrong, and the relay of events.')
+    .addHelpText('after', examplesText(['constellation notify test', 'constellation notify queue']))
+  for (const command of commands) notify.addCommand(command.option('--json', 'print the answer of the API'))
+  return notify
+}
+
+function queryOf({ receiver, id }: Selection): URLSearchParams {
+  return new URLSearchParams({
+    ...(receiver === undefined ? {} : { receiver }),
+    ...(id === undefined ? {} : { id }),
+  })
+}
+
+async function test(io: CliIo, options: Options): Promise<void> {
+  const api = await connect(options, io)
+  const body = await api.expect(`/api/v1/notify/test?${queryOf(options)}`, ORDER)
+  const results = records(api.parse(body))
+  if (results.some(({ error }) => error !== null)) io.exitCode = 1
+  if (options.json === true) return printBody(io, body)
+  io.print(
+    results.map(
+      ({ receiver, error }) => `${cell(receiver).padEnd(11)}${error === null ? 'sent' : `FAILED: ${error}`}`,
+    ),
+  )
+}
+
+async function queue(io: CliIo, options: Options): Promise<void> {
+  const api = await connect(options, io)
+  const answer = await api.expect('/api/v1/notify')
+  if (options.json === true) return printBody(io, answer)
+  const { sender, receivers, messages } = api.parse(answer) as QueueReport
+  if (receivers.length === 0)
+    return io.print('no node has a receiver; add one below notify in the configuration')
+  const short = (time: string | null) => time?.replace(/\.\d+/, '')
+  const standings = receivers.map(({ name, state, waiting, retryAt, error }) =>
+    [name, state, waiting, short(retryAt), error].map(cell),
+  )
+  const rows = messages
+    .filter(({ state }) => options.all === true || state !== 'sent')
+    .map(({ id, receiver, state, attempts, time, body, error }) =>
+      [
+        id,
+        receiver,
+        state,
+        attempts,
+        short(time),
+        body.type === 'events' ? counted(body.events.length, 'event') : body.title,
+        error,
+      ].map(cell),
+    )
+  io.print(
+    paragraphs([
+      [`sender: ${sender ?? 'none'}`],
+      renderTable(['RECEIVER', 'STATE', 'WAITING', 'NEXT TRY', 'ERROR'], standings, ''),
+      renderTable(
+        ['ID', 'RECEIVER', 'STATE', 'TRIES', 'WRITTEN', 'MESSAGE', 'ERROR'],
+        rows,
+        'no message waits',
+      ),
+    ]),
+  )
+}
+
+async function retry(io: CliIo, options: Options): Promise<void> {
+  const api = await connect(options, io)
+  const body = await api.expect(`/api/v1/notify/retry?${queryOf(options)}`, ORDER)
+  if (options.json === true) return printBody(io, body)
+  const due = Number(record(api.parse(body)).due)
+  io.print(due === 0 ? 'nothing to retry' : `${counted(due, 'message')} will be tried now`)
+}

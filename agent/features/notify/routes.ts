@@ -1,0 +1,105 @@
+import { Type } from 'typebox'
+import { RECEIVERS } from '../../../providers/notify/options.ts'
+import { QUOTED_IN_MESSAGES } from '../../access/rules/rights.ts'
+import { FAILURES, Failure } from '../../http/api/failures.ts'
+import { badRequest, notFound } from '../../http/base/errors.ts'
+import { leaderCall } from '../../http/base/leader-call.ts'
+import { firstParam } from '../../http/base/query.ts'
+import { clientSignal, sendJson } from '../../http/base/replies.ts'
+import { nullable, query } from '../../http/base/schemas.ts'
+import type { HttpContext } from '../../http/collaborators.ts'
+import type { RouteTable } from '../../http/route-table.ts'
+
+const error = nullable(Type.String())
+const QueueSchema = Type.Object({
+  sender: nullable(Type.String({ description: 'The node that sends' })),
+  receivers: Type.Array(
+    Type.Object({
+      name: Type.String(),
+      state: Type.String({ description: 'ok, retrying, failing, stopped' }),
+      waiting: Type.Integer(),
+      retryAt: nullable(Type.String()),
+      error,
+    }),
+  ),
+  messages: Type.Array(
+    Type.Object({
+      id: Type.String(),
+      time: Type.String(),
+      receiver: Type.String(),
+      state: Type.String({ description: 'held, due, sent, failed' }),
+      attempts: Type.Integer(),
+      error,
+      body: Type.Record(Type.String(), Type.Unknown()),
+    }),
+  ),
+})
+const REFUSALS = {
+  400: { description: 'That is no kind of receiver', json: Failure },
+  404: { description: 'There is no such receiver or message', json: Failure },
+  ...FAILURES,
+}
+
+/** The outbox of messages, and what operators do with it. */
+export function addNotifyRoutes(routes: RouteTable, { notifier }: HttpContext): void {
+  routes.add({
+    method: 'GET',
+    url: '/api/v1/notify',
+    permission: 'operator:read',
+    andPermissions: QUOTED_IN_MESSAGES,
+    tag: 'api',
+    summary: 'The receivers of messages, and the outbox.',
+    responses: { 200: { description: 'OK', json: QueueSchema }, ...FAILURES },
+    handler: async (request, reply) => sendJson(request, reply, await notifier.queue()),
+  })
+  routes.add({
+    method: 'PUT',
+    url: '/api/v1/notify/test',
+    permission: 'operator:write',
+    rules: 'own-copy',
+    tag: 'api',
+    summary: 'Send a test from this node to its receivers.',
+    query: query({ receiver: 'Only this receiver' }),
+    responses: {
+      200: {
+        description: 'What each receiver did',
+        json: Type.Array(Type.Object({ receiver: Type.String(), error })),
+      },
+      ...REFUSALS,
+    },
+    async handler(request, reply) {
+      const only = receiverIn(request.query)
+      const results = await notifier.test(only, clientSignal(reply))
+      if (results.length === 0)
+        throw notFound(
+          `this node has no ${only ?? 'receiver'} below notify in its configuration; add it and restart the agent`,
+        )
+      return sendJson(request, reply, results)
+    },
+  })
+  routes.add({
+    method: 'PUT',
+    url: '/api/v1/notify/retry',
+    permission: 'operator:write',
+    tag: 'api',
+    summary: 'Try now what waits or was given up.',
+    query: query({ receiver: 'Only this receiver', id: 'Only this message, even if it was sent' }),
+    responses: {
+      200: { description: 'How many are due', json: Type.Object({ due: Type.Integer() }) },
+      ...REFUSALS,
+    },
+    async handler(request, reply) {
+      const id = firstParam(request.query, 'id')
+      const due = await notifier.retry({ receiver: receiverIn(request.query), id }, leaderCall(reply))
+      if (due === 0 && id !== undefined)
+        throw notFound('no message has this id; `constellation notify queue --all` lists them')
+      return sendJson(request, reply, { due })
+    },
+  })
+}
+
+function receiverIn(parameters: unknown): string | undefined {
+  const name = firstParam(parameters, 'receiver')
+  if (name === undefined || RECEIVERS.some((each) => each === name)) return name
+  throw badRequest(`?receiver must be one of ${RECEIVERS.join(', ')}`)
+}

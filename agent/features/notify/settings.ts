@@ -1,0 +1,270 @@
+import { existsSync } from 'node:fs'
+import {
+  type NotifyOptions,
+  RECEIVERS,
+  type ReceiverName,
+  type ReceiverOptions,
+} from '../../../providers/notify/options.ts'
+import type { Given } from '../../config/given.ts'
+import { type Section, type Setting, settingsOf } from '../../config/setting.ts'
+import { duration, integer, list, oneOf, path, text, type ValueKind } from '../../config/values.ts'
+import {
+  eventPattern,
+  findingCode,
+  mailAddress,
+  namePattern,
+  quietHours,
+  shaped,
+  timeZone,
+} from './values.ts'
+
+const TELEGRAM_URL = 'https://api.telegram.org'
+
+/** The keys without which a receiver cannot work. */
+const NEEDED: Readonly<Record<ReceiverName, readonly string[]>> = {
+  ntfy: ['url_file'],
+  gotify: ['url', 'token_file'],
+  slack: ['url_file'],
+  discord: ['url_file'],
+  telegram: ['token_file', 'chat'],
+  matrix: ['url', 'token_file', 'room'],
+  email: ['url', 'from', 'to'],
+  webhook: ['url_file', 'secret_file'],
+  relay: ['url_file', 'secret_file'],
+  heartbeat: ['url_file'],
+}
+
+const shared = settingsOf(({ notify }) => notify, { class: 'cluster', reloadable: true })
+const severity = oneOf(['warn', 'fail'])
+
+function of(
+  name: ReceiverName,
+  kind: ValueKind,
+  doc: string,
+  read: (receiver: ReceiverOptions) => unknown,
+  shown = 'none',
+): Setting {
+  return settingsOf(({ notify }) => notify.receivers.find((each) => each.name === name) ?? null)(
+    kind,
+    shown,
+    doc,
+    (receiver) => read(receiver) || null,
+  )
+}
+
+const urlFile = (name: ReceiverName, what: string) =>
+  of(name, path(), `File with the URL of ${what}.`, (each) => each.urlFile)
+const secretFile = (name: ReceiverName, what: string) =>
+  of(name, path(), `File with ${what}.`, (each) => each.secretFile)
+const least = (name: ReceiverName) =>
+  of(name, severity, 'The least that this receiver is told.', (each) => each.severity, 'warn')
+/** `receiverOf` checks it, because the error of a kind would quote a token in it. */
+const server = (name: ReceiverName, doc: string, shown?: string) =>
+  of(name, text('a URL without login and query', String), doc, (each) => each.url, shown)
+
+/** The settings of messages. Receivers belong to the node; what is told and when can be set for the cluster. */
+export const NOTIFY_SETTINGS = {
+  'notify.after': shared(
+    duration('100ms', '24h'),
+    '30s',
+    'How long something must be wrong before it is told.',
+    ({ policy }) => policy.afterMs,
+  ),
+  'notify.host_after': shared(
+    duration('100ms', '24h'),
+    '1m',
+    'The same for a host that does not answer.',
+    ({ policy }) => policy.hostAfterMs,
+  ),
+  'notify.end_after': shared(
+    duration('100ms', '1h'),
+    '1m',
+    'How long it must be well again before the end is told.',
+    ({ policy }) => policy.endAfterMs,
+  ),
+  'notify.mute': shared(
+    list(findingCode),
+    'none',
+    'Findings that are never told.',
+    ({ policy }) => policy.mute,
+  ),
+  'notify.quiet_hours': shared(
+    quietHours,
+    'off',
+    'The time of day in which messages wait.',
+    ({ policy }) => policy.quietHours,
+  ),
+  'notify.quiet_severity': shared(
+    severity,
+    'warn',
+    'The worst that waits during the quiet hours.',
+    ({ policy }) => policy.quietSeverity,
+  ),
+  'notify.time_zone': shared(
+    timeZone,
+    'local',
+    'Zone of the quiet hours and of the times in messages.',
+    ({ policy }) => policy.timeZone,
+  ),
+  'notify.ntfy.url_file': urlFile('ntfy', 'the topic'),
+  'notify.ntfy.token_file': secretFile('ntfy', 'an access token, if the topic needs one'),
+  'notify.ntfy.severity': least('ntfy'),
+  'notify.gotify.url': server('gotify', 'The Gotify server.'),
+  'notify.gotify.token_file': secretFile('gotify', 'the token of an application'),
+  'notify.gotify.severity': least('gotify'),
+  'notify.slack.url_file': urlFile('slack', 'an incoming webhook'),
+  'notify.slack.severity': least('slack'),
+  'notify.discord.url_file': urlFile('discord', 'the webhook of a channel'),
+  'notify.discord.severity': least('discord'),
+  'notify.telegram.url': server('telegram', 'The server of the Bot API.', TELEGRAM_URL),
+  'notify.telegram.token_file': secretFile('telegram', 'the token of the bot'),
+  'notify.telegram.chat': of(
+    'telegram',
+    shaped('a number or @channel', /^(-?\d+|@\w+)$/),
+    'The chat that the bot writes to.',
+    ({ to }) => to[0],
+  ),
+  'notify.telegram.severity': least('telegram'),
+  'notify.matrix.url': server('matrix', 'The homeserver.'),
+  'notify.matrix.token_file': secretFile('matrix', 'the access token of a user in the room'),
+  'notify.matrix.room': of(
+    'matrix',
+    shaped('an id in quotes, such as "!abc:example.com"', /^!\S+$/),
+    'A room without encryption.',
+    ({ to }) => to[0],
+  ),
+  'notify.matrix.severity': least('matrix'),
+  'notify.email.url': server(
+    'email',
+    'The mail server: `smtp://` demands STARTTLS, `smtps://` begins with TLS, `smtp+plain://` uses none.',
+  ),
+  'notify.email.user': of(
+    'email',
+    shaped('one line', /^.+$/),
+    'The login at the mail server.',
+    ({ user }) => user,
+  ),
+  'notify.email.password_file': secretFile('email', 'the password of that login'),
+  'notify.email.from': of('email', mailAddress, 'The sender.', ({ from }) => from),
+  'notify.email.to': of('email', list(mailAddress), 'The recipients.', ({ to }) => to),
+  'notify.email.severity': least('email'),
+  'notify.webhook.url_file': urlFile('webhook', 'a program that takes the messages as JSON'),
+  'notify.webhook.secret_file': secretFile('webhook', 'the signing secrets, one on each line'),
+  'notify.webhook.severity': least('webhook'),
+  'notify.relay.url_file': urlFile('relay', 'a program that takes the events of the cluster'),
+  'notify.relay.secret_file': secretFile('relay', 'the signing secrets, one on each line'),
+  'notify.relay.events': shared(
+    list(eventPattern),
+    'all',
+    'The types of events that are relayed.',
+    ({ relay }) => relay.events,
+  ),
+  'notify.relay.nodes': shared(
+    list(namePattern),
+    'all',
+    'Events about other nodes are left out.',
+    ({ relay }) => relay.nodes,
+  ),
+  'notify.relay.services': shared(
+    list(namePattern),
+    'all',
+    'Events about other services are left out.',
+    ({ relay }) => relay.services,
+  ),
+  'notify.relay.batch_max': shared(
+    integer(1, 100),
+    '50',
+    'Most events in one request.',
+    ({ relay }) => relay.batchMax,
+  ),
+  'notify.relay.batch_wait': shared(
+    duration('10ms', '5m'),
+    '1s',
+    'How long an event waits for others.',
+    ({ relay }) => relay.batchWaitMs,
+  ),
+  'notify.heartbeat.url_file': urlFile('heartbeat', 'a service that raises an alarm when requests stop'),
+  'notify.heartbeat.every': shared(
+    duration('1s', '1h'),
+    '1m',
+    'Time between two heartbeats.',
+    ({ heartbeatMs }) => heartbeatMs,
+  ),
+} satisfies Section
+
+/** These settings with their defaults. Refuses a receiver that is incomplete, and a secret where its file belongs. */
+export function notifyConfig(given: Given): NotifyOptions {
+  const get = given.reader<typeof NOTIFY_SETTINGS>()
+  const own = Object.entries(NOTIFY_SETTINGS).filter(
+    ([key, setting]) => setting.class === undefined && given.found.has(key),
+  )
+  return {
+    receivers: RECEIVERS.flatMap((name) => {
+      const first = own.find(([key]) => key.startsWith(`notify.${name}.`))?.[0]
+      return first === undefined ? [] : receiverOf(name, first, given)
+    }),
+    policy: {
+      afterMs: get('notify.after') ?? 30_000,
+      hostAfterMs: get('notify.host_after') ?? 60_000,
+      endAfterMs: get('notify.end_after') ?? 60_000,
+      mute: get('notify.mute') ?? [],
+      quietHours: get('notify.quiet_hours') ?? 'off',
+      quietSeverity: get('notify.quiet_severity') ?? 'warn',
+      timeZone: get('notify.time_zone') ?? 'local',
+    },
+    relay: {
+      events: get('notify.relay.events') ?? [],
+      nodes: get('notify.relay.nodes') ?? [],
+      services: get('notify.relay.services') ?? [],
+      batchMax: get('notify.relay.batch_max') ?? 50,
+      batchWaitMs: get('notify.relay.batch_wait') ?? 1000,
+    },
+    heartbeatMs: get('notify.heartbeat.every') ?? 60_000,
+  }
+}
+
+/** @param first a setting of it that was given, whose line is named for what is missing */
+function receiverOf(name: ReceiverName, first: string, given: Given): ReceiverOptions {
+  const pathOf = (key: string): string => `notify.${name}.${key}`
+  const all = (key: string) => [given.found.get(pathOf(key))?.value ?? []].flat().map(String)
+  const get = (key: string): string => all(key)[0] ?? ''
+  const file = (key: string): string => {
+    // A bare word that names no file may be the secret itself, which no message must repeat.
+    const typed = given.found.get(pathOf(key))?.typed ?? ''
+    if (/^(~|\.{0,2})\//.test(typed) || existsSync(get(key))) return get(key)
+    if (get(key) !== '')
+      given.refuse(
+        pathOf(key),
+        'must name a file and begin with / or ./; put the secret itself into that file',
+      )
+    return ''
+  }
+  const login = get('user') || get('password_file') ? ['user', 'password_file'] : []
+  const missing = [...NEEDED[name], ...login].filter(
+    (key) => get(key) === '' && !given.isRefused(pathOf(key)),
+  )
+  if (missing.length > 0) given.refuse(first, `needs ${missing.map(pathOf).join(' and ')}`)
+  const url = get('url').replace(/\/$/, '')
+  const [form, allowed] =
+    name === 'email'
+      ? [/^smtp(s|\+plain)?:\/\/[^\s@?#/]+$/, 'smtp://HOST[:PORT], smtps://… or smtp+plain://…']
+      : [/^https?:\/\/[^\s@?#]+$/, 'https://HOST[:PORT][/PATH] or http://…']
+  if (get('url') !== '' && !(form.test(url) && URL.canParse(url) && !/\/bot\d+:/.test(url)))
+    given.refuse(
+      pathOf('url'),
+      'must name only the server; a token or password belongs into its file',
+      allowed,
+    )
+  if (/^smtp(\+plain)?:.*:465$/.test(url))
+    given.warn(pathOf('url'), 'a server on port 465 expects TLS at once: write smtps://')
+  return {
+    name,
+    severity: get('severity') === 'fail' ? 'fail' : 'warn',
+    url: url || (name === 'telegram' ? TELEGRAM_URL : ''),
+    urlFile: file('url_file'),
+    secretFile: file('token_file') || file('secret_file') || file('password_file'),
+    to: ['chat', 'room', 'to'].flatMap(all),
+    from: get('from'),
+    user: get('user'),
+  }
+}

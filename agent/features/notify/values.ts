@@ -1,0 +1,48 @@
+import { localTime } from '../../../providers/notify/incidents/local-time.ts'
+import { matches } from '../../../providers/notify/options.ts'
+import { CLUSTER_EVENT_TYPES } from '../../cluster-events/event-types.ts'
+import { suggest } from '../../config/suggest.ts'
+import { type ScalarKind, text } from '../../config/values.ts'
+import { CATALOGUE, kindOf } from '../../findings/catalogue.ts'
+
+/** Text of a certain form. */
+export function shaped(allowed: string, form: RegExp): ScalarKind<string> {
+  return text(allowed, (value) => {
+    if (!form.test(value)) throw new Error('has the wrong form')
+    return value
+  })
+}
+
+export const mailAddress = shaped('an address such as ops@example.com', /^[^\s@<>,;:"()]+@[\w.-]+$/)
+
+export const namePattern = shaped('names, which may end with *', /^([^*]+\*?|\*)$/)
+
+export const quietHours = shaped(
+  'off, or two different times such as 22:00-07:00',
+  /^(off|((?:[01]\d|2[0-3]):[0-5]\d)-(?!\2)([01]\d|2[0-3]):[0-5]\d)$/,
+)
+
+export const timeZone = text('local, or a zone such as Europe/Berlin', (value) => {
+  try {
+    localTime({ timeZone: value }, 0)
+  } catch {
+    throw new Error('is no time zone')
+  }
+  return value
+})
+
+export const findingCode = text('codes of findings, such as two-hosts', (value) => {
+  if (kindOf(value) === undefined) throw unknown('code of a finding', value, Object.keys(CATALOGUE))
+  return value
+})
+
+export const eventPattern = text('types of events, which may end with *', (value) => {
+  if (!CLUSTER_EVENT_TYPES.some((type) => matches(value, type)))
+    throw unknown('type of event', value, CLUSTER_EVENT_TYPES)
+  return value
+})
+
+function unknown(what: string, value: string, known: readonly string[]): Error {
+  const near = suggest(value, known)
+  return new Error(`is no ${what}${near === null ? '' : `; did you mean "${near}"?`}`)
+}

@@ -1,0 +1,75 @@
+import { zoneOf } from '../../../providers/dns/plan/names.ts'
+import type { Given } from '../../config/given.ts'
+import type { Section } from '../../config/setting.ts'
+import type { DnsServiceConfig, PublicDnsConfig } from '../../config/types.ts'
+import { DNS_DEFAULTS, DNS_PROVIDERS, type DnsProvider, PUBLIC_DNS_SETTINGS } from './settings.ts'
+
+/**
+ * The configuration made from the settings that were found; null without any zone. It reads no secret, because the agent also
+ * runs without one.
+ */
+export function publicDnsConfig(given: Given): PublicDnsConfig | null {
+  const get = given.reader<typeof PUBLIC_DNS_SETTINGS>()
+  const service = <Own>(provider: DnsProvider, own: Own): (DnsServiceConfig & Own) | null => {
+    const zones = [...new Set(get(`providers.${provider}.zone`))]
+    const dryRun = get(`providers.${provider}.dry_run`) ?? 'until_confirmed'
+    return zones.length === 0
+      ? null
+      : { zones, dryRun, lbAddresses: get(`providers.${provider}.lb_addresses`) ?? [], ...own }
+  }
+  const server = get('providers.rfc2136.server')
+  const config: PublicDnsConfig = {
+    names: get('public_dns.names') ?? DNS_DEFAULTS.names,
+    hasDefaultNames: get('public_dns.names') === undefined,
+    ttlSeconds: get('public_dns.ttl') ?? 60,
+    ttlByName: get('public_dns.ttl_by_name') ?? {},
+    intervalMs: get('public_dns.interval') ?? 30_000,
+    deleteAfterMs: get('public_dns.delete_after') ?? 3_600_000,
+    deletionsMax: get('public_dns.deletions_max') ?? 5,
+    cloudflare: service('cloudflare', {
+      zoneId: get('providers.cloudflare.zone_id') ?? null,
+      tokenFile: get('providers.cloudflare.token_file') ?? '/etc/constellation/cloudflare.token',
+      baseUrl: get('providers.cloudflare.base_url') ?? DNS_DEFAULTS.cloudflareUrl,
+      proxied: get('providers.cloudflare.proxied') ?? false,
+      proxiedByName: get('providers.cloudflare.proxied_by_name') ?? {},
+    }),
+    rfc2136:
+      server === undefined
+        ? null
+        : service('rfc2136', {
+            server,
+            keyFile: get('providers.rfc2136.key_file') ?? '/etc/constellation/tsig.key',
+          }),
+    dns_webhook: service('dns_webhook', {
+      url: get('providers.dns_webhook.url') ?? DNS_DEFAULTS.webhookUrl,
+      markers: get('providers.dns_webhook.markers') ?? true,
+      wildcards: get('providers.dns_webhook.wildcards') ?? 'auto',
+    }),
+  }
+  for (const provider of DNS_PROVIDERS) demand(given, `providers.${provider}.`, 'zone')
+  demand(given, 'providers.rfc2136.', 'server')
+  const zones = DNS_PROVIDERS.flatMap((provider) => config[provider]?.zones ?? [])
+  if (zones.length === 0) return null
+  if (config.cloudflare?.zoneId && config.cloudflare.zones.length > 1)
+    given.refuse(
+      'providers.cloudflare.zone_id',
+      'fits only one zone; leave it out and let the token list zones',
+    )
+  for (const key of ['public_dns.ttl_by_name', 'providers.cloudflare.proxied_by_name'] as const) {
+    for (const name of Object.keys(get(key) ?? {}).filter((each) => zoneOf(each, zones) === undefined))
+      given.refuse(key, `"${name}" is in no zone; write a full name in ${zones.join(', ')}`)
+  }
+  return config
+}
+
+/** A section with any setting needs this one. A file with only what belongs to the node may leave it to the cluster. */
+function demand(given: Given, section: string, name: string): void {
+  const key = section + name
+  if (given.found.has(key) || given.isRefused(key)) return
+  const others = [...given.found.keys()].filter((path) => path.startsWith(section))
+  const shared = others.find((path) => (PUBLIC_DNS_SETTINGS as Section)[path]?.class === 'cluster')
+  if (shared !== undefined) {
+    const what = `not set, and ${shared} has no effect without it`
+    given.problems.push({ where: given.where(shared), key, what, allowed: null })
+  } else if (others[0] !== undefined) given.warn(others[0], `has an effect only if the cluster sets ${key}`)
+}

@@ -1,0 +1,223 @@
+import { isAddress } from '../../../discovery/catalog/node-facts.ts'
+import { hostOf } from '../../../discovery/host-port.ts'
+import type { ReconcilerOptions } from '../../../providers/dns/keeper/reconciler.ts'
+import { DNS_LABELS, recordName } from '../../../providers/dns/plan/labels.ts'
+import { parseHostPort } from '../../config/host-port.ts'
+import { type Section, type Setting, settingsOf } from '../../config/setting.ts'
+import type { HostPort } from '../../config/types.ts'
+import {
+  baseUrl,
+  duration,
+  flag,
+  integer,
+  type ListKind,
+  list,
+  type MapKind,
+  oneOf,
+  path,
+  type ScalarKind,
+  text,
+} from '../../config/values.ts'
+
+/** The sections below `providers` that name a DNS service. */
+export const DNS_PROVIDERS = ['cloudflare', 'rfc2136', 'dns_webhook'] as const
+export type DnsProvider = (typeof DNS_PROVIDERS)[number]
+
+/** The defaults that the documentation shows as they are. */
+export const DNS_DEFAULTS = {
+  names: ['apex', 'wildcard', 'nodes', 'services'],
+  cloudflareUrl: 'https://api.cloudflare.com/client/v4',
+  webhookUrl: 'http://127.0.0.1:8888',
+} as const
+
+const NAMES_MAX = 256
+const ZONE_ID = /^[0-9a-f]{32}$/
+
+const setting = settingsOf((config) => config.publicDns, { class: 'cluster', reloadable: true })
+/** A node builds its writers from these, and decides whether it needs a public address. */
+const atStart = settingsOf((config) => config.publicDns, { class: 'cluster' })
+const ofNode = settingsOf((config) => config.publicDns)
+
+const zoneName = text('zones such as "example.com"', (value) => {
+  const name = recordName(value)
+  if (name === null || name.startsWith('*')) throw new Error('is not the name of a zone')
+  if (ZONE_ID.test(name)) throw new Error('is the id of a zone; write its name')
+  return name
+})
+
+const zoneId = text('32 of [0-9a-f]', (value) => {
+  if (!ZONE_ID.test(value)) throw new Error('is not the id of a zone')
+  return value
+})
+
+const address = text('IP addresses', (value) => {
+  if (!isAddress(value)) throw new Error('is no IP address')
+  return value
+})
+
+const server = text('HOST, HOST:PORT or [IPV6]:PORT', (value): HostPort => {
+  const host = /^\d+$/.test(value) ? null : hostOf(value)
+  const found = host === null ? parseHostPort(value) : { host, port: 53 }
+  if (found.port === 0) throw new Error('has port 0')
+  return found
+})
+
+const ttl = {
+  ...text('seconds, or a duration 1s-24h', DNS_LABELS['dns.ttl']),
+  toText: (seconds: number) => `${seconds}s`,
+}
+
+function byName<T>(value: ScalarKind<T>): MapKind<T> {
+  const key = text('a full name such as "www.example.com" or "*.example.com"', (typed) => {
+    const name = recordName(typed)
+    if (name === null) throw new Error('is no DNS name')
+    return name
+  })
+  return {
+    shape: 'map',
+    allowed: `at most ${NAMES_MAX} pairs of a full name and ${value.allowed}`,
+    entriesMax: NAMES_MAX,
+    key,
+    value,
+  }
+}
+
+function zones(provider: DnsProvider, where: string): Setting<ListKind<string>> {
+  return atStart(
+    list(zoneName),
+    'none',
+    `One zone or several ${where} in which the cluster keeps its names.`,
+    (dns) => dns[provider]?.zones,
+  )
+}
+
+function dryRun(provider: DnsProvider): Setting<ScalarKind<ReconcilerOptions['dryRun']>> {
+  return setting(
+    text('until_confirmed, true, false', (value) =>
+      value === 'until_confirmed' ? value : flag().fromText(value),
+    ),
+    'until_confirmed',
+    'Whether plans are only shown. By default `constellation dns apply` ends that for a zone; false writes from the start.',
+    (dns) => dns[provider]?.dryRun,
+  )
+}
+
+function lbAddresses(provider: DnsProvider): Setting<ListKind<string>> {
+  return atStart(
+    list(address),
+    'those of the holder of lb_leader',
+    'Fixed addresses for the names of the load balancer in these zones, such as a floating address.',
+    (dns) => dns[provider]?.lbAddresses,
+  )
+}
+
+/** The settings of the DNS services, and those below `public_dns`, which hold for all zones. */
+export const PUBLIC_DNS_SETTINGS = {
+  'providers.cloudflare.zone': zones('cloudflare', 'at Cloudflare'),
+  'providers.cloudflare.zone_id': atStart(
+    zoneId,
+    'found by the name',
+    'Id of the only zone, for a token that may not list zones.',
+    (dns) => dns.cloudflare?.zoneId,
+  ),
+  'providers.cloudflare.token_file': ofNode(
+    path(),
+    '/etc/constellation/cloudflare.token',
+    'File with an API token that may edit the DNS records of the zones.',
+    (dns) => dns.cloudflare?.tokenFile,
+  ),
+  'providers.cloudflare.base_url': ofNode(
+    baseUrl(),
+    DNS_DEFAULTS.cloudflareUrl,
+    'Where the API of Cloudflare is.',
+    (dns) => dns.cloudflare?.baseUrl,
+  ),
+  'providers.cloudflare.dry_run': dryRun('cloudflare'),
+  'providers.cloudflare.lb_addresses': lbAddresses('cloudflare'),
+  'providers.cloudflare.proxied': setting(
+    flag(),
+    'false',
+    "Whether visitors of the apex, the wildcard and services go through Cloudflare's proxy.",
+    (dns) => dns.cloudflare?.proxied,
+  ),
+  'providers.cloudflare.proxied_by_name': setting(
+    byName(flag()),
+    '{}',
+    'The same for single names. It outweighs labels.',
+    (dns) => dns.cloudflare?.proxiedByName,
+  ),
+  'providers.rfc2136.zone': zones('rfc2136', 'on a server with dynamic updates'),
+  'providers.rfc2136.server': atStart(
+    server,
+    'none',
+    'The primary server of the zones. The port is 53 unless given.',
+    (dns) => dns.rfc2136?.server,
+  ),
+  'providers.rfc2136.key_file': ofNode(
+    path(),
+    '/etc/constellation/tsig.key',
+    'File with the TSIG key, as tsig-keygen writes it.',
+    (dns) => dns.rfc2136?.keyFile,
+  ),
+  'providers.rfc2136.dry_run': dryRun('rfc2136'),
+  'providers.rfc2136.lb_addresses': lbAddresses('rfc2136'),
+  'providers.dns_webhook.zone': zones('dns_webhook', 'behind a webhook plugin of external-dns'),
+  'providers.dns_webhook.url': ofNode(
+    baseUrl(),
+    DNS_DEFAULTS.webhookUrl,
+    'Where the plugin listens.',
+    (dns) => dns.dns_webhook?.url,
+  ),
+  'providers.dns_webhook.markers': atStart(
+    flag(),
+    'true',
+    'Whether TXT records mark what the cluster owns. Set false for a plugin without TXT records.',
+    (dns) => dns.dns_webhook?.markers,
+  ),
+  'providers.dns_webhook.wildcards': setting(
+    text('auto, true, false', (value): boolean | 'auto' =>
+      value === 'auto' ? value : flag().fromText(value),
+    ),
+    'auto',
+    'Whether wildcards are written. With auto, only if the zone has them already, or if a label or your own `public_dns.names` asks for them.',
+    (dns) => dns.dns_webhook?.wildcards,
+  ),
+  'providers.dns_webhook.dry_run': dryRun('dns_webhook'),
+  'providers.dns_webhook.lb_addresses': lbAddresses('dns_webhook'),
+  'public_dns.names': setting(
+    list(oneOf(DNS_DEFAULTS.names)),
+    'all four',
+    'Which names the cluster wants in each zone.',
+    (dns) => dns.names,
+  ),
+  'public_dns.ttl': setting(
+    ttl,
+    '60s',
+    'How long resolvers may keep a record, and so how long visitors may still go to a dead node.',
+    (dns) => dns.ttlSeconds,
+  ),
+  'public_dns.ttl_by_name': setting(
+    byName(ttl),
+    '{}',
+    'The same for single names. It outweighs labels.',
+    (dns) => dns.ttlByName,
+  ),
+  'public_dns.interval': setting(
+    duration('1s', '1h'),
+    '30s',
+    'How often a zone is read while nothing changes in the cluster.',
+    (dns) => dns.intervalMs,
+  ),
+  'public_dns.delete_after': setting(
+    duration('0s', '720h'),
+    '1h',
+    'How long a name stays after the last node or service has stopped asking for it.',
+    (dns) => dns.deleteAfterMs,
+  ),
+  'public_dns.deletions_max': setting(
+    integer(0, 10_000),
+    '5',
+    'If more names of a zone than this are to go, all of them wait for an operator.',
+    (dns) => dns.deletionsMax,
+  ),
+} satisfies Section

@@ -1,0 +1,99 @@
+import type { ConsensusClient, LeaseInfo } from '../../../consensus/client.ts'
+import type { Catalog, CatalogInstance } from '../../../discovery/catalog/types.ts'
+import type { CheckRunner } from '../../../discovery/health/runner.ts'
+import type { Membership } from '../../../discovery/membership/types.ts'
+import { obstacles, VOTERS_MIN } from './obstacles.ts'
+import { countServices, type ServiceCount, worseServices } from './own-services.ts'
+
+interface ConditionsCollaborators {
+  readonly client: Pick<ConsensusClient, 'status' | 'report'>
+  readonly membership: Pick<Membership, 'local' | 'members'>
+  readonly peerNames: { get(id: string): { readonly name: string } | undefined }
+  readonly catalog: Catalog
+  readonly health: Pick<CheckRunner, 'definitions' | 'put' | 'withoutResult'>
+  readonly leases: { list(): readonly LeaseInfo[] }
+  readonly readiness: { reasons(): readonly string[] }
+  /** False while the catalogue may show containers that no longer run. */
+  readonly knowsContainers: () => boolean
+}
+
+/** What each step of a turn waits for. The answers are sentences for the operator; none means that it can go on. */
+export class TurnConditions {
+  readonly #with: ConditionsCollaborators
+
+  constructor(collaborators: ConditionsCollaborators) {
+    this.#with = collaborators
+  }
+
+  /**
+   * Why the cluster cannot do without this node.
+   * @param absent ids of the nodes that have not finished their turn
+   * @param ignored names of the nodes that need not be well
+   * @throws ConsensusError without a leader
+   */
+  async toLeave(absent: readonly string[], ignored: readonly string[]): Promise<readonly string[]> {
+    const { client, membership, peerNames, catalog, readiness } = this.#with
+    const report = await client.report()
+    const { draining, etcd } = client.status()
+    // On etcd no majority of the agents is needed.
+    const servers = report.servers.map((server) => ({ ...server, voter: server.voter && etcd === undefined }))
+    const self = membership.local()
+    const members = membership.members()
+    const forgotten = servers
+      .filter(({ id }) => !members.some((member) => member.id === id))
+      .map(({ id }) => ({ id, name: peerNames.get(id)?.name ?? id, status: 'unknown' }))
+    const others = [...members, ...forgotten].filter(
+      ({ id, name }) => id !== self.id && !ignored.includes(name),
+    )
+    return [...readiness.reasons(), ...obstacles({ self, others, servers, absent, draining, catalog })]
+  }
+
+  /** What this node still holds for the cluster. It may keep the lead if nobody can take it. */
+  toBeDrained(): readonly string[] {
+    const { client, membership, leases } = this.#with
+    const { name } = membership.local()
+    const { role, peers } = client.status()
+    const hasSuccessor = peers.some(({ leader, connected, cordoned }) => !leader && connected && !cordoned)
+    return [
+      ...leases.list().flatMap((lease) => (lease.holder === name ? [`${name} holds ${lease.name}`] : [])),
+      ...(role === 'leader' && hasSuccessor ? [`${name} leads`] : []),
+    ]
+  }
+
+  /** Whether other nodes can write nothing while this one is down. */
+  isNeededForWrites(): boolean {
+    const { id, peers, etcd } = this.#with.client.status()
+    if (etcd !== undefined) return false
+    const voters = peers.filter(({ voter }) => voter)
+    return peers.length > 1 && voters.length < VOTERS_MIN && voters.some((voter) => voter.id === id)
+  }
+
+  services(): readonly ServiceCount[] {
+    return countServices(this.#instances())
+  }
+
+  /** Runs the checks of this node again, so that `toReturn` trusts no result from before the command. */
+  checkAgain(): void {
+    const { health } = this.#with
+    for (const definition of health.definitions()) if (definition.intervalMs > 0) health.put(definition)
+  }
+
+  /** What is not yet as well as before. After a boot, programs also have to report to their TTL checks again. */
+  toReturn(before: readonly ServiceCount[], hasBooted: boolean): readonly string[] {
+    const { health, readiness, knowsContainers } = this.#with
+    const untried = health.withoutResult().filter(({ intervalMs }) => hasBooted || intervalMs > 0)
+    const untriedIds = new Set(untried.map(({ id }) => id))
+    const trustsContainers = knowsContainers()
+    const confirmed = this.#instances()
+      .filter(({ service }) => trustsContainers || service.source?.kind !== 'docker')
+      .filter(({ checks }) => !checks.some(({ id }) => untriedIds.has(id)))
+    return [
+      ...readiness.reasons(),
+      ...worseServices(before, confirmed).map((name) => `${name} does not pass yet`),
+    ]
+  }
+
+  #instances(): readonly CatalogInstance[] {
+    return this.#with.catalog.instancesOn(this.#with.membership.local().name)
+  }
+}

@@ -1,0 +1,148 @@
+/*
+ * Two kinds of keys make hosts go one at a time. The turn is one key that expires, so a host that never returns loses it. An
+ * absence is a key of one node that does not expire, so a host that returns late still knows how to finish.
+ */
+
+import {
+  type ByteKey,
+  type Command,
+  cordonCommand,
+  type KvEntry,
+  type KvOperation,
+  REBOOT_PREFIX,
+  type StateView,
+  uncordonCommand,
+} from '../../../consensus/client.ts'
+import type { Member } from '../../../discovery/membership/types.ts'
+import type { ServiceCount } from './own-services.ts'
+
+const TURN_KEY = `${REBOOT_PREFIX}turn`
+const ABSENCE_PREFIX = `${REBOOT_PREFIX}node/`
+/** The flags of a cordon that a turn has set. An operator who cordons or drains the node overwrites them. */
+const BY_TURN = 1n
+
+/** The steps of a turn, in order. `running` lasts over the reboot. */
+export const PHASES = ['draining', 'running', 'returning'] as const
+export type Phase = (typeof PHASES)[number]
+
+type NodeName = Pick<Member, 'id' | 'name'>
+
+/** What a node has to remember until it is back in service. */
+export interface Absence {
+  /** Chosen by the client that asked for the turn. */
+  readonly ticket: string
+  readonly phase: Phase
+  /** The boot in which the turn began; null if the agent cannot know it. */
+  readonly bootId: string | null
+  /** What an operator had decided about the node before. */
+  readonly before: 'serving' | 'cordoned' | 'drained'
+  /** What passed when the command began. */
+  readonly services: readonly ServiceCount[]
+}
+
+type Stored<T> = T & Pick<KvEntry, 'modifyIndex'>
+
+/** The keys of one moment as one node sees them, and the commands that change them. Each command fails if they have changed. */
+export class TurnKeys {
+  readonly holder: Stored<NodeName> | null
+  readonly absence: Stored<Absence> | null
+  /** Ids of the other nodes that have not finished a turn. */
+  readonly absent: readonly string[]
+  /** Absences that an operator has ended with `uncordon`. Their nodes may be gone, so the next holder deletes them. */
+  readonly #abandoned: readonly ByteKey[]
+  readonly #cordonIndex: number
+  readonly #isCordonedByTurn: boolean
+  readonly #self: NodeName
+
+  constructor(view: StateView, { id, name }: NodeName) {
+    const cordonIndex = (node: string): number => view.kvGet(uncordonCommand(node).key)?.modifyIndex ?? 0
+    const others = view
+      .kvList(ABSENCE_PREFIX)
+      .map(({ key }) => key.slice(ABSENCE_PREFIX.length))
+      .filter((node) => node !== id)
+    this.#self = { id, name }
+    this.#cordonIndex = cordonIndex(id)
+    this.#isCordonedByTurn = view.kvGet(uncordonCommand(id).key)?.flags === BY_TURN
+    this.#abandoned = others.filter((node) => cordonIndex(node) === 0).map((node) => ABSENCE_PREFIX + node)
+    this.absent = others.filter((node) => cordonIndex(node) > 0)
+    this.holder = decode(view.kvGet(TURN_KEY), { id: '', name: 'an unknown node' })
+    this.absence = decode<Absence>(view.kvGet(ABSENCE_PREFIX + id), {
+      ticket: '',
+      phase: 'returning',
+      bootId: null,
+      before: 'drained',
+      services: [],
+    })
+  }
+
+  get holdsTurn(): boolean {
+    return this.holder?.id === this.#self.id
+  }
+
+  get isCordoned(): boolean {
+    return this.#cordonIndex > 0
+  }
+
+  /** Takes the free turn, or prolongs the own one. */
+  hold(ttlMs: number): Command {
+    const cas = this.holder !== null && this.holdsTurn ? this.holder.modifyIndex : 0
+    return { type: 'kv.set', key: TURN_KEY, value: encode(this.#self), flags: 0n, cas, ttlMs }
+  }
+
+  /** Drains this node and notes its absence. */
+  begin(absence: Absence): Command {
+    const forget = this.#abandoned.map((key): KvOperation => ({ verb: 'delete', key }))
+    return { type: 'kv.txn', operations: [this.#note(absence), this.#cordon(true, BY_TURN), ...forget] }
+  }
+
+  update(absence: Absence): Command {
+    return { type: 'kv.txn', operations: [this.#note(absence)] }
+  }
+
+  /** Gives the turn back and puts the cordon back as it was, unless an operator has changed it since. */
+  finish(): Command {
+    const { absence, holder } = this
+    const { id } = this.#self
+    const operations: KvOperation[] = []
+    const remove = (key: ByteKey, index: number): number =>
+      operations.push({ verb: 'delete-cas', key, index })
+    if (holder?.id === id) remove(TURN_KEY, holder.modifyIndex)
+    if (absence !== null) remove(ABSENCE_PREFIX + id, absence.modifyIndex)
+    if (absence !== null && this.#isCordonedByTurn) {
+      if (absence.before === 'serving') remove(uncordonCommand(id).key, this.#cordonIndex)
+      else operations.push(this.#cordon(absence.before === 'drained', 0n))
+    }
+    return { type: 'kv.txn', operations }
+  }
+
+  #note({ ticket, phase, bootId, before, services }: Absence): KvOperation {
+    const value = encode({ ticket, phase, bootId, before, services })
+    return {
+      verb: 'cas',
+      key: ABSENCE_PREFIX + this.#self.id,
+      value,
+      flags: 0n,
+      index: this.absence?.modifyIndex ?? 0,
+    }
+  }
+
+  #cordon(drain: boolean, flags: bigint): KvOperation {
+    const { key, value } = cordonCommand(this.#self.id, this.#self.name, drain)
+    return { verb: 'cas', key, value, flags, index: this.#cordonIndex }
+  }
+}
+
+function encode(value: object): Uint8Array {
+  return new TextEncoder().encode(JSON.stringify(value))
+}
+
+/** An agent of an older release lets anybody write these keys, so a value may be no JSON or lack fields. */
+function decode<T extends object>(entry: KvEntry | undefined, defaults: T): Stored<T> | null {
+  if (entry === undefined) return null
+  const { modifyIndex, value } = entry
+  try {
+    return { ...defaults, ...JSON.parse(new TextDecoder().decode(value)), modifyIndex }
+  } catch {
+    return { ...defaults, modifyIndex }
+  }
+}

@@ -1,0 +1,204 @@
+import type { Logger } from 'pino'
+import {
+  type Command,
+  type ConsensusClient,
+  type Consistency,
+  REBOOT_PREFIX,
+} from '../../../consensus/client.ts'
+import type { Membership } from '../../../discovery/membership/types.ts'
+import type { TurnConditions } from './conditions.ts'
+import { type Absence, type Phase, TurnKeys } from './lock-keys.ts'
+
+/** How often a node looks whether it can finish its turn. Without a turn it does not look. */
+const LOOK_MS = 500
+
+/** What a client wants of the turn. It repeats the order until the phase is reached; that also prolongs the turn. */
+export interface TurnOrder {
+  readonly ticket: string
+  /** Null only prolongs the turn. */
+  readonly phase: Phase | null
+  /** The turn is lost this long after the last order. */
+  readonly timeoutMs: number
+  /** Names of the nodes that need not be well. */
+  readonly ignored: readonly string[]
+}
+
+interface TurnOptions {
+  readonly bootId: string | null
+  /** How long visitors may still arrive at a node after it was drained. */
+  readonly pauseMs: number
+}
+
+/** Where a node stands. */
+export interface TurnState extends TurnOptions {
+  readonly node: string
+  /** Name of the node that has the turn. */
+  readonly holder: string | null
+  /** Null if this node has no turn to finish, or none with the ticket of the order. */
+  readonly phase: Phase | null
+  /** What keeps it from its next step. */
+  readonly waitingFor: readonly string[]
+  readonly cordoned: boolean
+  /** The other nodes can write nothing while this one is down. */
+  readonly neededForWrites: boolean
+}
+
+interface TurnCollaborators {
+  readonly client: Pick<ConsensusClient, 'read' | 'propose' | 'watch' | 'status'>
+  readonly membership: Pick<Membership, 'local'>
+  readonly conditions: TurnConditions
+  readonly log: Logger
+}
+
+/**
+ * Lets this node take the cluster's turn to be out of service. A client begins the turn and runs its command. The agent finishes
+ * it, because a reboot ends the client.
+ */
+export class RebootTurns {
+  readonly #options: TurnOptions
+  readonly #with: TurnCollaborators
+  #unwatch: (() => void) | null = null
+  #timer: NodeJS.Timeout | undefined
+  /** Orders under way. Between its two writes, one of them holds the turn without an absence. */
+  #ordering = 0
+
+  constructor(options: TurnOptions, collaborators: TurnCollaborators) {
+    this.#options = options
+    this.#with = collaborators
+  }
+
+  async start(): Promise<void> {
+    this.#unwatch = this.#with.client.watch({ kind: 'prefix', prefix: REBOOT_PREFIX }, () => this.#lookSoon())
+    this.#lookSoon()
+  }
+
+  async stop(): Promise<void> {
+    this.#unwatch?.()
+    this.#unwatch = null
+    clearTimeout(this.#timer)
+  }
+
+  /** Where this node stands, as the client with `ticket` sees it, or anybody. @throws ConsensusError without a leader */
+  async state(ignored: readonly string[], ticket?: string): Promise<TurnState> {
+    const keys = await this.#read()
+    const absence = ticket === undefined || keys.absence?.ticket === ticket ? keys.absence : null
+    return {
+      ...this.#options,
+      node: this.#with.membership.local().name,
+      holder: keys.holder?.name ?? null,
+      phase: absence?.phase ?? null,
+      waitingFor: await this.#waitingFor(keys, absence, ignored),
+      cordoned: keys.isCordoned,
+      neededForWrites: this.#with.conditions.isNeededForWrites(),
+    }
+  }
+
+  /** Goes to the phase of the order if nothing stands in the way. @throws ConsensusError; the order can then be repeated */
+  async order(order: TurnOrder): Promise<TurnState> {
+    this.#ordering++
+    try {
+      const keys = await this.#read()
+      if (keys.absence?.ticket === order.ticket) await this.#advance(keys, keys.absence, order)
+      else if (order.phase === 'draining') await this.#begin(keys, order)
+    } finally {
+      this.#ordering--
+    }
+    return this.state(order.ignored, order.ticket)
+  }
+
+  /** What this node still waits for although its turn has run out. Needs no leader. */
+  async overdue(): Promise<readonly string[]> {
+    const { absence, holdsTurn } = await this.#read('stale')
+    return absence?.phase === 'returning' && !holdsTurn ? this.#toReturn(absence) : []
+  }
+
+  async #begin(keys: TurnKeys, { ticket, timeoutMs, ignored }: TurnOrder): Promise<void> {
+    if ((await this.#waitingFor(keys, null, ignored)).length > 0) return
+    if (!(await this.#write(keys.hold(timeoutMs)))) return
+    const { id, draining } = this.#with.client.status()
+    const before = draining.includes(id) ? 'drained' : keys.isCordoned ? 'cordoned' : 'serving'
+    const absence: Absence = { ticket, phase: 'draining', bootId: this.#options.bootId, before, services: [] }
+    if (await this.#write(keys.begin(absence))) this.#with.log.info('this node has the turn to reboot')
+  }
+
+  async #advance(keys: TurnKeys, absence: Absence, { phase, timeoutMs, ignored }: TurnOrder): Promise<void> {
+    if (phase === 'returning' || this.#isOver(keys, absence)) return this.#return(keys, absence)
+    if (!(await this.#write(keys.hold(timeoutMs)))) return
+    if (phase !== 'running' || absence.phase !== 'draining') return
+    if ((await this.#waitingFor(keys, absence, ignored)).length > 0) return
+    // The services are counted only now, because those that run once in the cluster have moved away for good.
+    await this.#write(keys.update({ ...absence, phase, services: this.#with.conditions.services() }))
+  }
+
+  async #return(keys: TurnKeys, absence: Absence): Promise<void> {
+    if (absence.phase === 'running') {
+      this.#with.conditions.checkAgain()
+      await this.#write(keys.update({ ...absence, phase: 'returning' }))
+    } else if (!keys.isCordoned || this.#toReturn(absence).length === 0) {
+      if (await this.#write(keys.finish())) this.#with.log.info('this node has finished its turn to reboot')
+    }
+  }
+
+  /** True if the node has nothing more to expect of its client. */
+  #isOver(keys: TurnKeys, absence: Absence): boolean {
+    const isCalledOff = absence.phase === 'draining' && !keys.isCordoned
+    return absence.phase === 'returning' || isCalledOff || !keys.holdsTurn || this.#hasBooted(absence)
+  }
+
+  #hasBooted({ bootId }: Absence): boolean {
+    return bootId !== null && this.#options.bootId !== null && bootId !== this.#options.bootId
+  }
+
+  #toReturn(absence: Absence): readonly string[] {
+    return this.#with.conditions.toReturn(absence.services, this.#hasBooted(absence))
+  }
+
+  async #waitingFor(
+    keys: TurnKeys,
+    absence: Absence | null,
+    ignored: readonly string[],
+  ): Promise<readonly string[]> {
+    const { conditions } = this.#with
+    if (absence === null) {
+      if (keys.holder !== null) return [`${keys.holder.name} has the turn`]
+      if (keys.absence !== null)
+        return ['this node has not finished its last turn (see `constellation reboot --status`)']
+      return conditions.toLeave(keys.absent, ignored)
+    }
+    if (absence.phase === 'running') return ['its command has not ended, or the host has not booted']
+    if (absence.phase === 'returning') return this.#toReturn(absence)
+    return [...conditions.toBeDrained(), ...(await conditions.toLeave(keys.absent, ignored))]
+  }
+
+  #lookSoon(): void {
+    if (this.#unwatch === null) return
+    this.#timer ??= setTimeout(async () => {
+      const isBusy = await this.#look().catch((error: unknown) => {
+        this.#with.log.debug({ err: error }, 'the turn to reboot cannot be finished yet')
+        return true
+      })
+      this.#timer = undefined
+      if (isBusy) this.#lookSoon()
+    }, LOOK_MS)
+  }
+
+  /** Finishes what no client will finish. Answers whether to look again. */
+  async #look(): Promise<boolean> {
+    const known = await this.#read('stale')
+    if (known.absence === null && !known.holdsTurn) return false
+    const keys = await this.#read()
+    if (keys.absence === null) {
+      if (keys.holdsTurn && this.#ordering === 0) await this.#write(keys.finish())
+    } else if (this.#isOver(keys, keys.absence)) await this.#return(keys, keys.absence)
+    return true
+  }
+
+  async #read(consistency: Consistency = 'default'): Promise<TurnKeys> {
+    const { view } = await this.#with.client.read(consistency)
+    return new TurnKeys(view, this.#with.membership.local())
+  }
+
+  async #write(command: Command): Promise<boolean> {
+    return (await this.#with.client.propose(command)).ok
+  }
+}

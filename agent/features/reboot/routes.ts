@@ -1,0 +1,68 @@
+import { Type } from 'typebox'
+import { FAILURES, Failure } from '../../http/api/failures.ts'
+import { badRequest } from '../../http/base/errors.ts'
+import { allParams, firstParam } from '../../http/base/query.ts'
+import { sendJson } from '../../http/base/replies.ts'
+import { nullable, query } from '../../http/base/schemas.ts'
+import type { HttpContext } from '../../http/collaborators.ts'
+import type { RouteTable } from '../../http/route-table.ts'
+import { PHASES } from './lock-keys.ts'
+import type { TurnOrder } from './reboot-lock.ts'
+
+const TIMEOUT_S_MAX = 86_400
+const IGNORE = 'Name of a node that need not be well; repeatable'
+
+const TurnSchema = Type.Object({
+  node: Type.String(),
+  holder: nullable(Type.String({ description: 'The node that has the turn' })),
+  phase: nullable(Type.String({ description: PHASES.join(', ') })),
+  waitingFor: Type.Array(Type.String({ description: 'What keeps this node from its next step' })),
+  cordoned: Type.Boolean(),
+  neededForWrites: Type.Boolean({ description: 'The others can write nothing while this node is down' }),
+  bootId: nullable(Type.String()),
+  pauseMs: Type.Integer({ description: 'How long visitors may still arrive after the drain' }),
+})
+const ANSWERS = { 200: { description: 'Where this node stands', json: TurnSchema }, ...FAILURES }
+
+/** The turn that lets one host at a time go out of service. Both routes are about the node that is asked. */
+export function addRebootRoutes(routes: RouteTable, { turns }: HttpContext): void {
+  routes.add({
+    method: 'GET',
+    url: '/api/v1/reboot',
+    permission: 'operator:read',
+    tag: 'api',
+    summary: 'Who has the turn to reboot, and what this node waits for.',
+    query: query({ ignore: IGNORE }),
+    responses: ANSWERS,
+    handler: async (request, reply) =>
+      sendJson(request, reply, await turns.state(allParams(request.query, 'ignore'))),
+  })
+  routes.add({
+    method: 'PUT',
+    url: '/api/v1/reboot',
+    permission: 'operator:write',
+    tag: 'api',
+    summary:
+      'Take the turn to reboot, prolong it, or go to its next phase. The agent itself reboots nothing.',
+    query: query({
+      ticket: 'A name that the client chooses for this turn',
+      phase: `${PHASES.join(', ')}; without it the turn is only prolonged`,
+      timeout: 'Seconds without a further request after which the turn is lost',
+      ignore: IGNORE,
+    }),
+    responses: { ...ANSWERS, 400: { description: 'A parameter is wrong', json: Failure } },
+    handler: async (request, reply) => sendJson(request, reply, await turns.order(orderOf(request.query))),
+  })
+}
+
+function orderOf(parameters: unknown): TurnOrder {
+  const ticket = firstParam(parameters, 'ticket') ?? ''
+  const wanted = firstParam(parameters, 'phase')
+  const phase = wanted === undefined ? null : PHASES.find((each) => each === wanted)
+  const seconds = Number(firstParam(parameters, 'timeout'))
+  if (!/^[\w-]{1,64}$/.test(ticket)) throw badRequest('?ticket must be 1 to 64 letters, digits or dashes')
+  if (phase === undefined) throw badRequest(`?phase must be one of ${PHASES.join(', ')}`)
+  if (!(seconds >= 1 && seconds <= TIMEOUT_S_MAX))
+    throw badRequest(`?timeout must be 1 to ${TIMEOUT_S_MAX} seconds`)
+  return { ticket, phase, timeoutMs: Math.round(seconds * 1000), ignored: allParams(parameters, 'ignore') }
+}

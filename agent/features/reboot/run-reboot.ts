@@ -1,0 +1,183 @@
+import { type ChildProcess, spawn } from 'node:child_process'
+import { basename } from 'node:path'
+import { setTimeout as delay } from 'node:timers/promises'
+import { formatGoDuration } from '../../../discovery/health/duration.ts'
+import { CliError } from '../../cli/errors.ts'
+import type { CliIo } from '../../cli/io.ts'
+import { endOf, signalExitCode } from '../../cli/lock/held-command.ts'
+import { SignalRelay } from '../../cli/lock/signals.ts'
+import { bootIdOf } from './boot-id.ts'
+import { hasProgram, isGoingDown } from './host.ts'
+import type { TurnClient } from './lock-client.ts'
+import type { Phase } from './lock-keys.ts'
+import type { TurnState } from './reboot-lock.ts'
+
+const RENEW_MS_MAX = 30_000
+
+/** The flags of `constellation reboot`. Durations are milliseconds. */
+export interface RebootOptions {
+  readonly wait: number
+  readonly timeout: number
+  readonly pause?: number
+  readonly reboots?: boolean
+  readonly httpAddr?: string
+}
+
+/** One run of `constellation reboot`, from the wait for the turn until the host is back or goes down. */
+export class RebootRun {
+  readonly #program: string
+  readonly #args: readonly string[]
+  readonly #options: RebootOptions
+  readonly #turn: TurnClient
+  readonly #io: CliIo
+  /** Its reason is the first signal that came. */
+  readonly #stop = new AbortController()
+  #child: ChildProcess | null = null
+
+  constructor(
+    [program = 'reboot', ...args]: readonly string[],
+    options: RebootOptions,
+    { turn, io }: { readonly turn: TurnClient; readonly io: CliIo },
+  ) {
+    this.#program = program
+    this.#args = args
+    this.#options = options
+    this.#turn = turn
+    this.#io = io
+  }
+
+  /**
+   * Answers the exit code of the command, or 128+n after signal n.
+   * @throws CliError `CLI_BUSY` if the cluster could not do without this node, `CLI_FAILED` if its services did not come back
+   */
+  async run(): Promise<number> {
+    if (!hasProgram(this.#program, this.#io.env.PATH)) {
+      throw new CliError(
+        'CLI_USAGE',
+        `there is no program '${this.#program}' in PATH; run this as root on the host itself, with any other command behind --`,
+      )
+    }
+    const signals = new SignalRelay((signal) => {
+      this.#stop.abort(signal)
+      this.#child?.kill(signal)
+    })
+    try {
+      return await this.#takeTurn()
+    } catch (error) {
+      if (this.#child === null) await this.#tell('returning')
+      if (!this.#stop.signal.aborted) throw error
+      this.#io.note('stopped: the command was not run')
+      return signalExitCode(this.#stop.signal.reason)
+    } finally {
+      signals.close()
+    }
+  }
+
+  async #takeTurn(): Promise<number> {
+    const node = await this.#waitForTurn()
+    const renewal = setInterval(() => this.#tell(null), Math.min(RENEW_MS_MAX, this.#options.timeout / 4))
+    const exitCode = await this.#drain(node)
+      .then(() => this.#runCommand())
+      .finally(() => clearInterval(renewal))
+    // A shutdown may end the command that asked for it.
+    const hasAsked = [0, signalExitCode('SIGTERM'), signalExitCode('SIGHUP')].includes(exitCode)
+    if ((hasAsked && (this.#options.reboots === true || this.#isReboot)) || (await isGoingDown())) {
+      this.#io.note(
+        `rebooting: after the boot, the agent of ${node} gives the turn back when its services pass`,
+      )
+      return hasAsked ? 0 : exitCode
+    }
+    return this.#comeBack(node, exitCode)
+  }
+
+  get #isReboot(): boolean {
+    return basename(this.#program) === 'reboot'
+  }
+
+  /** Answers the name of the node. */
+  async #waitForTurn(): Promise<string> {
+    const turn = this.#turn
+    const limits = { withinMs: this.#options.wait, signal: this.#stop.signal }
+    const { node, bootId } =
+      (await turn.until(
+        () => turn.look(),
+        () => true,
+        limits,
+      )) ?? this.#giveUp()
+    const isElsewhere = bootId !== null && bootId !== bootIdOf(this.#io.env)
+    if (isElsewhere && (this.#isReboot || this.#options.httpAddr === undefined)) {
+      throw new CliError(
+        'CLI_USAGE',
+        `the agent that answers is that of another host, ${node}, but the command would run here; name this host's agent with --http-addr`,
+      )
+    }
+    if (
+      (await turn.until(
+        () => turn.take(),
+        ({ phase }) => phase !== null,
+        limits,
+      )) === null
+    )
+      this.#giveUp()
+    return node
+  }
+
+  async #drain(node: string): Promise<void> {
+    const { signal } = this.#stop
+    this.#io.note(`draining: ${node} has the turn`)
+    const drained = await this.#reach(null, ({ waitingFor }) => waitingFor.length === 0)
+    if (drained.neededForWrites) {
+      this.#io.note(
+        `warning: while ${node} is down, nothing can be written and nobody holds a lease; a third agent would mend that`,
+      )
+    }
+    const pauseMs = this.#options.pause ?? drained.pauseMs
+    if (pauseMs > 0) this.#io.note(`drained: visitors have ${formatGoDuration(pauseMs)} to go elsewhere`)
+    await delay(pauseMs, undefined, { signal })
+    await this.#reach('running', ({ phase }) => phase === 'running')
+    signal.throwIfAborted()
+  }
+
+  async #reach(phase: Phase | null, isDone: (state: TurnState) => boolean): Promise<TurnState> {
+    const state = await this.#repeat(phase, (each) => each.phase === null || isDone(each))
+    if (state?.phase === null) this.#giveUp('the turn ran out, or somebody uncordoned this node')
+    return state ?? this.#giveUp()
+  }
+
+  async #runCommand(): Promise<number> {
+    // The arguments may hold secrets, and this line goes to the journal.
+    this.#io.note(`running: ${this.#program}`)
+    this.#child = spawn(this.#program, this.#args, { stdio: 'inherit', env: { ...this.#io.env } })
+    const { exitCode, failure } = await endOf(this.#child)
+    if (exitCode !== 0) this.#io.note(failure ?? `${this.#program} ended with ${exitCode}`)
+    return exitCode
+  }
+
+  async #comeBack(node: string, exitCode: number): Promise<number> {
+    const state = await this.#repeat('returning', ({ phase }) => phase === null)
+    if (state !== null) {
+      this.#io.note(
+        `done: ${node} gave the turn back and ${state.cordoned ? 'stays cordoned, as an operator decided' : 'is in service'}`,
+      )
+      return exitCode
+    }
+    const outlook = `${node} stays drained until its services pass, or until \`constellation uncordon ${node}\``
+    if (!this.#stop.signal.aborted) throw new CliError('CLI_FAILED', `${this.#turn.reason}; ${outlook}`)
+    this.#io.note(`stopped: ${outlook}`)
+    return signalExitCode(this.#stop.signal.reason)
+  }
+
+  #repeat(phase: Phase | null, isDone: (state: TurnState) => boolean): Promise<TurnState | null> {
+    const limits = { withinMs: this.#options.timeout, signal: this.#stop.signal }
+    return this.#turn.until(() => this.#turn.order(phase), isDone, limits)
+  }
+
+  /** An order that may get lost: the turn then runs out, and the agent finishes it. */
+  async #tell(phase: Phase | null): Promise<void> {
+    await this.#turn.order(phase).catch(() => {})
+  }
+
+  #giveUp(reason = this.#turn.reason): never {
+    throw new CliError('CLI_BUSY', `the command was not run: ${reason}`)
+  }
+}

@@ -1,0 +1,48 @@
+import { join } from 'node:path'
+import { pino } from 'pino'
+import { Registry } from 'prom-client'
+import t, { type Test } from 'tap'
+import { loadConfig } from '../../../../agent/config/load.ts'
+import { LoadBalancer } from '../../../../agent/features/load-balancer/load-balancer.ts'
+import { FakeConsensus } from '../../http/fake-consensus.ts'
+
+const LEASE = { name: 'lb_leader', holder: 'n1', fencingToken: 1, session: 's', heldBySelf: true }
+
+/** The fitness and the problem of a node whose proxy answers. */
+async function verdict(
+  t: Test,
+  providers: object,
+  addresses: readonly string[],
+): Promise<readonly unknown[]> {
+  const settings = JSON.stringify({ lb: { check: ['check:proxy'] }, providers })
+  const file = join(t.testdir({ 'c.yaml': settings }), 'c.yaml')
+  const record = {
+    checks: new Map([['proxy', { status: 'passing' }]]),
+    facts: { public_ipv4: { status: 'passing', addresses } },
+  }
+  const self = { fitness: null, announce: () => {} }
+  const balancer = new LoadBalancer(
+    loadConfig({ file, flags: {}, env: {}, hostname: 'n1', onWarning: () => {} }),
+    {
+      self,
+      catalog: { local: { record: () => record } },
+      client: new FakeConsensus(),
+      log: pino({ level: 'silent' }),
+      metrics: new Registry(),
+    } as never,
+  )
+  await balancer.start()
+  await balancer.stop()
+  return [self.fitness, balancer.describe(LEASE).problem]
+}
+
+t.test('a node to which DNS cannot lead is no fit load balancer', async (t) => {
+  const zone = { zone: 'z.test' }
+  t.match(await verdict(t, { dns_webhook: zone }, []), ['down', /no public address/])
+  t.strictSame(await verdict(t, { dns_webhook: zone }, ['192.0.2.1']), ['up', undefined])
+  t.strictSame(await verdict(t, { dns_webhook: { ...zone, lb_addresses: '192.0.2.9' } }, []), [
+    'up',
+    undefined,
+  ])
+  t.strictSame(await verdict(t, {}, []), ['up', undefined])
+})

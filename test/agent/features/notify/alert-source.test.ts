@@ -1,0 +1,60 @@
+import t from 'tap'
+import { lookout } from '../../../../agent/features/notify/alert-source.ts'
+import { diagnose } from '../../../../agent/findings/diagnosis.ts'
+import { type Finding, finding } from '../../../../agent/findings/finding.ts'
+
+const host = finding('host-failed', { node: 'n2', seen: 'n2 does not answer' })
+const check = finding('check-failing', { node: 'n2', service: 'web', seen: 'web\n\u202eis down' })
+const reboot = finding('reboot-unfinished', { node: 'n2', seen: 'n2 stays drained' })
+
+/** The situation with these findings, while n2 is as described. */
+function situationOf(
+  found: readonly Finding[],
+  { status = 'alive', cordoned = false, checks = [''], ids = ['a', 'b'] } = {},
+  toldBefore: readonly Finding[] | null = null,
+) {
+  const node = { cordoned, record: { name: 'n2', checks: new Set(checks), services: new Map() } }
+  const looking = lookout(
+    {
+      findings: {
+        subscribe(listener) {
+          listener(diagnose(found))
+          return () => {}
+        },
+      },
+      catalog: { node: () => node, instances: () => ids.map((id) => ({ node, service: { id } })) } as never,
+      membership: { members: () => [{ name: 'n2', status }] } as never,
+    },
+    toldBefore,
+  )
+  looking.watch(() => {})
+  return looking.situation()
+}
+
+t.test('maintenance and cordons silence, and a dead host hides whether its services are well', async (t) => {
+  const cases = [
+    [host, { status: 'failed', checks: ['_node_maintenance'] }, 'silenced'],
+    [host, { status: 'failed', cordoned: true }, 'silenced'],
+    [host, { cordoned: true }, 'watched'],
+    [host, { status: 'left' }, 'removed'],
+    [reboot, { cordoned: true }, 'watched'],
+    [check, {}, 'watched'],
+    [check, { status: 'failed' }, 'unseen'],
+    [check, { checks: ['_service_maintenance:a'] }, 'unseen'],
+    [check, { checks: ['_service_maintenance:a'], ids: ['a'] }, 'silenced'],
+    [check, { ids: [] }, 'removed'],
+  ] satisfies [Finding, Parameters<typeof situationOf>[1], string][]
+  for (const [found, n2, expected] of cases)
+    t.equal(situationOf([], n2)?.standing(found), expected, JSON.stringify([found.code, n2]))
+})
+
+t.test('effects go with their cause, each on one line', async (t) => {
+  t.same(
+    situationOf([host, check])?.causes.map(({ id, effects }) => [id, effects]),
+    [[host.id, ['n2: web\\n\\u202eis down']]],
+  )
+})
+
+t.test('without a quorum, dead hosts and what was told are no news', async (t) => {
+  t.same(situationOf([host, reboot], {}, [reboot])?.causes, [])
+})

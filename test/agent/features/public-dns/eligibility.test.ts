@@ -1,0 +1,32 @@
+import t from 'tap'
+import { mayWriteDns } from '../../../../agent/features/public-dns/eligibility.ts'
+import { FakeMembership } from '../../../discovery/catalog/fixtures.ts'
+
+/** Whether the node a may hold the lease. `own` and `other`: what a and b announce. */
+function may(
+  own: string | null,
+  other: string | null,
+  b: 'alive' | 'failed' | 'cordoned' | 'drained' = 'alive',
+): boolean {
+  const membership = new FakeMembership('a')
+  membership.set('a', { meta: own === null ? {} : { dns: own } })
+  membership.set('b', { meta: other === null ? {} : { dns: other }, status: b === 'failed' ? b : 'alive' })
+  return mayWriteDns({
+    membership,
+    status: () => ({ cordoned: b === 'alive' ? [] : ['b'], draining: b === 'drained' ? ['b'] : [] }),
+  })
+}
+
+t.test('a node leaves dns_writer to one that can write more zones', async (t) => {
+  t.strictSame(
+    [may(null, '0'), may('0', '1'), may('1', '2'), may(null, '1', 'cordoned')],
+    [false, false, false, false],
+  )
+})
+
+t.test('the lease always has a candidate', async (t) => {
+  t.strictSame(
+    [may(null, null), may('0', '0'), may(null, '1', 'failed'), may(null, '1', 'drained')],
+    [true, true, true, true],
+  )
+})
