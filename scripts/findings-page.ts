@@ -1,4 +1,4 @@
-import { CATALOGUE, CHECKS } from '../agent/findings/catalogue.ts'
+import { CATALOGUE, CHECKS } from '../agent/findings/catalog.ts'
 import { lasting } from '../agent/findings/words.ts'
 
 const BEGIN = '<!-- codes: the rest is written by scripts/docs.ts -->'

@@ -49,7 +49,7 @@ t.test('imports that would let rooms meet are refused', async (t) => {
     ['providers/traefik/*', '../../agent/run.ts'],
     ['providers/traefik/*', '../../consensus/replica/replica.ts'],
     ['agent/http/*', '../../consensus/replica/replica.ts'],
-    ['agent/readiness.ts', '../consensus/replica/replica.ts'],
+    ['agent/findings/readiness.ts', '../consensus/replica/replica.ts'],
     ['agent/a-new-folder/*', '../../consensus/state/keys.ts'],
     ['runtime/*', '../discovery/host-port.ts'],
     ['consensus/raft/*', 'node:fs'],

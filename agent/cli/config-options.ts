@@ -1,8 +1,8 @@
 import { hostname } from 'node:os'
 import type { Command } from 'commander'
+import type { SettingsRecord } from '../cluster/settings/record.ts'
 import type { ConfigFlags } from '../config/load.ts'
 import type { Config } from '../config/types.ts'
-import type { SettingsRecord } from '../settings/record.ts'
 import type { CliIo } from './io.ts'
 
 /** The flags of `agent` and `validate`, as commander passes them on. */
@@ -74,8 +74,8 @@ export async function loadWithoutAgent(
   file: string,
   io: CliIo,
 ): Promise<{ readonly own: Config; readonly record: SettingsRecord; readonly config: Config }> {
-  const { effectiveConfig, warningsOf } = await import('../settings/effective.ts')
-  const { readSeen } = await import('../settings/record.ts')
+  const { effectiveConfig, warningsOf } = await import('../cluster/settings/effective.ts')
+  const { readSeen } = await import('../cluster/settings/record.ts')
   const warn = (line: string): void => io.note(`warning: ${line}`)
   const own = (await configLoader(options, file, io))()
   const record = readSeen(own.dataDir, warn).settings

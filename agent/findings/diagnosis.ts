@@ -1,4 +1,4 @@
-import { kindOf } from './catalogue.ts'
+import { kindOf } from './catalog.ts'
 import { CUT_OFF } from './codes/network.ts'
 import type { Finding } from './finding.ts'
 

@@ -1,4 +1,4 @@
-import { CATALOGUE, type Check, type Code, type Severity } from './catalogue.ts'
+import { CATALOGUE, type Check, type Code, type Severity } from './catalog.ts'
 
 const SEEN_CHARS_MAX = 600
 

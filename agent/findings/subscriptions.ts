@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import type { Logger } from 'pino'
 import type { Timers } from '../../discovery/health/timers.ts'
-import { kindOf } from './catalogue.ts'
+import { kindOf } from './catalog.ts'
 import type { Diagnosis } from './diagnosis.ts'
 import type { Finding } from './finding.ts'
 

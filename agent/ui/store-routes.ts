@@ -1,6 +1,5 @@
 import { Type } from 'typebox'
 import type { StateView } from '../../consensus/client.ts'
-import type { Caller } from '../access/caller.ts'
 import { FAILURES } from '../http/api/failures.ts'
 import { knownCaller } from '../http/base/permissions.ts'
 import { firstParam } from '../http/base/query.ts'
@@ -10,6 +9,7 @@ import { query } from '../http/base/schemas.ts'
 import type { HttpContext } from '../http/collaborators.ts'
 import { isUserKey } from '../http/reads/user-keys.ts'
 import type { RouteTable } from '../http/route-table.ts'
+import type { Caller } from '../security/access/caller.ts'
 import type { KeyLevel, LockHolder } from './model.ts'
 
 const LEVEL_ENTRIES_MAX = 1000

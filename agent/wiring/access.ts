@@ -1,14 +1,14 @@
 import type { Logger } from 'pino'
 import type { ConsensusClient } from '../../consensus/client.ts'
 import type { DnsServer } from '../../discovery/dns/server.ts'
-import { AccessControl } from '../access/access-control.ts'
-import { accessMeta, isOlder } from '../access/announcement.ts'
-import { ANYBODY } from '../access/caller.ts'
-import { visibleCatalog } from '../access/visible-catalog.ts'
 import { isLoopback } from '../config/host-port.ts'
 import type { Config } from '../config/types.ts'
 import { type Finding, finding } from '../findings/finding.ts'
 import type { Findings } from '../findings/findings.ts'
+import { AccessControl } from '../security/access/access-control.ts'
+import { accessMeta, isOlder } from '../security/access/announcement.ts'
+import { ANYBODY } from '../security/access/caller.ts'
+import { visibleCatalog } from '../security/access/visible-catalog.ts'
 import type { Facts } from './facts.ts'
 
 interface Followers {

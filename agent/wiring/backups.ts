@@ -1,13 +1,13 @@
 import type { ConsensusClient } from '../../consensus/client.ts'
 import { KeyBackup } from '../../consensus/forwarding/key-backup.ts'
-import { expectedMembers } from '../access/announcement.ts'
+import type { NodeSettings } from '../cluster/settings/node-settings.ts'
+import { Backups } from '../cluster/snapshot/backups.ts'
+import type { LogReader } from '../cluster/snapshot/plan.ts'
+import type { SnapshotSchedule } from '../cluster/snapshot/schedule.ts'
 import { ok } from '../findings/finding.ts'
 import { backupFindings } from '../findings/rules/backups.ts'
 import type { FindingSource } from '../findings/source.ts'
-import type { NodeSettings } from '../settings/node-settings.ts'
-import { Backups } from '../snapshot/backups.ts'
-import type { LogReader } from '../snapshot/plan.ts'
-import type { SnapshotSchedule } from '../snapshot/schedule.ts'
+import { expectedMembers } from '../security/access/announcement.ts'
 import type { Facts } from './facts.ts'
 
 /** Builds what saves and restores snapshots. */

@@ -13,10 +13,10 @@ import { Libp2pMesh } from '../../discovery/mesh/libp2p-mesh.ts'
 import { NodeReports } from '../../discovery/mesh/reports.ts'
 import { mayResume, resultBeforeFirstLook } from '../../providers/docker/checks.ts'
 import { FactMonitor } from '../../providers/node-facts/monitor.ts'
-import { ClusterBoundary } from '../access/cluster-boundary.ts'
+import { SelfDescription } from '../cluster/self-description.ts'
 import type { Config } from '../config/types.ts'
 import type { DescriptorShares } from '../process/descriptors.ts'
-import { SelfDescription } from '../self-description.ts'
+import { ClusterBoundary } from '../security/access/cluster-boundary.ts'
 import { factSources } from './node-facts.ts'
 
 /** The parts that know the other nodes and what runs where. None is started. */

@@ -1,11 +1,11 @@
 import type { Logger } from 'pino'
 import type { ConsensusClient } from '../../consensus/client.ts'
 import { ClusterKeyring } from '../../discovery/keyring/cluster-keyring.ts'
+import type { PeerNames } from '../cluster/peer-names/peer-names.ts'
 import type { Config } from '../config/types.ts'
 import type { Findings } from '../findings/findings.ts'
-import type { PeerNames } from '../peer-names/peer-names.ts'
-import { Revocations } from '../revocation/revocations.ts'
-import { RevokedList } from '../revocation/revoked-list.ts'
+import { Revocations } from '../security/revocation/revocations.ts'
+import { RevokedList } from '../security/revocation/revoked-list.ts'
 import type { Facts } from './facts.ts'
 
 /** Builds the keyring. A change of keys waits for every node of the Raft configuration, even one that is no member now. */

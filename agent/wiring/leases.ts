@@ -5,12 +5,16 @@ import { refused } from '../../consensus/errors.ts'
 import { LeaseKeeper } from '../../consensus/leases/leases.ts'
 import { NOTIFIER_LEASE } from '../../providers/notify/outbox/ledger.ts'
 import { senders } from '../../providers/notify/peers.ts'
+import {
+  leaseRank,
+  mayHoldLeases,
+  type StandingCollaborators,
+} from '../cluster/lease-eligibility/eligibility.ts'
+import type { NodeSettings } from '../cluster/settings/node-settings.ts'
 import type { Config } from '../config/types.ts'
 import { addressLease, writesDns } from '../features/load-balancer/load-balancer.ts'
 import { EntryPlacement } from '../features/load-balancer/placement.ts'
 import { bestDnsWriters, mayWriteDns } from '../features/public-dns/eligibility.ts'
-import { leaseRank, mayHoldLeases, type StandingCollaborators } from '../lease-eligibility/lease-standing.ts'
-import type { NodeSettings } from '../settings/node-settings.ts'
 
 /** DNS can follow only when the leases have moved, so a node that writes it has shorter ones than the usual 3 s. */
 const DNS_TTL_MS = 2000

@@ -1,9 +1,9 @@
 import type { ConsensusClient } from '../../consensus/client.ts'
 import { systemClock } from '../../consensus/clock.ts'
+import { ClusterSettings } from '../cluster/settings/cluster-settings.ts'
+import type { NodeSettings } from '../cluster/settings/node-settings.ts'
 import type { Findings } from '../findings/findings.ts'
 import { deviationFindings, ownSettingFindings } from '../findings/rules/settings.ts'
-import { ClusterSettings } from '../settings/cluster-settings.ts'
-import type { NodeSettings } from '../settings/node-settings.ts'
 import type { Facts } from './facts.ts'
 
 /** Builds what operators use to list and change the settings of the cluster. */

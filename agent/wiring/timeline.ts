@@ -1,10 +1,10 @@
 import type { Logger } from 'pino'
 import { systemClock } from '../../consensus/clock.ts'
-import type { ClusterEventLog } from '../cluster-events/event-log.ts'
 import type { Config } from '../config/types.ts'
-import type { AgentReadiness } from '../readiness.ts'
-import { Journal } from '../timeline/journal.ts'
-import { Timeline } from '../timeline/timeline.ts'
+import type { AgentReadiness } from '../findings/readiness.ts'
+import type { ClusterEventLog } from '../telemetry/cluster-events/event-log.ts'
+import { Journal } from '../telemetry/timeline/journal.ts'
+import { Timeline } from '../telemetry/timeline/timeline.ts'
 import type { Facts } from './facts.ts'
 
 /** Builds the journal of this node and the timeline over all nodes. */

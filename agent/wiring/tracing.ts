@@ -1,8 +1,8 @@
 import type { FastifyInstance } from 'fastify'
 import type { Logger } from 'pino'
 import { Counter, type Registry } from 'prom-client'
-import type { NodeSettings } from '../settings/node-settings.ts'
-import { readHeadersFile } from '../tracing/headers-file.ts'
+import type { NodeSettings } from '../cluster/settings/node-settings.ts'
+import { readHeadersFile } from '../telemetry/tracing/headers-file.ts'
 import type { Decisions } from './decisions.ts'
 import type { Facts } from './facts.ts'
 
@@ -29,10 +29,10 @@ export async function startTracing(
   const { url, samplePercent, headersFile } = tracing
   if (url === null) return null
   const headers = readHeadersFile(headersFile)
-  const { Spans } = await import('../tracing/spans.ts')
-  const { WriteTraces } = await import('../tracing/writes.ts')
-  const { DocumentTraces } = await import('../tracing/documents.ts')
-  const { traceRequests } = await import('../tracing/requests.ts')
+  const { Spans } = await import('../telemetry/tracing/spans.ts')
+  const { WriteTraces } = await import('../telemetry/tracing/writes.ts')
+  const { DocumentTraces } = await import('../telemetry/tracing/documents.ts')
+  const { traceRequests } = await import('../telemetry/tracing/requests.ts')
   const spans = new Spans(
     { url, headers, samplePercent, cluster: cluster.name, node: node.name },
     { counter, log },

@@ -9,7 +9,7 @@ export const CLAIM_PREFIX = 'constellation/claim/'
 /** Prefix of the locks on floating addresses, and of the names of their sessions. */
 export const ADDRESS_PREFIX = `${CLAIM_PREFIX}address/`
 
-/** Prefix of the invitations (`agent/joining`). It is below the claims, so that no release puts them into a backup. */
+/** Prefix of the invitations (`agent/cluster/joining`). It is below the claims, so that no release puts them into a backup. */
 export const INVITATION_PREFIX = `${CLAIM_PREFIX}invitation/`
 
 /** Prefix of the turn to reboot (`agent/features/reboot`). As a claim it is in no backup. */
@@ -21,7 +21,7 @@ export const NOTIFY_PREFIX = `${CLAIM_PREFIX}notify/`
 /** Prefix of the DNS writes under way (`providers/dns/keeper/journal.ts`). As a claim it is in no backup, so no restore repeats one. */
 export const DNS_JOURNAL_PREFIX = `${CLAIM_PREFIX}dns-journal/`
 
-/** Prefix of the revoked hosts (`agent/revocation`). It is below the claims, so that no restore lets one in again. */
+/** Prefix of the revoked hosts (`agent/security/revocation`). It is below the claims, so that no restore lets one in again. */
 export const REVOKED_PREFIX = `${CLAIM_PREFIX}revoked/`
 
 /**
@@ -34,13 +34,13 @@ export const CORDON_PREFIX = 'constellation/cordon/'
 /** Key of the autopilot configuration. It is a key for the same reasons. */
 export const AUTOPILOT_KEY = 'constellation/autopilot'
 
-/** Key of the encrypted certificate authority (`agent/tls/cluster-authority.ts`). */
+/** Key of the encrypted certificate authority (`agent/security/tls/cluster-authority.ts`). */
 export const AUTHORITY_KEY = 'constellation/tls-authority'
 
-/** Key of the settings that hold for all nodes (`agent/settings`). */
+/** Key of the settings that hold for all nodes (`agent/cluster/settings`). */
 export const SETTINGS_KEY = 'constellation/cluster-settings'
 
-/** Prefix of the declared nodes, services and checks (`agent/declared`). */
+/** Prefix of the declared nodes, services and checks (`agent/cluster/external`). */
 export const CATALOG_PREFIX = 'constellation/catalog/'
 
 /** Prefix of what the cluster knows about its records in outside zones (`providers/dns/keeper/memory.ts`). */
@@ -52,7 +52,7 @@ export const RESTART_PREFIX = 'constellation/restart/'
 /** Prefix of the services whose routes outlive their last instance (`agent/features/traefik/route-memory.ts`). */
 export const ROUTES_PREFIX = 'constellation/traefik/service/'
 
-/** Prefix of tokens, policies and roles (`agent/access`). */
+/** Prefix of tokens, policies and roles (`agent/security/access`). */
 export const ACCESS_PREFIX = 'constellation/access/'
 
 /**

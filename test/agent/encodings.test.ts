@@ -3,8 +3,8 @@ import { join } from 'node:path'
 import t from 'tap'
 import { clientTls } from '../../agent/cli/client-tls.ts'
 import { checkKeyFile } from '../../agent/config/key-file.ts'
-import { readClientCa, readKeyPair } from '../../agent/tls/certificate-files.ts'
-import { readHeadersFile } from '../../agent/tracing/headers-file.ts'
+import { readClientCa, readKeyPair } from '../../agent/security/tls/certificate-files.ts'
+import { readHeadersFile } from '../../agent/telemetry/tracing/headers-file.ts'
 import {
   generateClusterKey,
   parseClusterKey,
@@ -12,7 +12,7 @@ import {
 } from '../../discovery/mesh/handshake/cluster-key.ts'
 import { readSecretFile } from '../../providers/dns/writing/secret-file.ts'
 import { runInProcess, stubAgent } from './cli/run.ts'
-import { certificate, NO_OPENSSL } from './tls/openssl.ts'
+import { certificate, NO_OPENSSL } from './security/tls/openssl.ts'
 
 const FORMS: Readonly<Record<string, (text: string) => Buffer>> = {
   'UTF-8 with a mark': (text) => Buffer.from(`\ufeff${text}`),

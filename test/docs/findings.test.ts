@@ -1,5 +1,5 @@
 import t from 'tap'
-import { CATALOGUE } from '../../agent/findings/catalogue.ts'
+import { CATALOGUE } from '../../agent/findings/catalog.ts'
 import { withCodes } from '../../scripts/findings-page.ts'
 import { page } from './pages.ts'
 

@@ -120,7 +120,7 @@ t.test('the scripts have the flags that are named', (t) => {
   const guide = page('docs/guide.md')
   for (const line of ['Wrote a new cluster key to', 'has joined. The cluster has']) {
     t.match(guide, line)
-    t.match(page('agent/joining/host/init.ts') + page('agent/joining/host/join.ts'), line)
+    t.match(page('agent/cluster/joining/host/init.ts') + page('agent/cluster/joining/host/join.ts'), line)
   }
   t.end()
 })

@@ -1,6 +1,6 @@
 import { Resolver } from 'node:dns/promises'
-import { rules } from '../agent/access/fixtures.ts'
 import { runInProcess } from '../agent/cli/run.ts'
+import { rules } from '../agent/security/access/fixtures.ts'
 import { safety } from '../safety.ts'
 import { until } from '../until.ts'
 import type { AgentProcess } from './agent-process.ts'

@@ -1,6 +1,6 @@
 import t from 'tap'
-import { NAMED_KINDS } from '../../agent/access/caller.ts'
-import { ruleText } from '../../agent/access/rules/parse.ts'
+import { NAMED_KINDS } from '../../agent/security/access/caller.ts'
+import { ruleText } from '../../agent/security/access/rules/parse.ts'
 import { clusterTest } from './cluster.ts'
 import { runCommand } from './command.ts'
 import { startConsul } from './tokens/consul-server.ts'

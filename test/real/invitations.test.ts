@@ -1,10 +1,10 @@
 import { cpSync, existsSync, mkdirSync, mkdtempSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import t, { type Test } from 'tap'
-import { Installation } from '../../agent/joining/host/installation.ts'
-import { joinCluster } from '../../agent/joining/host/join.ts'
-import { pendingIdentityFile } from '../../agent/joining/messages.ts'
-import { formatToken, parseToken } from '../../agent/joining/token.ts'
+import { Installation } from '../../agent/cluster/joining/host/installation.ts'
+import { joinCluster } from '../../agent/cluster/joining/host/join.ts'
+import { pendingIdentityFile } from '../../agent/cluster/joining/messages.ts'
+import { formatToken, parseToken } from '../../agent/cluster/joining/token.ts'
 import {
   generateClusterKey,
   keyFingerprint,

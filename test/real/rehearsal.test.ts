@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import t, { type Test } from 'tap'
-import type { RestoreReport } from '../../agent/snapshot/plan.ts'
+import type { RestoreReport } from '../../agent/cluster/snapshot/plan.ts'
 import { until } from '../until.ts'
 import { Cluster } from './cluster.ts'
 import { FEATURES, type Feature } from './rehearsal/features.ts'

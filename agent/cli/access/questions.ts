@@ -1,5 +1,5 @@
 import { type Command, Option } from 'commander'
-import { NAMED_KINDS, SINGLE_KINDS } from '../../access/caller.ts'
+import { NAMED_KINDS, SINGLE_KINDS } from '../../security/access/caller.ts'
 import { type ClientOptions, connect, record } from '../client-command.ts'
 import type { CliIo } from '../io.ts'
 import { accessSubcommand, call, labelled, listed, show } from './calls.ts'

@@ -146,7 +146,7 @@ function withRecord(
   return async (name, options) => {
     const {
       BUILT_IN_TOKEN: { default: anonymous, ...others },
-    } = await import('../../access/state/built-in.ts')
+    } = await import('../../security/access/state/built-in.ts')
     const builtIn = new Map(Object.entries({ anonymous, ...others }))
     const api = await connect(options, io)
     const found = await call(

@@ -64,7 +64,7 @@ export function recoverCommand(io: CliIo): Command {
       `configuration of the agent (env CONSTELLATION_CONFIG, default ${INSTALLED_CONFIG})`,
     )
     .action(async (options: ClientOptions & ConfigOptions) => {
-      const { withProof } = await import('../../access/recovery.ts')
+      const { withProof } = await import('../../security/access/recovery.ts')
       const file =
         options.config ??
         (io.env.CONSTELLATION_CONFIG || (existsSync(INSTALLED_CONFIG) ? INSTALLED_CONFIG : null))

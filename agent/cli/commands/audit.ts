@@ -1,6 +1,6 @@
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { parseGoDuration } from '../../../discovery/health/duration.ts'
-import { KINDS, LINES_MAX, OUTCOMES } from '../../audit/entry.ts'
+import { KINDS, LINES_MAX, OUTCOMES } from '../../security/audit/entry.ts'
 import { nonEmpty } from '../argument-values.ts'
 import {
   type ClientOptions,

@@ -1,6 +1,6 @@
 import { Command } from 'commander'
-import type { SettingRow } from '../../settings/rows.ts'
-import { spoken, valueText } from '../../settings/value-text.ts'
+import type { SettingRow } from '../../cluster/settings/rows.ts'
+import { spoken, valueText } from '../../cluster/settings/value-text.ts'
 import { type ClientOptions, clientCommand, connect, examplesText } from '../client-command.ts'
 import { loadWithoutAgent } from '../config-options.ts'
 import type { CliIo } from '../io.ts'
@@ -46,7 +46,7 @@ async function rowsOfAgent(options: ClientOptions, io: CliIo): Promise<readonly 
 }
 
 async function rowsOfFile(file: string, io: CliIo): Promise<readonly SettingRow[]> {
-  const { settingRows } = await import('../../settings/rows.ts')
+  const { settingRows } = await import('../../cluster/settings/rows.ts')
   const { own, record } = await loadWithoutAgent({}, file, io)
   return settingRows(own, record)
 }

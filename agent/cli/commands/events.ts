@@ -1,6 +1,6 @@
 import { type Command, InvalidArgumentError } from 'commander'
-import { CLUSTER_EVENT_TYPES, isClusterEventType } from '../../cluster-events/event-types.ts'
 import { suggest } from '../../config/suggest.ts'
+import { CLUSTER_EVENT_TYPES, isClusterEventType } from '../../telemetry/cluster-events/event-types.ts'
 import { type ClientOptions, clientCommand, connect, record } from '../client-command.ts'
 import type { CliIo } from '../io.ts'
 import { cell } from '../table.ts'

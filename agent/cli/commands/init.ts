@@ -1,6 +1,6 @@
 import { Command } from 'commander'
-import type { OwnAddress } from '../../joining/host/address.ts'
-import type { Places } from '../../joining/host/installation.ts'
+import type { OwnAddress } from '../../cluster/joining/host/address.ts'
+import type { Places } from '../../cluster/joining/host/installation.ts'
 import { examplesText } from '../client-command.ts'
 import { CliError } from '../errors.ts'
 import type { CliIo } from '../io.ts'
@@ -17,7 +17,7 @@ export function initCommand(io: CliIo): Command {
   return addTermOptions(addHostOptions(command), USES)
     .addHelpText('after', examplesText(['constellation init', 'constellation init --advertise 10.0.0.1']))
     .action(async (options: Places & TermOptions & { readonly advertise?: string }) => {
-      const { initCluster } = await import('../../joining/host/init.ts')
+      const { initCluster } = await import('../../cluster/joining/host/init.ts')
       const hosts = await initCluster(
         { ...options, choose: (found) => choose(found, io) },
         await findSetup(options, io),

@@ -1,5 +1,5 @@
 import { Command } from 'commander'
-import type { Places } from '../../joining/host/installation.ts'
+import type { Places } from '../../cluster/joining/host/installation.ts'
 import { nonEmpty } from '../argument-values.ts'
 import { examplesText } from '../client-command.ts'
 import { CliError } from '../errors.ts'
@@ -54,7 +54,7 @@ function revokeCommand(io: CliIo): Command {
     .addHelpText('after', examplesText(['constellation invite revoke 3f9c01d27ab4']))
     .action(async (text: string, _options: unknown, command: Command) => {
       const options = command.optsWithGlobals<InviteOptions>()
-      const { looksLikeToken, parseToken } = await import('../../joining/token.ts')
+      const { looksLikeToken, parseToken } = await import('../../cluster/joining/token.ts')
       const revoked = await order(
         { order: 'revoke', id: looksLikeToken(text) ? parseToken(text).id : text },
         options,

@@ -1,8 +1,8 @@
 import { createReadStream } from 'node:fs'
 import { Command } from 'commander'
 import { decodeAscii, EncodingError } from '../../../runtime/encoding.ts'
-import type { Places } from '../../joining/host/installation.ts'
-import type { JoinOptions } from '../../joining/host/join.ts'
+import type { Places } from '../../cluster/joining/host/installation.ts'
+import type { JoinOptions } from '../../cluster/joining/host/join.ts'
 import { examplesText } from '../client-command.ts'
 import { CliError } from '../errors.ts'
 import type { CliIo } from '../io.ts'
@@ -30,12 +30,12 @@ export function joinCommand(io: CliIo): Command {
       ]),
     )
     .action(async (source: string, options: Places & JoinOptions) => {
-      const { looksLikeToken, parseToken } = await import('../../joining/token.ts')
+      const { looksLikeToken, parseToken } = await import('../../cluster/joining/token.ts')
       // The whole output of `invite` will do, as text or as JSON.
       const find = (text: string): string | undefined => text.split(/\W+/).find(looksLikeToken)
       const text = looksLikeToken(source) ? source : find(await readSource(source, io))
       const token = parseToken(text ?? '')
-      const { joinCluster } = await import('../../joining/host/join.ts')
+      const { joinCluster } = await import('../../cluster/joining/host/join.ts')
       await joinCluster(token, options, await findSetup(options, io))
     })
 }

@@ -1,5 +1,5 @@
 import { Command } from 'commander'
-import type { Finding, RecoveryDone } from '../../recovery/recover.ts'
+import type { Finding, RecoveryDone } from '../../cluster/recovery/recover.ts'
 import { examplesText } from '../client-command.ts'
 import type { CliIo } from '../io.ts'
 
@@ -35,7 +35,7 @@ export function recoverCommand(io: CliIo): Command {
       ]),
     )
     .action(async (options: RecoverOptions) => {
-      const { inspectSurvivor, recoverSurvivor } = await import('../../recovery/recover.ts')
+      const { inspectSurvivor, recoverSurvivor } = await import('../../cluster/recovery/recover.ts')
       const { dataDir, confirm, force = false } = options
       if (confirm === undefined) {
         const finding = await inspectSurvivor(dataDir)

@@ -1,5 +1,5 @@
 import { Command, Option } from 'commander'
-import type { RestoreReport } from '../../snapshot/plan.ts'
+import type { RestoreReport } from '../../cluster/snapshot/plan.ts'
 import { type ClientOptions, clientCommand, connect, examplesText } from '../client-command.ts'
 import type { CliIo } from '../io.ts'
 import { cell, renderTable } from '../table.ts'

@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs'
 import { formatHostPort } from '../../../discovery/host-port.ts'
 import { suggest } from '../../config/suggest.ts'
-import { CATALOGUE, kindOf } from '../../findings/catalogue.ts'
+import { CATALOGUE, kindOf } from '../../findings/catalog.ts'
 import { diagnose } from '../../findings/diagnosis.ts'
 import { type Finding, finding, ok, type Summary, skipped } from '../../findings/finding.ts'
 import type { Examination } from '../../findings/findings.ts'

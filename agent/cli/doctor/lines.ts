@@ -1,4 +1,4 @@
-import { CHECKS } from '../../findings/catalogue.ts'
+import { CHECKS } from '../../findings/catalog.ts'
 import type { Finding, Summary } from '../../findings/finding.ts'
 import type { Examination } from '../../findings/findings.ts'
 import { counted } from '../../findings/words.ts'

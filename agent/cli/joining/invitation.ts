@@ -1,5 +1,5 @@
-import type { Places } from '../../joining/host/installation.ts'
-import type { Order, OrderResults } from '../../joining/messages.ts'
+import type { Places } from '../../cluster/joining/host/installation.ts'
+import type { Order, OrderResults } from '../../cluster/joining/messages.ts'
 import type { CliIo } from '../io.ts'
 import type { TermOptions } from './options.ts'
 
@@ -9,8 +9,8 @@ export async function order<Given extends Order>(
   places: Places,
   io: CliIo,
 ): Promise<OrderResults[Given['order']]> {
-  const { Installation } = await import('../../joining/host/installation.ts')
-  const { askOwnAgent } = await import('../../joining/host/own-agent.ts')
+  const { Installation } = await import('../../cluster/joining/host/installation.ts')
+  const { askOwnAgent } = await import('../../cluster/joining/host/own-agent.ts')
   return await askOwnAgent(new Installation(places, io.env), given)
 }
 
@@ -21,7 +21,7 @@ export async function printInvitation(
 ): Promise<void> {
   const { uses, ttl, name = null } = options
   const made = await order({ order: 'invite', uses, ttlMs: Math.round(ttl), name }, options, io)
-  const { parseToken } = await import('../../joining/token.ts')
+  const { parseToken } = await import('../../cluster/joining/token.ts')
   const { isLoopback, parseHostPort } = await import('../../config/host-port.ts')
   if (parseToken(made.token).addresses.every((address) => isLoopback(parseHostPort(address).host))) {
     io.note(

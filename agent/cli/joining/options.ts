@@ -1,7 +1,7 @@
 import { type Command, InvalidArgumentError, Option } from 'commander'
-import type { Places } from '../../joining/host/installation.ts'
-import type { Setup } from '../../joining/host/setup.ts'
-import { TTL_HOURS_MAX, USES_MAX } from '../../joining/messages.ts'
+import type { Places } from '../../cluster/joining/host/installation.ts'
+import type { Setup } from '../../cluster/joining/host/setup.ts'
+import { TTL_HOURS_MAX, USES_MAX } from '../../cluster/joining/messages.ts'
 import { duration, nonEmpty } from '../argument-values.ts'
 import type { CliIo } from '../io.ts'
 
@@ -40,8 +40,8 @@ export function addTermOptions(command: Command, uses: number): Command {
 
 /** Finds the files and the unit of this host. @throws ConfigError, JoinError */
 export async function findSetup(places: Places, io: CliIo): Promise<Setup> {
-  const { Installation } = await import('../../joining/host/installation.ts')
-  const { findUnit } = await import('../../joining/host/unit.ts')
+  const { Installation } = await import('../../cluster/joining/host/installation.ts')
+  const { findUnit } = await import('../../cluster/joining/host/unit.ts')
   const installation = new Installation(places, io.env)
   return { installation, unit: await findUnit(installation.file), say: (...lines) => io.print(lines) }
 }

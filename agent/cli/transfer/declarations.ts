@@ -1,6 +1,6 @@
 import { textToKey } from '../../../consensus/client.ts'
-import { type DeclaredKey, parseDeclaredKey } from '../../declared/keys.ts'
-import { decodeCheck, decodeHost, decodeService } from '../../declared/values.ts'
+import { type DeclaredKey, parseDeclaredKey } from '../../cluster/external/keys.ts'
+import { decodeCheck, decodeHost, decodeService } from '../../cluster/external/values.ts'
 import { nodeServiceJson } from '../../http/consul/json.ts'
 import type { ApiClient } from '../api-client.ts'
 import { record, records } from '../client-command.ts'

@@ -6,7 +6,7 @@ import {
   leaseRank,
   mayHoldLeases,
   type StandingCollaborators,
-} from '../../lease-eligibility/lease-standing.ts'
+} from '../../cluster/lease-eligibility/eligibility.ts'
 
 /**
  * The lease of a run-once service, of which one copy runs in the cluster, is the key

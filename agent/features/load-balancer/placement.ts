@@ -1,5 +1,5 @@
 import type { LeaseInfo } from '../../../consensus/client.ts'
-import { priority, type StandingCollaborators } from '../../lease-eligibility/lease-standing.ts'
+import { priority, type StandingCollaborators } from '../../cluster/lease-eligibility/eligibility.ts'
 
 /**
  * What a node announces as `lb` in its meta, the best first. With `floating` it can take all its floating addresses; `down` means that

@@ -1,6 +1,5 @@
 import { Type } from 'typebox'
 import { RECEIVERS } from '../../../providers/notify/options.ts'
-import { QUOTED_IN_MESSAGES } from '../../access/rules/rights.ts'
 import { FAILURES, Failure } from '../../http/api/failures.ts'
 import { badRequest, notFound } from '../../http/base/errors.ts'
 import { leaderCall } from '../../http/base/leader-call.ts'
@@ -9,6 +8,7 @@ import { clientSignal, sendJson } from '../../http/base/replies.ts'
 import { nullable, query } from '../../http/base/schemas.ts'
 import type { HttpContext } from '../../http/collaborators.ts'
 import type { RouteTable } from '../../http/route-table.ts'
+import { QUOTED_IN_MESSAGES } from '../../security/access/rules/rights.ts'
 
 const error = nullable(Type.String())
 const QueueSchema = Type.Object({

@@ -1,9 +1,9 @@
 import { localTime } from '../../../providers/notify/incidents/local-time.ts'
 import { matches } from '../../../providers/notify/options.ts'
-import { CLUSTER_EVENT_TYPES } from '../../cluster-events/event-types.ts'
 import { suggest } from '../../config/suggest.ts'
 import { type ScalarKind, text } from '../../config/values.ts'
-import { CATALOGUE, kindOf } from '../../findings/catalogue.ts'
+import { CATALOGUE, kindOf } from '../../findings/catalog.ts'
+import { CLUSTER_EVENT_TYPES } from '../../telemetry/cluster-events/event-types.ts'
 
 /** Text of a certain form. */
 export function shaped(allowed: string, form: RegExp): ScalarKind<string> {

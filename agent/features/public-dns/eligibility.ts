@@ -1,5 +1,5 @@
 import type { Member } from '../../../discovery/membership/types.ts'
-import { mayHoldLeases, type StandingCollaborators } from '../../lease-eligibility/lease-standing.ts'
+import { mayHoldLeases, type StandingCollaborators } from '../../cluster/lease-eligibility/eligibility.ts'
 
 /**
  * Ids of the nodes among which `dns_writer` belongs: those that can write the most zones, as each announces in its meta. If

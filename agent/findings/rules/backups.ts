@@ -1,4 +1,4 @@
-import type { ScheduleState } from '../../snapshot/schedule.ts'
+import type { ScheduleState } from '../../cluster/snapshot/schedule.ts'
 import { type Finding, finding } from '../finding.ts'
 
 const LATE_MS_MAX = 300_000

@@ -1,5 +1,5 @@
 import type { AuditConfig } from '../../config/types.ts'
-import type { HttpsReport } from '../../tls/https.ts'
+import type { HttpsReport } from '../../security/tls/https.ts'
 import { type Finding, finding } from '../finding.ts'
 
 const WARNING_MS = 14 * 24 * 3_600_000

@@ -1,9 +1,9 @@
 import type { Member } from '../../../discovery/membership/types.ts'
+import { announcementOf, schemaHash } from '../../cluster/settings/announcement.ts'
+import type { Effective } from '../../cluster/settings/effective.ts'
+import { GROUPS } from '../../cluster/settings/groups.ts'
 import { type ConfigProblem, formatProblem } from '../../config/errors.ts'
-import { announcementOf, schemaHash } from '../../settings/announcement.ts'
-import type { Effective } from '../../settings/effective.ts'
-import { GROUPS } from '../../settings/groups.ts'
-import type { Code } from '../catalogue.ts'
+import type { Code } from '../catalog.ts'
 import { type Finding, finding } from '../finding.ts'
 
 /** What a node knows about its own settings. `pending`: those that wait for a restart. */

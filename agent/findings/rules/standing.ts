@@ -1,6 +1,6 @@
 import type { ConsensusStatus } from '../../../consensus/client.ts'
-import { rejoinAdvice, type Stray } from '../../lease-eligibility/foreign-cluster.ts'
-import type { Code } from '../catalogue.ts'
+import { rejoinAdvice, type Stray } from '../../cluster/lease-eligibility/foreign-cluster.ts'
+import type { Code } from '../catalog.ts'
 import { type Finding, finding } from '../finding.ts'
 
 /** How a node stands in its cluster. */

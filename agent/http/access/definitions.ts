@@ -1,6 +1,6 @@
 import type { FastifyRequest } from 'fastify'
-import { invalid } from '../../access/errors.ts'
-import type { Directory } from '../../access/state/directory.ts'
+import { invalid } from '../../security/access/errors.ts'
+import type { Directory } from '../../security/access/state/directory.ts'
 import {
   type Grants,
   hashSecret,
@@ -8,7 +8,7 @@ import {
   type Policy,
   type Role,
   type Token,
-} from '../../access/state/records.ts'
+} from '../../security/access/state/records.ts'
 import { bodyBytes, bodyJson } from '../base/body.ts'
 import { Fields } from '../base/fields.ts'
 import { HIDDEN } from './json.ts'

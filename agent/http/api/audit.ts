@@ -1,6 +1,6 @@
 import { Type } from 'typebox'
-import { KINDS, LINES_MAX, OUTCOMES } from '../../audit/entry.ts'
-import type { Search } from '../../audit/search.ts'
+import { KINDS, LINES_MAX, OUTCOMES } from '../../security/audit/entry.ts'
+import type { Search } from '../../security/audit/search.ts'
 import { badRequest, notFound } from '../base/errors.ts'
 import { firstParam } from '../base/query.ts'
 import { clientSignal, sendJson } from '../base/replies.ts'

@@ -1,6 +1,6 @@
 import { availableParallelism, loadavg, release, totalmem } from 'node:os'
 import { clusterKeyOf, keyToText } from '../../../consensus/client.ts'
-import { settingRows } from '../../settings/rows.ts'
+import { settingRows } from '../../cluster/settings/rows.ts'
 import { redactedJson } from '../../telemetry/redact.ts'
 import type { HttpContext } from '../collaborators.ts'
 import { nodesJson } from './nodes.ts'

@@ -1,6 +1,6 @@
 import type { FastifyReply, FastifyRequest } from 'fastify'
 import type { ByteKey, ChangePosition, KvChange, StateView } from '../../../consensus/client.ts'
-import type { Caller } from '../../access/caller.ts'
+import type { Caller } from '../../security/access/caller.ts'
 import {
   eventText,
   KEEP_ALIVE_MS,

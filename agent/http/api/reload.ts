@@ -1,5 +1,5 @@
 import { Type } from 'typebox'
-import { warningsOf } from '../../settings/effective.ts'
+import { warningsOf } from '../../cluster/settings/effective.ts'
 import { HttpError } from '../base/errors.ts'
 import { sendJson } from '../base/replies.ts'
 import type { HttpContext } from '../collaborators.ts'

@@ -1,5 +1,5 @@
 import { Type } from 'typebox'
-import { reasonOf } from '../../cluster-events/event-source.ts'
+import { reasonOf } from '../../telemetry/cluster-events/event-source.ts'
 import { nullable } from '../base/schemas.ts'
 import type { CatalogContext } from '../collaborators.ts'
 

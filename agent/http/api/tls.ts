@@ -1,5 +1,5 @@
 import { Type } from 'typebox'
-import type { ClusterAuthority } from '../../tls/cluster-authority.ts'
+import type { ClusterAuthority } from '../../security/tls/cluster-authority.ts'
 import { HttpError, notFound } from '../base/errors.ts'
 import { leaderCall } from '../base/leader-call.ts'
 import { sendJson, sendText } from '../base/replies.ts'

@@ -1,5 +1,5 @@
 import type { FastifyInstance, FastifyRequest, RouteHandlerMethod } from 'fastify'
-import { RightsChanged } from '../../access/errors.ts'
+import { RightsChanged } from '../../security/access/errors.ts'
 import { LEADER_WAIT_MS } from './leader-call.ts'
 import { refusalOf, tokenOf } from './permissions.ts'
 

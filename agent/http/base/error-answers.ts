@@ -2,9 +2,9 @@ import { ConsensusError, type ConsensusErrorCode } from '../../../consensus/erro
 import { CatalogError, type CatalogErrorCode } from '../../../discovery/catalog/errors.ts'
 import { KeyringError, type KeyringErrorCode } from '../../../discovery/keyring/errors.ts'
 import { DnsOrderError } from '../../../providers/dns/keeper/reports.ts'
-import { AccessError } from '../../access/errors.ts'
-import { SettingsError } from '../../settings/errors.ts'
-import { RestoreRefusal } from '../../snapshot/errors.ts'
+import { SettingsError } from '../../cluster/settings/errors.ts'
+import { RestoreRefusal } from '../../cluster/snapshot/errors.ts'
+import { AccessError } from '../../security/access/errors.ts'
 import { HttpError } from './errors.ts'
 
 /** What a client gets to see of an error. */

@@ -1,5 +1,5 @@
 import type { Member } from '../../../discovery/membership/types.ts'
-import type { NamedPeer } from '../../peer-names/peer-names.ts'
+import type { NamedPeer } from '../../cluster/peer-names/peer-names.ts'
 import type { HttpContext } from '../collaborators.ts'
 
 /** Who knows the names of nodes. */

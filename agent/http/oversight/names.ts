@@ -1,7 +1,7 @@
 import { unescape as decode } from 'node:querystring'
 import type { FastifyRequest } from 'fastify'
 import { type Command, keyToText } from '../../../consensus/client.ts'
-import { REVISION_KEY } from '../../access/state/records.ts'
+import { REVISION_KEY } from '../../security/access/state/records.ts'
 
 /** The routes whose body says what they are about, and the fields that do. Nothing else of a body reaches the record. */
 const NAMING_ROUTES = /^\/v1\/(agent\/(service|check)\/register|catalog\/(de)?register|acl\/(policy|role))/

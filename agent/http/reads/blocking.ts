@@ -1,6 +1,6 @@
 import type { FastifyReply } from 'fastify'
 import { Counter, Gauge, type Registry } from 'prom-client'
-import type { AccessControl } from '../../access/access-control.ts'
+import type { AccessControl } from '../../security/access/access-control.ts'
 import { ClientGoneError, HttpError } from '../base/errors.ts'
 import { admitted, refusalOf } from '../base/permissions.ts'
 import { clientSignal } from '../base/replies.ts'

@@ -1,6 +1,6 @@
 import type { FastifyReply, FastifyRequest } from 'fastify'
 import type { Catalog, CatalogSelector } from '../../../discovery/catalog/types.ts'
-import { visibleCatalog } from '../../access/visible-catalog.ts'
+import { visibleCatalog } from '../../security/access/visible-catalog.ts'
 import { HttpError } from '../base/errors.ts'
 import { LEADER_WAIT_MS } from '../base/leader-call.ts'
 import { knownCaller } from '../base/permissions.ts'

@@ -1,6 +1,6 @@
 import { setImmediate as turn } from 'node:timers/promises'
 import type { ByteKey, KvEntry, StateView } from '../../../consensus/client.ts'
-import type { Caller } from '../../access/caller.ts'
+import type { Caller } from '../../security/access/caller.ts'
 import { ClientGoneError } from '../base/errors.ts'
 import { listUserEntries } from './user-keys.ts'
 

@@ -5,8 +5,8 @@ import type { TraefikProblem } from '../../../providers/traefik/problem.ts'
 import type { Rendered } from '../../../providers/traefik/render.ts'
 import { isObject, type JsonObject } from '../../../providers/traefik/syntax/json.ts'
 import { referencesOf } from '../../../providers/traefik/syntax/references.ts'
-import { reasonOf } from '../../cluster-events/event-source.ts'
 import { withGuess } from '../../findings/rules/entrance.ts'
+import { reasonOf } from '../../telemetry/cluster-events/event-source.ts'
 import type { Break, Copy, Router } from '../model.ts'
 
 /** The routers that an instance declares or gets requests from, and how far its route works. */

@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process'
 import { chmod, readdir, readFile, stat, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import t from 'tap'
-import { archiveOf, folder, recordsOf } from '../snapshot/fixtures.ts'
+import { archiveOf, folder, recordsOf } from '../cluster/snapshot/fixtures.ts'
 import { inProcess, stubAgent } from './run.ts'
 
 t.test('save writes a file that only its owner can read, and replaces none unasked', async (t) => {

@@ -2,10 +2,10 @@ import { chmodSync, mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { pino } from 'pino'
 import t from 'tap'
+import { NodeSettings } from '../../../agent/cluster/settings/node-settings.ts'
 import { ConfigError } from '../../../agent/config/errors.ts'
 import { type ConfigSources, loadConfig } from '../../../agent/config/load.ts'
 import type { Config } from '../../../agent/config/types.ts'
-import { NodeSettings } from '../../../agent/settings/node-settings.ts'
 import { generateClusterKey } from '../../../discovery/mesh/handshake/cluster-key.ts'
 
 const dir = t.testdir({

@@ -4,7 +4,7 @@ import t, { type Test } from 'tap'
 import { Document } from 'yaml'
 import { loadConfig } from '../../../agent/config/load.ts'
 import { envName, SETTING_PATHS, SETTINGS, type SettingPath } from '../../../agent/config/schema.ts'
-import { certificate, NO_OPENSSL } from '../tls/openssl.ts'
+import { certificate, NO_OPENSSL } from '../security/tls/openssl.ts'
 
 const base = t.testdir({ etc: { in: {} }, cwd: { in: {} }, home: { in: {} }, in: {} })
 const before = process.cwd()

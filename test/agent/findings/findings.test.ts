@@ -1,7 +1,7 @@
 import { setImmediate as turn } from 'node:timers/promises'
 import { pino } from 'pino'
 import t from 'tap'
-import type { Code } from '../../../agent/findings/catalogue.ts'
+import type { Code } from '../../../agent/findings/catalog.ts'
 import { type Finding, finding } from '../../../agent/findings/finding.ts'
 import { Findings } from '../../../agent/findings/findings.ts'
 import { PeerViews } from '../../../agent/findings/views.ts'

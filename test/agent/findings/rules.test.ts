@@ -1,5 +1,5 @@
 import t from 'tap'
-import { CATALOGUE, type Code } from '../../../agent/findings/catalogue.ts'
+import { CATALOGUE, type Code } from '../../../agent/findings/catalog.ts'
 import { diagnose } from '../../../agent/findings/diagnosis.ts'
 import { type Finding, finding } from '../../../agent/findings/finding.ts'
 import {

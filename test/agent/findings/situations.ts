@@ -17,9 +17,9 @@ import type { Wishes } from '../../../providers/docker/labels.ts'
 import { contributionOf } from '../../../providers/traefik/instance/contribution.ts'
 import { renderContributions } from '../../../providers/traefik/render.ts'
 import { instance } from '../../providers/traefik/fixtures.ts'
+import { check } from '../cluster/session-invalidation/catalog-fixture.ts'
 import { FakeConsensus } from '../http/fake-consensus.ts'
 import { CONFIG } from '../http/harness.ts'
-import { check } from '../session-invalidation/catalog-fixture.ts'
 
 /* What the rules find in a cluster of n1 to n4, as n4 sees it. */
 

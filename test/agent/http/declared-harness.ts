@@ -1,6 +1,6 @@
 import { pino } from 'pino'
 import type { Test } from 'tap'
-import { DeclaredNodes } from '../../../agent/declared/declared-nodes.ts'
+import { DeclaredNodes } from '../../../agent/cluster/external/external-nodes.ts'
 import type { HttpCollaborators } from '../../../agent/http/collaborators.ts'
 import { CatalogStore } from '../../../discovery/catalog/store.ts'
 import { FakeMembership, record, service } from '../../discovery/catalog/fixtures.ts'

@@ -2,8 +2,8 @@ import { gunzipSync } from 'node:zlib'
 import t from 'tap'
 import type { Update } from '../../../agent/ui/model.ts'
 import { until } from '../../until.ts'
-import { closedServer } from '../access/fixtures.ts'
 import { harness, listen } from '../http/harness.ts'
+import { closedServer } from '../security/access/fixtures.ts'
 import { routed, scene } from './scene.ts'
 
 t.test('the page is one small document under a strict policy', async (t) => {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
-import { AccessError } from '../../../agent/access/errors.ts'
-import { parseRules, ruleText } from '../../../agent/access/rules/parse.ts'
+import { AccessError } from '../../../agent/security/access/errors.ts'
+import { parseRules, ruleText } from '../../../agent/security/access/rules/parse.ts'
 import { fc } from '../../fast-check.ts'
 import { hostile } from './hostile.ts'
 import type { NamedProperty } from './property.ts'

@@ -1,5 +1,5 @@
 import type { Test } from 'tap'
-import { certificate, type PairFiles } from '../../agent/tls/openssl.ts'
+import { certificate, type PairFiles } from '../../agent/security/tls/openssl.ts'
 import type { Cluster } from '../cluster.ts'
 import { administer, curl } from './secure-node.ts'
 

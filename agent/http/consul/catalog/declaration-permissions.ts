@@ -1,8 +1,12 @@
 import type { StateView } from '../../../../consensus/client.ts'
 import type { Catalog } from '../../../../discovery/catalog/types.ts'
-import { type Declaration, declaredServiceOf, type Retraction } from '../../../declared/declaration.ts'
-import { partKey } from '../../../declared/keys.ts'
-import { decodeService } from '../../../declared/values.ts'
+import {
+  type Declaration,
+  declaredServiceOf,
+  type Retraction,
+} from '../../../cluster/external/declaration.ts'
+import { partKey } from '../../../cluster/external/keys.ts'
+import { decodeService } from '../../../cluster/external/values.ts'
 import type { Need } from '../../base/permissions.ts'
 import type { CatalogOperation } from '../store/txn-catalog.ts'
 

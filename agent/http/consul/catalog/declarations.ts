@@ -1,8 +1,12 @@
 import type { FastifyReply, FastifyRequest } from 'fastify'
 import { Type } from 'typebox'
 import type { KvOperation, TransactionOutcome } from '../../../../consensus/client.ts'
-import { createHostOperation, declareOperations, retractOperations } from '../../../declared/declaration.ts'
-import { parseDeclaredKey } from '../../../declared/keys.ts'
+import {
+  createHostOperation,
+  declareOperations,
+  retractOperations,
+} from '../../../cluster/external/declaration.ts'
+import { parseDeclaredKey } from '../../../cluster/external/keys.ts'
 import { bodyJson } from '../../base/body.ts'
 import { refused } from '../../base/errors.ts'
 import { Fields } from '../../base/fields.ts'

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util'
 import type { Catalog, NodeRecord } from '../../../../discovery/catalog/types.ts'
-import type { Declaration } from '../../../declared/declaration.ts'
+import type { Declaration } from '../../../cluster/external/declaration.ts'
 import { waitFor } from '../../../wait-for.ts'
 import { refused } from '../../base/errors.ts'
 

@@ -5,7 +5,7 @@ import {
   clusterKeyOf,
   ROUTES_PREFIX,
 } from '../../../../consensus/client.ts'
-import { parseDeclaredKey } from '../../../declared/keys.ts'
+import { parseDeclaredKey } from '../../../cluster/external/keys.ts'
 
 /** What the cluster keeps in its own keys, and what changes it instead of a write to the key. */
 const PURPOSES: Readonly<Record<(typeof CLUSTER_KEYS)[number], string>> = {

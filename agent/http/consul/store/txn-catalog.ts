@@ -1,8 +1,13 @@
 import type { KvEntry, KvOperation, StateView } from '../../../../consensus/client.ts'
 import type { Catalog } from '../../../../discovery/catalog/types.ts'
-import { retractOperations } from '../../../declared/declaration.ts'
-import { nodeKey, parseDeclaredKey, partKey } from '../../../declared/keys.ts'
-import { decodeCheck, decodeHost, decodeService, encodeDeclaration } from '../../../declared/values.ts'
+import { retractOperations } from '../../../cluster/external/declaration.ts'
+import { nodeKey, parseDeclaredKey, partKey } from '../../../cluster/external/keys.ts'
+import {
+  decodeCheck,
+  decodeHost,
+  decodeService,
+  encodeDeclaration,
+} from '../../../cluster/external/values.ts'
 import { badRequest, refused } from '../../base/errors.ts'
 import type { Fields } from '../../base/fields.ts'
 import { parseDeclaredCheck, parseDeclaredService, parseHost } from '../catalog/declaration-definition.ts'

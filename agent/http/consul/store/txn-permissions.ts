@@ -1,5 +1,5 @@
 import type { KvOperation, TransactionOutcome } from '../../../../consensus/client.ts'
-import type { Caller } from '../../../access/caller.ts'
+import type { Caller } from '../../../security/access/caller.ts'
 import { denied, type Need } from '../../base/permissions.ts'
 import { isUserKey } from '../../reads/user-keys.ts'
 import type { CatalogOperation } from './txn-catalog.ts'

@@ -1,7 +1,7 @@
 import { pino } from 'pino'
 import t, { type Test } from 'tap'
-import { ClusterEventLog, EVENTS_KEPT } from '../../../../agent/cluster-events/event-log.ts'
 import { clusterEventTexts } from '../../../../agent/http/api/cluster-events.ts'
+import { ClusterEventLog, EVENTS_KEPT } from '../../../../agent/telemetry/cluster-events/event-log.ts'
 import { until } from '../../../until.ts'
 import { harness, listen } from '../harness.ts'
 import { openStream, StreamReader } from '../stream-reader.ts'

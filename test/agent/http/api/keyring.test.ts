@@ -4,7 +4,7 @@ import {
   keyFingerprint,
   parseClusterKey,
 } from '../../../../discovery/mesh/handshake/cluster-key.ts'
-import { allowing } from '../../access/fixtures.ts'
+import { allowing } from '../../security/access/fixtures.ts'
 import { FakeKeyring } from '../fake-keyring.ts'
 import { harness } from '../harness.ts'
 

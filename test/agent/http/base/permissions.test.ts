@@ -1,5 +1,5 @@
 import t from 'tap'
-import { closedServer } from '../../access/fixtures.ts'
+import { closedServer } from '../../security/access/fixtures.ts'
 import { harness } from '../harness.ts'
 
 t.test('a route without a permission cannot be added', async (t) => {

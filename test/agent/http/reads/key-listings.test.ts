@@ -1,7 +1,7 @@
 import t from 'tap'
-import { ANYBODY } from '../../../../agent/access/caller.ts'
 import { KeyListings } from '../../../../agent/http/reads/key-listings.ts'
 import { kvJson } from '../../../../agent/http/reads/kv-entry.ts'
+import { ANYBODY } from '../../../../agent/security/access/caller.ts'
 import { set } from '../../../consensus/cluster.ts'
 import { harness } from '../harness.ts'
 

@@ -1,0 +1,86 @@
+import type { Logger } from 'pino'
+import type { ConsensusClient } from '../../../consensus/client.ts'
+import { isConsensusError } from '../../../consensus/errors.ts'
+import { Poller } from '../session-invalidation/poller.ts'
+import { retractOperations } from './declaration.ts'
+import { nodeKey } from './keys.ts'
+
+const EVERY_MS = 5000
+const PROPOSAL_TIMEOUT_MS = 2000
+/** How long after its agent has left a host keeps what is declared about it. It is longer than a restart takes. */
+const LEFT_MS = 60_000
+
+/** `now`: a monotonic clock in milliseconds. */
+interface OutlivedHostsCollaborators {
+  readonly client: Pick<ConsensusClient, 'read' | 'propose' | 'status'>
+  /** Names of the declared nodes whose agent left or was forgotten. */
+  readonly catalog: { readonly outlived: ReadonlySet<string> }
+  readonly now: () => number
+  readonly log: Logger
+}
+
+/**
+ * Takes back what was declared about a host whose agent has left for good, as Consul does, because nobody else reports whether
+ * the host is alive. Only the leader does this.
+ */
+export class OutlivedHosts {
+  readonly #with: OutlivedHostsCollaborators
+  readonly #since = new Map<string, number>()
+  readonly #poller: Poller
+
+  constructor(collaborators: OutlivedHostsCollaborators) {
+    this.#with = collaborators
+    this.#poller = new Poller(
+      { everyMs: EVERY_MS, purpose: 'hosts whose agent left' },
+      { log: collaborators.log, task: (signal) => this.#check(signal) },
+    )
+  }
+
+  async start(): Promise<void> {
+    this.#poller.start()
+  }
+
+  stop(): Promise<void> {
+    return this.#poller.stop()
+  }
+
+  /** Checks once. Resolves when the declarations are taken back, or the attempt is given up. */
+  check(): Promise<void> {
+    return this.#poller.poll()
+  }
+
+  async #check(signal: AbortSignal): Promise<void> {
+    const { client, catalog, now } = this.#with
+    const { outlived } = catalog
+    for (const name of this.#since.keys()) if (!outlived.has(name)) this.#since.delete(name)
+    for (const name of outlived) if (!this.#since.has(name)) this.#since.set(name, now())
+    for (const [name, since] of this.#since) {
+      if (client.status().role !== 'leader') return
+      if (now() - since >= LEFT_MS && !(await this.#takeBack(name, signal))) return
+    }
+  }
+
+  /** Resolves with false if the cluster cannot decide it now. */
+  async #takeBack(node: string, signal: AbortSignal): Promise<boolean> {
+    const { client, log } = this.#with
+    const { view } = await client.read('stale')
+    const key = nodeKey(node)
+    const host = view.kvGet(key)
+    if (host === undefined) return true
+    const retract = retractOperations(view, { node, serviceId: '', checkId: '' })
+    try {
+      const { transaction } = await client.propose(
+        // This fails if the host was declared again meanwhile.
+        { type: 'kv.txn', operations: [{ verb: 'check-index', key, index: host.modifyIndex }, ...retract] },
+        { timeoutMs: PROPOSAL_TIMEOUT_MS, signal },
+      )
+      if (transaction?.errors.length === 0)
+        log.info({ node }, 'what was declared about a host is taken back: its agent left')
+      return true
+    } catch (err) {
+      if (!isConsensusError(err)) throw err
+      log.debug({ node, err }, 'what was declared about a host could not be taken back; trying again')
+      return false
+    }
+  }
+}

@@ -1,0 +1,43 @@
+import { existsSync } from 'node:fs'
+import { access, constants, readFile, realpath, stat } from 'node:fs/promises'
+import { dirname } from 'node:path'
+import { type Ownership, replaceFile } from '../../../../discovery/kept-file.ts'
+import { fileReason } from '../../../config/errors.ts'
+import { refusal } from '../errors.ts'
+
+/** The content of a file; null if there is none. */
+export async function readIfThere(path: string): Promise<Buffer | null> {
+  try {
+    return await readFile(path)
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return null
+    throw error
+  }
+}
+
+/** Checks that files can be made in a folder, or that the folder can be made. @throws JoinError */
+export async function checkWritable(folder: string): Promise<void> {
+  let path = folder
+  while (!existsSync(path)) path = dirname(path)
+  await access(path, constants.W_OK | constants.X_OK).catch((error: unknown) => {
+    throw refusal(
+      `cannot write in ${folder}: ${fileReason(error)}. Run this with sudo, or name places of your own with --config and --data-dir`,
+    )
+  })
+}
+
+/**
+ * Who owns a new file in a folder: the owner of the folder. If that is root with another group, as for /etc/constellation, the
+ * agent reads as a member of that group.
+ */
+export async function ownershipIn(folder: string): Promise<Ownership> {
+  const { uid, gid } = await stat(folder)
+  return { uid, gid, mode: uid === 0 && gid !== 0 && process.getuid?.() === 0 ? 0o640 : 0o600 }
+}
+
+/** Writes a file of the operator, whole or not at all. One that exists keeps its owner, the bits of `modeMask`, and links to it. */
+export async function rewrite(path: string, text: string, modeMask: number): Promise<void> {
+  if (!existsSync(path)) return await replaceFile(path, text, await ownershipIn(dirname(path)))
+  const { uid, gid, mode } = await stat(path)
+  await replaceFile(await realpath(path), text, { uid, gid, mode: mode & modeMask })
+}

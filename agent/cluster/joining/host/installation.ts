@@ -1,0 +1,143 @@
+import { existsSync } from 'node:fs'
+import { hostname } from 'node:os'
+import { dirname, join, resolve } from 'node:path'
+import { type Document, isMap, isScalar, parseDocument, YAMLMap } from 'yaml'
+import { decodeText } from '../../../../runtime/encoding.ts'
+import { type ConfigFlags, loadConfig } from '../../../config/load.ts'
+import { envName, type SettingPath } from '../../../config/schema.ts'
+import type { Config } from '../../../config/types.ts'
+import { makeDirectory } from '../../../process/data-dir.ts'
+import { refusal } from '../errors.ts'
+import { checkWritable, readIfThere, rewrite } from './files.ts'
+
+/** The configuration that the shipped unit reads. */
+export const USUAL_FILE = '/etc/constellation/constellation.yaml'
+
+/** This folder exists while systemd manages the host. */
+export const SYSTEMD_RUNS = '/run/systemd/system'
+
+/** The flags that say where the agent of this host keeps its things. */
+export interface Places {
+  readonly config?: string
+  readonly dataDir?: string
+  readonly node?: string
+  readonly mesh?: string
+  readonly clusterKeyFile?: string
+}
+
+/** New values of settings. Null takes a setting out of the file. */
+export type Changes = { readonly [Path in SettingPath]?: string | readonly string[] | null }
+
+type Env = Readonly<Record<string, string | undefined>>
+
+/** The configuration and the key file of this host. Neither has to exist yet. */
+export class Installation {
+  readonly file: string
+  readonly keyFile: string
+  /** As it was when this object was made. */
+  readonly config: Config
+  readonly #env: Env
+  readonly #places: Places
+
+  /** @throws ConfigError */
+  constructor(places: Places, env: Env) {
+    this.#env = env
+    this.#places = places
+    this.file = resolve(places.config ?? (env.CONSTELLATION_CONFIG || USUAL_FILE))
+    const flags: ConfigFlags = {
+      data_dir: places.dataDir,
+      'node.name': places.node,
+      'mesh.listen': places.mesh,
+      'cluster.key_file': places.clusterKeyFile,
+    }
+    const file = existsSync(this.file) ? this.file : null
+    this.config = loadConfig({ file, flags, env, hostname: hostname(), isKeyOptional: true })
+    this.keyFile = this.config.cluster.keyFile ?? join(dirname(this.file), 'cluster.key')
+  }
+
+  /** The command that starts the agent where no service manager does. */
+  get startCommand(): string {
+    return `constellation agent --config ${this.file}`
+  }
+
+  /** The name of the node without `--node`. */
+  configuredName(): string {
+    const { node: _, ...places } = this.#places
+    return new Installation(places, this.#env).config.node.name
+  }
+
+  /** This installation as its files are now. */
+  reread(): Installation {
+    return new Installation(this.#places, this.#env)
+  }
+
+  /** @throws JoinError unless this user may write configuration, key and data */
+  async checkWritable(): Promise<void> {
+    for (const folder of [dirname(this.file), dirname(this.keyFile), this.config.dataDir])
+      await checkWritable(folder)
+  }
+
+  /**
+   * The text of the configuration with these changes and those of the flags. Comments and other settings stay. Null if nothing
+   * differs. @throws JoinError if a variable would override a change
+   */
+  async edited(changes: Changes): Promise<string | null> {
+    const bytes = await readIfThere(this.file)
+    const document: Document = parseDocument(bytes === null ? '' : decodeText(bytes))
+    const before = JSON.stringify(document)
+    const { node, dataDir } = this.#places
+    const all: Changes = {
+      ...(node === undefined ? {} : { 'node.name': node }),
+      ...(bytes === null || dataDir !== undefined ? { data_dir: this.config.dataDir } : {}),
+      // The unit hands over a key that only root may read, and the agent could not open that file itself.
+      ...(this.config.cluster.keyFile === null && !this.#isKeyHandedOver()
+        ? { 'cluster.key_file': this.keyFile }
+        : {}),
+      ...changes,
+    }
+    document.contents = asMap(document.contents)
+    for (const [setting, value] of Object.entries(all)) {
+      const variable = envName(setting as SettingPath)
+      if (this.#env[variable] && this.#env[variable] !== String(value)) {
+        throw refusal(`${variable} would override ${setting} in ${this.file}: unset it`)
+      }
+      const path = setting.split('.')
+      if (value === null) {
+        if (document.hasIn(path)) document.deleteIn(path)
+        continue
+      }
+      if (path.length > 1) document.set(path[0], asMap(document.get(path[0], true)))
+      document.setIn(path, value)
+    }
+    return JSON.stringify(document) === before ? null : document.toString({ lineWidth: 0 })
+  }
+
+  /** Writes changes into the configuration. False if there were none. @throws JoinError as `edited` */
+  async configure(changes: Changes): Promise<boolean> {
+    const text = await this.edited(changes)
+    if (text === null) return false
+    await makeDirectory(dirname(this.file))
+    await rewrite(this.file, text, 0o666)
+    return true
+  }
+
+  /** Writes the key file; `key` is in base64. */
+  async writeKey(key: string): Promise<void> {
+    await makeDirectory(dirname(this.keyFile))
+    await rewrite(this.keyFile, `${key}\n`, 0o660)
+  }
+
+  #isKeyHandedOver(): boolean {
+    return (
+      this.file === USUAL_FILE && [this.file, this.keyFile, SYSTEMD_RUNS].every((path) => existsSync(path))
+    )
+  }
+}
+
+/** A section that is missing or holds only comments becomes a map with these comments. */
+function asMap(node: unknown): YAMLMap {
+  if (isMap(node)) return node
+  const map = new YAMLMap()
+  if (isScalar(node)) map.commentBefore = [node.commentBefore, node.comment].filter(Boolean).join('\n')
+  return map
+}

@@ -1,0 +1,154 @@
+import { existsSync } from 'node:fs'
+import { join } from 'node:path'
+import { supersedes } from '../../../../consensus/client.ts'
+import { formatHostPort } from '../../../../discovery/host-port.ts'
+import { parseRing } from '../../../../discovery/keyring/ring-codec.ts'
+import { IDENTITY_FILE } from '../../../../discovery/mesh/identity.ts'
+import { refusal } from '../errors.ts'
+import type { Reply } from '../messages.ts'
+import { secretOf, type Token } from '../token.ts'
+import { type MeshPlace, namedPlace, placeAt, placeSettings, sourceTowards } from './address.ts'
+import type { Changes } from './installation.ts'
+import { Applicant } from './join-client.ts'
+import { identityFor, keepIdentity, moveIn } from './move-in.ts'
+import { askOwnAgent, keysOf, untilMember } from './own-agent.ts'
+import { checkDispensable, inspect, isInUse, type OwnData } from './own-data.ts'
+import { checkSameHost } from './same-host.ts'
+import { type Setup, startAdvice } from './setup.ts'
+
+const CLOCK_DIFFERENCE_MS_MAX = 60_000
+const TWO_HOSTS =
+  'warning: two hosts are no safer than one. Neither can take over from the other, so neither may die. ' +
+  'A third agent anywhere mends that, and it needs no Docker.'
+
+/** The flags of `join`. */
+export interface JoinOptions {
+  readonly advertise?: string
+  readonly node?: string
+  readonly replace?: boolean
+  readonly discardOwn?: boolean
+}
+
+/** Makes this host a member of the cluster of the token. It may be repeated, also after a crash. @throws JoinError */
+export async function joinCluster(token: Token, options: JoinOptions, setup: Setup): Promise<void> {
+  const { installation, unit, say } = setup
+  const { dataDir, mesh } = installation.config
+  const named = namedPlace(options.advertise, mesh)
+  await installation.checkWritable()
+  const data = await inspect(dataDir)
+  if (data.cluster === token.cluster) {
+    await checkSameHost(installation, data.member, options.advertise)
+    return await stay(token, setup)
+  }
+  const isOver = options.replace === true && (await isSuperseded(data, token, setup))
+  if (!isOver) checkDispensable(data, dataDir, options.discardOwn === true)
+  const { hosts, isOnEtcd } = await enter(token, { ...options, named }, setup)
+  if (isOver && data.services > 0)
+    say('warning: register the services again that this host got through the API.')
+  const joined = installation.reread()
+  if (unit === null) say(...startAdvice(joined))
+  else {
+    await unit.run('enable')
+    await unit.run('restart')
+    await untilMember(joined)
+    say(`${joined.config.node.name} has joined. The cluster has ${hosts} hosts.`)
+  }
+  if (hosts === 2 && !isOnEtcd) say(TWO_HOSTS)
+}
+
+/** Whether the cluster of the token was recovered from the one whose data this host has. */
+async function isSuperseded(data: OwnData, token: Token, { installation }: Setup): Promise<boolean> {
+  if (data.clusterId === null) return false
+  const { dataDir, node } = installation.config
+  const identity = await identityFor(dataDir, token.cluster)
+  const { clusterId } = await new Applicant(token, identity, { name: node.name, replace: true }).ask()
+  return supersedes(clusterId ?? '', data.clusterId)
+}
+
+/** Sees that the agent of a host that belongs already runs. */
+async function stay({ id, secret }: Token, { installation, unit, say }: Setup): Promise<void> {
+  const { node, dataDir } = installation.config
+  say(`${node.name} is already a member of this cluster.`)
+  const keys = await keysOf(installation).catch(() => [])
+  if (!keys.some((key) => Buffer.from(secret).equals(secretOf(id, key)))) {
+    say(
+      `warning: this host lacks the key that the invitation was made with. If the invitation is new, the host has missed a change of keys: stop its agent, move ${dataDir} away, and join with --replace.`,
+    )
+  }
+  if (unit === null) return
+  await unit.run('enable')
+  await unit.run('start')
+  if (!unit.wasActive) await untilMember(installation)
+}
+
+/** Redeems the invitation and writes the files. Returns how many hosts the cluster has with this one. */
+async function enter(
+  token: Token,
+  options: JoinOptions & { readonly named: MeshPlace | null },
+  setup: Setup,
+): Promise<{ readonly hosts: number; readonly isOnEtcd: boolean }> {
+  const { installation, say } = setup
+  const { dataDir, node, mesh } = installation.config
+  const identity = await identityFor(dataDir, token.cluster)
+  const applicant = new Applicant(token, identity, { name: node.name, replace: options.replace === true })
+  const { name, clusterName, address, isOnEtcd = false } = await applicant.ask()
+  if (isOnEtcd && installation.config.etcd.endpoints.length === 0)
+    throw refusal(
+      `this cluster decides in etcd: copy the section "etcd" of a member and its files to ${installation.file}, then repeat this`,
+    )
+  if (options.node !== undefined && options.node !== name) {
+    throw refusal(`invitation ${token.id} is for a host called ${name}: leave --node out`)
+  }
+  const place = options.named ?? placeAt(await sourceTowards(address), mesh)
+  const changesFor = (addresses: readonly string[]): Changes => ({
+    ...(name === node.name ? {} : { 'node.name': name }),
+    'cluster.name': clusterName,
+    'cluster.join': addresses,
+    'cluster.bootstrap_expect': null,
+    ...placeSettings(place),
+  })
+  // A configuration that cannot be changed must not cost a use.
+  await installation.edited(changesFor(token.addresses))
+  const { member, dialBack, welcome } = await withoutAgent(setup, () =>
+    applicant.redeem(place, () => keepIdentity(dataDir, token.cluster, identity)),
+  )
+  if (welcome === undefined) throw refusal(`${member} sent no cluster key`)
+  say(`${member} reaches this host at ${formatHostPort(place.advertise)} and admits it as ${name}.`)
+  const aheadMs = dialBack?.clockAheadMs ?? 0
+  if (Math.abs(aheadMs) > CLOCK_DIFFERENCE_MS_MAX) {
+    const difference = `${Math.round(Math.abs(aheadMs) / 60_000)} min ${aheadMs > 0 ? 'ahead of' : 'behind'}`
+    say(
+      `warning: this clock is ${difference} that of ${member}, which upsets logs and TLS. Try "timedatectl set-ntp true" on both.`,
+    )
+  }
+  const aside = await moveIn(installation, {
+    identity,
+    ring: parseRing(welcome.ring),
+    settings: welcome.settings,
+    hasAccessControl: welcome.hasAccessControl,
+    changes: changesFor(welcome.join),
+  })
+  if (aside !== null) say(`What this host had before is in ${aside}.`)
+  say(`Wrote ${installation.file} and ${installation.keyFile}.`)
+  return { hosts: welcome.hosts, isOnEtcd }
+}
+
+/** Stops the agent of this host, which holds the mesh port, and starts it again if the host is refused. */
+async function withoutAgent({ installation, unit }: Setup, redeem: () => Promise<Reply>): Promise<Reply> {
+  const { dataDir } = installation.config
+  if (unit?.wasActive) await unit.run('stop')
+  try {
+    // The lock of an agent in another container cannot be seen from here, but that agent answers.
+    // No agent runs in a folder without an identity: on a clone, the original would answer.
+    const answer = existsSync(join(dataDir, IDENTITY_FILE))
+      ? await askOwnAgent(installation, { order: 'standing' }).catch(() => null)
+      : null
+    if (answer !== null || (await isInUse(dataDir)))
+      throw refusal(`an agent runs with ${dataDir}: stop it, then repeat this`)
+    return await redeem()
+  } catch (error) {
+    // The refusal is what the operator needs to read, even if the former agent does not start.
+    if (unit?.wasActive) await unit.run('start').catch(() => {})
+    throw error
+  }
+}

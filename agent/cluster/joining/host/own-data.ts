@@ -1,0 +1,111 @@
+import { existsSync, globSync } from 'node:fs'
+import { cp, lstat, mkdtemp, readFile, rm, stat } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { pino } from 'pino'
+import { ServicesFile } from '../../../../discovery/catalog/services-file.ts'
+import { type NamedPeer, readPeerNames } from '../../peer-names/peer-names.ts'
+import { readHoldings } from '../../stored-log.ts'
+import { refusal } from '../errors.ts'
+import { clusterTag } from '../token.ts'
+
+const COPY_PREFIX = 'constellation-log-'
+const COPY_ATTEMPTS = 3
+const NAMED_MAX = 10
+
+/** What a data directory holds. */
+export interface OwnData {
+  readonly clusterId: string | null
+  /** The tag of its cluster; null without one. */
+  readonly cluster: string | null
+  /** The node whose data it is; null unless that is in the Raft group. */
+  readonly member: NamedPeer | null
+  /** Names of the other members. */
+  readonly others: readonly string[]
+  /** Keys and declarations that users wrote. */
+  readonly keys: number
+  /** Services registered through the API. Those of Docker and of files come back by themselves. */
+  readonly services: number
+}
+
+/** Looks into a data directory, whether its agent runs or not, and changes nothing there. @throws JoinError, CatalogError */
+export async function inspect(dataDir: string): Promise<OwnData> {
+  const stored = await readLog(dataDir)
+  const { services } = await new ServicesFile({ dataDir }, { log: pino({ enabled: false }) }).load()
+  const names = await readPeerNames(dataDir).catch(() => null)
+  // A client keeps no log, but it remembers the names of the Raft group.
+  const ids = stored?.nodes.length === 0 ? [...(names?.keys() ?? ['unknown members'])] : (stored?.nodes ?? [])
+  return {
+    clusterId: stored?.clusterId ?? null,
+    cluster: stored === null ? null : clusterTag(stored.clusterId),
+    member: names?.get(stored?.nodeId ?? '') ?? null,
+    others: ids
+      .filter((id) => id !== stored?.nodeId)
+      .map((id) => names?.get(id)?.name ?? id)
+      .sort(),
+    keys: stored?.userKeys ?? 0,
+    services: services.filter(({ source }) => source === undefined).length,
+  }
+}
+
+/** @throws JoinError if joining another cluster would leave members or data behind */
+export function checkDispensable(
+  { others, keys, services }: OwnData,
+  dataDir: string,
+  discardOwn: boolean,
+): void {
+  if (others.length > 0) {
+    const more = others.length > NAMED_MAX ? ` and ${others.length - NAMED_MAX} more` : ''
+    throw refusal(
+      `this host belongs to another cluster, with ${others.slice(0, NAMED_MAX).join(', ')}${more}. If the inviting cluster was recovered from that one, --replace is enough. Else take the host out first: stop its agent, run "constellation raft remove NODE" on one of them, and move ${dataDir} away`,
+    )
+  }
+  if (discardOwn || keys + services === 0) return
+  throw refusal(
+    `this host is a cluster of its own with ${counted(keys, 'key')} and ${counted(services, 'registered service')}, which would stay behind. Save the keys with "constellation kv export > keys.json", then repeat this with --discard-own`,
+  )
+}
+
+/** Whether an agent has the data directory open. Linux lists the lock of its store; elsewhere only its mesh port tells. */
+export async function isInUse(dataDir: string): Promise<boolean> {
+  const lock = await stat(join(dataDir, 'raft', 'LOCK'), { bigint: true }).catch(() => null)
+  if (lock === null) return false
+  const locks = await readFile('/proc/locks', 'utf8').catch(() => '')
+  return new RegExp(`POSIX +ADVISORY +WRITE .*:${lock.ino} 0 EOF`).test(locks)
+}
+
+/** Reads a copy, because a running agent locks its store, and opening a store as root leaves files that the agent cannot read. */
+async function readLog(dataDir: string): Promise<Awaited<ReturnType<typeof readHoldings>>> {
+  await removeLeftCopies()
+  if (!existsSync(join(dataDir, 'raft', 'CURRENT'))) return null
+  for (let attempt = 1; ; attempt++) {
+    const copy = await mkdtemp(join(tmpdir(), `${COPY_PREFIX}${process.pid}-`))
+    try {
+      await cp(join(dataDir, 'raft'), join(copy, 'raft'), { recursive: true, dereference: true })
+      return await readHoldings(copy)
+    } catch (error) {
+      // A running agent may have compacted its store during the copy.
+      if (attempt < COPY_ATTEMPTS) continue
+      throw refusal(
+        `cannot tell what ${dataDir} holds (${(error as Error).message}). Stop the agent and repeat this, or move that folder away`,
+      )
+    } finally {
+      await rm(copy, { recursive: true, force: true })
+    }
+  }
+}
+
+/** A command that was killed has left its copy, with every value in it. */
+async function removeLeftCopies(): Promise<void> {
+  if (!existsSync('/proc/self')) return
+  for (const name of globSync(`${COPY_PREFIX}[0-9]*-??????`, { cwd: tmpdir() })) {
+    const path = join(tmpdir(), name)
+    const isOurs = (await lstat(path).catch(() => null))?.uid === process.getuid?.()
+    const pid = Number.parseInt(name.slice(COPY_PREFIX.length), 10)
+    if (isOurs && !existsSync(`/proc/${pid}`)) await rm(path, { recursive: true, force: true })
+  }
+}
+
+function counted(count: number, thing: string): string {
+  return `${count} ${thing}${count === 1 ? '' : 's'}`
+}

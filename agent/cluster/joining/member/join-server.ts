@@ -1,0 +1,184 @@
+import type { Logger } from 'pino'
+import { ConsensusError } from '../../../../consensus/errors.ts'
+import { ringJson } from '../../../../discovery/keyring/ring-codec.ts'
+import type { RingStore } from '../../../../discovery/keyring/ring-store.ts'
+import { MembershipError } from '../../../../discovery/membership/errors.ts'
+import { probe } from '../../../../discovery/mesh/guests/probe.ts'
+import { bytesOf, type Message, textOf, type Visit } from '../../../../discovery/mesh/guests/visit.ts'
+import { CLUSTER_KEY_BYTES, Keyring } from '../../../../discovery/mesh/handshake/cluster-key.ts'
+import { integer, name as nodeName, type ScalarKind } from '../../../config/values.ts'
+import type { AccessControl } from '../../../security/access/access-control.ts'
+import { seenIn } from '../../settings/record.ts'
+import { JoinError, refusal } from '../errors.ts'
+import { answerCall } from '../exchange.ts'
+import {
+  DIAL_BACK_NAME,
+  type OrderResults,
+  type Reply,
+  type Standing,
+  TTL_HOURS_MAX,
+  USES_MAX,
+  type Welcome,
+} from '../messages.ts'
+import { ADDRESSES_MAX, clusterTag, formatToken, proofKey, secretOf } from '../token.ts'
+import { Invitations } from './invitations.ts'
+import { claimName, type Host, type RosterSources, removeHost, roster } from './roster.ts'
+
+const JOIN_ADDRESSES_MAX = 5
+const DIAL_BACK_STEP_MS = 4_000
+
+interface ReceptionOptions {
+  readonly node: string
+  readonly clusterName: string
+}
+
+/** What the reception works with. */
+export interface ReceptionCollaborators extends RosterSources {
+  readonly ring: RingStore
+  readonly access: Pick<AccessControl, 'standing'>
+  readonly log: Logger
+}
+
+/** The side of a member: makes invitations for operators, and admits the newcomers that bring one. */
+export class Reception {
+  readonly #options: ReceptionOptions
+  readonly #with: ReceptionCollaborators
+  readonly #invitations: Invitations
+
+  constructor(options: ReceptionOptions, collaborators: ReceptionCollaborators) {
+    const { client, ring } = collaborators
+    this.#options = options
+    this.#with = collaborators
+    this.#invitations = new Invitations(options, { client, keys: () => ring.keys(), now: Date.now })
+  }
+
+  /** Talks with a guest that claims to hold a cluster key. */
+  operator(visit: Visit): Promise<void> {
+    return answerCall(
+      visit,
+      () => this.#with.ring.keys(),
+      (order) => this.#explained(this.#obey(order)),
+    )
+  }
+
+  /** Talks with a guest that claims to hold an invitation. */
+  newcomer(visit: Visit): Promise<void> {
+    return answerCall(
+      visit,
+      (id) => this.#with.ring.keys().map((key) => proofKey(secretOf(id, key))),
+      (application, id) => this.#explained(this.#consider(visit, id, application)),
+    )
+  }
+
+  async #obey(message: Message): Promise<OrderResults[keyof OrderResults]> {
+    if (message.order === 'standing') return this.#standing()
+    if (message.order === 'list') return await this.#invitations.list()
+    if (message.order === 'invite') return await this.#invite(message)
+    if (message.order !== 'revoke')
+      throw refusal('the agent does not know this order: restart it after an upgrade')
+    const revoked = await this.#invitations.revoke(textOf(message.id))
+    this.#with.log.info({ invitation: revoked.id }, 'an invitation was revoked')
+    return revoked
+  }
+
+  #standing(): Standing {
+    const { clusterId, role, leader, appliedIndex } = this.#with.client.status()
+    const cluster = clusterId === null ? null : clusterTag(clusterId)
+    const isMember = cluster !== null && role !== 'none' && leader !== null && appliedIndex > 0
+    return { cluster, isMember, hosts: roster(this.#with).filter(({ isStray }) => !isStray).length }
+  }
+
+  async #invite(message: Message): Promise<OrderResults['invite']> {
+    const terms = {
+      uses: field('the number of uses', integer(1, USES_MAX), message.uses),
+      ttlMs: field('the time to live', integer(1000, TTL_HOURS_MAX * 3_600_000), message.ttlMs),
+      name: message.name === null ? null : field('the name', nodeName(), message.name),
+    }
+    const [key] = this.#with.ring.keys()
+    const { cluster } = this.#standing()
+    if (key === undefined || cluster === null)
+      throw new JoinError('JON_LATER', 'this host belongs to no cluster yet')
+    const invitation = await this.#invitations.create(terms, key)
+    const { id, uses, expires } = invitation
+    this.#with.log.info({ invitation: id, uses, expires }, 'an invitation was made')
+    const addresses = addressesOf(roster(this.#with), ADDRESSES_MAX)
+    return { ...invitation, token: formatToken({ id, secret: secretOf(id, key), cluster, addresses }) }
+  }
+
+  async #consider({ peer, ip }: Visit, id: string, application: Message): Promise<Reply> {
+    const { invitation } = await this.#invitations.check(id, peer)
+    const name = invitation.name ?? field('the name', nodeName(), application.name)
+    const address = application.step === 'ask' ? null : textOf(application.address)
+    const newcomer = { peer, name, address, replace: application.replace === true }
+    let replaced = claimName(newcomer, roster(this.#with), invitation.usedBy)
+    const isOnEtcd = this.#with.client.status().etcd !== undefined
+    const reply = {
+      member: this.#options.node,
+      clusterName: this.#options.clusterName,
+      name,
+      clusterId: this.#with.client.status().clusterId,
+      seenAs: ip,
+      ...(isOnEtcd ? { isOnEtcd } : {}),
+    }
+    if (address === null) return reply
+    const probeKey = bytesOf(application.probeKey)
+    if (probeKey.length !== CLUSTER_KEY_BYTES)
+      throw refusal('the member cannot read this request: run the same release on both hosts')
+    const dialBack = await probe(
+      { address, peer, timeoutMs: DIAL_BACK_STEP_MS },
+      { clusterName: DIAL_BACK_NAME, keys: new Keyring([probeKey]) },
+    )
+    if (application.step !== 'redeem' || dialBack.outcome !== 'ok') return { ...reply, dialBack }
+    await this.#invitations.redeem(id, newcomer, ({ usedBy }) => {
+      replaced = claimName(newcomer, roster(this.#with), usedBy)
+    })
+    for (const host of replaced) await removeHost(this.#with, host.id)
+    this.#with.log.info({ invitation: id, peer, address }, `${name} has redeemed an invitation`)
+    return { ...reply, dialBack, welcome: await this.#welcome(name) }
+  }
+
+  async #welcome(newcomer: string): Promise<Welcome> {
+    const { ring } = this.#with.ring
+    if (ring === null) throw refusal('the member has no cluster key')
+    const others = roster(this.#with).filter(({ name, isStray }) => name !== newcomer && !isStray)
+    const { client } = this.#with
+    const settings = seenIn((await client.read('stale')).view, client.status().clusterId)
+    return {
+      ring: ringJson(ring),
+      settings,
+      hasAccessControl: this.#with.access.standing !== 'off',
+      join: addressesOf(others, JOIN_ADDRESSES_MAX),
+      hosts: others.length + 1,
+    }
+  }
+
+  /** Says why the cluster cannot decide now, and which voters are silent. */
+  async #explained<T>(work: Promise<T>): Promise<T> {
+    try {
+      return await work
+    } catch (error) {
+      if (!(error instanceof ConsensusError || error instanceof MembershipError)) throw error
+      const silent = roster(this.#with).filter(({ isVoter, isAlive }) => isVoter && !isAlive)
+      const who =
+        silent.length === 0 ? '' : `; these voters are silent: ${silent.map(({ name }) => name).join(', ')}`
+      throw new JoinError(
+        'JON_LATER',
+        `${this.#options.node} gets no decision of the cluster (${error.message})${who}`,
+      )
+    }
+  }
+}
+
+function addressesOf(hosts: readonly Host[], max: number): readonly string[] {
+  return hosts
+    .flatMap(({ isAlive, isStray, address }) => (isAlive && !isStray ? [address] : []))
+    .slice(0, max)
+}
+
+function field<T>(what: string, kind: ScalarKind<T>, value: unknown): T {
+  try {
+    return kind.fromText(typeof value === 'number' ? String(value) : textOf(value))
+  } catch {
+    throw refusal(`${what} must be ${kind.allowed}`)
+  }
+}

@@ -1,0 +1,69 @@
+/*
+ * A lease lets one node at a time do a job, such as writing DNS records. `consensus/leases` grants and renews them; this folder
+ * decides which node should hold them. The lower the rank of a node (`leaseRank`), the sooner it takes a free lease, so the
+ * preferred one gets it. `mayHoldLeases` says whether a node may take or keep one at all. `StandBack` stops the jobs of a node
+ * that has met another cluster. Services that run once in the cluster have a lease each (`agent/features/docker/run-once-leases.ts`).
+ */
+
+import type { ConsensusStatus } from '../../../consensus/client.ts'
+import type { Member, Membership } from '../../../discovery/membership/types.ts'
+
+/** What decides whether a node should hold leases. */
+export interface StandingCollaborators {
+  readonly membership: Pick<Membership, 'local' | 'members'>
+  readonly status: () => Pick<ConsensusStatus, 'cordoned' | 'draining'>
+}
+
+/**
+ * How many living members are preferred over this one as holders of leases. Cordoned ones come last; otherwise priority decides,
+ * then the name.
+ * @param among count only members with these ids; default: all
+ */
+export function leaseRank(
+  { membership, status }: StandingCollaborators,
+  among?: ReadonlySet<string>,
+): number {
+  const own = membership.local()
+  const cordoned = new Set(status().cordoned)
+  return othersAlive(membership, among).filter((member) => {
+    const byCordon = Number(cordoned.has(member.id)) - Number(cordoned.has(own.id))
+    const difference = byCordon || priority(member) - priority(own)
+    return difference < 0 || (difference === 0 && member.name < own.name)
+  }).length
+}
+
+/**
+ * Whether this node may hold leases. A draining node may not. A cordoned one may only if every other living node is cordoned too,
+ * because a cordon must not stop a job.
+ * @param among count only others with these ids; default: all
+ */
+export function mayHoldLeases(standing: StandingCollaborators, among?: ReadonlySet<string>): boolean {
+  const { cordoned, draining } = standing.status()
+  const { id } = standing.membership.local()
+  if (draining.includes(id)) return false
+  return !cordoned.includes(id) || !canHoldInstead(standing, among)
+}
+
+/** Whether there is another living node that is not cordoned. @param among count only nodes with these ids; default: all */
+export function canHoldInstead(
+  { membership, status }: StandingCollaborators,
+  among?: ReadonlySet<string>,
+): boolean {
+  const { cordoned } = status()
+  return othersAlive(membership, among).some((member) => !cordoned.includes(member.id))
+}
+
+function othersAlive(
+  membership: StandingCollaborators['membership'],
+  among: ReadonlySet<string> | undefined,
+): Member[] {
+  const own = membership.local()
+  return membership
+    .members()
+    .filter(({ id, status }) => id !== own.id && status === 'alive' && (among?.has(id) ?? true))
+}
+
+/** The `node.priority` of a member. */
+export function priority(member: Member): number {
+  return Number(member.meta.priority ?? '100')
+}

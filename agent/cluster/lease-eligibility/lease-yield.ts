@@ -1,0 +1,52 @@
+import type { Logger } from 'pino'
+import type { Part } from '../../wiring/parts.ts'
+
+/**
+ * How long there must be no reason to stand back before a node takes part again. The other cluster has taken over meanwhile, and
+ * must see first that the two have parted.
+ */
+const AGAIN_MS = 30_000
+
+/** Stops what only one cluster may do while this node must stand back (see `ForeignCluster`), and then starts it again. */
+export class StandBack {
+  readonly #parts: readonly Part[]
+  readonly #log: Logger
+  readonly #now: () => number
+  #standsBack = false
+  #reasonAt = Number.NEGATIVE_INFINITY
+  #turning: Promise<void> | null = null
+  #over = false
+
+  /** @param parts already started; others may stop them too */
+  constructor(parts: readonly Part[], { log, now }: { readonly log: Logger; readonly now: () => number }) {
+    this.#parts = parts
+    this.#log = log
+    this.#now = now
+  }
+
+  /** Call it regularly, with whether there is a reason to stand back now. */
+  check(hasReason: boolean): void {
+    if (hasReason) this.#reasonAt = this.#now()
+    const back = hasReason || (this.#standsBack && this.#now() - this.#reasonAt < AGAIN_MS)
+    if (back === this.#standsBack || this.#turning !== null || this.#over) return
+    this.#standsBack = back
+    this.#turning = this.#turn(back).finally(() => {
+      this.#turning = null
+    })
+  }
+
+  /** After this, nothing is started again. */
+  async stop(): Promise<void> {
+    this.#over = true
+    await this.#turning
+  }
+
+  async #turn(back: boolean): Promise<void> {
+    if (!back) this.#log.info('no other cluster is in sight any more: this node may hold leases again')
+    const turned = await Promise.allSettled(this.#parts.map((part) => (back ? part.stop() : part.start())))
+    for (const result of turned) {
+      if (result.status === 'rejected')
+        this.#log.warn({ err: result.reason }, `standing back ${back ? 'failed' : 'could not be ended'}`)
+    }
+  }
+}

@@ -1,0 +1,107 @@
+import { type CallOptions, type ConsensusClient, SETTINGS_KEY } from '../../../consensus/client.ts'
+import { isConsensusError } from '../../../consensus/errors.ts'
+import { announcementOf, schemaHash } from './announcement.ts'
+import { type Change, edit, type Wishes } from './edit.ts'
+import { SettingsError } from './errors.ts'
+import { compare, type Listing } from './listing.ts'
+import type { NodeSettings } from './node-settings.ts'
+import { decodeRecord, encodeRecord, type SettingsRecord } from './record.ts'
+import { Survey, type SurveyCollaborators } from './survey.ts'
+
+interface SettingsCollaborators extends SurveyCollaborators {
+  readonly client: Pick<ConsensusClient, 'read' | 'propose' | 'status'>
+  /** Unix milliseconds. */
+  readonly wall: () => number
+}
+
+/** An order to change settings. */
+interface Order {
+  readonly wishes: Wishes
+  readonly setBy: string
+  /** Only if this is the index of the record. */
+  readonly cas?: number | undefined
+  /** Check everything and write nothing. */
+  readonly dryRun?: boolean
+}
+
+/** How often an order starts again because another one came between its read and its write. */
+const ATTEMPTS = 10
+
+/**
+ * What operators do with the settings of the cluster. These are one record (`record.ts`) in one key. `RecordFollower` takes it
+ * to the `NodeSettings` of each node, which lay it over the node's file (`effective.ts`).
+ */
+export class ClusterSettings {
+  readonly node: NodeSettings
+  readonly #with: SettingsCollaborators
+  readonly #survey: Survey
+
+  constructor(collaborators: SettingsCollaborators) {
+    this.node = collaborators.settings
+    this.#with = collaborators
+    this.#survey = new Survey(collaborators)
+  }
+
+  /** Without a leader it lists the record that this node saw last. */
+  async list(options: CallOptions): Promise<Listing> {
+    const latest = await this.#read(options).catch((error: unknown) => {
+      if (isConsensusError(error)) return null
+      throw error
+    })
+    const { record, index } = latest ?? { record: this.node.record, index: 0 }
+    return { index, stale: latest === null, ...compare(this.node.own, record, await this.#survey.ask({})) }
+  }
+
+  /** Changes all these settings or none. @throws SettingsError, ConsensusError as `ConsensusClient.propose` */
+  async change({ wishes, setBy, cas, dryRun }: Order, options: CallOptions): Promise<readonly Change[]> {
+    const { client, wall } = this.#with
+    for (let attempt = 0; attempt < ATTEMPTS; attempt++) {
+      const { record: old, index } = await this.#read(options)
+      if (cas !== undefined && cas !== index) break
+      const setAt = new Date(wall()).toISOString().replace(/\.\d+/, '')
+      const { record, changes } = edit(old, wishes, { own: this.node.own, setBy, setAt })
+      const names = changes.filter(({ value }) => value !== null).map(({ name }) => name)
+      if (names.length > 0) await this.#requireConsent(record, names)
+      if (changes.length === 0 || dryRun) return changes
+      const value = encodeRecord(record)
+      const { ok } = await client.propose(
+        { type: 'kv.set', key: SETTINGS_KEY, value, flags: 0n, cas: index },
+        options,
+      )
+      if (ok) return changes
+    }
+    throw new SettingsError(
+      'SET_CHANGED',
+      'somebody else has changed the settings meanwhile; list them and try again',
+    )
+  }
+
+  async #read(options: CallOptions): Promise<{ readonly record: SettingsRecord; readonly index: number }> {
+    const entry = (await this.#with.client.read('consistent', options)).view.kvGet(SETTINGS_KEY)
+    return { record: decodeRecord(entry?.value) ?? this.node.record, index: entry?.modifyIndex ?? 0 }
+  }
+
+  /** Each voter must know the new names, because it may lead tomorrow, and no node that knows a value may object to it. */
+  async #requireConsent(record: SettingsRecord, names: readonly string[]): Promise<void> {
+    const { client, membership } = this.#with
+    const nodes = await this.#survey.ask(record)
+    const refusal = (message: string): Error => new SettingsError('SET_NOT_EVERYWHERE', message)
+    const schema = schemaHash()
+    for (const { id } of client.status().peers.filter(({ voter }) => voter)) {
+      const member = membership.members().find((each) => each.id === id)
+      const voter = member?.name ?? id
+      const report = nodes.find((node) => node.member.id === id)?.report
+      const unknown = report && names.find((name) => !report.known.includes(name))
+      if (unknown)
+        throw refusal(`the voter ${voter} cannot take ${unknown} from the cluster; upgrade it first`)
+      if (!report && announcementOf(member?.meta ?? {})?.schema !== schema)
+        throw refusal(
+          `the voter ${voter} does not answer and may be of another release; start it, or take it out with \`constellation raft remove\``,
+        )
+    }
+    for (const { member, report } of nodes) {
+      const objection = report?.objections.find(({ key }) => report.known.includes(key ?? ''))
+      if (objection !== undefined) throw refusal(`${member.name} could not apply this: ${objection.text}`)
+    }
+  }
+}

@@ -1,0 +1,81 @@
+import { isDeepStrictEqual } from 'node:util'
+import { type ConfigProblem, formatProblem, quoteValue } from '../../config/errors.ts'
+import { isSettingPath, SETTING_PATHS, SETTINGS, type SettingPath } from '../../config/schema.ts'
+import { suggest } from '../../config/suggest.ts'
+import type { Config } from '../../config/types.ts'
+import { fromWritten, toWritten } from '../../config/written.ts'
+import { problemsAlone } from './effective.ts'
+import { SettingsError } from './errors.ts'
+import { CLUSTER_PATHS, isClusterPath } from './groups.ts'
+import { encodeRecord, RECORD_BYTES_MAX, type SettingsRecord } from './record.ts'
+
+/** New values by name, in written form or as text. Null takes a setting out of the record. */
+export type Wishes = Readonly<Record<string, unknown>>
+
+/** What became of one setting in the record. Null stands for "not set". */
+export interface Change {
+  readonly name: string
+  readonly before: unknown
+  readonly value: unknown
+  readonly needsRestart: boolean
+}
+
+const PROBLEMS_SHOWN = 5
+
+/** The setting of the cluster with this name. @throws SettingsError `SET_INVALID` */
+export function clusterPath(name: string): SettingPath {
+  if (isClusterPath(name)) return name
+  if (isSettingPath(name))
+    throw new SettingsError(
+      'SET_INVALID',
+      `${name} belongs to each node: set it in the configuration file; \`constellation config show\` prints it`,
+    )
+  const near = CLUSTER_PATHS.find((path) => path.endsWith(`.${name}`)) ?? suggest(name, SETTING_PATHS)
+  const advice = near === null ? '`constellation settings list` names them' : `did you mean ${near}?`
+  throw new SettingsError('SET_INVALID', `${quoteValue(name)} is no setting; ${advice}`)
+}
+
+/** What flags, variables and file of a node say about settings of the cluster. */
+export function ownValues({ origin: { found } }: Config): Wishes {
+  const given = CLUSTER_PATHS.filter((path) => found.has(path))
+  return Object.fromEntries(given.map((path) => [path, toWritten(path, found.get(path)?.value)]))
+}
+
+/**
+ * The record with these wishes, checked as a whole. All other entries stay as they are, also those of a later release.
+ * @throws SettingsError `SET_INVALID`
+ */
+export function edit(
+  old: SettingsRecord,
+  wishes: Wishes,
+  { own, ...author }: { readonly own: Config; readonly setBy: string; readonly setAt: string },
+): { readonly record: SettingsRecord; readonly changes: readonly Change[] } {
+  const entries = new Map(Object.entries(old))
+  const changes: Change[] = []
+  for (const [name, wish] of Object.entries(wishes)) {
+    const before = entries.get(name)?.value ?? null
+    const value = wish === null && entries.has(name) ? null : checked(clusterPath(name), wish)
+    if (isDeepStrictEqual(before, value)) continue
+    if (value === null) entries.delete(name)
+    else entries.set(name, { value, ...author })
+    changes.push({ name, before, value, needsRestart: isClusterPath(name) && !SETTINGS[name].reloadable })
+  }
+  const record = Object.fromEntries(entries)
+  if (encodeRecord(record).length > RECORD_BYTES_MAX)
+    throw new SettingsError('SET_INVALID', `the settings would have more than ${RECORD_BYTES_MAX} bytes`)
+  refuse(problemsAlone(own, record), '; one command can change several settings together')
+  return { record, changes }
+}
+
+function checked(path: SettingPath, wish: unknown): unknown {
+  if (wish === null) return null
+  const problems: ConfigProblem[] = []
+  const value = fromWritten(path, wish, problems)
+  refuse(problems)
+  return toWritten(path, value)
+}
+
+function refuse(problems: readonly ConfigProblem[], advice = ''): void {
+  const lines = problems.slice(0, PROBLEMS_SHOWN).map((problem) => formatProblem({ ...problem, where: null }))
+  if (lines.length > 0) throw new SettingsError('SET_INVALID', lines.join('; ') + advice)
+}

@@ -1,0 +1,27 @@
+import { isDeepStrictEqual } from 'node:util'
+import { type KeyRecord, SETTINGS_KEY } from '../../../consensus/client.ts'
+import { counted } from '../../findings/words.ts'
+import type { Decision, Target } from '../snapshot/decision.ts'
+import { decodeRecord } from './record.ts'
+
+/** Decides whose settings count after a restore. A snapshot of this cluster needs no choice and brings its settings back. */
+export function decideSettings(saved: readonly KeyRecord[], { view, isOwn, choices }: Target): Decision {
+  const present = view.kvGet(SETTINGS_KEY)
+  const ours = decodeRecord(present?.value) ?? {}
+  const theirs = decodeRecord(saved[0]?.value) ?? {}
+  const differing = Object.keys({ ...ours, ...theirs })
+    .filter((name) => !isDeepStrictEqual(ours[name]?.value, theirs[name]?.value))
+    .join(', ')
+  if (choices.settings === 'keep') {
+    const detail = differing === '' ? 'the snapshot has the same' : `the snapshot differs in ${differing}`
+    return { outcome: 'kept', detail, records: present === undefined ? [] : [present] }
+  }
+  if (differing !== '' && !isOwn && choices.settings === undefined) {
+    return {
+      refusal: `this snapshot is of another cluster and would change ${differing}; choose with --settings keep or --settings restore (?settings= over HTTP)`,
+    }
+  }
+  if (saved.length === 0 && differing === '') return { outcome: 'absent', detail: '', records: [] }
+  const detail = counted(Object.keys(theirs).length, 'setting') + (differing && `; changed: ${differing}`)
+  return { outcome: 'restored', detail, records: saved }
+}

@@ -1,0 +1,59 @@
+import { envName, SETTING_PATHS, SETTINGS, type SettingPath } from '../../config/schema.ts'
+import type { Config } from '../../config/types.ts'
+import { toWritten } from '../../config/written.ts'
+import { differences, effectiveConfig, FROM_CLUSTER } from './effective.ts'
+import type { SettingsRecord } from './record.ts'
+
+/** One setting of one node, for people. Values have their written form. */
+export interface SettingRow {
+  readonly name: string
+  readonly class: 'node' | 'cluster' | 'founding'
+  readonly value: unknown
+  readonly from: 'cluster' | 'flag' | 'variable' | 'file' | 'default'
+  /** The flag, the variable or `FILE:LINE`. */
+  readonly where?: string
+  readonly setBy?: string
+  readonly setAt?: string
+  /** What this node says itself, if the cluster says something else. */
+  readonly overrides?: { readonly value: unknown; readonly where: string }
+  /** The value in force, if `value` waits for a restart. */
+  readonly untilRestart?: unknown
+}
+
+/** Every setting of a node with this file under this record. `running`: what its agent runs with, if it runs. */
+export function settingRows(own: Config, record: SettingsRecord, running?: Config): readonly SettingRow[] {
+  const { config, overridden } = effectiveConfig(own, record)
+  const pending = differences(running ?? config, config)
+  return SETTING_PATHS.map((name) => {
+    const { read, class: settingClass = 'node' } = SETTINGS[name]
+    const found = config.origin.found.get(name)
+    const decision = found?.where === FROM_CLUSTER ? record[name] : undefined
+    const line = overridden.some(({ key }) => key === name) ? own.origin.found.get(name) : undefined
+    return {
+      name,
+      class: settingClass,
+      value: shown(name, read(config) ?? found?.value),
+      ...(decision
+        ? { from: 'cluster', setBy: decision.setBy, setAt: decision.setAt }
+        : sourceOf(name, found?.where)),
+      ...(line && { overrides: { value: shown(name, line.value), where: line.where } }),
+      ...(running && pending.includes(name) && { untilRestart: shown(name, read(running)) }),
+    }
+  })
+}
+
+function sourceOf(name: SettingPath, where: string | undefined): Pick<SettingRow, 'from' | 'where'> {
+  if (where === undefined) return { from: 'default' }
+  if (where === SETTINGS[name].flag) return { from: 'flag', where }
+  return { from: where === envName(name) ? 'variable' : 'file', where }
+}
+
+/** Secrets are files, but the login or the query of a URL can hold one too. */
+function shown(name: SettingPath, value: unknown): unknown {
+  const hide = (each: unknown): unknown =>
+    typeof each === 'string' && /^\w+:\/\//.test(each)
+      ? each.replace(/\?.*/s, '?***').replace(/\/\/.*@/s, '//***@')
+      : each
+  const written = toWritten(name, value)
+  return Array.isArray(written) ? written.map(hide) : hide(written)
+}

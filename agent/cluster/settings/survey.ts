@@ -1,0 +1,81 @@
+import type { Member, Membership } from '../../../discovery/membership/types.ts'
+import type { NodeReports } from '../../../discovery/mesh/reports.ts'
+import { formatProblem } from '../../config/errors.ts'
+import { announcementOf, valuesInForce } from './announcement.ts'
+import { effectiveConfig } from './effective.ts'
+import { CLUSTER_PATHS } from './groups.ts'
+import type { NodeSettings } from './node-settings.ts'
+import { isRecord, type SettingsRecord } from './record.ts'
+
+/** What a node says about its settings, and about a record that it was shown. */
+interface NodeReport {
+  /** The settings of the cluster that its release has. */
+  readonly known: readonly string[]
+  readonly values: Readonly<Record<string, unknown>>
+  readonly pending: readonly string[]
+  readonly ignores: boolean
+  /** What it could not apply of that record, apart from what it cannot apply today. */
+  readonly objections: readonly { readonly key: string | null; readonly text: string }[]
+}
+
+/** A living member and its report; null if it did not answer. */
+export interface Surveyed {
+  readonly member: Member
+  readonly report: NodeReport | null
+}
+
+export interface SurveyCollaborators {
+  readonly settings: NodeSettings
+  readonly reports: NodeReports
+  readonly membership: Pick<Membership, 'local' | 'members'>
+}
+
+const REPORT = 'settings'
+const ANSWER_MS = 2000
+/** Stands for a node of a release that cannot be asked. */
+const KNOWS_NONE: NodeReport = { known: [], values: {}, pending: [], ignores: false, objections: [] }
+
+/** Asks the nodes about their settings, and answers when they ask. It needs no leader. */
+export class Survey {
+  readonly #with: SurveyCollaborators
+
+  constructor(collaborators: SurveyCollaborators) {
+    this.#with = collaborators
+    collaborators.reports.offer(REPORT, (record) => this.#report(isRecord(record) ? record : {}))
+  }
+
+  /** Shows a record to all living members, this one too. Never rejects. */
+  ask(record: SettingsRecord): Promise<readonly Surveyed[]> {
+    const living = this.#with.membership
+      .members()
+      .filter(({ status }) => status === 'alive' || status === 'suspect')
+    return Promise.all(
+      living.map(async (member) => ({
+        member,
+        report: await this.#askOne(member, record).catch(() => null),
+      })),
+    )
+  }
+
+  async #askOne({ id, meta }: Member, record: SettingsRecord): Promise<NodeReport> {
+    const { reports, membership } = this.#with
+    if (id === membership.local().id) return this.#report(record)
+    if (announcementOf(meta) === null) return KNOWS_NONE
+    return (await reports.ask(id, REPORT, record, { timeoutMs: ANSWER_MS })) as NodeReport
+  }
+
+  #report(record: SettingsRecord): NodeReport {
+    const { own, running, pending, effective } = this.#with.settings
+    const today = new Set(effective.unusable.map(formatProblem))
+    const objections = effectiveConfig(own, record)
+      .unusable.map((problem) => ({ key: problem.key, text: formatProblem(problem) }))
+      .filter(({ text }) => !today.has(text))
+    return {
+      known: CLUSTER_PATHS,
+      values: valuesInForce(running),
+      pending,
+      ignores: own.cluster.ignoreSettings,
+      objections,
+    }
+  }
+}

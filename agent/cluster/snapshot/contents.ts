@@ -1,0 +1,68 @@
+import {
+  type CLUSTER_KEYS,
+  clusterKeyOf,
+  type KeyRecord,
+  REVOKED_PREFIX,
+  recordBytes,
+} from '../../../consensus/client.ts'
+
+/** The part of a snapshot that each of the agents' own keys belongs to; null for what belongs to the running cluster. */
+const PART_OF = {
+  'constellation/access/': 'access',
+  'constellation/autopilot': 'autopilot',
+  'constellation/catalog/': 'declared',
+  'constellation/claim/': null,
+  'constellation/cluster-settings': 'settings',
+  'constellation/cordon/': null,
+  'constellation/lease/': null,
+  'constellation/public-dns/': 'public-dns',
+  'constellation/restart/': null,
+  'constellation/tls-authority': 'tls-root',
+  'constellation/traefik/service/': 'routes',
+} as const satisfies Record<(typeof CLUSTER_KEYS)[number], string | null>
+
+/** What a restore decides and reports as a whole. */
+export type Part = 'keys' | 'ttl-keys' | 'revoked' | NonNullable<(typeof PART_OF)[keyof typeof PART_OF]>
+
+/** Null for a key that no restore brings back. */
+export function partOf({ key, ttlMs }: KeyRecord): Part | null {
+  const place = clusterKeyOf(key)
+  if (place === undefined) return ttlMs === undefined ? 'keys' : 'ttl-keys'
+  if (ttlMs !== undefined) return null
+  return key.startsWith(REVOKED_PREFIX) ? 'revoked' : PART_OF[place]
+}
+
+/** True for the parts that can be large and need no decision. They go from the file to the log, and are never held. */
+export function isStreamed(part: Part | null): boolean {
+  return part === 'keys' || part === 'ttl-keys' || part === 'declared' || part === 'routes'
+}
+
+/** What an archive holds, gathered while it is read. */
+export class Contents {
+  /** As the store counts them. */
+  bytes = 0
+  /** Those of them that are in memory. */
+  heldBytes = 0
+  readonly #counts = new Map<Part, number>()
+  readonly #held: KeyRecord[] = []
+
+  add(record: KeyRecord): void {
+    const part = partOf(record)
+    if (part === null) return
+    this.bytes += recordBytes(record)
+    this.#counts.set(part, this.count(part) + 1)
+    if (isStreamed(part)) return
+    this.heldBytes += recordBytes(record)
+    this.#held.push({ ...record, value: new Uint8Array(record.value) })
+  }
+
+  /** The number of keys of a part. */
+  count(part: Part): number {
+    return this.#counts.get(part) ?? 0
+  }
+
+  /** The keys of a part that is not streamed. */
+  records(part: Part): readonly KeyRecord[] {
+    return this.#held.filter((record) => partOf(record) === part)
+  }
+}

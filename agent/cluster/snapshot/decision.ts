@@ -1,0 +1,46 @@
+import type { KeyRecord, StateView } from '../../../consensus/client.ts'
+
+/** Whose data count: `keep` those of the cluster, or `restore` those of the snapshot. */
+export type Choice = 'keep' | 'restore'
+
+/** What an operator has said about a restore. */
+export interface Choices {
+  readonly settings?: Choice | undefined
+  readonly access?: Choice | undefined
+  readonly tlsRoot?: Choice | undefined
+  /** The cluster key from the time of the snapshot. It only opens the TLS root, and is not kept. */
+  readonly oldKey?: Uint8Array | undefined
+}
+
+/** The HTTP header that carries `oldKey`, in base64. */
+export const OLD_KEY_HEADER = 'x-constellation-old-key'
+
+/** The cluster into which a snapshot is restored. */
+export interface Target {
+  readonly view: Pick<StateView, 'kvGet' | 'kvList' | 'size'>
+  /** The snapshot is of this cluster, or of one from which this one was recovered. */
+  readonly isOwn: boolean
+  readonly choices: Choices
+}
+
+/** `kept`: the cluster keeps its own, and that of the snapshot is dropped. `absent`: the snapshot has none. */
+export const OUTCOMES = ['restored', 'kept', 'absent'] as const
+
+/** What becomes of one part of a snapshot. */
+export interface Verdict {
+  readonly outcome: (typeof OUTCOMES)[number]
+  readonly detail: string
+  /** The keys of this part that the restore writes. To keep a key, it must be among them. */
+  readonly records: readonly KeyRecord[]
+}
+
+/** A verdict, or why there can be none until the operator has done something. */
+export type Decision = Verdict | { readonly refusal: string }
+
+/** Whether two lists have the same keys and values in the same order. */
+export function areSame(ours: readonly KeyRecord[], theirs: readonly KeyRecord[]): boolean {
+  return (
+    ours.length === theirs.length &&
+    ours.every(({ key, value }, i) => key === theirs[i]?.key && Buffer.compare(value, theirs[i].value) === 0)
+  )
+}

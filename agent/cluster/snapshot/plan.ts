@@ -1,0 +1,188 @@
+import {
+  AUTOPILOT_KEY,
+  CATALOG_PREFIX,
+  DNS_PREFIX,
+  type EtcdStatus,
+  type KeyRecord,
+  needsFullRestore,
+  RESTORE_BYTES_MAX,
+  REVOKED_PREFIX,
+  recordBytes,
+} from '../../../consensus/client.ts'
+import type { RingStore } from '../../../discovery/keyring/ring-store.ts'
+import { counted } from '../../findings/words.ts'
+import { decideAccess } from '../../security/access/state/restores.ts'
+import { decideAuthority } from '../../security/tls/restore.ts'
+import { decodeRecord } from '../settings/record.ts'
+import { decideSettings } from '../settings/restore.ts'
+import type { Archive } from './archive.ts'
+import type { Contents, Part } from './contents.ts'
+import { areSame, type Decision, type Target, type Verdict } from './decision.ts'
+import { RestoreRefusal } from './errors.ts'
+
+/** Locks, the agents' own keys and writes through several nodes at once take a store beyond its bound. */
+const OVERFULL_SHARE = 1.25
+/** etcd stores the keys in the log and again in a snapshot, each time with overhead. */
+const ETCD_ROOM_SHARE = 3
+const BOUND = 'kv.store_bytes_max'
+const NOT_IN_OLD_ARCHIVES: readonly Part[] = ['ttl-keys', 'revoked', 'autopilot']
+const NEVER_SAVED = [
+  'sessions and locks',
+  'leases',
+  'cordons',
+  'invitations',
+  'turns to reboot',
+  'waiting messages',
+  'cluster keys',
+  'the services, checks and files of each host',
+]
+
+/** A node that applies the log, or may come back to do so. */
+export interface LogReader {
+  readonly id: string
+  readonly name: string
+  /** Undefined if it is not known. */
+  readonly version: string | undefined
+}
+
+/** What a plan needs to know about the cluster beside its keys. */
+export interface Surroundings {
+  readonly ring: Pick<RingStore, 'ring' | 'keys'>
+  nodes(): readonly LogReader[]
+  /** `kv.store_bytes_max` as it is now. */
+  storeBytesMax(): number
+}
+
+/** What came back, and what did not. */
+export interface RestoreReport {
+  readonly parts: readonly ({ readonly part: Part } & Omit<Verdict, 'records'>)[]
+  readonly neverSaved: readonly string[]
+}
+
+interface Plan {
+  readonly report: RestoreReport
+  /** The keys to write beside those that are streamed. */
+  readonly records: readonly KeyRecord[]
+  /** It needs the full restore, which 0.1.0 cannot apply. */
+  readonly isFull: boolean
+}
+
+/** Decides what becomes of each part of a snapshot. @throws RestoreRefusal with everything that stands in the way */
+export function planRestore(
+  archive: Archive,
+  contents: Contents,
+  target: Target,
+  around: Surroundings,
+): Plan {
+  const refusals: string[] = []
+  const verdicts: (Verdict & { readonly part: Part })[] = []
+  for (const [part, decision] of Object.entries(decide(contents, target, around)) as [Part, Decision][]) {
+    if ('refusal' in decision) refusals.push(decision.refusal)
+    else if (archive.isFull || !NOT_IN_OLD_ARCHIVES.includes(part)) verdicts.push({ part, ...decision })
+    else
+      verdicts.push({ part, ...decision, detail: 'release 0.1.0 made this snapshot and did not save that' })
+  }
+  const records = verdicts.flatMap((verdict) => verdict.records)
+  const bytes = records.reduce((sum, each) => sum + recordBytes(each), contents.bytes - contents.heldBytes)
+  const settings = decodeRecord(
+    target.choices.settings === 'keep' ? undefined : contents.records('settings')[0]?.value,
+  )
+  const bound = Math.max(
+    around.storeBytesMax(),
+    Number(settings?.[BOUND]?.value) || 0,
+    target.view.size.bytes,
+  )
+  if (bytes > restorableBytes(bound)) refusals.push(tooLargeFor(bytes))
+  const isFull =
+    bytes > RESTORE_BYTES_MAX ||
+    contents.count('ttl-keys') > 0 ||
+    records.some((each) => needsFullRestore(each, target.view))
+  if (isFull) refusals.push(...olderNodes(around.nodes()))
+  if (refusals.length > 0) throw new RestoreRefusal(refusals)
+  const parts = verdicts.map(({ part, outcome, detail }) => ({ part, outcome, detail }))
+  return { records, isFull, report: { parts, neverSaved: NEVER_SAVED } }
+}
+
+/** How many bytes may be restored into a store with this bound. */
+export function restorableBytes(storeBytesMax: number): number {
+  return Math.max(storeBytesMax * OVERFULL_SHARE, RESTORE_BYTES_MAX)
+}
+
+/** The refusal of a snapshot of so many bytes. */
+export function tooLargeFor(bytes: number): string {
+  return `the snapshot is larger than this store may be; if every host has the memory, run \`constellation settings set ${BOUND} ${bytes}\` first`
+}
+
+/** A full etcd takes no writes from anybody, so a restore must not be what fills it. @throws RestoreRefusal */
+export function requireRoomIn(etcd: EtcdStatus | undefined, contents: Contents): void {
+  const needed = ETCD_ROOM_SHARE * contents.bytes
+  // A store above the assumed quota has a larger one.
+  const tight = etcd?.endpoints.find(({ bytes, bytesMax }) => bytes < bytesMax && bytes + needed > bytesMax)
+  if (tight === undefined) return
+  throw new RestoreRefusal([
+    `etcd at ${tight.url} has no room for ${needed} more bytes; compact and defragment it, or raise its --quota-backend-bytes`,
+  ])
+}
+
+function olderNodes(nodes: readonly LogReader[]): readonly string[] {
+  const names = nodes
+    .filter(({ version }) => version === undefined || version === '0.1.0')
+    .map(({ name, version }) => (version === undefined ? `${name} (its release is unknown)` : name))
+  if (names.length === 0) return []
+  return [
+    `nodes of an older release cannot restore keys with a TTL, revoked hosts, autopilot or more than 256 MiB: ${names.join(', ')}. ` +
+      'Upgrade and start them, or take them out with `constellation force-leave` and `constellation raft remove`',
+  ]
+}
+
+function decide(contents: Contents, target: Target, around: Surroundings): Record<Part, Decision> {
+  const whole = (part: Part, noun: string, remark = ''): Verdict => {
+    const count = contents.count(part)
+    if (count === 0 && part !== 'keys') return { outcome: 'absent', detail: '', records: [] }
+    return { outcome: 'restored', detail: counted(count, noun) + remark, records: contents.records(part) }
+  }
+  const replacing = (part: Part, noun: string, prefix: string): Verdict => {
+    const gone = contents.count(part) === 0 ? target.view.kvList(prefix).length : 0
+    return {
+      ...whole(part, noun),
+      ...(gone > 0 && { detail: `dropped: ${counted(gone, noun)} of this cluster` }),
+    }
+  }
+  return {
+    keys: whole('keys', 'key'),
+    'ttl-keys': whole('ttl-keys', 'key', '; each TTL begins again'),
+    declared: replacing('declared', 'declaration', CATALOG_PREFIX),
+    routes: whole('routes', 'service', ' remembered for Traefik'),
+    settings: decideSettings(contents.records('settings'), target),
+    access: decideAccess(contents.records('access'), target),
+    'tls-root': decideAuthority(contents.records('tls-root'), target, around.ring),
+    revoked: decideRevoked(whole('revoked', 'host'), target, around.nodes()),
+    autopilot: decideAutopilot(whole('autopilot', 'configuration'), target),
+    'public-dns': decideZones(replacing('public-dns', 'zone', DNS_PREFIX), target),
+  }
+}
+
+/** A revocation cannot be undone and may cost the quorum, so only `constellation revoke` puts a member out. */
+function decideRevoked(saved: Verdict, { view }: Target, nodes: readonly LogReader[]): Decision {
+  const added = new Set(saved.records.map(({ key }) => key).filter((key) => view.kvGet(key) === undefined))
+  const names = nodes.filter(({ id }) => added.has(REVOKED_PREFIX + id)).map(({ name }) => name)
+  if (names.length === 0) return saved
+  return {
+    refusal: `the snapshot revokes members of this cluster: ${names.join(', ')}; put them out with \`constellation revoke\` first`,
+  }
+}
+
+function decideAutopilot(saved: Verdict, { view }: Target): Decision {
+  const present = view.kvGet(AUTOPILOT_KEY)
+  if (present === undefined || saved.outcome === 'absent' || areSame([present], saved.records)) return saved
+  return { outcome: 'kept', detail: 'this cluster has a configuration of its own', records: [] }
+}
+
+/** The other cluster may still run, and two must not write one zone. */
+function decideZones(saved: Verdict, { view, isOwn }: Target): Decision {
+  if (isOwn) return saved
+  const records = view.kvList(DNS_PREFIX)
+  if (saved.outcome === 'absent') return { ...saved, detail: '', records }
+  const detail = `the names in ${saved.detail} stay the old cluster's until \`constellation dns apply\` and \`dns adopt\``
+  return { outcome: 'kept', detail, records }
+}

@@ -1,0 +1,220 @@
+import { createReadStream } from 'node:fs'
+import { lstat, readdir, rm } from 'node:fs/promises'
+import { join } from 'node:path'
+import { addAbortSignal } from 'node:stream'
+import type { Logger } from 'pino'
+import { isOwnOrOrigin } from '../../../consensus/client.ts'
+import { isConsensusError } from '../../../consensus/errors.ts'
+import { makeDirectory } from '../../process/data-dir.ts'
+import { type ArchiveMeta, peekClusterId, readArchive } from './archive.ts'
+import type { Backups, SavedArchive } from './backups.ts'
+import { UNFINISHED_SUFFIX, writeDurably } from './durable-file.ts'
+import { parseSnapshotFileName, type SnapshotFile, snapshotFileName } from './file-names.ts'
+import type { BackupMetrics } from './metrics.ts'
+
+/** Settings of the scheduled snapshots. */
+interface SnapshotScheduleOptions {
+  readonly node: string
+  readonly everyMs: number
+  /** How many files are kept. */
+  readonly keep: number
+  readonly directory: string
+}
+
+/** `clock`: monotonic (`now`) and Unix (`wall`) milliseconds. */
+interface SnapshotScheduleCollaborators {
+  readonly backups: Pick<Backups, 'save'>
+  /** Whether this node has to give way to another cluster. Its keys are then not worth the newest snapshot. */
+  readonly isStray: () => boolean
+  readonly log: Logger
+  readonly metrics: BackupMetrics
+  readonly clock: { now(): number; wall(): number }
+}
+
+/** How the schedule stands. */
+export interface ScheduleState {
+  /** Why the last try has failed; null if it has not, or has only found no leader. */
+  readonly failure: string | null
+  /** How long a snapshot has been due without being saved. */
+  readonly lateMs: number
+  /** How long the last one took. */
+  readonly tookMs: number
+}
+
+const CHECK_MS = 1000
+/** After a failure the next try comes after this time, or when the schedule says if that is sooner. */
+const RETRY_MS = 60_000
+const READ_TIMEOUT_MS = 10_000
+
+/** Regularly saves all keys to a new file of this node, and removes its oldest files. */
+export class SnapshotSchedule {
+  readonly #options: SnapshotScheduleOptions
+  readonly #with: SnapshotScheduleCollaborators
+  readonly #abort = new AbortController()
+  #timer: NodeJS.Timeout | null = null
+  #running: Promise<void> | null = null
+  /** Monotonic; null until the folder has been read. */
+  #dueAt: number | null = null
+  /** The newest file and what it holds, once that is known. */
+  #newest: { readonly name: string; readonly meta: ArchiveMeta } | null = null
+  /** As `#dueAt`, but a failure does not put it off. */
+  #owedAt: number | null = null
+  #failure: string | null = null
+  #tookMs = 0
+
+  constructor(options: SnapshotScheduleOptions, collaborators: SnapshotScheduleCollaborators) {
+    this.#options = options
+    this.#with = collaborators
+  }
+
+  async start(): Promise<void> {
+    this.#timer = setInterval(() => void this.check(), CHECK_MS)
+  }
+
+  /** Gives up a snapshot under way, which may take longer than a stop may. It is due again after the next start. */
+  async stop(): Promise<void> {
+    if (this.#timer !== null) clearInterval(this.#timer)
+    this.#abort.abort()
+    await this.#running
+  }
+
+  /** Saves a snapshot if one is due. A failure is logged and counted, and the next call tries again when that is due. */
+  check(): Promise<void> {
+    this.#running ??= this.#check().finally(() => {
+      this.#running = null
+    })
+    return this.#running
+  }
+
+  /** It touches no disk, so it also answers while that hangs. */
+  state(): ScheduleState {
+    const now = this.#with.clock.now()
+    return { failure: this.#failure, lateMs: Math.max(0, now - (this.#owedAt ?? now)), tookMs: this.#tookMs }
+  }
+
+  async #check(): Promise<void> {
+    const { clock, log, metrics } = this.#with
+    const { everyMs, directory } = this.#options
+    try {
+      if (this.#dueAt === null) {
+        this.#owedAt = clock.now()
+        this.#dueAt = await this.#firstDue()
+        this.#owedAt = this.#dueAt
+      }
+      if (clock.now() < this.#dueAt || this.#abort.signal.aborted || this.#with.isStray()) return
+      await this.#save()
+      this.#dueAt = clock.now() + everyMs
+      this.#owedAt = this.#dueAt
+      this.#failure = null
+    } catch (error) {
+      this.#dueAt = clock.now() + Math.min(everyMs, RETRY_MS)
+      if (this.#abort.signal.aborted) return
+      metrics.failed()
+      // A missing leader has its own finding, and every cluster starts without one.
+      if (!isConsensusError(error, 'CST_NO_LEADER')) this.#failure = (error as Error).message
+      log.warn({ err: error, directory }, 'a scheduled snapshot could not be saved; trying again')
+    }
+  }
+
+  /** When the first snapshot after a start is due. It counts from the newest file, so a restart does not delay it. */
+  async #firstDue(): Promise<number> {
+    const { clock } = this.#with
+    const { everyMs } = this.#options
+    await this.#prepare()
+    const newest = (await this.#files()).at(-1)
+    if (newest === undefined) return clock.now()
+    const age = Math.max(0, clock.wall() - newest.createdMs)
+    return clock.now() + Math.max(0, everyMs - age)
+  }
+
+  /** Creates the folder, and removes files that a crash left unfinished. */
+  async #prepare(): Promise<void> {
+    const { directory, node } = this.#options
+    await makeDirectory(directory)
+    for (const name of await readdir(directory)) {
+      if (!name.endsWith(UNFINISHED_SUFFIX)) continue
+      const finished = name.slice(0, -UNFINISHED_SUFFIX.length)
+      if (parseSnapshotFileName(node, finished) !== null) await rm(join(directory, name), { force: true })
+    }
+  }
+
+  /** The files this node made, oldest first. */
+  async #files(): Promise<readonly SnapshotFile[]> {
+    const { directory, node } = this.#options
+    const files: SnapshotFile[] = []
+    for (const name of await readdir(directory)) {
+      const file = parseSnapshotFileName(node, name)
+      if (file !== null && (await lstat(join(directory, name))).isFile()) files.push(file)
+    }
+    return files.sort((a, b) => a.createdMs - b.createdMs || a.index - b.index)
+  }
+
+  async #save(): Promise<void> {
+    const { backups, clock, log, metrics } = this.#with
+    const { directory, node } = this.#options
+    const started = clock.now()
+    await this.#prepare()
+    const saved = await backups.save('default', { signal: this.#abort.signal, timeoutMs: READ_TIMEOUT_MS })
+    if (await this.#isUnchanged(saved)) {
+      metrics.unchanged(clock.wall())
+      log.debug({ index: saved.meta.index }, 'no key changed since the last scheduled snapshot')
+      return
+    }
+    const name = snapshotFileName(node, Date.parse(saved.meta.created), saved.meta.index)
+    const path = join(directory, name)
+    const bytes = await writeDurably(path, addAbortSignal(this.#abort.signal, saved.open()))
+    this.#newest = { name, meta: saved.meta }
+    const ms = clock.now() - started
+    this.#tookMs = ms
+    metrics.saved({ ms, bytes, wallMs: clock.wall() })
+    log.info({ path, index: saved.meta.index, keys: saved.meta.keys, bytes }, 'saved a scheduled snapshot')
+    await this.#removeOldest(name, String(saved.meta.clusterId))
+  }
+
+  /** True if the newest file holds the same keys. A change raises the highest ModifyIndex, and a deletion lowers the count. */
+  async #isUnchanged({ meta }: SavedArchive): Promise<boolean> {
+    const newest = (await this.#files()).at(-1)
+    if (newest === undefined) return false
+    if (this.#newest?.name !== newest.name) this.#newest = await this.#read(newest.name)
+    const last = this.#newest?.meta
+    return (
+      last !== undefined &&
+      last.clusterId === meta.clusterId &&
+      last.keys === meta.keys &&
+      last.modifyIndex === meta.modifyIndex
+    )
+  }
+
+  async #read(name: string): Promise<{ name: string; meta: ArchiveMeta } | null> {
+    try {
+      const { meta } = await readArchive(
+        createReadStream(join(this.#options.directory, name), { signal: this.#abort.signal }),
+      )
+      return { name, meta }
+    } catch (error) {
+      this.#abort.signal.throwIfAborted()
+      this.#with.log.warn({ err: error, name }, 'the newest scheduled snapshot cannot be read')
+      return null
+    }
+  }
+
+  /**
+   * Removes all but the newest files. It never removes the one just made, which looks like the oldest if the clock was set back.
+   * Nor does it remove those of another cluster: on a host that has lost its data, they may be all that is left.
+   */
+  async #removeOldest(justMade: string, clusterId: string): Promise<void> {
+    const { directory, keep } = this.#options
+    const others: string[] = []
+    for (const { name } of await this.#files()) {
+      if (name === justMade) continue
+      const file = createReadStream(join(directory, name))
+      // A file that cannot be read saves nobody.
+      const madeBy = await peekClusterId(file).catch(() => clusterId)
+      file.destroy()
+      if (isOwnOrOrigin(clusterId, madeBy)) others.push(name)
+    }
+    for (const name of others.slice(0, Math.max(0, others.length - (keep - 1)))) {
+      await rm(join(directory, name), { force: true })
+    }
+  }
+}

@@ -1,0 +1,229 @@
+import type { Socket } from 'node:net'
+import type { Logger } from 'pino'
+import type { CallOptions, ConsensusClient, RulesGuard } from '../../../consensus/client.ts'
+import type { Membership } from '../../../discovery/membership/types.ts'
+import { announced, isClosed } from './announcement.ts'
+import { ANYBODY, type Caller, type Callers, type Peer, uniformCaller } from './caller.ts'
+import { isShutOut } from './cluster-boundary.ts'
+import { RightsChanged } from './errors.ts'
+import { KnownCallers } from './known-callers.ts'
+import type { Directory } from './state/directory.ts'
+import { OwnCopy } from './state/own-copy.ts'
+import type { Purpose } from './state/records.ts'
+
+const UNDECIDED = uniformCaller('undecided', 'unknown', false)
+/** How long a starting node waits to hear from its cluster before it trusts what it knew when it stopped. */
+const LISTEN_MS = 3_000
+const TIMER_MS_MAX = 2 ** 31 - 1
+
+interface AccessOptions {
+  readonly node: string
+  readonly dataDir: string
+  /** This node denies by default, whatever the cluster says. */
+  readonly isRequired: boolean
+  /** It was told to join other nodes. */
+  readonly joins: boolean
+  readonly listenMs?: number
+}
+
+interface AccessCollaborators {
+  readonly client: Pick<ConsensusClient, 'read' | 'watch' | 'status' | 'onStatus'>
+  readonly membership: Pick<Membership, 'members' | 'onChange'>
+  readonly log: Logger
+  /** Unix milliseconds. */
+  readonly wall: () => number
+}
+
+/**
+ * `listening`: the node has just started and has had no news. `behind`: there are rules, and it lacks them. `foreign`: its
+ * peers have rules, and it belongs to another cluster.
+ */
+type Standing = 'off' | 'on' | 'listening' | 'behind' | 'foreign'
+
+/** Decides on this node who may do what, from its own copy of the rules. Start it before anything listens. */
+export class AccessControl implements Callers {
+  readonly #options: AccessOptions
+  readonly #with: AccessCollaborators
+  readonly #copy: OwnCopy
+  readonly #peers = new WeakMap<Socket, Peer>()
+  readonly #listeners = new Set<() => void>()
+  readonly #stops: (() => void)[] = []
+  #callers: KnownCallers
+  #standing: Standing = 'off'
+  #isListening = false
+  #expiry: NodeJS.Timeout | undefined
+
+  constructor(options: AccessOptions, collaborators: AccessCollaborators) {
+    this.#options = options
+    this.#with = collaborators
+    this.#copy = new OwnCopy(options.dataDir, { ...collaborators, onChange: this.#review })
+    this.#callers = new KnownCallers(this.#copy.directory, collaborators.wall)
+  }
+
+  async start(): Promise<void> {
+    const { client, membership } = this.#with
+    this.#isListening = this.#options.joins || client.status().peers.length > 1
+    const timer = setTimeout(() => {
+      this.#isListening = false
+      this.#review()
+    }, this.#options.listenMs ?? LISTEN_MS)
+    this.#stops.push(() => clearTimeout(timer))
+    await this.#copy.start()
+    const unfollow = membership.onChange((member) => {
+      if (this.#standing !== 'off' || isClosed(member)) this.#review()
+    })
+    this.#stops.push(unfollow, client.onStatus(this.#review))
+    this.#review()
+  }
+
+  async stop(): Promise<void> {
+    for (const stop of this.#stops.splice(0)) stop()
+    clearTimeout(this.#expiry)
+    await this.#copy.stop()
+  }
+
+  /** Name of this node. */
+  get node(): string {
+    return this.#options.node
+  }
+
+  get standing(): Standing {
+    return this.#standing
+  }
+
+  /** Whether there are rules that this node does not have. It refuses everybody but root then. */
+  get lacksRules(): boolean {
+    return this.#standing === 'behind' || this.#standing === 'foreign'
+  }
+
+  /** Whether a leader has confirmed the rules of this node since its start. */
+  get isConfirmed(): boolean {
+    return this.#copy.basis === 'leader'
+  }
+
+  get #isSwitchedOn(): boolean {
+    return this.directory.onSince('access') !== null || this.#options.isRequired
+  }
+
+  /** The tokens, policies and roles as this node has them. */
+  get directory(): Directory {
+    return this.#copy.directory
+  }
+
+  /** The directory with every change that was acknowledged before this call. @throws ConsensusError as `read` */
+  current(call: CallOptions): Promise<Directory> {
+    return this.#copy.current(call)
+  }
+
+  /** The guard for the writes of a caller who is judged now. Its `recheck` throws `RightsChanged`, or as `current`. */
+  guard(secret: string | null, socket: Socket): RulesGuard {
+    const { scope } = this.identify(secret, socket)
+    return {
+      index: this.#copy.seenIndex,
+      recheck: async (call) => {
+        await this.current(call)
+        if (this.identify(secret, socket).scope !== scope) throw new RightsChanged()
+      },
+    }
+  }
+
+  identify(secret: string | null, socket: Socket): Caller {
+    const peer = secret === null ? this.#peers.get(socket) : undefined
+    if (this.#standing === 'off') return peer === undefined ? ANYBODY : { ...ANYBODY, name: peer.name }
+    if (peer?.isOperator === true) return uniformCaller('peer', peer.name, true)
+    if (this.#standing !== 'on') return UNDECIDED
+    if (secret !== null) return this.#callers.withSecret(secret)
+    return peer === undefined ? this.forPurpose('default') : this.#callers.asPeer(peer)
+  }
+
+  vouch(socket: Socket, peer: Peer): void {
+    this.#peers.set(socket, peer)
+  }
+
+  /** Whom `vouch` has named for a connection. */
+  peerOf(socket: Socket): Peer | undefined {
+    return this.#peers.get(socket)
+  }
+
+  /** The rights that a node has for a purpose of its own. */
+  forPurpose(purpose: Purpose, node = this.node): Caller {
+    if (this.lacksRules) return UNDECIDED
+    return this.#isSwitchedOn ? this.#callers.forPurpose(purpose, node) : ANYBODY
+  }
+
+  /** Whether nodes may announce only the services that their tokens may register. */
+  get restrictsServices(): boolean {
+    return this.directory.onSince('access') !== null && this.directory.onSince('services') !== null
+  }
+
+  /** Whether the catalogue shows a service that this node announces. */
+  mayAnnounce(node: string, service: string): boolean {
+    return !this.restrictsServices || this.forPurpose('agent', node).may('service:write', service)
+  }
+
+  /** Calls `listener` when anybody's rights may have changed, also by expiry. Returns a function that stops it. */
+  onChange(listener: () => void): () => void {
+    this.#listeners.add(listener)
+    return () => this.#listeners.delete(listener)
+  }
+
+  /**
+   * Waits for news that could turn a refusal into a permission: the token may have been made through another node a moment
+   * ago. Without a leader the own copy counts at once. Never rejects.
+   */
+  async catchUp(call: CallOptions): Promise<void> {
+    while (this.#standing === 'listening') {
+      const { promise, resolve } = Promise.withResolvers<void>()
+      await promise.finally(this.onChange(resolve))
+    }
+    if (this.#standing !== 'behind' && this.#with.client.status().leader === null) return
+    await this.current(call).catch(() => {})
+  }
+
+  readonly #review = (): void => {
+    const standing = this.#judge()
+    if (standing !== 'listening') this.#isListening = false
+    if (standing === this.#standing && this.directory === this.#callers.directory) return
+    this.#standing = standing
+    this.#callers = new KnownCallers(this.directory, this.#with.wall)
+    this.#tell()
+  }
+
+  #judge(): Standing {
+    const { basis, directory } = this.#copy
+    const status = this.#with.client.status()
+    if (isShutOut(this.#with.membership.members(), status)) return 'foreign'
+    if (this.#isSwitchedOn || basis === 'unusable') {
+      if (basis === 'file') return this.#isListening ? 'listening' : 'on'
+      // A new node that is half-way through the log would accept tokens that were revoked later.
+      return basis === 'leader' ? 'on' : 'behind'
+    }
+    const { id, clusterId, leader } = status
+    // A node that follows a leader learns of the switch from the log.
+    if (basis === 'leader' && leader !== null && this.#standing === 'off') return 'off'
+    const others = this.#with.membership
+      .members()
+      .filter(
+        ({ id: other, meta }) => other !== id && meta.cluster && meta.cluster === (clusterId ?? meta.cluster),
+      )
+    // Gossip brings the catalogue sooner than the log brings the rules, so it also says that there are rules.
+    const knownIndex = Math.max(this.#copy.seenIndex, directory.index)
+    if (others.some((member) => announced(member).onSince > knownIndex)) return 'behind'
+    const hasHeard = basis === 'leader' || others.some(({ status }) => status === 'alive')
+    return this.#isListening && !hasHeard ? 'listening' : 'off'
+  }
+
+  #tell(): void {
+    const now = this.#with.wall()
+    const waitMs = this.directory.records.token
+      .values()
+      .reduce(
+        (least, { expiresAt }) => (expiresAt > now ? Math.min(least, expiresAt - now) : least),
+        Infinity,
+      )
+    clearTimeout(this.#expiry)
+    if (waitMs < Infinity)
+      this.#expiry = setTimeout(() => this.#tell(), Math.min(waitMs, TIMER_MS_MAX)).unref()
+    for (const listener of [...this.#listeners]) listener()
+  }
+}

@@ -1,0 +1,149 @@
+import { hash } from 'node:crypto'
+import {
+  ACCESS_PREFIX,
+  AUTHORITY_KEY,
+  CATALOG_PREFIX,
+  clusterKeyOf,
+  INVITATION_PREFIX,
+  NOTIFY_PREFIX,
+  REBOOT_PREFIX,
+  RESTART_PREFIX,
+  REVOKED_PREFIX,
+  ROUTES_PREFIX,
+  textToKey,
+} from '../../../../consensus/client.ts'
+import { type Caller, RIGHTS, type Right } from '../caller.ts'
+import { LEVELS, type Rule, ruleText } from './parse.ts'
+
+const NONE: readonly Right[] = []
+
+/** The outbox holds findings and relayed events with their payloads, so its readers need these rights on everything. */
+export const QUOTED_IN_MESSAGES: readonly Right[] = ['node:read', 'service:read', 'event:read']
+
+/** The keys that tell more than the routes of `operator` do, with the rights that protect the same elsewhere. */
+const TELLING: readonly (readonly [prefix: string, rights: readonly Right[]])[] = [
+  [NOTIFY_PREFIX, QUOTED_IN_MESSAGES],
+  // Labels, which may hold passwords.
+  [ROUTES_PREFIX, ['traefik:read']],
+  // Which services run on which node.
+  [REBOOT_PREFIX, ['node:read', 'service:read']],
+  [RESTART_PREFIX, ['node:read', 'service:read']],
+  // Who may be a member, and what the cluster key has sealed.
+  [INVITATION_PREFIX, ['keyring:read']],
+  [REVOKED_PREFIX, ['keyring:read']],
+  [AUTHORITY_KEY, ['keyring:read']],
+]
+
+/**
+ * What a key of the cluster needs besides the right on the key. Otherwise `key_prefix ""` would show what other rules hide.
+ */
+export function alsoNeeded(right: Right, resource: string): readonly Right[] {
+  const place = right === 'key:read' || right === 'key:write' ? clusterKeyOf(resource) : undefined
+  if (place === undefined) return NONE
+  const level = right === 'key:read' ? 'read' : 'write'
+  if (place === ACCESS_PREFIX) return [`acl:${level}`]
+  if (place === CATALOG_PREFIX) return [`node:${level}`, `service:${level}`]
+  // Several lie below the claims, so a list of those needs the rights of them all.
+  const told = TELLING.filter(([prefix]) => resource.startsWith(prefix) || prefix.startsWith(resource))
+  return [`operator:${level}`, ...new Set(told.flatMap(([, rights]) => rights))]
+}
+
+/** What a set of rules allows, with Consul's precedence: the exact name, else the longest prefix, else nothing. */
+export class Rights implements Omit<Caller, 'name' | 'kind'> {
+  readonly scope: string
+  readonly #tables: Readonly<Record<Right, Table>>
+
+  constructor(rules: readonly Rule[]) {
+    this.scope = hash('sha256', rules.map(ruleText).join('\n'), 'base64url')
+    const tables = Object.fromEntries(RIGHTS.map((right) => [right, new Table(right, rules)])) as Record<
+      Right,
+      Table
+    >
+    // The Traefik document is made of services, so whoever reads them all may read it.
+    if (tables['service:read'].allowsAll) tables['traefik:read'] = tables['service:read']
+    this.#tables = tables
+  }
+
+  readonly may = (right: Right, resource?: string): boolean => {
+    const table = this.#tables[right]
+    if (resource === undefined) return table.allowsAll
+    return (table.allowsAll || table.allows(table.ruleFor(resource))) && this.#hasAlso(right, resource)
+  }
+
+  readonly mayBelow = (right: Right, prefix: string): boolean => {
+    const table = this.#tables[right]
+    return (table.allowsAll || table.allows(table.ruleBelow(prefix))) && this.#hasAlso(right, prefix)
+  }
+
+  readonly maySome = (right: Right): boolean => this.#tables[right].allowsSome
+
+  /** The rule that decides about a name, or about all names with this prefix; undefined if none applies. */
+  deciding(right: Right, resource: string, isPrefix: boolean): Rule | undefined {
+    const table = this.#tables[right]
+    return isPrefix ? table.ruleBelow(resource) : table.ruleFor(resource)
+  }
+
+  #hasAlso(right: Right, resource: string): boolean {
+    return alsoNeeded(right, resource).every((other) => this.#tables[other].allowsAll)
+  }
+}
+
+/** The rules that bear on one right. */
+class Table {
+  readonly allowsAll: boolean
+  readonly allowsSome: boolean
+  readonly #writes: boolean
+  /** The catalogue and DNS find `DB` under `db`, so a rule about one must cover the other. */
+  readonly #ignoresCase: boolean
+  readonly #exact = new Map<string, Rule>()
+  readonly #prefixes = new Map<string, Rule>()
+  /** The lengths of the prefixes, longest first. */
+  readonly #lengths: readonly number[]
+  readonly #refusing: readonly (readonly [name: string, rule: Rule])[]
+
+  constructor(right: Right, rules: readonly Rule[]) {
+    const [kind, level] = right.split(':')
+    this.#writes = level === 'write'
+    this.#ignoresCase = kind !== 'key' && kind !== 'event'
+    for (const rule of rules) {
+      if (rule.kind !== kind) continue
+      const name = kind === 'key' ? textToKey(rule.name) : this.#folded(rule.name)
+      const byName = rule.isPrefix ? this.#prefixes : this.#exact
+      const other = byName.get(name)
+      if (other === undefined || LEVELS.indexOf(rule.level) > LEVELS.indexOf(other.level))
+        byName.set(name, rule)
+    }
+    const merged = [...this.#prefixes, ...this.#exact]
+    this.#lengths = [...new Set(this.#prefixes.keys().map(({ length }) => length))].sort((a, b) => b - a)
+    this.#refusing = merged.filter(([, rule]) => !this.allows(rule))
+    this.allowsSome = this.#refusing.length < merged.length
+    this.allowsAll = this.allows(this.ruleBelow(''))
+  }
+
+  allows(rule: Rule | undefined): boolean {
+    return rule !== undefined && (this.#writes ? rule.level === 'write' : rule.level !== 'deny')
+  }
+
+  ruleFor(resource: string): Rule | undefined {
+    const name = this.#folded(resource)
+    return this.#exact.get(name) ?? this.#longestPrefix(name)
+  }
+
+  /** A rule below the prefix that refuses, else the rule that covers the prefix. */
+  ruleBelow(resource: string): Rule | undefined {
+    const prefix = this.#folded(resource)
+    return this.#refusing.find(([name]) => name.startsWith(prefix))?.[1] ?? this.#longestPrefix(prefix)
+  }
+
+  #longestPrefix(name: string): Rule | undefined {
+    for (const length of this.#lengths) {
+      const rule = length > name.length ? undefined : this.#prefixes.get(name.slice(0, length))
+      if (rule !== undefined) return rule
+    }
+    return undefined
+  }
+
+  #folded(name: string): string {
+    return this.#ignoresCase ? name.toLowerCase() : name
+  }
+}

@@ -1,0 +1,138 @@
+import { readFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import type { Logger } from 'pino'
+import {
+  ACCESS_PREFIX,
+  type CallOptions,
+  type ConsensusClient,
+  type StateView,
+} from '../../../../consensus/client.ts'
+import { isConsensusError } from '../../../../consensus/errors.ts'
+import { KeptFile, type Ownership, replaceFile } from '../../../../discovery/kept-file.ts'
+import { Directory } from './directory.ts'
+import { type Entry, isLike } from './records.ts'
+
+const FILE = 'access.json'
+const AWAITED = '"awaited"'
+const FILE_EXAMPLE = { clusterId: '', entries: [{ key: '', text: '', createIndex: 0, modifyIndex: 0 }] }
+const SAVE_THROTTLE_MS = 100
+
+interface CopyCollaborators {
+  readonly client: Pick<ConsensusClient, 'read' | 'watch' | 'status'>
+  readonly log: Logger
+  readonly onChange: () => void
+}
+
+/** Tells a node before its first start that there are rules, so that it refuses requests until a leader has sent them. */
+export function awaitRules(dataDir: string, ownership: Ownership): Promise<void> {
+  return replaceFile(join(dataDir, FILE), AWAITED, ownership)
+}
+
+/**
+ * This node's copy of the directory. It follows the replicated state and is also kept in `access.json`, because after a restart
+ * that state is older than it was, and on a node outside the Raft group it is empty.
+ */
+export class OwnCopy {
+  directory = new Directory([])
+  /** `leader`: it has been current once in this run. Until then: what became of the file of the last run. */
+  basis: 'nothing' | 'unusable' | 'file' | 'leader' = 'nothing'
+  /** The log index up to which it has every change. */
+  seenIndex = 0
+  readonly #with: CopyCollaborators
+  readonly #file: KeptFile
+  readonly #stopped = new AbortController()
+
+  constructor(dataDir: string, collaborators: CopyCollaborators) {
+    this.#with = collaborators
+    this.#file = new KeptFile({ path: join(dataDir, FILE), throttleMs: SAVE_THROTTLE_MS }, collaborators)
+  }
+
+  async start(): Promise<void> {
+    const { client } = this.#with
+    await this.#load()
+    const follow = async (): Promise<void> => this.#take((await client.read('stale')).view, false)
+    const unwatch = client.watch({ kind: 'prefix', prefix: ACCESS_PREFIX }, follow)
+    this.#stopped.signal.addEventListener('abort', unwatch)
+    await follow()
+    void this.#confirm(this.#stopped.signal)
+  }
+
+  async stop(): Promise<void> {
+    this.#stopped.abort()
+    await this.#file.flush()
+  }
+
+  /** The directory with every change that was acknowledged before this call. @throws ConsensusError as `read` */
+  async current(call: CallOptions): Promise<Directory> {
+    const { view } = await this.#with.client.read('default', call)
+    this.#take(view, true)
+    return this.directory
+  }
+
+  async #confirm(signal: AbortSignal): Promise<void> {
+    while (this.basis !== 'leader' && !signal.aborted) {
+      try {
+        await this.current({ signal })
+      } catch (error) {
+        // The read has waited for a leader. Any other failure ends the agent elsewhere.
+        if (!isConsensusError(error, 'CST_NO_LEADER')) return
+      }
+    }
+  }
+
+  #take(view: StateView, isCurrent: boolean): void {
+    const { directory: before, basis } = this
+    if (!isCurrent && view.appliedIndex < before.index) return
+    this.seenIndex = view.appliedIndex
+    if (basis === 'leader' && isUnchanged(view, before)) return
+    if (isCurrent) this.basis = 'leader'
+    const entries = view.kvList(ACCESS_PREFIX).map(({ key, value, createIndex, modifyIndex }): Entry => {
+      const known = basis === 'leader' ? before.entries.get(key) : undefined
+      if (known?.modifyIndex === modifyIndex) return known
+      return { key, text: Buffer.from(value).toString(), createIndex, modifyIndex }
+    })
+    this.directory = new Directory(entries, before)
+    const isUsed = entries.length + before.entries.size > 0 || basis === 'unusable'
+    if (isUsed && (this.basis === 'leader' || this.basis === 'file')) this.#save(entries, before)
+    this.#with.onChange()
+  }
+
+  #save(entries: readonly Entry[], before: Directory): void {
+    const { clusterId } = this.#with.client.status()
+    this.#file.save(() => JSON.stringify({ clusterId, entries }))
+    if (before.onSince('access') === this.directory.onSince('access')) return
+    this.#file.flush().catch(() => {
+      // The file logs the failure and tries again.
+    })
+  }
+
+  async #load(): Promise<void> {
+    const { path } = this.#file
+    try {
+      const text = await readFile(path, 'utf8')
+      if (text === AWAITED) {
+        this.basis = 'unusable'
+        return
+      }
+      const kept = JSON.parse(text) as typeof FILE_EXAMPLE
+      if (!isLike(FILE_EXAMPLE, kept)) throw new Error('it holds no list of keys')
+      if (kept.clusterId !== this.#with.client.status().clusterId)
+        throw new Error('it is from another cluster')
+      this.directory = new Directory(kept.entries)
+      this.basis = 'file'
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code === 'ENOENT') return
+      this.basis = 'unusable'
+      this.#with.log.warn(
+        { err: error },
+        `cannot use ${path}: requests are refused until a leader is reached`,
+      )
+    }
+  }
+}
+
+function isUnchanged(view: StateView, { entries, index }: Directory): boolean {
+  if (view.kvPrefixIndex(ACCESS_PREFIX) === index) return true
+  const present = view.kvList(ACCESS_PREFIX)
+  return present.length === entries.size && present.every(({ modifyIndex }) => modifyIndex <= index)
+}

@@ -1,0 +1,133 @@
+import { hash } from 'node:crypto'
+import { ACCESS_PREFIX, type KvOperation } from '../../../../consensus/client.ts'
+
+/** Named rules. */
+export interface Policy {
+  readonly id: string
+  readonly name: string
+  readonly description: string
+  /** The text that counts. It is stored in a form that older nodes read too. */
+  readonly rules: string
+  /** The text as it was written, if that differs. Tools compare it with what they sent. */
+  readonly written?: string
+  /** Where it applies; empty for everywhere. */
+  readonly datacenters: readonly string[]
+}
+
+/** The usual rights of a service or a node of this name. */
+export interface Identity {
+  readonly kind: 'service' | 'node'
+  readonly name: string
+  readonly datacenters: readonly string[]
+}
+
+/** What tokens and roles have in common. */
+export interface Grants {
+  readonly description: string
+  /** Ids. That of a deleted policy grants nothing. */
+  readonly policies: readonly string[]
+  readonly identities: readonly Identity[]
+}
+
+/** Policies that several tokens share. */
+export interface Role extends Grants {
+  readonly id: string
+  readonly name: string
+}
+
+/** What the cluster knows about a secret. */
+export interface Token extends Grants {
+  /** The accessor, which is no secret. */
+  readonly id: string
+  /** '' for a built-in token, which no request can present. */
+  readonly secretHash: string
+  readonly roles: readonly string[]
+  /** Only shown in answers: there is one datacenter. */
+  readonly local: boolean
+  /** Unix milliseconds. */
+  readonly createdAt: number
+  /** Unix milliseconds; 0 for never. */
+  readonly expiresAt: number
+}
+
+/** What a node uses a token for: requests without one, DNS answers, and the services that it announces. */
+export const PURPOSES = ['default', 'dns', 'agent'] as const
+export type Purpose = (typeof PURPOSES)[number]
+
+/** The records of access control by kind. Each is JSON in the key `constellation/access/KIND/ID`. */
+export interface Records {
+  readonly policy: Policy
+  readonly role: Role
+  readonly token: Token
+  /** A node uses this token in place of the built-in one. The id is `PURPOSE/NODE`. */
+  readonly assignment: { readonly id: string; readonly token: string }
+  /** `access`: deny by default. `services`: nodes announce only what their token may register. */
+  readonly switch: { readonly id: 'access' | 'services'; readonly isOn: boolean }
+}
+
+/** The log indexes of a record. */
+export interface Indexes {
+  readonly createIndex: number
+  readonly modifyIndex: number
+}
+
+/** A key below `ACCESS_PREFIX` with its value as text. */
+export interface Entry extends Indexes {
+  readonly key: string
+  readonly text: string
+}
+
+/** Every change writes this key with check-and-set, so changes follow one another. */
+export const REVISION_KEY = `${ACCESS_PREFIX}revision`
+/** No change is made while this key exists. */
+export const RESTORING_KEY = `${ACCESS_PREFIX}restoring`
+
+const GRANTS = { description: '', policies: [''], identities: [{ kind: '', name: '', datacenters: [''] }] }
+const EXAMPLES: Readonly<Record<keyof Records, object>> = {
+  policy: { id: '', name: '', description: '', rules: '', datacenters: [''] },
+  role: { id: '', name: '', ...GRANTS },
+  token: { id: '', secretHash: '', roles: [''], local: false, createdAt: 0, expiresAt: 0, ...GRANTS },
+  assignment: { id: '', token: '' },
+  switch: { id: '', isOn: false },
+}
+
+/** Secrets are random UUIDs, so a fast hash without salt protects them. */
+export function hashSecret(secret: string): string {
+  return hash('sha256', secret)
+}
+
+/** The key of a record. */
+export function recordKey(kind: keyof Records, id: string): string {
+  return `${ACCESS_PREFIX}${kind}/${encodeURIComponent(id)}`
+}
+
+/** The operation that writes a record. */
+export function put<K extends keyof Records>(kind: K, record: Records[K]): KvOperation {
+  const value = Buffer.from(JSON.stringify({ ...record, createIndex: undefined, modifyIndex: undefined }))
+  return { verb: 'set', key: recordKey(kind, record.id), value, flags: 0n }
+}
+
+/** The operation that deletes a record. */
+export function drop(kind: keyof Records, id: string): KvOperation {
+  return { verb: 'delete', key: recordKey(kind, id) }
+}
+
+/** The record in an entry; null if there is none, because an older release let anybody write these keys. */
+export function decode<K extends keyof Records>(kind: K, entry: Entry): (Records[K] & Indexes) | null {
+  const { key, text, createIndex, modifyIndex } = entry
+  try {
+    const record = JSON.parse(text) as Records[K]
+    const isValid = isLike(EXAMPLES[kind], record) && key === recordKey(kind, record.id)
+    return isValid ? { ...record, createIndex, modifyIndex } : null
+  } catch {
+    return null
+  }
+}
+
+/** Whether a value has the fields of the example, with the same types. */
+export function isLike(example: unknown, value: unknown): boolean {
+  if (Array.isArray(example)) return Array.isArray(value) && value.every((item) => isLike(example[0], item))
+  if (typeof value !== typeof example || value === null) return false
+  if (typeof value !== 'object') return true
+  return Object.entries(example as object).every(([name, field]) => isLike(field, Reflect.get(value, name)))
+}

@@ -1,0 +1,30 @@
+import { rm } from 'node:fs/promises'
+import { join } from 'node:path'
+import { Reception, type ReceptionCollaborators } from '../cluster/joining/member/join-server.ts'
+import { NEWCOMER, OPERATOR, pendingIdentityFile } from '../cluster/joining/messages.ts'
+import { clusterTag } from '../cluster/joining/token.ts'
+import type { Config } from '../config/types.ts'
+import type { Facts } from './facts.ts'
+
+/** Lets `init`, `join` and `invite` talk to this agent on its mesh port. Returns a function that stops it. */
+export function openReception(
+  config: Config,
+  collaborators: ReceptionCollaborators & Pick<Facts, 'mesh'>,
+): () => void {
+  const { mesh, client, log } = collaborators
+  const reception = new Reception({ node: config.node.name, clusterName: config.cluster.name }, collaborators)
+  mesh.guests.set(OPERATOR, (visit) => reception.operator(visit))
+  mesh.guests.set(NEWCOMER, (visit) => reception.newcomer(visit))
+  // From now on this identity may vote. A later `join` on a host that has lost its log must not take it up again.
+  const stopWatching = client.onStatus(({ clusterId }) => {
+    if (clusterId === null) return
+    stopWatching()
+    const file = join(config.dataDir, pendingIdentityFile(clusterTag(clusterId)))
+    rm(file, { force: true }).catch((error: unknown) => log.warn({ err: error }, `${file} cannot be removed`))
+  })
+  return () => {
+    stopWatching()
+    mesh.guests.delete(OPERATOR)
+    mesh.guests.delete(NEWCOMER)
+  }
+}

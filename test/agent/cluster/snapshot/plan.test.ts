@@ -1,0 +1,118 @@
+import { randomBytes } from 'node:crypto'
+import t from 'tap'
+import { encodeRecord } from '../../../../agent/cluster/settings/record.ts'
+import { Contents } from '../../../../agent/cluster/snapshot/contents.ts'
+import type { Choices } from '../../../../agent/cluster/snapshot/decision.ts'
+import { type LogReader, planRestore } from '../../../../agent/cluster/snapshot/plan.ts'
+import { makeAuthority } from '../../../../agent/security/tls/issue.ts'
+import { parseSealed, seal, unseal } from '../../../../agent/security/tls/sealed-authority.ts'
+import {
+  AUTHORITY_KEY,
+  AUTOPILOT_KEY,
+  CATALOG_PREFIX,
+  DNS_PREFIX,
+  type KeyRecord,
+  REVOKED_PREFIX,
+  SETTINGS_KEY,
+} from '../../../../consensus/client.ts'
+import { Machine } from '../../../consensus/state/machine.ts'
+import { META } from './fixtures.ts'
+
+const KEY = randomBytes(32)
+const MIB = new Uint8Array(1 << 20)
+const record = (key: string, value: string | Uint8Array = ''): KeyRecord => ({
+  key,
+  value: Buffer.from(value),
+  flags: 0n,
+})
+const mebibytes = (length: number) =>
+  Array.from({ length }, (_, i) => ({ key: `k${i}`, value: MIB, flags: 0n }))
+
+interface Given extends Choices {
+  readonly present?: readonly KeyRecord[]
+  readonly nodes?: readonly LogReader[]
+  readonly bound?: number
+  readonly isOwn?: boolean
+}
+
+function plan(
+  saved: readonly KeyRecord[],
+  { present = [], nodes = [], bound = 512 << 20, isOwn = false, ...choices }: Given = {},
+) {
+  const contents = new Contents()
+  for (const each of saved) contents.add(each)
+  const machine = new Machine()
+  for (const each of present) machine.apply({ type: 'kv.set', ...each })
+  const made = planRestore(
+    { meta: { ...META, keys: saved.length }, stateBytes: 0, isFull: true },
+    contents,
+    { view: machine.state, isOwn, choices },
+    { ring: { ring: null, keys: () => [KEY] }, nodes: () => nodes, storeBytesMax: () => bound },
+  )
+  return {
+    ...made,
+    kept: made.report.parts.filter(({ outcome }) => outcome === 'kept').map(({ part }) => part),
+  }
+}
+
+t.test('the bound is that of the store, raised here or in the snapshot', async (t) => {
+  t.ok(plan(mebibytes(564)).isFull, 'locks may fill a store to 110 %')
+  t.throws(() => plan(mebibytes(5000)), /settings set kv.store_bytes_max 524\d{7}`/)
+  t.ok(plan(mebibytes(5000), { bound: 5e9 }).isFull)
+  const raised = [
+    ...mebibytes(5000),
+    record(SETTINGS_KEY, encodeRecord({ 'kv.store_bytes_max': { value: 5e9, setBy: '', setAt: '' } })),
+  ]
+  t.ok(plan(raised, { settings: 'restore' }).isFull)
+  t.throws(() => plan(raised, { settings: 'keep' }), /larger than this store/)
+})
+
+t.test('beside older nodes, only what they can apply is restored', async (t) => {
+  const nodes = ['0.2.0', '0.1.0', undefined].map((version, i) => ({ id: `id${i}`, name: `n${i}`, version }))
+  const added = [record(`${REVOKED_PREFIX}x`), record(AUTOPILOT_KEY)]
+  for (const saved of [mebibytes(256), [{ ...record('a'), ttlMs: 1000 }], ...added.map((each) => [each])])
+    t.throws(() => plan(saved, { nodes }), /older release.*: n1, n2 \(its release is unknown\)/)
+  t.equal(plan([...mebibytes(255), ...added], { nodes, present: added }).isFull, false)
+})
+
+t.test('a restore revokes no member', async (t) => {
+  const nodes = [{ id: 'x', name: 'n3', version: '0.2.0' }]
+  t.throws(() => plan([record(`${REVOKED_PREFIX}x`)], { nodes }), /revokes members of this cluster: n3/)
+})
+
+t.test('the zones and the autopilot of another cluster do not replace ours', async (t) => {
+  const both = (value: string) => [record(`${DNS_PREFIX}zone`, value), record(AUTOPILOT_KEY, value)]
+  const { records, kept } = plan(both('theirs'), { present: both('ours') })
+  t.same(
+    records.map(({ value }) => String(value)),
+    ['ours'],
+  )
+  t.same(kept, ['autopilot', 'public-dns'])
+})
+
+t.test('the report tells what goes because the snapshot lacks it', async (t) => {
+  const { parts } = plan([], {
+    present: [record(`${CATALOG_PREFIX}node/a`), record(`${DNS_PREFIX}zone`)],
+    isOwn: true,
+  }).report
+  t.same(
+    parts.filter(({ detail }) => detail.startsWith('dropped')).map(({ detail }) => detail),
+    ['dropped: 1 declaration of this cluster', 'dropped: 1 zone of this cluster'],
+  )
+})
+
+t.test('a TLS root is opened with the old key, or dropped by choice', async (t) => {
+  const [root, oldKey] = [makeAuthority('old', Date.now()), randomBytes(32)]
+  const saved = [record(AUTHORITY_KEY, seal(root, oldKey, 7))]
+  t.throws(() => plan(saved), /--old-key-file.*--tls-root keep/)
+  t.throws(() => plan(saved, { oldKey: randomBytes(32), isOwn: true }), /the given key does not open/)
+  const sealed = parseSealed(plan(saved, { oldKey }).records[0]?.value)
+  t.same([unseal(sealed, [KEY]), sealed?.keyVersion], [root, 0])
+  t.same(plan(saved, { tlsRoot: 'keep' }).kept, ['tls-root'])
+  t.same(plan(saved, { isOwn: true }).kept, ['tls-root'])
+  t.same(
+    plan(saved, { present: [record(AUTHORITY_KEY, seal(root, KEY, 0))] }).kept,
+    [],
+    'the same root needs no key',
+  )
+})

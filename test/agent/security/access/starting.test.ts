@@ -1,0 +1,60 @@
+import { writeFileSync } from 'node:fs'
+import { Socket } from 'node:net'
+import { join } from 'node:path'
+import t from 'tap'
+import { TestCluster } from '../../../consensus/cluster.ts'
+import { FakeConsensus } from '../../http/fake-consensus.ts'
+import { clientOf, closedServer, openServer, rules } from './fixtures.ts'
+
+const cluster = new TestCluster()
+t.teardown(() => cluster.close())
+await cluster.add('alone', { expect: 0 })
+/** It has no state and finds no leader. */
+const consensus = cluster.client('alone')
+
+t.test('a new node answers nobody before it has heard how its cluster stands', async (t) => {
+  for (const [acl, standing] of [
+    ['12', 'behind'],
+    ['0', 'off'],
+  ] as const) {
+    const { access, membership } = await openServer(t, { consensus }, { joins: true, listenMs: 60_000 })
+    membership.set('also-new', { meta: { acl: '0', cluster: '' } })
+    t.notOk(access.identify(null, new Socket()).maySome('node:read'))
+    membership.set('member', { meta: { acl, cluster: 'c' } })
+    membership.set('member', { status: 'failed' })
+    t.equal(access.standing, standing)
+    t.equal(access.identify(null, new Socket()).maySome('node:read'), standing === 'off')
+    t.equal(access.forPurpose('dns').maySome('service:read'), standing === 'off')
+  }
+})
+
+t.test('a node that hears nobody works as without access control, unless that is required', async (t) => {
+  const plain = await openServer(t, { consensus }, { joins: true, listenMs: 50 })
+  t.equal((await plain.anonymous('GET /v1/agent/self')).statusCode, 200)
+  const strict = await openServer(t, { consensus }, { joins: true, listenMs: 0, isRequired: true })
+  t.match(await strict.anonymous('GET /v1/agent/self'), { statusCode: 500, body: /^No cluster leader/ })
+  t.equal((await strict.anonymous('GET /healthz')).statusCode, 200)
+})
+
+t.test('a node that restarts without state or leader decides as before', async (t) => {
+  const { access, dataDir, grant } = await closedServer(t)
+  const [kept, revoked] = [await grant(rules('agent n1 read')), await grant(rules('agent n1 read'))]
+  await revoked.revoke()
+  await access.stop()
+  const restarted = Object.assign(new FakeConsensus(), { leader: null, read: consensus.read.bind(consensus) })
+  const { app } = await openServer(t, { consensus: restarted }, { dataDir })
+  const standing = async () => (await openServer(t, { consensus: restarted }, { dataDir })).access.standing
+  for (const [secret, status] of [
+    [kept.secret, 200],
+    [revoked.secret, 403],
+    [null, 403],
+  ] as const) {
+    t.equal((await clientOf(app, secret)('GET /v1/agent/self')).statusCode, status)
+  }
+  restarted.extra = { clusterId: 'another' }
+  t.equal(await standing(), 'behind', 'the tokens of one cluster do not open the next')
+  restarted.extra = {}
+  writeFileSync(join(dataDir, 'access.json'), '[{"key"')
+  t.equal(await standing(), 'behind')
+  t.equal((await openServer(t, {}, { dataDir })).access.standing, 'off', 'a leader mends a damaged copy')
+})
