@@ -3,12 +3,12 @@ import { join } from 'node:path'
 import { envName, SETTING_PATHS, SETTINGS, type SettingPath } from '../agent/config/schema.ts'
 import { withCodes } from './findings-page.ts'
 
-/** The lines around the table of settings in docs/configuration.md. */
+/** The lines around the table of settings in docs/reference/configuration.md. */
 const BEGIN = '<!-- settings: begin, written by scripts/docs.ts -->'
 const END = '<!-- settings: end -->'
 
 /** The file that holds the table. */
-const CONFIGURATION_FILE = join(import.meta.dirname, '../docs/configuration.md')
+const CONFIGURATION_FILE = join(import.meta.dirname, '../docs/reference/configuration.md')
 
 /** Every setting of the agent as a Markdown table, in the order of the schema, without a newline at the end. */
 export function settingsTable(): string {
@@ -20,14 +20,16 @@ export function settingsTable(): string {
 }
 
 /**
- * The text of docs/configuration.md with an up-to-date table.
+ * The text of docs/reference/configuration.md with an up-to-date table.
  * @throws Error unless the text has both lines around the table, once each and in order
  */
 export function withSettingsTable(text: string): string {
   const [before = '', rest, ...more] = text.split(BEGIN)
   const [, after, ...others] = rest?.split(END) ?? []
   if (after === undefined || more.length > 0 || others.length > 0) {
-    throw new Error(`docs/configuration.md needs the line ${BEGIN} and after it the line ${END}, once each`)
+    throw new Error(
+      `docs/reference/configuration.md needs the line ${BEGIN} and after it the line ${END}, once each`,
+    )
   }
   return `${before}${BEGIN}\n${settingsTable()}\n${END}${after}`
 }
@@ -51,7 +53,7 @@ function escapePipes(text: string): string {
 }
 
 if (import.meta.main) {
-  const findings = join(import.meta.dirname, '../docs/findings.md')
+  const findings = join(import.meta.dirname, '../docs/reference/findings.md')
   writeFileSync(findings, withCodes(readFileSync(findings, 'utf8')))
   writeFileSync(CONFIGURATION_FILE, withSettingsTable(readFileSync(CONFIGURATION_FILE, 'utf8')))
 }

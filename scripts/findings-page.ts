@@ -3,7 +3,7 @@ import { lasting } from '../agent/findings/words.ts'
 
 const BEGIN = '<!-- codes: the rest is written by scripts/docs.ts -->'
 
-/** The text of docs/findings.md with a section for each code of the catalogue. */
+/** The text of docs/reference/findings.md with a section for each code of the catalogue. */
 export function withCodes(text: string): string {
   const link = (code: string): string => `[${code}](#${code})`
   const groups = CHECKS.map((check) => Object.entries(CATALOGUE).filter(([, kind]) => kind.check === check))

@@ -70,7 +70,7 @@ export interface Kind {
   readonly afterMs?: number
 }
 
-/** Everything that can be wrong. `scripts/docs.ts` writes it into docs/findings.md. */
+/** Everything that can be wrong. `scripts/docs.ts` writes it into docs/reference/findings.md. */
 export const CATALOGUE: Readonly<Record<Code, Kind>> = CODES
 
 /** Undefined for a code that this release does not know. */

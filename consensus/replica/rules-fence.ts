@@ -3,7 +3,7 @@ import type { ByteKey, Command } from '../state/types.ts'
 
 /**
  * Tells the leader which proposals may have been allowed by outdated access rules. It goes by the log and not by the state,
- * because an entry can be committed before the leader has applied it. See docs/adr/0011-access-fails-closed.md.
+ * because an entry can be committed before the leader has applied it. See docs/internals/adr/0011-access-fails-closed.md.
  */
 export class RulesFence {
   #term = -1

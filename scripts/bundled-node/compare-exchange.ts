@@ -1,6 +1,6 @@
 /**
  * Machine code of `bool __atomic_compare_exchange(size, *place, *expected, *desired, …)` for eight aligned bytes, the only
- * form that Node calls (docs/adr/0003-node-26-from-npm.md). It always uses the strongest memory order. Another size stops
+ * form that Node calls (docs/internals/adr/0003-node-26-from-npm.md). It always uses the strongest memory order. Another size stops
  * the program, which is better than a damaged heap.
  */
 

@@ -2,8 +2,8 @@ import t from 'tap'
 import { CONFIG, harness } from '../agent/http/harness.ts'
 import { page, section } from './pages.ts'
 
-const OWN = page('docs/api.md')
-const CONSUL = page('docs/consul-api.md')
+const OWN = page('docs/reference/api.md')
+const CONSUL = page('docs/reference/consul-api.md')
 const VALUE_BYTES_MAX = CONFIG.kv.valueBytesMax
 
 t.test('every route is named, and nothing that is no route', async (t) => {

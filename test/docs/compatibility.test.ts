@@ -19,7 +19,7 @@ const CLIENTS = [
   'registrator',
   'Spring Cloud Consul',
 ]
-const TEXT = page('docs/compatibility.md')
+const TEXT = page('docs/reference/compatibility.md')
 
 t.test('the version of npm consul is the one that is installed', async (t) => {
   const { devDependencies } = JSON.parse(page('package.json')) as { devDependencies: Record<string, string> }

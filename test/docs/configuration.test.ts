@@ -8,7 +8,7 @@ import { generateClusterKey } from '../../discovery/mesh/handshake/cluster-key.t
 import { settingsTable, withSettingsTable } from '../../scripts/docs.ts'
 import { codeBlocks, page, section } from './pages.ts'
 
-const TEXT = page('docs/configuration.md')
+const TEXT = page('docs/reference/configuration.md')
 const KEY_FILE = '/etc/constellation/cluster.key'
 
 /** Loads a configuration as an agent with nothing but this would. */
@@ -31,7 +31,7 @@ t.test('the table of settings is that of the schema', (t) => {
   t.equal(
     TEXT,
     withSettingsTable(TEXT),
-    `docs/configuration.md is out of step; run: npx node scripts/docs.ts`,
+    `docs/reference/configuration.md is out of step; run: npx node scripts/docs.ts`,
   )
   t.ok(TEXT.includes(settingsTable()))
   t.throws(() => withSettingsTable('no such lines'), /needs the line/)
@@ -45,7 +45,7 @@ t.test('every example of a configuration is accepted', (t) => {
   const key = join(folder, 'key')
   writeFileSync(key, `${generateClusterKey()}\n`, { mode: 0o600 })
   let examples = 0
-  for (const path of ['docs/configuration.md', 'docs/guide.md']) {
+  for (const path of ['docs/reference/configuration.md', 'docs/start/guide.md']) {
     for (const { language, code } of codeBlocks(page(path))) {
       // The other YAML of the guide is Traefik's.
       if (language !== 'yaml' || !/^data_dir:/m.test(code)) continue

@@ -19,7 +19,7 @@ function codes(cell: string): string[] {
   return [...cell.matchAll(/`([^`]+)`/g)].map(([, code = '']) => code)
 }
 
-const rows = page('docs/failure-catalogue.md')
+const rows = page('docs/internals/failure-catalogue.md')
   .split('\n')
   .filter((line) => /^\| B\d+ /.test(line))
   .map((line): Row => {
@@ -69,7 +69,7 @@ t.test('the injected bugs of a failure are all named, and so is the way to run t
 })
 
 t.test('every further failure has a test that exists', async (t) => {
-  const [, section = ''] = page('docs/failure-catalogue.md').split('## Further failures')
+  const [, section = ''] = page('docs/internals/failure-catalogue.md').split('## Further failures')
   const lines = section.split('\n').filter((line) => /^\| [A-Z]/.test(line))
   t.ok(lines.length > 10, `${lines.length} failures`)
   for (const line of lines) {

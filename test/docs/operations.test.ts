@@ -9,8 +9,8 @@ import { Agent } from '../../agent/agent.ts'
 import { loadConfig } from '../../agent/config/load.ts'
 import { codeInColumn, page, ROOT, section } from './pages.ts'
 
-const TEXT = page('docs/operations.md')
-const METRICS = page('docs/metrics.md')
+const TEXT = page('docs/operations/operations.md')
+const METRICS = page('docs/reference/metrics.md')
 
 /** Starts an agent alone, in this process; it ends with the test. */
 async function startAgent(t: Test) {

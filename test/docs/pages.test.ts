@@ -52,7 +52,7 @@ t.test('files and folders of the code exist where builders are sent', (t) => {
     readdirSync(join(ROOT, house), { recursive: true, encoding: 'utf8' }),
   )
   const names = new Set(files.map((file) => basename(file)))
-  for (const path of ['CONTRIBUTING.md', 'docs/architecture.md']) {
+  for (const path of ['CONTRIBUTING.md', 'docs/internals/architecture.md']) {
     const named = [
       ...page(path).matchAll(/`((?:agent|consensus|discovery|providers|runtime|test)\/[^`\s]*)`/g),
     ]
@@ -66,7 +66,7 @@ t.test('files and folders of the code exist where builders are sent', (t) => {
 })
 
 t.test('the map of the architecture has every room', (t) => {
-  const [map = ''] = codeBlocks(page('docs/architecture.md')).map(({ code }) => code)
+  const [map = ''] = codeBlocks(page('docs/internals/architecture.md')).map(({ code }) => code)
   for (const house of ['agent', 'consensus', 'discovery', 'providers']) {
     const [, rooms = ''] = new RegExp(`^${house}/(.*?)^\\w`, 'ms').exec(map) ?? []
     const named = [...rooms.matchAll(/^ {2}([\w-]+)\/ /gm)].map(([, room = '']) => room)
@@ -117,7 +117,7 @@ t.test('the scripts have the flags that are named', (t) => {
     t.ok(flags.length > 0, script)
     for (const flag of flags) t.match(usage, flag, script)
   }
-  const guide = page('docs/guide.md')
+  const guide = page('docs/start/guide.md')
   for (const line of ['Wrote a new cluster key to', 'has joined. The cluster has']) {
     t.match(guide, line)
     t.match(page('agent/cluster/joining/host/init.ts') + page('agent/cluster/joining/host/join.ts'), line)

@@ -5,7 +5,7 @@ import { mutants, quickMutants } from '../sim/mutants/all.ts'
 import type { Mutant } from '../sim/mutants/mutant.ts'
 import { page, ROOT } from './pages.ts'
 
-const PAGE = 'docs/simulation.md'
+const PAGE = 'docs/internals/testing/simulation.md'
 const TABLE = /<!-- mutants -->\n.*<!-- end -->\n/s
 
 function row(mutant: Mutant): string {

@@ -12,7 +12,10 @@ function complaints(variables: readonly string[]): readonly ConfigProblem[] {
 
 t.test('a configuration loads without a word beside every variable that the docs name', async (t) => {
   // This section gives Consul's names, and says that each has one of ours.
-  const ofTls = section(page('docs/tls.md'), '## The command line').replaceAll('CONSUL_', 'CONSTELLATION_')
+  const ofTls = section(page('docs/security/tls.md'), '## The command line').replaceAll(
+    'CONSUL_',
+    'CONSTELLATION_',
+  )
   const named = [...PAGES.map(page), ofTls].join('\n').match(/\bCONSTELLATION_(?!TEST_)[A-Z\d_]*[A-Z\d]\b/g)
   t.strictSame(
     complaints(named ?? []).map(({ where }) => where),

@@ -26,23 +26,23 @@ interface Panel {
   readonly targets?: readonly { readonly expr: string; readonly legendFormat: string }[]
 }
 
-const RULES_FILE = 'docs/monitoring/rules.yaml'
+const RULES_FILE = 'docs/operations/monitoring/rules.yaml'
 const TESTS_FILE = 'test/monitoring/rule-tests.yaml'
 const RULES: readonly Rule[] = parse(page(RULES_FILE)).groups[0].rules
-const DASHBOARD = page('docs/monitoring/dashboard.json')
+const DASHBOARD = page('docs/operations/monitoring/dashboard.json')
 const PANELS: readonly Panel[] = JSON.parse(DASHBOARD).panels
 const skip = missingPrograms({ promtool: 'prometheus', prometheus: 'prometheus' })
 
 t.setTimeout(180_000)
 
 t.test('each alert has its section and a test', async (t) => {
-  const text = page('docs/monitoring/alerts.md')
+  const text = page('docs/operations/monitoring/alerts.md')
   t.same(
     text.match(/(?<=^## ).*/gm),
     RULES.map(({ alert }) => alert),
   )
   for (const { alert, labels, annotations, for: wait } of RULES) {
-    t.equal(annotations.runbook, `docs/monitoring/alerts.md#${alert.toLowerCase()}`)
+    t.equal(annotations.runbook, `docs/operations/monitoring/alerts.md#${alert.toLowerCase()}`)
     const when = wait === undefined ? 'at once' : `after ${wait.replace('m', ' min')}`
     t.ok(text.includes(`${alert}\n\n${annotations.summary} \`${labels.severity}\`, ${when}.`), alert)
     t.ok(page(TESTS_FILE).includes(`"${alert}"`), alert)
@@ -65,7 +65,7 @@ t.test('promtool accepts the rules, and each fires when it should', { skip, time
 /** Starts Prometheus with the configuration of the docs. Answers the way to ask it for the series of an expression. */
 async function startPrometheus(t: Test, nodes: readonly LocalNode[]) {
   const folder = t.testdir({ 'rules.yaml': page(RULES_FILE) })
-  const config = parse(codeBlocks(page('docs/monitoring/README.md'))[0]?.code ?? '')
+  const config = parse(codeBlocks(page('docs/operations/monitoring/README.md'))[0]?.code ?? '')
   Object.assign(config.scrape_configs[0], {
     scrape_interval: '1s',
     static_configs: [{ targets: nodes.map(({ address }) => address) }],

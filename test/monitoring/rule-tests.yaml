@@ -1,5 +1,5 @@
 # For `promtool test rules`. In each test the alert must fire for the job constellation-ill, and for no other.
-rule_files: [../../docs/monitoring/rules.yaml]
+rule_files: [../../docs/operations/monitoring/rules.yaml]
 evaluation_interval: 5m
 tests:
   - interval: 1m

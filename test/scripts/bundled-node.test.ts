@@ -60,7 +60,7 @@ t.test('a program that takes more from the library is refused', { skip }, async 
 })
 
 t.test('the calls of libatomic were looked at in the pinned Node', async (t) => {
-  const decision = readFileSync(join(ROOT, 'docs/adr/0003-node-26-from-npm.md'), 'utf8')
+  const decision = readFileSync(join(ROOT, 'docs/internals/adr/0003-node-26-from-npm.md'), 'utf8')
   t.match(decision, `In Node ${PACKAGE.devDependencies.node} every call`)
 })
 

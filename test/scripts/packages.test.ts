@@ -15,7 +15,7 @@ t.test('only packages that need it run a program when they are installed', async
   )
 })
 
-// docs/adr/0003-node-26-from-npm.md says why.
+// docs/internals/adr/0003-node-26-from-npm.md says why.
 t.test('every library is a development dependency, so that npm can install a git URL', async (t) => {
   t.equal(read('package.json').dependencies, undefined, 'add libraries with `npm install -D -E`')
 })

@@ -4,7 +4,7 @@ import { mutants } from './mutants/all.ts'
 import type { FoundBy, Mutant } from './mutants/mutant.ts'
 import { failureReport, replayCommand, runSeeds, type Totals } from './run-seeds.ts'
 
-const HELP = `Simulates clusters of the consensus core under faults, one per seed. docs/simulation.md says what that means.
+const HELP = `Simulates clusters of the consensus core under faults, one per seed. docs/internals/testing/simulation.md says what that means.
 
   npm run sim -- [options]
 

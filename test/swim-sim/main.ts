@@ -4,7 +4,7 @@ import type { RunOptions, RunResult } from './run.ts'
 import { type Scenario, scenarios } from './scenarios.ts'
 import { groupOf, table } from './totals.ts'
 
-const HELP = `Simulates clusters of the membership core under faults, one per seed. docs/membership-simulation.md says what that means.
+const HELP = `Simulates clusters of the membership core under faults, one per seed. docs/internals/testing/membership-simulation.md says what that means.
 
   npm run swim-sim -- [options]
 

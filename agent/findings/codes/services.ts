@@ -17,7 +17,7 @@ export const SERVICE_CODES = {
     afterMs: 5000,
     meaning: '`providers.docker` is on, and no engine answers.',
     remedy:
-      'Start the engine. Rootless Docker and Podman use another path: set `providers.docker.socket` as docs/docker.md describes. Without containers, turn `providers.docker` off.',
+      'Start the engine. Rootless Docker and Podman use another path: set `providers.docker.socket` as docs/guides/docker.md describes. Without containers, turn `providers.docker` off.',
   },
   'port-on-loopback': {
     check: 'docker',

@@ -13,7 +13,7 @@ export type Accept = (member: MemberRecord, since: number) => boolean
 
 /**
  * The records of all members, with the time each reached its status. Records are stored as given and never changed, so callers
- * may share them. A member costs its record and about a hundred bytes (see docs/membership-simulation.md).
+ * may share them. A member costs its record and about a hundred bytes (see docs/internals/testing/membership-simulation.md).
  */
 export class Roster {
   readonly #random: () => number

@@ -1,4 +1,4 @@
-/** Known failures of Raft implementations, one scenario each. The numbers are those of `docs/failure-catalogue.md`. */
+/** Known failures of Raft implementations, one scenario each. The numbers are those of `docs/internals/failure-catalogue.md`. */
 import t from 'tap'
 import { initialConfiguration } from '../../../consensus/raft/configuration.ts'
 import type { Message, MessageType } from '../../../consensus/raft/types.ts'

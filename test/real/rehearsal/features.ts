@@ -22,7 +22,7 @@ export interface Feature {
   readonly shows: string
   /** Set if it must not come back. */
   readonly isLost?: true
-  /** What docs/backup.md tells the operator to do after the restore, which reports the part as `kept`. */
+  /** What docs/operations/backup.md tells the operator to do after the restore, which reports the part as `kept`. */
   afterwards?(host: Host): Promise<unknown>
 }
 

@@ -39,7 +39,7 @@ export function pythonLoad(work: 'application' | 'tooz', env: Readonly<Record<st
   }
 }
 
-/** The application of docs/policies.md, written with npm `consul`. */
+/** The application of docs/security/policies.md, written with npm `consul`. */
 export const npmLoad: Start = (port, secret) => {
   const consul = npmConsul(port, secret)
   let rounds = 0

@@ -2,9 +2,9 @@ import { runInProcess } from '../../agent/cli/run.ts'
 import { codeBlocks, page, section } from '../../docs/pages.ts'
 import type { AgentProcess } from '../agent-process.ts'
 
-/** The rules below a heading of docs/policies.md, for a client of this node. */
+/** The rules below a heading of docs/security/policies.md, for a client of this node. */
 export function documentedRules(heading: string, node: string): readonly string[] {
-  const [block] = codeBlocks(section(page('docs/policies.md'), `## ${heading}`))
+  const [block] = codeBlocks(section(page('docs/security/policies.md'), `## ${heading}`))
   if (block === undefined) throw new Error(`there is no policy below ${heading}`)
   return block.code.replaceAll('"n1"', `"${node}"`).trim().split('\n')
 }

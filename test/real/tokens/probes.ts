@@ -8,7 +8,7 @@ export interface Probe {
   readonly shows?: string
   /** What an operator sends to put back what the request has changed. */
   readonly undo?: Request
-  /** The smallest of the tried rights that suffice, where they differ from Consul's. docs/access.md says why. */
+  /** The smallest of the tried rights that suffice, where they differ from Consul's. docs/security/access.md says why. */
   readonly ours?: readonly string[]
 }
 

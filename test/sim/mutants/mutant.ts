@@ -10,7 +10,7 @@ export type FoundBy =
 /** A bug that is put into the sources as they are loaded. */
 export interface Mutant {
   readonly name: string
-  /** The known failure of Raft systems it repeats, by its number in docs/failure-catalogue.md; '' for others. */
+  /** The known failure of Raft systems it repeats, by its number in docs/internals/failure-catalogue.md; '' for others. */
   readonly catalogue: string
   /** What is wrong. */
   readonly sentence: string
