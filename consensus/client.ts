@@ -1,5 +1,5 @@
+import { Rounds } from '../runtime/loop.ts'
 import type { EngineName, EtcdSettings, EtcdStatus } from './engines/types.ts'
-import { Rounds } from './leases/rounds.ts'
 import { isAgentSession } from './leases/session-names.ts'
 import type { AutopilotConfig, AutopilotEntry } from './members/autopilot.ts'
 import { isOwnOrOrigin, supersedes } from './members/cluster-id.ts'
@@ -30,7 +30,7 @@ import { needsFullRestore, RESTORE_BYTES_MAX } from './state/restore.ts'
 import { growthAtWorst, growthBy, recordBytes } from './state/size.ts'
 import type { ByteKey, Command, CommandResult, KeyRecord, Session, StateView } from './state/types.ts'
 
-export type { Clock } from './clock.ts'
+export type { Clock } from '../runtime/clock.ts'
 export type { AutopilotConfig, AutopilotEntry } from './members/autopilot.ts'
 export type { LeaderReport, ServerReport } from './members/server-health.ts'
 export type {

@@ -1,6 +1,6 @@
 import type { Logger } from 'pino'
+import type { Clock } from '../runtime/clock.ts'
 import type { ConsensusClient } from './client.ts'
-import type { Clock } from './clock.ts'
 import { ConsensusError, isConsensusError, refused } from './errors.ts'
 import { FEED_DEFAULTS, Feed, type FeedOptions } from './feed/feed.ts'
 import { FOLLOW_WAIT_TICKS } from './feed/feed-follower.ts'

@@ -1,6 +1,6 @@
 import { InvalidArgumentError } from 'commander'
-import { parseGoDuration } from '../../discovery/health/duration.ts'
 import { hostOf } from '../../discovery/host-port.ts'
+import { parseGoDuration } from '../../runtime/duration.ts'
 
 const UINT64_MAX = 2n ** 64n - 1n
 

@@ -1,4 +1,4 @@
-import { formatGoDuration, parseGoDuration } from '../../discovery/health/duration.ts'
+import { formatGoDuration, parseGoDuration } from '../../runtime/duration.ts'
 
 const WORDS: readonly (readonly [word: RegExp, unit: string])[] = [
   [/(?:milliseconds?|millis|msecs?)/g, 'ms'],

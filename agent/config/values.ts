@@ -1,7 +1,7 @@
 import { isIPv6 } from 'node:net'
 import { domainToASCII } from 'node:url'
-import { parseGoDuration } from '../../discovery/health/duration.ts'
 import { hostOf } from '../../discovery/host-port.ts'
+import { parseGoDuration } from '../../runtime/duration.ts'
 import { durationText, readDuration } from './duration-text.ts'
 import { isWildcard, parseHostPort } from './host-port.ts'
 import { suggest } from './suggest.ts'

@@ -1,10 +1,10 @@
 import type { Logger } from 'pino'
 import type { CallOptions, ConsensusClient, LeaseInfo } from '../../consensus/client.ts'
-import { systemClock } from '../../consensus/clock.ts'
 import { refused } from '../../consensus/errors.ts'
 import { LeaseKeeper } from '../../consensus/leases/leases.ts'
 import { NOTIFIER_LEASE } from '../../providers/notify/outbox/ledger.ts'
 import { senders } from '../../providers/notify/peers.ts'
+import { systemClock } from '../../runtime/clock.ts'
 import {
   leaseRank,
   mayHoldLeases,

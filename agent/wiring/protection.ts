@@ -1,6 +1,6 @@
 import type { Logger } from 'pino'
 import type { Registry } from 'prom-client'
-import { systemClock } from '../../consensus/clock.ts'
+import { systemClock } from '../../runtime/clock.ts'
 import type { Config } from '../config/types.ts'
 import { auditFindings, certificateFindings } from '../findings/rules/protection.ts'
 import type { FindingSource } from '../findings/source.ts'

@@ -1,5 +1,5 @@
 import type { ConsensusClient } from '../../consensus/client.ts'
-import { systemClock } from '../../consensus/clock.ts'
+import { systemClock } from '../../runtime/clock.ts'
 import { ClusterSettings } from '../cluster/settings/cluster-settings.ts'
 import type { NodeSettings } from '../cluster/settings/node-settings.ts'
 import type { Findings } from '../findings/findings.ts'

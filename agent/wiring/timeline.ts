@@ -1,5 +1,5 @@
 import type { Logger } from 'pino'
-import { systemClock } from '../../consensus/clock.ts'
+import { systemClock } from '../../runtime/clock.ts'
 import type { Config } from '../config/types.ts'
 import type { AgentReadiness } from '../findings/readiness.ts'
 import type { ClusterEventLog } from '../telemetry/cluster-events/event-log.ts'

@@ -1,4 +1,5 @@
 import type { Logger } from 'pino'
+import type { Clock } from '../../runtime/clock.ts'
 import type {
   CallOptions,
   Command,
@@ -11,7 +12,6 @@ import type {
   Session,
   WatchSelector,
 } from '../client.ts'
-import type { Clock } from '../clock.ts'
 import { isConsensusError, LogSealed, noLeader } from '../errors.ts'
 import { DEFAULT_TIMEOUT_MS, Deadlines } from '../forwarding/deadline.ts'
 import { ApplyWaiters } from '../replica/apply-waiters.ts'

@@ -1,4 +1,4 @@
-import type { Clock } from '../clock.ts'
+import type { Clock } from '../../runtime/clock.ts'
 import { refused } from '../errors.ts'
 import type { LeaderReport, ServerReport } from '../members/server-health.ts'
 import type { EtcdReplica } from './etcd-replica.ts'

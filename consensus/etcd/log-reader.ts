@@ -1,4 +1,4 @@
-import type { Clock } from '../clock.ts'
+import type { Clock } from '../../runtime/clock.ts'
 import { SharedRounds } from '../forwarding/shared-rounds.ts'
 import { below, type Keyspace, type Stored } from './keyspace.ts'
 import { folderOf, foreignLog, type Generation, HEAD, type Position, readHead } from './layout.ts'

@@ -1,5 +1,5 @@
 import type { Logger } from 'pino'
-import type { Clock } from '../clock.ts'
+import type { Clock } from '../../runtime/clock.ts'
 import { outcomeUnknown } from '../errors.ts'
 import { allExpiries, type Expiry } from '../expiry/expiry.ts'
 import { KeyExpiry } from '../expiry/key-expiry.ts'

@@ -1,5 +1,5 @@
 import type { Logger } from 'pino'
-import type { Clock } from '../clock.ts'
+import type { Clock } from '../../runtime/clock.ts'
 import type { LogRecord } from '../state/codec.ts'
 import type { StateMachine } from '../state/state-machine.ts'
 import type { Command } from '../state/types.ts'

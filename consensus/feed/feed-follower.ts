@@ -1,5 +1,5 @@
 import type { Logger } from 'pino'
-import type { Clock } from '../clock.ts'
+import type { Clock } from '../../runtime/clock.ts'
 import type { FeedMetrics } from '../metrics/feed-metrics.ts'
 import type { Watchers } from '../replica/watchers.ts'
 import { CodecError } from '../state/codec.ts'

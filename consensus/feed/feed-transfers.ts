@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto'
-import type { Clock } from '../clock.ts'
+import type { Clock } from '../../runtime/clock.ts'
 import { ConsensusError } from '../errors.ts'
 import type { FollowSnapshot } from './feed-messages.ts'
 

@@ -1,5 +1,5 @@
 import type { Logger } from 'pino'
-import type { Clock } from '../clock.ts'
+import type { Clock } from '../../runtime/clock.ts'
 import { ConsensusError } from '../errors.ts'
 import type { FeedMetrics } from '../metrics/feed-metrics.ts'
 import type { Configuration, Entry } from '../raft/types.ts'

@@ -1,5 +1,5 @@
+import type { Clock } from '../../runtime/clock.ts'
 import type { CallOptions } from '../client.ts'
-import type { Clock } from '../clock.ts'
 
 export const DEFAULT_TIMEOUT_MS = 2500
 /** Most waits are over long before this. */

@@ -1,6 +1,6 @@
 import type { Logger } from 'pino'
+import type { Clock } from '../../runtime/clock.ts'
 import type { ConsensusStatus, RaftPeer } from '../client.ts'
-import type { Clock } from '../clock.ts'
 import { noLeader } from '../errors.ts'
 import type { Feed } from '../feed/feed.ts'
 import { FeedFollower } from '../feed/feed-follower.ts'

@@ -1,5 +1,6 @@
 import { randomUUID } from 'node:crypto'
 import type { Logger } from 'pino'
+import type { Clock } from '../../runtime/clock.ts'
 import type {
   CallOptions,
   Command,
@@ -13,7 +14,6 @@ import type {
   Session,
   WatchSelector,
 } from '../client.ts'
-import type { Clock } from '../clock.ts'
 import { ConsensusError, isConsensusError, LogSealed, noLeader, outcomeUnknown } from '../errors.ts'
 import {
   type AutopilotConfig,

@@ -1,6 +1,6 @@
 import type { Logger } from 'pino'
+import type { Clock } from '../../runtime/clock.ts'
 import type { ConsensusClient, StateView } from '../client.ts'
-import type { Clock } from '../clock.ts'
 import { ADDRESS_PREFIX, LEASE_PREFIX, textToKey } from '../state/keys.ts'
 import { LeaseSession } from './lease-session.ts'
 

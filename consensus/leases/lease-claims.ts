@@ -1,11 +1,11 @@
 import { isDeepStrictEqual } from 'node:util'
 import type { Logger } from 'pino'
+import type { Clock } from '../../runtime/clock.ts'
+import { Rounds } from '../../runtime/loop.ts'
 import { CORDONS, type ConsensusClient, type LeaseInfo, type StateView } from '../client.ts'
-import type { Clock } from '../clock.ts'
 import { CLAIM_PREFIX, keyToText, textToKey } from '../state/keys.ts'
 import { LeaseLocks } from './lease-locks.ts'
 import { LeaseSession } from './lease-session.ts'
-import { Rounds } from './rounds.ts'
 import { claimSessionName } from './session-names.ts'
 
 /** A lease that nodes claim, as this node's state has it. */

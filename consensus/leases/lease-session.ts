@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto'
 import type { Logger } from 'pino'
+import type { Clock } from '../../runtime/clock.ts'
 import type { CallOptions, ConsensusClient } from '../client.ts'
-import type { Clock } from '../clock.ts'
 import type { SessionBehavior } from '../state/types.ts'
 
 /** Settings of a session that holds leases. */

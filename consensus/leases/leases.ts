@@ -1,5 +1,7 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import type { Logger } from 'pino'
+import type { Clock } from '../../runtime/clock.ts'
+import { Rounds } from '../../runtime/loop.ts'
 import {
   type CallOptions,
   CORDONS,
@@ -7,12 +9,10 @@ import {
   type LeaseInfo,
   type LeaseTenure,
 } from '../client.ts'
-import type { Clock } from '../clock.ts'
 import { refused } from '../errors.ts'
 import { freeLease, LeaseLocks, type LeaseRecord } from './lease-locks.ts'
 import { historyOf, LeaseMoves, ORDER_TTL_MS, orderOf } from './lease-moves.ts'
 import { LeaseSession } from './lease-session.ts'
-import { Rounds } from './rounds.ts'
 import { AGENT_SESSION_NAME } from './session-names.ts'
 
 interface LeaseKeeperOptions {

@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto'
 import type { Logger } from 'pino'
-import type { Clock } from '../clock.ts'
+import type { Clock } from '../../runtime/clock.ts'
 import { ConsensusError, isConsensusError } from '../errors.ts'
 import type { LocalCopy } from '../forwarding/local-copy.ts'
 import type { Replica } from '../replica/replica.ts'

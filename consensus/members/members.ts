@@ -1,5 +1,5 @@
 import type { Logger } from 'pino'
-import type { Clock } from '../clock.ts'
+import type { Clock } from '../../runtime/clock.ts'
 import { ConsensusError, refused } from '../errors.ts'
 import { allNodes, isJoint, isVoter } from '../raft/configuration.ts'
 import type { Raft } from '../raft/raft.ts'

@@ -1,4 +1,4 @@
-import type { Clock } from '../clock.ts'
+import type { Clock } from '../../runtime/clock.ts'
 import type { Message } from '../raft/types.ts'
 
 /** How long news may wait for an append that carries it. */

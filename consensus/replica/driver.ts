@@ -1,4 +1,4 @@
-import type { Clock } from '../clock.ts'
+import type { Clock } from '../../runtime/clock.ts'
 import { lostEntries } from '../errors.ts'
 import type { Members } from '../members/members.ts'
 import type { Raft } from '../raft/raft.ts'

@@ -1,4 +1,4 @@
-import type { Clock } from '../clock.ts'
+import type { Clock } from '../../runtime/clock.ts'
 import type { ReplicaMetrics } from '../metrics/metrics.ts'
 import type { Ready } from '../raft/types.ts'
 import type { LogStore } from '../storage/log-store.ts'

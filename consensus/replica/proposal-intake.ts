@@ -1,4 +1,4 @@
-import type { Clock } from '../clock.ts'
+import type { Clock } from '../../runtime/clock.ts'
 import { ConsensusError } from '../errors.ts'
 import type { ReplicaMetrics } from '../metrics/metrics.ts'
 import { encodeLogRecord, type Proposal } from '../state/codec.ts'

@@ -1,4 +1,4 @@
-import type { Clock } from '../clock.ts'
+import type { Clock } from '../../runtime/clock.ts'
 
 /** A point in time on both clocks of this machine. */
 export interface Moment {

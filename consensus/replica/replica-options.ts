@@ -1,5 +1,5 @@
 import type { Logger } from 'pino'
-import type { Clock } from '../clock.ts'
+import type { Clock } from '../../runtime/clock.ts'
 import type { MemberLimits } from '../members/members.ts'
 import type { ReplicaMetrics } from '../metrics/metrics.ts'
 import type { StateView } from '../state/types.ts'

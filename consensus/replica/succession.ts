@@ -1,5 +1,5 @@
 import type { Logger } from 'pino'
-import type { Clock } from '../clock.ts'
+import type { Clock } from '../../runtime/clock.ts'
 import { supersedes } from '../members/cluster-id.ts'
 import { callRpc } from '../transport/rpc.ts'
 import type { Transport } from '../transport/transport.ts'

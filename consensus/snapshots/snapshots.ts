@@ -1,5 +1,5 @@
 import type { Logger } from 'pino'
-import type { Clock } from '../clock.ts'
+import type { Clock } from '../../runtime/clock.ts'
 import { isConsensusError } from '../errors.ts'
 import type { ReplicaMetrics } from '../metrics/metrics.ts'
 import { composeMessage } from '../raft/outgoing.ts'

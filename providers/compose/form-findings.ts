@@ -1,4 +1,4 @@
-import { parseGoDuration } from '../../discovery/health/duration.ts'
+import { parseGoDuration } from '../../runtime/duration.ts'
 import type { Finding } from './finding.ts'
 import type { Tree } from './tree.ts'
 import { durationText, entriesOf, scalarText } from './values.ts'

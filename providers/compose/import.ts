@@ -1,6 +1,6 @@
 import { Document, type YAMLMap } from 'yaml'
 import type { Endpoint, ServiceInstance } from '../../discovery/catalog/types.ts'
-import { parseGoDuration } from '../../discovery/health/duration.ts'
+import { parseGoDuration } from '../../runtime/duration.ts'
 import { outsideCheck, programOf } from './health-test.ts'
 import type { LintedService, LintReport } from './lint.ts'
 import type { ComposeService } from './service.ts'

@@ -1,9 +1,9 @@
 import type { CheckStatus, HealthCheck, ServiceInstance } from '../../discovery/catalog/types.ts'
-import { formatGoDuration } from '../../discovery/health/duration.ts'
 import { cutOutput, OUTPUT_CHARS_MAX, plainText } from '../../discovery/health/probes/probe.ts'
 import { probeTarget } from '../../discovery/health/probes/prober.ts'
 import type { CheckDefinition, CheckKind } from '../../discovery/health/types.ts'
 import { formatHostPort } from '../../discovery/host-port.ts'
+import { formatGoDuration } from '../../runtime/duration.ts'
 import type { Place } from './endpoints.ts'
 import type { ProbeTarget } from './probe-target.ts'
 

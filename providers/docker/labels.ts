@@ -1,7 +1,7 @@
 import { LIMITS } from '../../discovery/catalog/limits.ts'
 import { parseRequirements, REQUIRES, REQUIRES_RULE } from '../../discovery/catalog/requirements.ts'
-import { DurationError, formatGoDuration, parseGoDuration } from '../../discovery/health/duration.ts'
 import { hostOf } from '../../discovery/host-port.ts'
+import { DurationError, formatGoDuration, parseGoDuration } from '../../runtime/duration.ts'
 import { DNS_LABELS } from '../dns/plan/labels.ts'
 import type { Container, PortProtocol } from './container.ts'
 import { withinLimits } from './label-limits.ts'

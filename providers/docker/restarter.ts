@@ -1,6 +1,6 @@
 import type { Logger } from 'pino'
-import { formatGoDuration } from '../../discovery/health/duration.ts'
 import type { Timer, Timers } from '../../discovery/health/timers.ts'
+import { formatGoDuration } from '../../runtime/duration.ts'
 import type { RestartWish } from './labels.ts'
 import type { DockerMetrics } from './metrics.ts'
 import type { ContainerFate, DockerSource } from './source.ts'

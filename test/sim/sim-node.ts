@@ -1,4 +1,3 @@
-import type { Clock } from '../../consensus/clock.ts'
 import { allNodes, allVoters } from '../../consensus/raft/configuration.ts'
 import { EMPTY_STATE, PACE, RAFT_DEFAULTS } from '../../consensus/raft/options.ts'
 import { Raft } from '../../consensus/raft/raft.ts'
@@ -6,6 +5,7 @@ import type { ConfigChange, Entry, Message, Ready, SnapshotMeta } from '../../co
 import type { LogRecord } from '../../consensus/state/codec.ts'
 import { StateMachine } from '../../consensus/state/state-machine.ts'
 import { decodeMessage, encodeMessage } from '../../consensus/transport/wire.ts'
+import type { Clock } from '../../runtime/clock.ts'
 import type { DiskListener, DiskState, SimDisk, WriteDone, WriteResult } from './disk.ts'
 import type { Action } from './event-queue.ts'
 import type { Invariants, Observed } from './invariants.ts'

@@ -1,5 +1,5 @@
 import { type Command, InvalidArgumentError, Option } from 'commander'
-import { parseGoDuration } from '../../../discovery/health/duration.ts'
+import { parseGoDuration } from '../../../runtime/duration.ts'
 import { KINDS, LINES_MAX, OUTCOMES } from '../../security/audit/entry.ts'
 import { nonEmpty } from '../argument-values.ts'
 import {

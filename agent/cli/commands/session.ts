@@ -1,5 +1,5 @@
 import { Command, Option } from 'commander'
-import { formatGoDuration } from '../../../discovery/health/duration.ts'
+import { formatGoDuration } from '../../../runtime/duration.ts'
 import { duration, nonEmpty, repeated } from '../argument-values.ts'
 import {
   type ClientOptions,

@@ -1,5 +1,5 @@
 import { setTimeout as delay } from 'node:timers/promises'
-import { formatGoDuration } from '../../../discovery/health/duration.ts'
+import { formatGoDuration } from '../../../runtime/duration.ts'
 import type { ApiClient } from '../api-client.ts'
 import { CliError } from '../errors.ts'
 import type { CliIo } from '../io.ts'

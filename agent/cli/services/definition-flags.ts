@@ -1,5 +1,5 @@
 import { type Command, InvalidArgumentError } from 'commander'
-import { formatGoDuration } from '../../../discovery/health/duration.ts'
+import { formatGoDuration } from '../../../runtime/duration.ts'
 import { duration, host, nonEmpty } from '../argument-values.ts'
 import type { Fields } from '../client-command.ts'
 import { CliError } from '../errors.ts'

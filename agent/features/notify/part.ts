@@ -1,7 +1,7 @@
 import type { Logger } from 'pino'
 import type { Registry } from 'prom-client'
-import { systemClock } from '../../../consensus/clock.ts'
 import { Notifier } from '../../../providers/notify/notifier.ts'
+import { systemClock } from '../../../runtime/clock.ts'
 import type { NodeSettings } from '../../cluster/settings/node-settings.ts'
 import type { Findings } from '../../findings/findings.ts'
 import type { AgentReadiness } from '../../findings/readiness.ts'

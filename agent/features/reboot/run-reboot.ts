@@ -1,7 +1,7 @@
 import { type ChildProcess, spawn } from 'node:child_process'
 import { basename } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
-import { formatGoDuration } from '../../../discovery/health/duration.ts'
+import { formatGoDuration } from '../../../runtime/duration.ts'
 import { CliError } from '../../cli/errors.ts'
 import type { CliIo } from '../../cli/io.ts'
 import { endOf, signalExitCode } from '../../cli/lock/held-command.ts'

@@ -1,4 +1,4 @@
-import { parseGoDuration } from '../../../discovery/health/duration.ts'
+import { parseGoDuration } from '../../../runtime/duration.ts'
 import type { Given } from '../../config/given.ts'
 import { type Section, settingsOf } from '../../config/setting.ts'
 import type { TraefikConfig } from '../../config/types.ts'

@@ -1,4 +1,4 @@
-import { formatGoDuration, parseGoDuration } from '../../../discovery/health/duration.ts'
+import { formatGoDuration, parseGoDuration } from '../../../runtime/duration.ts'
 import { badRequest } from './errors.ts'
 
 const NANOSECONDS_PER_MS = 1e6

@@ -1,5 +1,5 @@
 import type { KvEntry } from '../../../consensus/client.ts'
-import { formatGoDuration } from '../../../discovery/health/duration.ts'
+import { formatGoDuration } from '../../../runtime/duration.ts'
 import { keyText } from '../base/raw-path.ts'
 
 declare global {

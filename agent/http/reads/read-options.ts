@@ -1,6 +1,6 @@
 import type { FastifyReply, FastifyRequest } from 'fastify'
 import type { Consistency } from '../../../consensus/client.ts'
-import { parseGoDuration } from '../../../discovery/health/duration.ts'
+import { parseGoDuration } from '../../../runtime/duration.ts'
 import { badRequest } from '../base/errors.ts'
 import { firstParam, hasParam } from '../base/query.ts'
 import type { HttpContext } from '../collaborators.ts'

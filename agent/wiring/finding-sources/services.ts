@@ -1,5 +1,5 @@
-import { systemClock } from '../../../consensus/clock.ts'
 import type { ServiceFilesReport } from '../../../providers/files/service-files.ts'
+import { systemClock } from '../../../runtime/clock.ts'
 import type { PublicDnsParts } from '../../features/public-dns/part.ts'
 import type { ReloadableTraefik } from '../../features/traefik/reloadable-traefik.ts'
 import { ok, skipped } from '../../findings/finding.ts'

@@ -1,4 +1,4 @@
-import { formatGoDuration } from '../duration.ts'
+import { formatGoDuration } from '../../../runtime/duration.ts'
 import type { CheckKind } from '../types.ts'
 import { DockerClient, programOutput } from './docker-client.ts'
 import { OutputTail } from './output-tail.ts'

@@ -1,5 +1,5 @@
+import { formatGoDuration } from '../../../runtime/duration.ts'
 import type { CheckStatus } from '../../catalog/types.ts'
-import { formatGoDuration } from '../duration.ts'
 import type { Names } from './name-lookup.ts'
 
 /** The result of one run of a check. */

@@ -1,5 +1,5 @@
 import { type ChildProcess, spawn } from 'node:child_process'
-import { formatGoDuration } from '../duration.ts'
+import { formatGoDuration } from '../../../runtime/duration.ts'
 import { OutputTail } from './output-tail.ts'
 import { exitStatus, type ProbeLimits, type ProbeResult, ProbeTimeoutError, reason } from './probe.ts'
 

@@ -1,4 +1,4 @@
-import { formatGoDuration } from '../../../discovery/health/duration.ts'
+import { formatGoDuration } from '../../../runtime/duration.ts'
 import { LabelError } from '../errors.ts'
 import { type Json, type JsonObject, newObject } from './json.ts'
 import { ALLOWED, ALLOWED_IN_HTTP, parseBool, parseDuration, parseHttp, parseInteger } from './scalars.ts'

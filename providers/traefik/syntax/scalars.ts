@@ -1,4 +1,4 @@
-import { parseGoDuration } from '../../../discovery/health/duration.ts'
+import { parseGoDuration } from '../../../runtime/duration.ts'
 import type { HttpPart, ScalarSchema } from './schema-node.ts'
 
 /** Go keeps durations in an int64 of nanoseconds. */

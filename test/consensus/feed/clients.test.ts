@@ -1,7 +1,7 @@
 import t from 'tap'
-import { systemClock } from '../../../consensus/clock.ts'
 import { LeaseKeeper } from '../../../consensus/leases/leases.ts'
 import { textToKey } from '../../../consensus/state/keys.ts'
+import { systemClock } from '../../../runtime/clock.ts'
 import { until } from '../../until.ts'
 import { get, type MemberOptions, set, silent, TestCluster } from '../cluster.ts'
 import { operationOf } from '../network.ts'

@@ -1,4 +1,3 @@
-import { systemClock } from '../../../consensus/clock.ts'
 import { Feed, type FeedOptions, type FeedSource } from '../../../consensus/feed/feed.ts'
 import { FeedFollower } from '../../../consensus/feed/feed-follower.ts'
 import type { FeedMembers, FollowAnswer, FollowRequest } from '../../../consensus/feed/feed-messages.ts'
@@ -16,6 +15,7 @@ import { StateMachine } from '../../../consensus/state/state-machine.ts'
 import type { Command } from '../../../consensus/state/types.ts'
 import { answerRpc } from '../../../consensus/transport/rpc.ts'
 import { type Transport, TransportError } from '../../../consensus/transport/transport.ts'
+import { systemClock } from '../../../runtime/clock.ts'
 import { until } from '../../until.ts'
 import { set, silent } from '../cluster.ts'
 

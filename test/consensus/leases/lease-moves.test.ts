@@ -1,6 +1,6 @@
 import t, { type Test } from 'tap'
-import { systemClock } from '../../../consensus/clock.ts'
 import { LeaseKeeper } from '../../../consensus/leases/leases.ts'
+import { systemClock } from '../../../runtime/clock.ts'
 import { until } from '../../until.ts'
 import { silent, TestCluster } from '../cluster.ts'
 

@@ -1,6 +1,6 @@
 import t from 'tap'
-import { systemClock } from '../../../consensus/clock.ts'
 import { LeaseSession } from '../../../consensus/leases/lease-session.ts'
+import { systemClock } from '../../../runtime/clock.ts'
 import { silent, TestCluster } from '../cluster.ts'
 import { overheard } from '../transport/overheard.ts'
 

@@ -1,8 +1,8 @@
 import t from 'tap'
-import { systemClock } from '../../../consensus/clock.ts'
 import type { Entry, HardState, Ready } from '../../../consensus/raft/types.ts'
 import { LogWriter } from '../../../consensus/replica/log-writer.ts'
 import type { LogWrite } from '../../../consensus/storage/log-store.ts'
+import { systemClock } from '../../../runtime/clock.ts'
 import { entriesOf } from '../raft/harness.ts'
 import { MemoryStore } from '../storage/memory-store.ts'
 

@@ -1,6 +1,6 @@
 import t from 'tap'
-import { systemClock } from '../../../consensus/clock.ts'
 import { ReadLease } from '../../../consensus/replica/read-lease.ts'
+import { systemClock } from '../../../runtime/clock.ts'
 import { safety } from '../../safety.ts'
 import { until } from '../../until.ts'
 import { get, set, TestCluster } from '../cluster.ts'

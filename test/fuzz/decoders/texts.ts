@@ -1,6 +1,6 @@
 import { percentDecode } from '../../../agent/http/base/raw-path.ts'
 import { bytesToKey, keyToBytes, keyToText, prefixEnd, textToKey } from '../../../consensus/state/keys.ts'
-import { DurationError, formatGoDuration, parseGoDuration } from '../../../discovery/health/duration.ts'
+import { DurationError, formatGoDuration, parseGoDuration } from '../../../runtime/duration.ts'
 import { fc } from '../../fast-check.ts'
 import type { NamedProperty } from './property.ts'
 

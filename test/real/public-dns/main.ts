@@ -3,7 +3,7 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import { parseArgs } from 'node:util'
 import t, { type Test } from 'tap'
-import { parseGoDuration } from '../../../discovery/health/duration.ts'
+import { parseGoDuration } from '../../../runtime/duration.ts'
 import { BIND_MISSING, startBind } from '../../providers/dns/servers/bind.ts'
 import { seededRandom } from '../../seeded-random.ts'
 import type { AgentProcess } from '../agent-process.ts'

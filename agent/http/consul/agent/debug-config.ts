@@ -1,5 +1,5 @@
-import { formatGoDuration } from '../../../../discovery/health/duration.ts'
 import { formatHostPort } from '../../../../discovery/host-port.ts'
+import { formatGoDuration } from '../../../../runtime/duration.ts'
 import type { HttpContext } from '../../collaborators.ts'
 import { CONSUL_VERSION, DATACENTER, nodeUuid, splitAddress } from '../json.ts'
 

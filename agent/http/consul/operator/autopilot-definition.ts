@@ -1,5 +1,5 @@
 import type { AutopilotConfig, AutopilotEntry } from '../../../../consensus/client.ts'
-import { formatGoDuration } from '../../../../discovery/health/duration.ts'
+import { formatGoDuration } from '../../../../runtime/duration.ts'
 import { badRequest } from '../../base/errors.ts'
 import type { Fields } from '../../base/fields.ts'
 

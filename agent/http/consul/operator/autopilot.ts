@@ -1,7 +1,7 @@
 import { Type } from 'typebox'
 import type { LeaderReport, ServerReport } from '../../../../consensus/client.ts'
-import { formatGoDuration } from '../../../../discovery/health/duration.ts'
 import type { Member } from '../../../../discovery/membership/types.ts'
+import { formatGoDuration } from '../../../../runtime/duration.ts'
 import { bodyJson } from '../../base/body.ts'
 import { Fields } from '../../base/fields.ts'
 import { leaderCall } from '../../base/leader-call.ts'

@@ -1,7 +1,7 @@
 import type { FastifyReply, FastifyRequest } from 'fastify'
 import { Type } from 'typebox'
 import type { ByteKey, Command } from '../../../../consensus/client.ts'
-import { parseGoDuration } from '../../../../discovery/health/duration.ts'
+import { parseGoDuration } from '../../../../runtime/duration.ts'
 import { bodyBytes } from '../../base/body.ts'
 import { badRequest, HttpError, refused } from '../../base/errors.ts'
 import { leaderCall } from '../../base/leader-call.ts'

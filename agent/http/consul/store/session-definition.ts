@@ -1,5 +1,5 @@
 import type { SessionSpec } from '../../../../consensus/client.ts'
-import { formatGoDuration, parseGoDuration } from '../../../../discovery/health/duration.ts'
+import { formatGoDuration, parseGoDuration } from '../../../../runtime/duration.ts'
 import type { Config } from '../../../config/types.ts'
 import { badRequest, refused } from '../../base/errors.ts'
 import type { Fields } from '../../base/fields.ts'

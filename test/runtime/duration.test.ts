@@ -1,6 +1,6 @@
 import t from 'tap'
-import { DurationError, formatGoDuration, parseGoDuration } from '../../../discovery/health/duration.ts'
-import { fc } from '../../fast-check.ts'
+import { DurationError, formatGoDuration, parseGoDuration } from '../../runtime/duration.ts'
+import { fc } from '../fast-check.ts'
 
 t.test('reads what Go reads', (t) => {
   const cases: readonly [string, number][] = [
