@@ -1,4 +1,3 @@
-import { Rounds } from '../runtime/loop.ts'
 import type { EngineName, EtcdSettings, EtcdStatus } from './engines/types.ts'
 import { isAgentSession } from './leases/session-names.ts'
 import type { AutopilotConfig, AutopilotEntry } from './members/autopilot.ts'
@@ -30,7 +29,6 @@ import { needsFullRestore, RESTORE_BYTES_MAX } from './state/restore.ts'
 import { growthAtWorst, growthBy, recordBytes } from './state/size.ts'
 import type { ByteKey, Command, CommandResult, KeyRecord, Session, StateView } from './state/types.ts'
 
-export type { Clock } from '../runtime/clock.ts'
 export type { AutopilotConfig, AutopilotEntry } from './members/autopilot.ts'
 export type { LeaderReport, ServerReport } from './members/server-health.ts'
 export type {
@@ -73,7 +71,6 @@ export {
   RESTORE_BYTES_MAX,
   REVOKED_PREFIX,
   ROUTES_PREFIX,
-  Rounds,
   recordBytes,
   SETTINGS_KEY,
   supersedes,

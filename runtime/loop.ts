@@ -1,25 +1,31 @@
-/** What the rounds do, and what asks for them. */
-interface RoundsCollaborators {
-  /** Subscribes `notice` to everything that asks for a round. Returns the functions that end the subscriptions. */
-  readonly watch: (notice: () => void) => readonly (() => void)[]
-  /** Does one round. Answers after how many milliseconds the next one is due. */
-  readonly step: (signal: AbortSignal) => Promise<number>
-  /** A round threw. The next one follows after `retryMs`. */
-  readonly failed: (error: unknown) => void
+import { systemClock, type Timers } from './clock.ts'
+
+interface LoopOptions {
+  /** Pause after a step that threw, in milliseconds. */
+  readonly retryMs: number
 }
 
-/** Does one round after another: the next one when it is due, or at once if something has asked for it. */
-export class Rounds {
-  readonly #retryMs: number
-  readonly #with: RoundsCollaborators
-  #asked = true
-  #wakeUp = () => {}
+interface LoopCollaborators {
+  /** Does the work once. Answers after how many milliseconds the next step is due. `stop` aborts the signal. */
+  readonly step: (signal: AbortSignal) => Promise<number> | number
+  /** Hears of a step that threw, unless the loop was stopped meanwhile. */
+  readonly failed: (error: unknown) => void
+  /** Subscribes `wake` to events while the loop runs. Returns the functions that end the subscriptions. */
+  readonly watch?: (wake: () => void) => readonly (() => void)[]
+  readonly timers?: Timers
+}
+
+/** Repeats a step: the next one when it is due, or at once after `wake`. Two steps never overlap. */
+export class Loop {
+  readonly #options: LoopOptions
+  readonly #with: LoopCollaborators
+  #isDue = true
+  #endPause = (): void => {}
   #running: Promise<void> | null = null
   #abort = new AbortController()
 
-  /** @param options `retryMs`: pause after a round that failed, in milliseconds. */
-  constructor(options: { readonly retryMs: number }, collaborators: RoundsCollaborators) {
-    this.#retryMs = options.retryMs
+  constructor(options: LoopOptions, collaborators: LoopCollaborators) {
+    this.#options = options
     this.#with = collaborators
   }
 
@@ -27,47 +33,48 @@ export class Rounds {
     return this.#running !== null
   }
 
+  /** Takes the first step at once. Does nothing while the loop runs. */
   start(): void {
     if (this.#running !== null) return
     this.#abort = new AbortController()
     this.#running = this.#run(this.#abort.signal)
   }
 
-  /** Resolves when the current round has ended. */
+  /** Resolves when the current step has ended. */
   async stop(): Promise<void> {
     this.#abort.abort()
-    this.#wakeUp()
+    this.#endPause()
     await this.#running
     this.#running = null
   }
 
-  /** Asks for another round, as soon as the current one has ended. */
-  readonly ask = (): void => {
-    this.#asked = true
-    this.#wakeUp()
+  /** Asks for another step, as soon as the current one has ended. */
+  readonly wake = (): void => {
+    this.#isDue = true
+    this.#endPause()
   }
 
   async #run(signal: AbortSignal): Promise<void> {
-    const stops = this.#with.watch(this.ask)
+    const stops = this.#with.watch?.(this.wake) ?? []
     while (!signal.aborted) {
-      this.#asked = false
-      let waitMs = this.#retryMs
+      this.#isDue = false
+      let pauseMs = this.#options.retryMs
       try {
-        waitMs = await this.#with.step(signal)
+        pauseMs = await this.#with.step(signal)
       } catch (error) {
         if (!signal.aborted) this.#with.failed(error)
       }
-      if (!this.#asked && !signal.aborted) await this.#sleep(waitMs)
+      if (!this.#isDue && !signal.aborted) await this.#pause(pauseMs)
     }
     for (const stop of stops) stop()
   }
 
-  #sleep(ms: number): Promise<void> {
+  #pause(ms: number): Promise<void> {
     return new Promise((resolve) => {
-      // Timers count whole milliseconds and may fire early, which would cost a round in which nothing is due yet.
-      const timer = setTimeout(resolve, Math.ceil(ms) + 1)
-      this.#wakeUp = () => {
-        clearTimeout(timer)
+      // Timers count whole milliseconds and may fire early, which would cost a step in which nothing is due yet.
+      const timer = (this.#with.timers ?? systemClock).after(Math.ceil(ms) + 1, resolve)
+      this.#endPause = () => {
+        timer.cancel()
         resolve()
       }
     })

@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import type { Logger } from 'pino'
 import type { Clock } from '../../runtime/clock.ts'
-import { Rounds } from '../../runtime/loop.ts'
+import { Loop } from '../../runtime/loop.ts'
 import { CORDONS, type ConsensusClient, type LeaseInfo, type StateView } from '../client.ts'
 import { CLAIM_PREFIX, keyToText, textToKey } from '../state/keys.ts'
 import { LeaseLocks } from './lease-locks.ts'
@@ -80,7 +80,7 @@ export class LeaseClaims {
   #held = new Set<string>()
   #known = false
   #expiry: NodeJS.Timeout | undefined
-  readonly #rounds: Rounds
+  readonly #loop: Loop
 
   constructor(
     options: LeaseClaimsOptions,
@@ -96,7 +96,7 @@ export class LeaseClaims {
     const behavior = 'delete'
     this.#session = new LeaseSession({ node, name, ttlMs, behavior, lockDelayMs, adopt: true }, collaborators)
     this.#locks = new LeaseLocks({ node, prefix }, { client: this.#client, session: this.#session })
-    this.#rounds = new Rounds(
+    this.#loop = new Loop(
       { retryMs: RETRY_MS },
       {
         watch: (notice) => [
@@ -113,7 +113,7 @@ export class LeaseClaims {
   }
 
   async start(): Promise<void> {
-    this.#rounds.start()
+    this.#loop.start()
   }
 
   /**
@@ -121,8 +121,8 @@ export class LeaseClaims {
    * over, so release first what can be released.
    */
   async stop(): Promise<void> {
-    if (!this.#rounds.isRunning) return
-    await this.#rounds.stop()
+    if (!this.#loop.isRunning) return
+    await this.#loop.stop()
     // Only now: the last round may have set it.
     clearTimeout(this.#expiry)
     const { size } = this.#held
@@ -147,7 +147,7 @@ export class LeaseClaims {
   claim(names: ReadonlySet<string>): void {
     if (isDeepStrictEqual(names, this.#wanted)) return
     this.#wanted = new Set(names)
-    this.#rounds.ask()
+    this.#loop.wake()
   }
 
   /** Every lease that is held or claimed, sorted by name, as this node's state has it. */
@@ -172,7 +172,7 @@ export class LeaseClaims {
     if (!this.#held.delete(name) || typeof token !== 'number') return
     this.#log.info({ lease: this.#options.prefix + name }, 'this node gives a lease back')
     this.#releasing.set(name, token)
-    this.#rounds.ask()
+    this.#loop.wake()
   }
 
   /** Calls `listener` when any answer of this object may have changed. Returns a function that stops it. */
@@ -186,7 +186,7 @@ export class LeaseClaims {
     if (this.#wanted.size === 0 && this.#session.id === null) return IDLE_MS
     if (!(await this.#session.keep(signal))) {
       this.#held = new Set()
-      this.#rounds.ask()
+      this.#loop.wake()
       return 0
     }
     this.#tellExpiry()
@@ -213,8 +213,8 @@ export class LeaseClaims {
    * renews first.
    */
   #mustRenew(): boolean {
-    if (!this.#rounds.isRunning || this.#session.renewInMs > 0) return false
-    this.#rounds.ask()
+    if (!this.#loop.isRunning || this.#session.renewInMs > 0) return false
+    this.#loop.wake()
     return true
   }
 

@@ -1,7 +1,7 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import type { Logger } from 'pino'
 import type { Clock } from '../../runtime/clock.ts'
-import { Rounds } from '../../runtime/loop.ts'
+import { Loop } from '../../runtime/loop.ts'
 import {
   type CallOptions,
   CORDONS,
@@ -69,7 +69,7 @@ export class LeaseKeeper {
   readonly #listeners = new Set<() => void>()
   readonly #locks: LeaseLocks
   #leases: readonly LeaseRecord[]
-  readonly #rounds: Rounds
+  readonly #loop: Loop
 
   constructor(
     options: LeaseKeeperOptions,
@@ -89,7 +89,7 @@ export class LeaseKeeper {
     this.#locks = new LeaseLocks({ node, prefix: '' }, { client, session: this.#session })
     this.#moves = new LeaseMoves({ node }, { client, session: this.#session })
     this.#leases = this.#names.map(freeLease)
-    this.#rounds = new Rounds(
+    this.#loop = new Loop(
       { retryMs: RETRY_MS },
       {
         watch: (notice) => [
@@ -107,13 +107,13 @@ export class LeaseKeeper {
   }
 
   async start(): Promise<void> {
-    this.#rounds.start()
+    this.#loop.start()
   }
 
   /** Gives all leases back at once by ending the session, so that other nodes take over without waiting. */
   async stop(): Promise<void> {
-    if (!this.#rounds.isRunning) return
-    await this.#rounds.stop()
+    if (!this.#loop.isRunning) return
+    await this.#loop.stop()
     const reason = `${this.#options.node} stopped`
     const signal = AbortSignal.timeout(STANDING_MS)
     const held = [...this.#held].filter(([name]) => this.holds(name))
@@ -177,7 +177,7 @@ export class LeaseKeeper {
     await this.#refresh()
     if (!(await this.#session.keep(signal, this.#held.size === 0))) {
       this.#held.clear()
-      this.#rounds.ask()
+      this.#loop.wake()
     }
     const waits = await Promise.all(
       this.#leases

@@ -1,5 +1,5 @@
 import type { Logger } from 'pino'
-import type { Clock } from '../../consensus/client.ts'
+import type { Clock } from '../../runtime/clock.ts'
 import type { NotifyMetrics } from './metrics.ts'
 import type { NotifyOptions } from './options.ts'
 import type { Ledger } from './outbox/ledger.ts'

@@ -1,7 +1,8 @@
 import type { Registry } from 'prom-client'
-import type { CallOptions, ConsensusClient, LeaseInfo, Rounds } from '../../consensus/client.ts'
+import type { CallOptions, ConsensusClient, LeaseInfo } from '../../consensus/client.ts'
 import type { Membership } from '../../discovery/membership/types.ts'
 import type { NodeReports } from '../../discovery/mesh/reports.ts'
+import type { Loop } from '../../runtime/loop.ts'
 import { type Desk, IDLE_MS } from './desk.ts'
 import type { Lookout } from './incidents/situation.ts'
 import { testMessage } from './incidents/wording.ts'
@@ -38,8 +39,8 @@ export class Notifier {
   readonly #with: NotifierCollaborators
   readonly #store: StoreLedger
   readonly #desk: Desk
-  #own: Rounds[] = []
-  #shift: readonly Rounds[] = []
+  #own: Loop[] = []
+  #shift: readonly Loop[] = []
   /** The fencing token under which the shift works; null without a shift. */
   #duty: number | 'direct' | null = null
   #held: StoreLedger | null = null
@@ -91,7 +92,7 @@ export class Notifier {
 
   /** Call it when the settings have changed. */
   reconsider(): void {
-    for (const rounds of [...this.#own, ...this.#shift]) rounds.ask()
+    for (const rounds of [...this.#own, ...this.#shift]) rounds.wake()
   }
 
   /** The outbox as this node has it, with what it has sent directly. Needs no leader. */
@@ -150,7 +151,7 @@ export class Notifier {
     this.#duty = duty
     this.#held = new StoreLedger(this.#with.client, session)
     this.#shift = startShift(false, { ...this.#desk, ledger: this.#held }, this.#with.lookout(null))
-    for (const rounds of this.#own) rounds.ask()
+    for (const rounds of this.#own) rounds.wake()
     return IDLE_MS
   }
 

@@ -1,4 +1,4 @@
-import { Rounds } from '../../consensus/client.ts'
+import { Loop } from '../../runtime/loop.ts'
 import type { Desk } from './desk.ts'
 import type { Lookout } from './incidents/situation.ts'
 import { Teller, takesNotices } from './incidents/teller.ts'
@@ -14,8 +14,8 @@ export function startRounds(
   { log }: Desk,
   step: (signal: AbortSignal) => Promise<number>,
   watches: readonly Lookout['watch'][],
-): Rounds {
-  const rounds = new Rounds(
+): Loop {
+  const rounds = new Loop(
     { retryMs: RETRY_MS },
     {
       step,
@@ -28,7 +28,7 @@ export function startRounds(
 }
 
 /** Starts the work of the node that sends. Each receiver has its own rounds, so one that hangs delays no other. */
-export function startShift(isDirect: boolean, desk: Desk, lookout: Lookout): readonly Rounds[] {
+export function startShift(isDirect: boolean, desk: Desk, lookout: Lookout): readonly Loop[] {
   const { receivers } = desk.options()
   const onRecords = (ask: () => void) => desk.ledger.watch(ask)
   const rounds = receivers
