@@ -65,5 +65,5 @@ t.test('npx constellation dev runs a cluster outside of any checkout', async (t)
     process.kill(-dev.pid, 'SIGINT')
     await dev.ended
   }
-  await t.rejects(fetch(key(PORT)), 'Ctrl-C ends the agents')
+  await t.rejects(fetch(key(PORT)), { message: 'fetch failed' }, 'Ctrl-C ends the agents')
 })

@@ -122,7 +122,9 @@ t.test('given up midway, or pushed aside by another, a restore changes nothing',
     abort.abort()
     yield* large(20, 'x').slice(10)
   }
-  await t.rejects(new KeyBackup(client).restore([leaving()], { signal: abort.signal }))
+  await t.rejects(new KeyBackup(client).restore([leaving()], { signal: abort.signal }), {
+    code: /^CST_(NO_LEADER|RESTORE_FAILED)$/,
+  })
   t.same(await content(cluster, 'a'), before)
 
   const second = Promise.withResolvers<void>()

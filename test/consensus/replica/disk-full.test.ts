@@ -102,7 +102,7 @@ t.test(
     await client.propose(set('k', 'kept'))
     const full = [leader, ids.find((id) => id !== leader) ?? '']
     for (const id of full) cluster.member(id).store.fill()
-    await t.rejects(client.propose(set('k', 'lost'), { timeoutMs: 1000 }))
+    await t.rejects(client.propose(set('k', 'lost'), { timeoutMs: 1000 }), { code: 'CST_OUTCOME_UNKNOWN' })
     await until(() => client.status().role !== 'leader', { why: 'it leads no more' })
     await t.rejects(client.propose(set('k', 'refused'), { timeoutMs: 100 }), { code: 'CST_DISK_FULL' })
     for (const id of full) cluster.member(id).store.free()

@@ -354,7 +354,9 @@ t.test('garbage is counted and harms nobody', async (t) => {
   await evil.dial('a:7946')
   evil.send('a', 'swim', Buffer.from('{"type":"ping","seq":-1,"updates":[]}'))
   evil.send('a', 'swim', Buffer.from([0xff, 0xfe]))
-  await t.rejects(evil.request('a', 'swim-sync', Buffer.from('[]'), { timeoutMs: 100 }))
+  await t.rejects(evil.request('a', 'swim-sync', Buffer.from('[]'), { timeoutMs: 100 }), {
+    code: 'MSH_REMOTE',
+  })
   let text = ''
   await until(
     () => {

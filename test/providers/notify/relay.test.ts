@@ -76,6 +76,7 @@ t.test('a write with an unknown outcome doubles no event', async (t) => {
       ...ledger,
       write: (changes) => ledger.write(changes).then(() => Promise.reject(new Error('late'))),
     }),
+    { message: 'late' },
   )
   happen('node-left')
   t.same(await flush(n1), [['node-failed'], ['node-left']])

@@ -54,7 +54,10 @@ export async function kernelTests(t: Test): Promise<void> {
   await t.test('what cannot float is refused, and an address of the host is left alone', async (t) => {
     const own = hostAddress('10.66.0.1')
     await t.rejects(own.inspect(), /10.66.0.1 is configured on k0/)
-    await t.rejects(own.put(() => 3500))
+    await t.rejects(
+      own.put(() => 3500),
+      /10.66.0.1 is configured on k0/,
+    )
     await own.remove()
     t.ok(isThere('10.66.0.1'))
     await t.rejects(hostAddress(ADDRESS, 'eth9').inspect(), /no interface eth9 is up in the network/)

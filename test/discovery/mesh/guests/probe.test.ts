@@ -67,5 +67,5 @@ t.test('a guest that has proved nothing may send little, and only for a known pu
     })
   await t.resolves(say('probe', 'x'))
   await t.rejects(say('probe', 'x'.repeat(5000)), { code: 'MSH_CLOSED' })
-  await t.rejects(say('other', 'x'))
+  await t.rejects(say('other', 'x'), { code: 'MSH_CLOSED' })
 })

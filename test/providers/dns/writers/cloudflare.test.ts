@@ -243,7 +243,7 @@ t.test('the oracles notice what they are for', async (t) => {
   const fake = await start(t)
   await fake.add(APP, 'A', ONE)
   const records = [...fake.store.records.values()]
-  t.throws(() => fake.store.transact({ posts: records }, 'writer'))
+  t.throws(() => fake.store.transact({ posts: records }, 'writer'), /The same record exists/)
   fake.store.transact({ patches: records }, 'writer')
   fake.store.transact({ deletes: records, posts: records }, 'writer')
   t.strictSame(broken(fake), ['idleWrites', 'foreignChanges', 'emptiedNames', 'duplicates'])
