@@ -1,6 +1,6 @@
 import t from 'tap'
 import { SessionKeeper } from '../../../../agent/cli/lock/session-keeper.ts'
-import { FakeClock } from './fake-clock.ts'
+import { FakeClock } from '../../../fake-timers.ts'
 
 /** A keeper of a session with a TTL of 15 s and a notice of 5 s, created at 1000. */
 function keep() {

@@ -1,4 +1,4 @@
-import type { Clock } from '../../../../agent/cli/lock/clock.ts'
+import type { Clock } from '../agent/cli/lock/clock.ts'
 
 /** A clock that moves only when told to. */
 export class FakeClock implements Clock {
