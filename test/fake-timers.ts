@@ -1,9 +1,9 @@
-import type { Clock } from '../agent/cli/lock/clock.ts'
+import type { Timer, Timers } from '../runtime/clock.ts'
 
 /** A clock that moves only when told to. */
-export class FakeClock implements Clock {
+export class FakeTimers implements Timers {
   #now: number
-  readonly #timers = new Set<{ readonly at: number; readonly run: () => void }>()
+  #timers: { at: number; fire: () => void }[] = []
 
   constructor(now = 0) {
     this.#now = now
@@ -13,30 +13,35 @@ export class FakeClock implements Clock {
     return this.#now
   }
 
-  after(ms: number, run: () => void): () => void {
-    const timer = { at: this.#now + ms, run }
-    this.#timers.add(timer)
-    return () => this.#timers.delete(timer)
+  after(delayMs: number, fire: () => void): Timer {
+    const timer = { at: this.#now + delayMs, fire }
+    this.#timers.push(timer)
+    return {
+      cancel: () => {
+        this.#timers = this.#timers.filter((other) => other !== timer)
+      },
+    }
   }
 
-  /** Moves on by this time, and runs each timer at its moment. */
+  /** Milliseconds until each armed timer fires, soonest first. */
+  pending(): number[] {
+    return this.#timers.map((timer) => timer.at - this.#now).sort((a, b) => a - b)
+  }
+
+  /** Stalls the process: timers that become due meanwhile fire late, when the clock next advances. */
+  stall(ms: number): void {
+    this.#now += ms
+  }
+
   advance(ms: number): void {
     const end = this.#now + ms
-    for (let next = this.#next(end); next !== undefined; next = this.#next(end)) {
+    for (;;) {
+      const next = this.#timers.filter((timer) => timer.at <= end).sort((a, b) => a.at - b.at)[0]
+      if (next === undefined) break
+      this.#timers = this.#timers.filter((timer) => timer !== next)
       this.#now = Math.max(this.#now, next.at)
-      this.#timers.delete(next)
-      next.run()
+      next.fire()
     }
     this.#now = end
-  }
-
-  /** Moves on like after a pause of the process: first the time passes, then every timer that is due runs. */
-  jump(ms: number): void {
-    this.#now += ms
-    this.advance(0)
-  }
-
-  #next(end: number): { readonly at: number; readonly run: () => void } | undefined {
-    return [...this.#timers].filter(({ at }) => at <= end).sort((a, b) => a.at - b.at)[0]
   }
 }

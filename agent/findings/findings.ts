@@ -1,5 +1,5 @@
 import type { Logger } from 'pino'
-import type { Timers } from '../../discovery/health/timers.ts'
+import type { Timers } from '../../runtime/clock.ts'
 import { type Diagnosis, diagnose } from './diagnosis.ts'
 import { type Finding, finding, type Summary } from './finding.ts'
 import type { FindingSource } from './source.ts'

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util'
 import type { Logger } from 'pino'
-import type { Timers } from '../../discovery/health/timers.ts'
+import type { Timers } from '../../runtime/clock.ts'
 import { kindOf } from './catalog.ts'
 import type { Diagnosis } from './diagnosis.ts'
 import type { Finding } from './finding.ts'

@@ -1,5 +1,6 @@
 import type { Member } from '../../discovery/membership/types.ts'
 import type { NodeReports } from '../../discovery/mesh/reports.ts'
+import type { Clock } from '../../runtime/clock.ts'
 import { type Finding, isFinding } from './finding.ts'
 
 const REPORT = 'findings'
@@ -31,7 +32,7 @@ interface ViewCollaborators {
   /** A text that changes when the services of this node do. */
   readonly versionOf: (name: string) => string
   readonly unpolledMs: () => number | null
-  readonly clock: { now(): number; wall(): number }
+  readonly clock: Clock
 }
 
 /** Exchanges views with the other nodes. Nothing is sent unless somebody asks for findings. */

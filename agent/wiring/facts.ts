@@ -4,7 +4,6 @@ import { GossipCatalog } from '../../discovery/catalog/gossip-catalog.ts'
 import { GossipEvents } from '../../discovery/events/gossip-events.ts'
 import { ResultStore } from '../../discovery/health/result-store.ts'
 import { CheckRunner } from '../../discovery/health/runner.ts'
-import { systemTimers } from '../../discovery/health/timers.ts'
 import { formatHostPort } from '../../discovery/host-port.ts'
 import { RingStore } from '../../discovery/keyring/ring-store.ts'
 import { SwimMembership } from '../../discovery/membership/swim-membership.ts'
@@ -13,6 +12,7 @@ import { Libp2pMesh } from '../../discovery/mesh/libp2p-mesh.ts'
 import { NodeReports } from '../../discovery/mesh/reports.ts'
 import { mayResume, resultBeforeFirstLook } from '../../providers/docker/checks.ts'
 import { FactMonitor } from '../../providers/node-facts/monitor.ts'
+import { systemClock } from '../../runtime/clock.ts'
 import { SelfDescription } from '../cluster/self-description.ts'
 import type { Config } from '../config/types.ts'
 import type { DescriptorShares } from '../process/descriptors.ts'
@@ -133,7 +133,7 @@ function composeMonitor(
     {
       sources,
       publish: (facts) => local.setFacts(facts),
-      timers: systemTimers,
+      timers: systemClock,
       log,
       metrics,
     },

@@ -1,6 +1,5 @@
 import type { Logger } from 'pino'
 import type { DnsServer } from '../../discovery/dns/server.ts'
-import { systemTimers } from '../../discovery/health/timers.ts'
 import type { ServiceFilesReport } from '../../providers/files/service-files.ts'
 import { systemClock } from '../../runtime/clock.ts'
 import type { Config } from '../config/types.ts'
@@ -39,7 +38,7 @@ export function composeFindings(
     unpolledMs: () => parts.traefik && unpolledMs(parts.traefik),
     clock: systemClock,
   })
-  const findings = new Findings({ node }, { views, timers: systemTimers, log })
+  const findings = new Findings({ node }, { views, timers: systemClock, log })
   const sources = [
     ...clusterSources(node, facts, client, parts),
     ...meshSources(config, facts, client),

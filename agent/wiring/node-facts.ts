@@ -1,6 +1,5 @@
 import { isIP } from 'node:net'
 import { NameLookup, type Names } from '../../discovery/health/probes/name-lookup.ts'
-import { systemTimers } from '../../discovery/health/timers.ts'
 import type { Family } from '../../providers/node-facts/addresses.ts'
 import { askEchoes } from '../../providers/node-facts/echo.ts'
 import { type Interfaces, systemInterfaces } from '../../providers/node-facts/interfaces.ts'
@@ -9,6 +8,7 @@ import { PublicAddress, statedAddress } from '../../providers/node-facts/public-
 import type { FactSource } from '../../providers/node-facts/source.ts'
 import { tailscaleSource } from '../../providers/node-facts/tailscale.ts'
 import { warpSource } from '../../providers/node-facts/warp.ts'
+import { systemClock } from '../../runtime/clock.ts'
 import type { FactsConfig } from '../config/types.ts'
 
 /** The settings of the facts, and what other settings mean for them. */
@@ -64,7 +64,7 @@ function addressSource(
     {
       interfaces,
       echo: mayEcho ? (signal) => askEchoes(echoServices, family, names, signal) : null,
-      now: systemTimers.now,
+      now: systemClock.now,
     },
   )
 }

@@ -1,8 +1,8 @@
 import type { Logger } from 'pino'
+import type { Timer, Timers } from '../../runtime/clock.ts'
 import type { CheckStatus, HealthCheck, LocalCatalog } from '../catalog/types.ts'
 import { countdown } from './countdown.ts'
 import { cutOutput, type ProbeResult } from './probes/probe.ts'
-import type { Timer, Timers } from './timers.ts'
 import type { CheckDefinition } from './types.ts'
 
 interface CheckStateCollaborators {

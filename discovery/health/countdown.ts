@@ -1,4 +1,4 @@
-import type { Timer, Timers } from './timers.ts'
+import type { Timer, Timers } from '../../runtime/clock.ts'
 
 /** If a timer fires later than this, this process was stalled. */
 const LATE_MS = 50

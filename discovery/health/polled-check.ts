@@ -1,4 +1,5 @@
 import type { Logger } from 'pino'
+import type { Timer, Timers } from '../../runtime/clock.ts'
 import type { CheckStatus } from '../catalog/types.ts'
 import type { CheckState } from './check-state.ts'
 import { countdown } from './countdown.ts'
@@ -6,7 +7,6 @@ import type { ProbeJob, ProbeQueue } from './probe-queue.ts'
 import { type ProbeLimits, type ProbeResult, ProbeTimeoutError, plainText, reason } from './probes/probe.ts'
 import { type Probe, probeTarget } from './probes/prober.ts'
 import { ThresholdCounter } from './thresholds.ts'
-import type { Timer, Timers } from './timers.ts'
 import type { PolledKind } from './types.ts'
 
 /** `random` returns numbers in [0, 1). */

@@ -1,4 +1,4 @@
-import type { Timer, Timers } from './timers.ts'
+import type { Timer, Timers } from '../../runtime/clock.ts'
 
 /** Bounds of the queue. */
 export interface ProbeQueueOptions {

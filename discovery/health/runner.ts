@@ -1,5 +1,6 @@
 import type { Logger } from 'pino'
 import type { Registry } from 'prom-client'
+import { systemClock, type Timer, type Timers } from '../../runtime/clock.ts'
 import type { CheckStatus, LocalCatalog, ServiceInstance } from '../catalog/types.ts'
 import { AliasCheck, type AliasSource } from './alias-check.ts'
 import { CheckState } from './check-state.ts'
@@ -9,7 +10,6 @@ import { ProbeQueue, type ProbeQueueOptions } from './probe-queue.ts'
 import { type Probe, type ProberOptions, systemProbe } from './probes/prober.ts'
 import { type KeptResult, ResultStore } from './result-store.ts'
 import { RunnerMetrics } from './runner-metrics.ts'
-import { systemTimers, type Timer, type Timers } from './timers.ts'
 import { TtlCheck } from './ttl-check.ts'
 import type { CheckDefinition, HealthRunner } from './types.ts'
 
@@ -77,7 +77,7 @@ export class CheckRunner implements HealthRunner {
     this.#local = local
     this.#catalog = catalog
     this.#log = log
-    this.#timers = collaborators.timers ?? systemTimers
+    this.#timers = collaborators.timers ?? systemClock
     this.#random = collaborators.random ?? Math.random
     this.#probe = collaborators.probe ?? systemProbe(options)
     this.#queue = new ProbeQueue(options.queue ?? {}, { timers: this.#timers })

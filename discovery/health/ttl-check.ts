@@ -1,8 +1,8 @@
+import type { Timer, Timers } from '../../runtime/clock.ts'
 import type { CheckStatus } from '../catalog/types.ts'
 import type { CheckState } from './check-state.ts'
 import { countdown } from './countdown.ts'
 import { cutOutput } from './probes/probe.ts'
-import type { Timer, Timers } from './timers.ts'
 
 /** A report is saved to disk if the saved one is older than this share of the TTL, within these bounds. */
 const KEEP_SHARE = 1 / 8

@@ -1,5 +1,5 @@
 import type { Logger } from 'pino'
-import type { Timer, Timers } from '../../discovery/health/timers.ts'
+import type { Timer, Timers } from '../../runtime/clock.ts'
 import { formatGoDuration } from '../../runtime/duration.ts'
 import type { RestartWish } from './labels.ts'
 import type { DockerMetrics } from './metrics.ts'

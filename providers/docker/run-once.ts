@@ -1,5 +1,5 @@
 import type { Logger } from 'pino'
-import type { Timer, Timers } from '../../discovery/health/timers.ts'
+import type { Timer, Timers } from '../../runtime/clock.ts'
 import type { Container } from './container.ts'
 import { DockerError, type DockerErrorCode } from './errors.ts'
 import type { DockerMetrics } from './metrics.ts'

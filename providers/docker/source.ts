@@ -6,8 +6,8 @@ import { CatalogError } from '../../discovery/catalog/errors.ts'
 import type { LocalCatalog, ServiceInstance } from '../../discovery/catalog/types.ts'
 import { catalogCheck } from '../../discovery/health/check-state.ts'
 import { dropRegistration } from '../../discovery/health/registration.ts'
-import type { Timer, Timers } from '../../discovery/health/timers.ts'
 import type { CheckDefinition, HealthRunner } from '../../discovery/health/types.ts'
+import type { Timer, Timers } from '../../runtime/clock.ts'
 import {
   engineCheck,
   engineCheckId,

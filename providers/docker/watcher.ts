@@ -1,5 +1,5 @@
 import type { Logger } from 'pino'
-import type { Timers } from '../../discovery/health/timers.ts'
+import type { Timers } from '../../runtime/clock.ts'
 import type { Container } from './container.ts'
 import { DockerError } from './errors.ts'
 import type { EngineEvent } from './events.ts'

@@ -8,7 +8,7 @@ import {
   type Registration,
   type Registry,
 } from '../../discovery/health/registration.ts'
-import { systemTimers, type Timer, type Timers } from '../../discovery/health/timers.ts'
+import { systemClock, type Timer, type Timers } from '../../runtime/clock.ts'
 import { type ParseDefinition, readContent, tooManyFiles, unreadableFolder } from './content.ts'
 import { type FoundFile, type Listing, listFolder } from './folder.ts'
 import { type FileContent, planFiles } from './plan.ts'
@@ -83,7 +83,7 @@ export class ServiceFiles {
   constructor(options: ServiceFilesOptions, collaborators: ServiceFilesCollaborators) {
     this.#options = { debounceMs: 300, debounceMsMax: 2_000, rescanMs: 30_000, ...options }
     this.#with = collaborators
-    this.#timers = collaborators.timers ?? systemTimers
+    this.#timers = collaborators.timers ?? systemClock
     this.#wall = collaborators.wall ?? Date.now
     if (collaborators.metrics !== undefined) this.#measure(collaborators.metrics)
   }

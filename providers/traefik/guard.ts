@@ -1,4 +1,5 @@
 import { lacksRequirement } from '../../discovery/catalog/requirements.ts'
+import type { Clock } from '../../runtime/clock.ts'
 import type { Contribution } from './instance/contribution.ts'
 
 /** How much may vanish at once, and how long a larger loss is held back. */
@@ -7,12 +8,6 @@ export interface GuardOptions {
   readonly percent: number
   /** 0 = nothing is held back. */
   readonly holdMs: number
-}
-
-/** Monotonic and wall clock in milliseconds. */
-export interface GuardClock {
-  now(): number
-  wall(): number
 }
 
 /** What {@link Guard} lets through. */
@@ -34,13 +29,13 @@ const END_MS = 10_000
  * or if its copy is being drained.
  */
 export class Guard {
-  readonly #clock: GuardClock
+  readonly #clock: Clock
   #options: GuardOptions
   /** The instances that last had servers, by load balancer. */
   #good: ReadonlyMap<string, readonly Contribution[]> = new Map()
   #until: { readonly now: number; readonly wall: number } | null = null
 
-  constructor(options: GuardOptions, clock: GuardClock) {
+  constructor(options: GuardOptions, clock: Clock) {
     this.#options = options
     this.#clock = clock
   }

@@ -1,7 +1,8 @@
 import { createHash } from 'node:crypto'
 import type { Logger } from 'pino'
 import type { Catalog, CatalogInstance } from '../../discovery/catalog/types.ts'
-import { Guard, type GuardClock, type GuardOptions } from './guard.ts'
+import type { Clock } from '../../runtime/clock.ts'
+import { Guard, type GuardOptions } from './guard.ts'
 import { type Contribution, contributionOf } from './instance/contribution.ts'
 import { sameItems } from './merge.ts'
 import type { TraefikProblem } from './problem.ts'
@@ -31,7 +32,7 @@ export interface TraefikViewOptions {
 interface TraefikViewCollaborators {
   readonly catalog: Pick<Catalog, 'index' | 'services' | 'instances' | 'node'>
   readonly log: Logger
-  readonly clock: GuardClock
+  readonly clock: Clock
   /** `node.priority` by name of the node; 100 where it is missing. */
   readonly priorities?: () => ReadonlyMap<string, number>
   /** Services whose routers outlive their instances. */

@@ -13,7 +13,7 @@ import type { Clock } from '../../runtime/clock.ts'
 import { FakeMembership } from '../agent/http/fake-discovery.ts'
 import { type Harness, harness, listen } from '../agent/http/harness.ts'
 import { TestCluster } from '../consensus/cluster.ts'
-import { FakeTimers } from '../discovery/health/fixtures.ts'
+import { FakeTimers } from '../fake-timers.ts'
 import { type Operation, operationsOf } from './operations.ts'
 
 /** Everything clients can change, in a comparable form: what → its content. */

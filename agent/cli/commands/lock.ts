@@ -1,4 +1,5 @@
 import { type Command, InvalidArgumentError, Option } from 'commander'
+import { systemClock } from '../../../runtime/clock.ts'
 import { duration } from '../argument-values.ts'
 import { type ClientOptions, clientCommand, connect } from '../client-command.ts'
 import { CliError } from '../errors.ts'
@@ -55,7 +56,6 @@ export function lockCommand(io: CliIo): Command {
         throw new CliError('CLI_USAGE', '--try and --timeout exclude each other')
       }
       const { runLock } = await import('../lock/run-lock.ts')
-      const { MONOTONIC_CLOCK } = await import('../lock/clock.ts')
       io.exitCode = await runLock(
         {
           name,
@@ -67,7 +67,7 @@ export function lockCommand(io: CliIo): Command {
           tryOnce: options.try === true,
           verbose: options.verbose === true,
         },
-        { api: await connect(options, io), io, clock: MONOTONIC_CLOCK },
+        { api: await connect(options, io), io, clock: systemClock },
       )
     })
 }

@@ -1,6 +1,6 @@
 import { type ChildProcess, spawn } from 'node:child_process'
 import { constants } from 'node:os'
-import type { Clock } from './clock.ts'
+import type { Timers } from '../../../runtime/clock.ts'
 
 /** Interval at which a process group is checked for remaining processes. */
 const POLL_MS = 20
@@ -42,11 +42,11 @@ export function endOf(child: ChildProcess): Promise<CommandEnd> {
  */
 export class HeldCommand {
   readonly #child: ChildProcess
-  readonly #clock: Clock
+  readonly #clock: Timers
   /** Resolves when the command itself has ended. */
   readonly ended: Promise<CommandEnd>
 
-  constructor(command: readonly string[], env: Readonly<Record<string, string | undefined>>, clock: Clock) {
+  constructor(command: readonly string[], env: Readonly<Record<string, string | undefined>>, clock: Timers) {
     const [program = '', ...args] = command
     this.#clock = clock
     this.#child = spawn(program, args, { stdio: 'inherit', env: { ...env }, detached: true })

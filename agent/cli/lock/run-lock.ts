@@ -1,9 +1,9 @@
 import { setTimeout as delay } from 'node:timers/promises'
+import type { Timers } from '../../../runtime/clock.ts'
 import { formatGoDuration } from '../../../runtime/duration.ts'
 import type { ApiClient } from '../api-client.ts'
 import { CliError } from '../errors.ts'
 import type { CliIo } from '../io.ts'
-import type { Clock } from './clock.ts'
 import { GroupGuard } from './group-guard.ts'
 import { HeldCommand, signalExitCode } from './held-command.ts'
 import { LockApi, type LockEntry } from './lock-api.ts'
@@ -40,7 +40,7 @@ interface LockOptions {
 interface LockCollaborators {
   readonly api: ApiClient
   readonly io: CliIo
-  readonly clock: Clock
+  readonly clock: Timers
 }
 
 /** The key of the lock with this name, the same as for `consul lock NAME`. */
@@ -59,7 +59,7 @@ export async function runLock(options: LockOptions, collaborators: LockCollabora
 class LockRun {
   readonly #options: LockOptions
   readonly #io: CliIo
-  readonly #clock: Clock
+  readonly #clock: Timers
   readonly #api: LockApi
   readonly #key: string
   /** Aborted to end the wait, with a signal or 'timeout' as the reason. */
@@ -80,8 +80,9 @@ class LockRun {
       if (this.#command === null) this.#stop.abort(signal)
       else this.#command.signal(signal)
     })
-    const cancelTimeout =
-      timeoutMs === null ? () => {} : this.#clock.after(timeoutMs, () => this.#stop.abort('timeout'))
+    const timeout =
+      timeoutMs === null ? null : this.#clock.after(timeoutMs, () => this.#stop.abort('timeout'))
+    const cancelTimeout = (): void => timeout?.cancel()
     try {
       for (let isFirst = true; ; isFirst = false) {
         const exitCode = await this.#attempt(isFirst, cancelTimeout)

@@ -1,4 +1,4 @@
-import type { Clock } from './clock.ts'
+import type { Timer, Timers } from '../../../runtime/clock.ts'
 
 const RETRY_MS_MAX = 1000
 
@@ -10,7 +10,7 @@ interface SessionKeeperOptions {
    * thirds of the TTL.
    */
   readonly noticeMs: number
-  readonly clock: Clock
+  readonly clock: Timers
   /** Renews the session. False if it no longer exists. May throw if there is no answer. */
   readonly renew: (timeoutMs: number) => Promise<boolean>
   /** Called once, when the session is gone or can no longer be relied on. */
@@ -31,8 +31,8 @@ export class SessionKeeper {
   #lost: string | null = null
   #stopped = false
   #failure: string | null = null
-  #cancelRenewal: () => void = () => {}
-  #cancelExpiry: () => void = () => {}
+  #renewal: Timer | undefined
+  #expiry: Timer | undefined
 
   /** @param sentAt when the request that created the session was sent */
   constructor(options: SessionKeeperOptions, sentAt: number) {
@@ -63,14 +63,14 @@ export class SessionKeeper {
   /** Stops renewing and reporting. */
   stop(): void {
     this.#stopped = true
-    this.#cancelRenewal()
-    this.#cancelExpiry()
+    this.#renewal?.cancel()
+    this.#expiry?.cancel()
   }
 
   #armExpiry(): void {
     const { clock, noticeMs, ttlMs } = this.#options
-    this.#cancelExpiry()
-    this.#cancelExpiry = clock.after(Math.max(0, this.deadline - noticeMs - clock.now()), () => {
+    this.#expiry?.cancel()
+    this.#expiry = clock.after(Math.max(0, this.deadline - noticeMs - clock.now()), () => {
       const seconds = (ttlMs - noticeMs) / 1000
       this.lose(
         `the session was not renewed for ${seconds} s${this.#failure === null ? '' : `: ${this.#failure}`}`,
@@ -81,7 +81,7 @@ export class SessionKeeper {
   #scheduleRenewal(): void {
     const { clock, ttlMs } = this.#options
     const dueInMs = Math.max(0, this.#sentAt + ttlMs / 3 - clock.now())
-    this.#cancelRenewal = clock.after(dueInMs, () => void this.#renew())
+    this.#renewal = clock.after(dueInMs, () => void this.#renew())
   }
 
   async #renew(): Promise<void> {
@@ -93,7 +93,7 @@ export class SessionKeeper {
     } catch (error) {
       this.#failure = (error as Error).message
       if (this.#stopped) return
-      this.#cancelRenewal = clock.after(Math.min(RETRY_MS_MAX, ttlMs / 10), () => void this.#renew())
+      this.#renewal = clock.after(Math.min(RETRY_MS_MAX, ttlMs / 10), () => void this.#renew())
       return
     }
     if (this.#stopped) return

@@ -5,6 +5,7 @@ import { addAbortSignal } from 'node:stream'
 import type { Logger } from 'pino'
 import { isOwnOrOrigin } from '../../../consensus/client.ts'
 import { isConsensusError } from '../../../consensus/errors.ts'
+import type { Clock } from '../../../runtime/clock.ts'
 import { makeDirectory } from '../../process/data-dir.ts'
 import { type ArchiveMeta, peekClusterId, readArchive } from './archive.ts'
 import type { Backups, SavedArchive } from './backups.ts'
@@ -21,14 +22,13 @@ interface SnapshotScheduleOptions {
   readonly directory: string
 }
 
-/** `clock`: monotonic (`now`) and Unix (`wall`) milliseconds. */
 interface SnapshotScheduleCollaborators {
   readonly backups: Pick<Backups, 'save'>
   /** Whether this node has to give way to another cluster. Its keys are then not worth the newest snapshot. */
   readonly isStray: () => boolean
   readonly log: Logger
   readonly metrics: BackupMetrics
-  readonly clock: { now(): number; wall(): number }
+  readonly clock: Clock
 }
 
 /** How the schedule stands. */

@@ -1,7 +1,6 @@
 import type { Logger } from 'pino'
 import type { Registry } from 'prom-client'
 import type { ConsensusClient } from '../../../consensus/client.ts'
-import { systemTimers } from '../../../discovery/health/timers.ts'
 import { DockerEngine } from '../../../providers/docker/docker-engine.ts'
 import { ownContainerId } from '../../../providers/docker/own-container.ts'
 import { type DockerReport, dockerReport } from '../../../providers/docker/report.ts'
@@ -63,7 +62,7 @@ export function composeDocker(
     return { source: forget, restarter: null, runOnce: null, report: null, findings: OFF }
   }
   const engine = new DockerEngine({ address: settings.socket })
-  const timers = systemTimers
+  const timers = systemClock
   const log = logger('docker')
   const { name: node } = config.node
   const source = new DockerSource(

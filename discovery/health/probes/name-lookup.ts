@@ -1,7 +1,7 @@
 import type { LookupAddress } from 'node:dns'
 import { lookup as systemLookup } from 'node:dns/promises'
 import { isIP, type LookupFunction } from 'node:net'
-import { systemTimers, type Timers } from '../timers.ts'
+import { systemClock, type Timers } from '../../../runtime/clock.ts'
 import { HostsFile } from './hosts-file.ts'
 
 /** Bounds of the lookups of names. */
@@ -68,7 +68,7 @@ export class NameLookup implements Names {
     this.#slowAfterMs = options.slowAfterMs ?? 500
     this.#staleMaxMs = options.staleMaxMs ?? 600_000
     this.#namesMax = options.namesMax ?? 1_024
-    this.#timers = collaborators.timers ?? systemTimers
+    this.#timers = collaborators.timers ?? systemClock
     this.#hosts = collaborators.hosts ?? new HostsFile()
     this.#resolve = collaborators.resolve ?? ((name) => systemLookup(name, { all: true }))
   }

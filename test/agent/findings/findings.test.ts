@@ -5,7 +5,7 @@ import type { Code } from '../../../agent/findings/catalog.ts'
 import { type Finding, finding } from '../../../agent/findings/finding.ts'
 import { Findings } from '../../../agent/findings/findings.ts'
 import { PeerViews } from '../../../agent/findings/views.ts'
-import { FakeTimers } from '../../discovery/health/fixtures.ts'
+import { FakeTimers } from '../../fake-timers.ts'
 
 const on = (code: Code, node: string) => finding(code, { node, seen: 'seen' })
 

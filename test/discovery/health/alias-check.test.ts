@@ -3,9 +3,10 @@ import type { CheckStatus } from '../../../discovery/catalog/types.ts'
 import { type AliasKind, aliasResult } from '../../../discovery/health/alias-check.ts'
 import { CheckRunner } from '../../../discovery/health/runner.ts'
 import { FakeCatalog } from '../../agent/http/fake-discovery.ts'
+import { FakeTimers } from '../../fake-timers.ts'
 import { until } from '../../until.ts'
 import { tempDir } from '../temp-dir.ts'
-import { definition, FakeTimers, memoryLog, service } from './fixtures.ts'
+import { definition, memoryLog, service } from './fixtures.ts'
 
 const alias = (node: string, service: string): AliasKind => ({ type: 'alias', node, service })
 const self = { node: 'n1', check: 'alias' }

@@ -1,6 +1,6 @@
 import t from 'tap'
 import { countdown } from '../../../discovery/health/countdown.ts'
-import { FakeTimers } from './fixtures.ts'
+import { FakeTimers } from '../../fake-timers.ts'
 
 t.test('fires after the whole time, whatever the slices', async (t) => {
   for (const sliceMs of [100, 250, 1_000, 60_000]) {

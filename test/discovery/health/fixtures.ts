@@ -9,7 +9,6 @@ import type { AliasSource } from '../../../discovery/health/alias-check.ts'
 import type { HttpKind } from '../../../discovery/health/probes/http-probe.ts'
 import { NameLookup } from '../../../discovery/health/probes/name-lookup.ts'
 import type { TcpKind } from '../../../discovery/health/probes/tcp-probe.ts'
-import type { Timers } from '../../../discovery/health/timers.ts'
 import type { CheckDefinition } from '../../../discovery/health/types.ts'
 
 /** A node's record in memory that remembers every check written to it. */
@@ -62,48 +61,6 @@ export const EMPTY_CATALOG: AliasSource = {
   instancesOn: () => [],
   checksOn: () => [],
   onChange: () => () => {},
-}
-
-/** A clock that moves only when told to. */
-export class FakeTimers implements Timers {
-  #now = 0
-  #timers: { at: number; fire: () => void }[] = []
-
-  now(): number {
-    return this.#now
-  }
-
-  after(delayMs: number, fire: () => void) {
-    const timer = { at: this.#now + delayMs, fire }
-    this.#timers.push(timer)
-    return {
-      cancel: () => {
-        this.#timers = this.#timers.filter((other) => other !== timer)
-      },
-    }
-  }
-
-  /** Milliseconds until each armed timer fires, soonest first. */
-  pending(): number[] {
-    return this.#timers.map((timer) => timer.at - this.#now).sort((a, b) => a - b)
-  }
-
-  /** Stalls the process: timers that become due meanwhile fire late, when the clock next advances. */
-  stall(ms: number): void {
-    this.#now += ms
-  }
-
-  advance(ms: number): void {
-    const end = this.#now + ms
-    for (;;) {
-      const next = this.#timers.filter((timer) => timer.at <= end).sort((a, b) => a.at - b.at)[0]
-      if (next === undefined) break
-      this.#timers = this.#timers.filter((timer) => timer !== next)
-      this.#now = Math.max(this.#now, next.at)
-      next.fire()
-    }
-    this.#now = end
-  }
 }
 
 /** A logger whose lines can be looked through. */

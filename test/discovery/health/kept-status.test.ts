@@ -5,9 +5,10 @@ import { LocalRecord } from '../../../discovery/catalog/local-record.ts'
 import { ResultStore } from '../../../discovery/health/result-store.ts'
 import { CheckRunner } from '../../../discovery/health/runner.ts'
 import type { CheckDefinition } from '../../../discovery/health/types.ts'
+import { FakeTimers } from '../../fake-timers.ts'
 import { until } from '../../until.ts'
 import { tempDir } from '../temp-dir.ts'
-import { definition, EMPTY_CATALOG, FakeTimers, memoryLog } from './fixtures.ts'
+import { definition, EMPTY_CATALOG, memoryLog } from './fixtures.ts'
 
 /** An agent's record and runner over the same data, as the composition root wires them; no time passes. */
 async function agent(t: Test, dataDir: string, incarnation: number) {

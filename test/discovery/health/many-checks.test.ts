@@ -5,9 +5,10 @@ import t, { type Test } from 'tap'
 import type { ProbeLimits, ProbeResult } from '../../../discovery/health/probes/probe.ts'
 import { type Probe, probeTarget } from '../../../discovery/health/probes/prober.ts'
 import { CheckRunner } from '../../../discovery/health/runner.ts'
+import { FakeTimers } from '../../fake-timers.ts'
 import { until } from '../../until.ts'
 import { tempDir } from '../temp-dir.ts'
-import { definition, EMPTY_CATALOG, FakeLocal, FakeTimers, httpKind, memoryLog, tcpKind } from './fixtures.ts'
+import { definition, EMPTY_CATALOG, FakeLocal, httpKind, memoryLog, tcpKind } from './fixtures.ts'
 
 const ok: ProbeResult = { status: 'passing', output: 'ok' }
 const ended = ({ signal }: ProbeLimits) =>

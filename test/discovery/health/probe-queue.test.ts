@@ -1,7 +1,7 @@
 import { setImmediate as turn } from 'node:timers/promises'
 import t from 'tap'
 import { type ProbeJob, ProbeQueue } from '../../../discovery/health/probe-queue.ts'
-import { FakeTimers } from './fixtures.ts'
+import { FakeTimers } from '../../fake-timers.ts'
 
 /** A job that runs until it is told to end. */
 class Job implements ProbeJob {

@@ -6,9 +6,10 @@ import type { CheckStatus, LocalCatalog } from '../../../discovery/catalog/types
 import type { Probe } from '../../../discovery/health/probes/prober.ts'
 import { ResultStore } from '../../../discovery/health/result-store.ts'
 import { CheckRunner } from '../../../discovery/health/runner.ts'
+import { FakeTimers } from '../../fake-timers.ts'
 import { until } from '../../until.ts'
 import { tempDir } from '../temp-dir.ts'
-import { definition, EMPTY_CATALOG, FakeLocal, FakeTimers, memoryLog, service, tcpKind } from './fixtures.ts'
+import { definition, EMPTY_CATALOG, FakeLocal, memoryLog, service, tcpKind } from './fixtures.ts'
 
 const ttl = (ttlMs: number) => ({ type: 'ttl' as const, ttlMs })
 

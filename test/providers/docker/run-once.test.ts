@@ -2,7 +2,8 @@ import { setImmediate as turn } from 'node:timers/promises'
 import t, { type Test } from 'tap'
 import { DockerError } from '../../../providers/docker/errors.ts'
 import { DockerRunOnce, fencedGrace, type RunOnceLeases } from '../../../providers/docker/run-once.ts'
-import { FakeTimers, memoryLog } from '../../discovery/health/fixtures.ts'
+import { memoryLog } from '../../discovery/health/fixtures.ts'
+import { FakeTimers } from '../../fake-timers.ts'
 import { RunOnceHost } from './run-once-host.ts'
 
 async function settle(): Promise<void> {

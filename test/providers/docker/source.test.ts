@@ -13,7 +13,8 @@ import {
 import { DockerError } from '../../../providers/docker/errors.ts'
 import { dockerReport } from '../../../providers/docker/report.ts'
 import { DockerSource, forgetContainers } from '../../../providers/docker/source.ts'
-import { FakeLocal, FakeTimers, memoryLog, service } from '../../discovery/health/fixtures.ts'
+import { FakeLocal, memoryLog, service } from '../../discovery/health/fixtures.ts'
+import { FakeTimers } from '../../fake-timers.ts'
 import { FakeEngine } from './fixtures.ts'
 
 const PORTS = { '80/tcp': ['0.0.0.0:8080'] }

@@ -3,7 +3,8 @@ import t, { type Test } from 'tap'
 import { DockerError } from '../../../providers/docker/errors.ts'
 import { DockerMetrics } from '../../../providers/docker/metrics.ts'
 import { DockerWatcher } from '../../../providers/docker/watcher.ts'
-import { FakeTimers, memoryLog } from '../../discovery/health/fixtures.ts'
+import { memoryLog } from '../../discovery/health/fixtures.ts'
+import { FakeTimers } from '../../fake-timers.ts'
 import { FakeEngine } from './fixtures.ts'
 
 const GONE = new DockerError('DKR_STREAM_ENDED', 'gone')

@@ -8,8 +8,9 @@ import { readFacts } from '../../../discovery/catalog/node-facts.ts'
 import type { NodeFact, NodeFacts } from '../../../discovery/catalog/types.ts'
 import { FactMonitor } from '../../../providers/node-facts/monitor.ts'
 import { broken, type FactSource } from '../../../providers/node-facts/source.ts'
-import { FakeTimers, memoryLog } from '../../discovery/health/fixtures.ts'
+import { memoryLog } from '../../discovery/health/fixtures.ts'
 import { tempDir } from '../../discovery/temp-dir.ts'
+import { FakeTimers } from '../../fake-timers.ts'
 
 const WELL: NodeFact = { status: 'passing', addresses: [], output: 'warp=on' }
 const well = async () => WELL

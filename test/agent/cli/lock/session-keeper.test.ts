@@ -1,10 +1,10 @@
 import t from 'tap'
 import { SessionKeeper } from '../../../../agent/cli/lock/session-keeper.ts'
-import { FakeClock } from '../../../fake-timers.ts'
+import { FakeTimers } from '../../../fake-timers.ts'
 
 /** A keeper of a session with a TTL of 15 s and a notice of 5 s, created at 1000. */
 function keep() {
-  const clock = new FakeClock(1000)
+  const clock = new FakeTimers(1000)
   const lost: { readonly at: number; readonly why: string }[] = []
   /** Renewals without an answer yet. */
   const sent: {
@@ -117,7 +117,8 @@ t.test('after a pause of the process the deadline comes first', async (t) => {
   clock.advance(5000)
   await sent[0]?.answer(true)
   // The process was stopped for 20 s: every timer is due at once, the deadline has passed.
-  clock.jump(20_000)
+  clock.stall(20_000)
+  clock.advance(0)
   t.equal(lost.length, 1)
 })
 

@@ -1,6 +1,5 @@
 import t, { type Test } from 'tap'
 import { ClusterRunOnceLeases } from '../../../../agent/features/docker/run-once-leases.ts'
-import { systemTimers } from '../../../../discovery/health/timers.ts'
 import { DockerRunOnce } from '../../../../providers/docker/run-once.ts'
 import { systemClock } from '../../../../runtime/clock.ts'
 import { silent, TestCluster } from '../../../consensus/cluster.ts'
@@ -40,7 +39,7 @@ async function hosts(t: Test, priorities: Readonly<Record<string, string>> = {},
         source: host.source,
         engine: host,
         leases,
-        timers: systemTimers,
+        timers: systemClock,
         log: silent,
         metrics: { ranOnce: () => {} },
         onEvent: () => {},

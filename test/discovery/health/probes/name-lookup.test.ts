@@ -9,9 +9,10 @@ import { HostsFile } from '../../../../discovery/health/probes/hosts-file.ts'
 import { NameLookup, type NameLookupOptions } from '../../../../discovery/health/probes/name-lookup.ts'
 import { systemProbe } from '../../../../discovery/health/probes/prober.ts'
 import { CheckRunner } from '../../../../discovery/health/runner.ts'
+import { FakeTimers } from '../../../fake-timers.ts'
 import { until } from '../../../until.ts'
 import { tempDir } from '../../temp-dir.ts'
-import { definition, EMPTY_CATALOG, FakeLocal, FakeTimers, httpKind, memoryLog } from '../fixtures.ts'
+import { definition, EMPTY_CATALOG, FakeLocal, httpKind, memoryLog } from '../fixtures.ts'
 
 const V4: readonly LookupAddress[] = [{ address: '10.0.0.7', family: 4 }]
 const failure = (code: string) => Object.assign(new Error(`getaddrinfo ${code}`), { code })
