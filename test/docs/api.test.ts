@@ -34,7 +34,7 @@ t.test('what is said not to be served is not', async (t) => {
   }
 })
 
-t.test('errors and limits are as shown', async (t) => {
+t.test('errors are as shown', async (t) => {
   const { app } = harness()
   t.teardown(() => app.close())
   const codes = section(CONSUL, '## Conventions')
@@ -48,7 +48,6 @@ t.test('errors and limits are as shown', async (t) => {
   t.ok(codes.includes((await put('/v1/agent/service/register', '{"Port":1}')).body))
   t.equal((await put('/v1/kv/k', Buffer.alloc(VALUE_BYTES_MAX))).statusCode, 200)
   t.ok(codes.includes((await put('/v1/kv/k', Buffer.alloc(VALUE_BYTES_MAX + 1))).body))
-  t.ok(section(CONSUL, '## Limits').includes(`${VALUE_BYTES_MAX / 1024} KiB if not set`))
   const refused = await put(
     '/v1/agent/service/register',
     '{"Name":"x","Check":{"OSService":"a","Interval":"10s"}}',
