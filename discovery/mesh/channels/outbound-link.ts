@@ -1,5 +1,5 @@
 import type { Connection, Stream } from '@libp2p/interface'
-import { Backoff } from '../connections/backoff.ts'
+import { Backoff } from '../../../runtime/backoff.ts'
 import type { Connections } from '../connections/connections.ts'
 import { MeshError } from '../errors.ts'
 import type { MeshLimits } from '../limits.ts'

@@ -1,7 +1,7 @@
 import t from 'tap'
 import { KeepAlive } from '../../../discovery/mesh/channels/keep-alive.ts'
-import { Backoff } from '../../../discovery/mesh/connections/backoff.ts'
 import { LineLimiter } from '../../../discovery/mesh/line-limiter.ts'
+import { Backoff } from '../../../runtime/backoff.ts'
 
 t.test('a silent stream is asked once per interval and dead after three unanswered questions', async (t) => {
   const keepAlive = new KeepAlive({ intervalMs: 100, unansweredMax: 3 }, 0)
