@@ -1,10 +1,18 @@
-/** The pauses between failed attempts. */
+/** The first and the longest pause between attempts, in milliseconds. */
 interface BackoffOptions {
   readonly firstMs: number
   readonly maxMs: number
 }
 
-/** Doubles the pause after each failure in a row. */
+/**
+ * Exponential backoff: the pause in milliseconds that follows `earlier` other pauses in a row. With 0 it is `firstMs`, and each
+ * further one doubles up to `maxMs`. The caller adds jitter.
+ */
+export function backoffMs({ firstMs, maxMs }: BackoffOptions, earlier: number): number {
+  return Math.min(maxMs, firstMs * 2 ** earlier)
+}
+
+/** Counts failures in a row, and tells when the next attempt is allowed. */
 export class Backoff {
   readonly #options: BackoffOptions
   #failures = 0
@@ -21,10 +29,7 @@ export class Backoff {
 
   /** Records a failure at this time. */
   failed(nowMs: number): void {
-    const { firstMs, maxMs } = this.#options
-    // After 30 doublings any first pause exceeds any maximum; the bound keeps the number finite.
-    this.#readyAtMs = nowMs + Math.min(maxMs, firstMs * 2 ** Math.min(this.#failures, 30))
-    this.#failures += 1
+    this.#readyAtMs = nowMs + backoffMs(this.#options, this.#failures++)
   }
 
   /** Records a success: the next failure starts again with the first pause. */

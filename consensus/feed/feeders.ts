@@ -1,13 +1,8 @@
+import { Backoff } from '../../runtime/backoff.ts'
 import type { FeedMembers } from './feed-messages.ts'
 
 /** How long a member is avoided after a failure, in ticks. The time doubles with each failure up to the maximum. */
-const PENALTY_TICKS = 2
-const PENALTY_TICKS_MAX = 100
-
-interface Penalty {
-  readonly until: number
-  readonly ticks: number
-}
+const PENALTY_TICKS = { first: 2, max: 100 }
 
 /**
  * Chooses the member that a client asks next: a random one that does not lead, so that clients spread and spare the
@@ -17,7 +12,7 @@ export class Feeders {
   readonly #own: string
   readonly #tickMs: number
   readonly #random: () => number
-  readonly #penalties = new Map<string, Penalty>()
+  readonly #penalties = new Map<string, Backoff>()
   #members: readonly string[] = []
   #leader = ''
 
@@ -43,9 +38,11 @@ export class Feeders {
 
   /** The member did not answer, refused, or cannot help now. */
   failed(id: string, now: number): void {
-    const before = this.#penalties.get(id)
-    const ticks = Math.min(before === undefined ? PENALTY_TICKS : 2 * before.ticks, PENALTY_TICKS_MAX)
-    this.#penalties.set(id, { ticks, until: now + ticks * this.#tickMs })
+    const { first, max } = PENALTY_TICKS
+    const penalty =
+      this.#penalties.get(id) ?? new Backoff({ firstMs: first * this.#tickMs, maxMs: max * this.#tickMs })
+    penalty.failed(now)
+    this.#penalties.set(id, penalty)
   }
 
   /** The member answered. */
@@ -55,7 +52,7 @@ export class Feeders {
 
   /** The member to ask now; null while all are avoided. */
   pick(now: number): string | null {
-    const free = this.#members.filter((id) => (this.#penalties.get(id)?.until ?? 0) <= now)
+    const free = this.#members.filter((id) => (this.#penalties.get(id)?.waitMs(now) ?? 0) === 0)
     const spared = free.filter((id) => id !== this.#leader)
     const choice = spared.length > 0 ? spared : free
     return choice[Math.floor(this.#random() * choice.length)] ?? null

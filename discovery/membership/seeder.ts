@@ -1,5 +1,6 @@
 import { setTimeout as wait } from 'node:timers/promises'
 import type { Logger } from 'pino'
+import { backoffMs } from '../../runtime/backoff.ts'
 import { MeshError, NobodyListensError } from '../mesh/errors.ts'
 import type { PeerId } from '../mesh/types.ts'
 
@@ -142,6 +143,6 @@ export class Seeder {
     const { backoffMinMs, backoffMaxMs } = this.#options
     const jitter = 0.5 + this.#with.random() / 2
     if (!alone) return 2 * backoffMaxMs * jitter
-    return Math.min(backoffMaxMs, backoffMinMs * 2 ** Math.min(failures, 16)) * jitter
+    return backoffMs({ firstMs: backoffMinMs, maxMs: backoffMaxMs }, failures) * jitter
   }
 }

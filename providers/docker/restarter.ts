@@ -1,4 +1,5 @@
 import type { Logger } from 'pino'
+import { backoffMs } from '../../runtime/backoff.ts'
 import type { Timer, Timers } from '../../runtime/clock.ts'
 import { formatGoDuration } from '../../runtime/duration.ts'
 import type { RestartWish } from './labels.ts'
@@ -42,8 +43,7 @@ interface History {
 /**
  * Pause after the first restart; it doubles with each one within the window. Longer than the brake's pause for a service.
  */
-const BACKOFF_MS = 40_000
-const BACKOFF_MS_MAX = 300_000
+const BACKOFF = { firstMs: 40_000, maxMs: 300_000 }
 /** How long to wait after the cluster refused a restart. */
 const BRAKE_MS = 10_000
 /** How long a container that ends slowly keeps the others waiting. */
@@ -206,9 +206,8 @@ export class DockerRestarter {
 export function allowedAt(times: readonly number[], { max, windowMs }: RestartWish): number {
   const last = times.at(-1)
   if (last === undefined) return 0
-  const backoffMs = Math.min(BACKOFF_MS_MAX, BACKOFF_MS * 2 ** Math.min(times.length - 1, 20))
   const oldest = times.length >= max ? (times[times.length - max] ?? last) : Number.NEGATIVE_INFINITY
-  return Math.max(last + backoffMs, oldest + windowMs)
+  return Math.max(last + backoffMs(BACKOFF, times.length - 1), oldest + windowMs)
 }
 
 function about({ translation, instance }: ContainerFate): Readonly<Record<string, unknown>> {

@@ -1,4 +1,5 @@
 import type { Logger } from 'pino'
+import { backoffMs } from '../../runtime/backoff.ts'
 import type { Timer, Timers } from '../../runtime/clock.ts'
 import type { Container } from './container.ts'
 import { DockerError, type DockerErrorCode } from './errors.ts'
@@ -66,12 +67,10 @@ interface Standing {
 const FENCED_GRACE_SECONDS = 10
 /** How long an agent that has just started waits to learn whether it holds the leases of the running copies. */
 const NEW_MS = 10_000
-const REST_MS = 10_000
-const REST_MS_MAX = 300_000
+const REST = { firstMs: 10_000, maxMs: 300_000 }
 /** Earlier failures are forgotten once a copy has run for this long. */
 const GOOD_MS = 600_000
-const STOP_RETRY_MS = 1_000
-const STOP_RETRY_MS_MAX = 30_000
+const STOP_RETRY = { firstMs: 1_000, maxMs: 30_000 }
 /** How long a stopping agent waits for its containers to end. The engine finishes the stops without it. */
 const LEAVE_MS_MAX = 6_000
 /**
@@ -315,7 +314,7 @@ export class DockerRunOnce {
     // The result may change the claims, and may be the last thing for which a stopping agent waits.
     queueMicrotask(() => this.#consider())
     if (!failed) return
-    const restMs = Math.min(REST_MS_MAX, REST_MS * 2 ** Math.min(standing.failures, 20))
+    const restMs = backoffMs(REST, standing.failures)
     standing.failures += 1
     standing.restUntilMs = timers.now() + restMs
     const data = { service, reason: note, restMs }
@@ -389,8 +388,7 @@ export class DockerRunOnce {
         standing.failure = `${container.name} could not be started: ${reason}`
         return
       }
-      standing.retryAtMs =
-        timers.now() + Math.min(STOP_RETRY_MS_MAX, STOP_RETRY_MS * 2 ** Math.min(standing.stopFailures, 20))
+      standing.retryAtMs = timers.now() + backoffMs(STOP_RETRY, standing.stopFailures)
       standing.stopFailures += 1
       if (standing.stopFailures === 1) {
         onEvent('run-once-failed', { ...data, reason: `it could not be stopped: ${reason}` })

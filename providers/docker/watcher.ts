@@ -1,4 +1,5 @@
 import type { Logger } from 'pino'
+import { backoffMs } from '../../runtime/backoff.ts'
 import type { Timers } from '../../runtime/clock.ts'
 import type { Container } from './container.ts'
 import { DockerError } from './errors.ts'
@@ -143,8 +144,7 @@ export class DockerWatcher {
         this.#lost(error)
         this.#firstLook.resolve()
       }
-      const ceilingMs = Math.min(this.#options.retryMsMax, RETRY_MS_FIRST * 2 ** Math.min(failures, 20))
-      failures += 1
+      const ceilingMs = backoffMs({ firstMs: RETRY_MS_FIRST, maxMs: this.#options.retryMsMax }, failures++)
       // The lower bound keeps an engine that fails at once from being asked without a pause.
       await this.#sleep(Math.max(RETRY_MS_FIRST / 5, this.#with.random() * ceilingMs), signal)
     }

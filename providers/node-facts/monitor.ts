@@ -8,6 +8,7 @@ import { holds, readFacts } from '../../discovery/catalog/node-facts.ts'
 import type { NodeFact, NodeFacts } from '../../discovery/catalog/types.ts'
 import { cutOutput, ProbeTimeoutError, plainText, reason } from '../../discovery/health/probes/probe.ts'
 import { KeptFile } from '../../discovery/kept-file.ts'
+import { backoffMs } from '../../runtime/backoff.ts'
 import type { Timer, Timers } from '../../runtime/clock.ts'
 import { broken, type FactSource, LOOK_MS_MAX } from './source.ts'
 
@@ -89,7 +90,8 @@ export class FactMonitor {
     if (!this.#running) return
     const failed = fact?.status === 'critical' ? failures + 1 : 0
     if (isSure || failed >= FAILURES_MAX || !holds(this.#facts.get(source.name))) this.#set(source.name, fact)
-    const pauseMs = failed === 0 ? source.intervalMs : Math.min(source.intervalMs, RETRY_MS * 2 ** failures)
+    const pauseMs =
+      failed === 0 ? source.intervalMs : backoffMs({ firstMs: RETRY_MS, maxMs: source.intervalMs }, failures)
     this.#pending.set(
       source,
       timers.after(pauseMs, () => void this.#look(source, failed)),

@@ -1,6 +1,7 @@
 import { holds } from '../../discovery/catalog/node-facts.ts'
 import type { NodeFact } from '../../discovery/catalog/types.ts'
 import { reason } from '../../discovery/health/probes/probe.ts'
+import { backoffMs } from '../../runtime/backoff.ts'
 import { type Family, isForExamples, isPublic, isWarpExit } from './addresses.ts'
 import type { Interfaces } from './interfaces.ts'
 import { broken, type FactSource } from './source.ts'
@@ -121,7 +122,8 @@ export class PublicAddress implements FactSource {
       this.#echoed = holds(this.#echoed)
         ? { ...this.#echoed, status: 'warning', output: `last known address: ${reason(error)}` }
         : broken(reason(error))
-      this.#echoAtMs = now() + Math.min(echoIntervalMs, ECHO_RETRY_MS * 2 ** this.#echoFailures++)
+      this.#echoAtMs =
+        now() + backoffMs({ firstMs: ECHO_RETRY_MS, maxMs: echoIntervalMs }, this.#echoFailures++)
     }
   }
 }

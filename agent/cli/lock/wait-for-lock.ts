@@ -1,3 +1,4 @@
+import { backoffMs } from '../../../runtime/backoff.ts'
 import { CliError, type CliErrorCode } from '../errors.ts'
 import { LOCK_FLAGS, type LockApi, type LockEntry, type LockReading } from './lock-api.ts'
 
@@ -28,8 +29,7 @@ const FINAL: readonly CliErrorCode[] = ['CLI_ABORTED', 'CLI_DENIED', 'CLI_NOT_A_
 
 /** Shortest time from one round of requests to the next. */
 const ROUND_MS_MIN = 200
-const DELAY_FIRST_MS = 1000
-const DELAY_MAX_MS = 5000
+const LOCK_DELAY_BACKOFF = { firstMs: 1000, maxMs: 5000 }
 const OUTAGE_PAUSE_MS = 1000
 
 /**
@@ -41,7 +41,7 @@ const OUTAGE_PAUSE_MS = 1000
  */
 export async function waitForLock(options: WaitOptions): Promise<Acquired | null> {
   const { api, key, session, tryOnce, signal, pause, now, note } = options
-  let delayMs = DELAY_FIRST_MS
+  let refusals = 0
   let waitOn: { readonly index: number; readonly waitMs?: number } = { index: 0 }
   let toldAbout: string | null = null
   let outage = false
@@ -54,7 +54,7 @@ export async function waitForLock(options: WaitOptions): Promise<Acquired | null
       if (held !== null && held.session === session) return { entry: held, index: reading.index }
       if (held !== null) {
         if (tryOnce) return null
-        delayMs = DELAY_FIRST_MS
+        refusals = 0
         waitOn = { index: reading.index }
         if (held.session !== toldAbout) {
           toldAbout = held.session
@@ -67,8 +67,7 @@ export async function waitForLock(options: WaitOptions): Promise<Acquired | null
       } else {
         if (tryOnce) return null
         note(`${key} is free but its last holder was lost: waiting for its lock-delay`)
-        waitOn = { index: reading.index, waitMs: delayMs }
-        delayMs = Math.min(delayMs * 2, DELAY_MAX_MS)
+        waitOn = { index: reading.index, waitMs: backoffMs(LOCK_DELAY_BACKOFF, refusals++) }
       }
     } catch (error) {
       if (!isOutage(error) || tryOnce) throw error

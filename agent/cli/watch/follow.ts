@@ -1,12 +1,12 @@
 import { setTimeout as delay } from 'node:timers/promises'
+import { backoffMs } from '../../../runtime/backoff.ts'
 import { type ApiClient, readAll } from '../api-client.ts'
 import { CliError } from '../errors.ts'
 import { EventStreamParser, type StreamEvent } from './event-stream.ts'
 
 /** A stream that is silent for this long is dead, because the agent sends a comment every 15 s. */
 const SILENCE_MS_MAX = 45_000
-const BACKOFF_FIRST_MS = 250
-const BACKOFF_MAX_MS = 10_000
+const BACKOFF = { firstMs: 250, maxMs: 10_000 }
 const ERROR_BYTES_MAX = 64 * 1024
 
 /** Receives the events of a stream. */
@@ -31,7 +31,7 @@ export async function follow(
   signal: AbortSignal,
 ): Promise<void> {
   let lastEventId = ''
-  let pauseMs = BACKOFF_FIRST_MS
+  let pauseMs = BACKOFF.firstMs
   let begun = false
   let outage = false
   while (!signal.aborted) {
@@ -41,12 +41,12 @@ export async function follow(
         begun = true
         if (outage) listener.note(`connected to ${api.address} again`)
         outage = false
-        pauseMs = BACKOFF_FIRST_MS
+        pauseMs = BACKOFF.firstMs
         const events = parser.push(chunk)
         lastEventId = parser.lastEventId
         if (events.length > 0) listener.events(events)
       }
-      if (parser.retryMs !== null) pauseMs = Math.min(Math.max(parser.retryMs, pauseMs), BACKOFF_MAX_MS)
+      if (parser.retryMs !== null) pauseMs = Math.min(Math.max(parser.retryMs, pauseMs), BACKOFF.maxMs)
       throw new CliError('CLI_FAILED', `the agent at ${api.address} ended the stream`)
     } catch (error) {
       if (signal.aborted) return
@@ -55,7 +55,8 @@ export async function follow(
       outage = true
     }
     await delay(pauseMs * (0.75 + Math.random() / 4), undefined, { signal }).catch(() => {})
-    pauseMs = Math.min(pauseMs * 2, BACKOFF_MAX_MS)
+    // The server's `retry` may have raised the pause, so the next one doubles from there.
+    pauseMs = backoffMs({ ...BACKOFF, firstMs: pauseMs }, 1)
   }
 }
 

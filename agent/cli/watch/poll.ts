@@ -1,4 +1,5 @@
 import { setTimeout as delay } from 'node:timers/promises'
+import { backoffMs } from '../../../runtime/backoff.ts'
 import type { ApiClient, ApiResponse } from '../api-client.ts'
 import { CliError } from '../errors.ts'
 import { parseExact } from '../exact-json.ts'
@@ -9,8 +10,7 @@ const WAIT_MS = 60_000
 const TIMEOUT_MS = WAIT_MS + WAIT_MS / 16 + 10_000
 /** Shortest time between two queries, so that changes in quick succession are seen together. */
 const ROUND_MS_MIN = 100
-const BACKOFF_FIRST_MS = 250
-const BACKOFF_MAX_MS = 10_000
+const BACKOFF = { firstMs: 250, maxMs: 10_000 }
 const TOO_MANY_REQUESTS = 429
 
 /** Receives the answers to a query. */
@@ -33,7 +33,7 @@ export async function poll(
   signal: AbortSignal,
 ): Promise<void> {
   let index = ''
-  let pauseMs = BACKOFF_FIRST_MS
+  let failures = 0
   let begun = false
   let outage = false
   while (!signal.aborted) {
@@ -46,7 +46,7 @@ export async function poll(
       if (outage) listener.note(`${api.address} answers again`)
       begun = true
       outage = false
-      pauseMs = BACKOFF_FIRST_MS
+      failures = 0
       index = response.indexText
       listener.answer(value, index)
       await pause(ROUND_MS_MIN - (performance.now() - startedAt), signal)
@@ -57,8 +57,7 @@ export async function poll(
       outage = true
       // The indexes may start again with the agent.
       index = ''
-      await pause(pauseMs * (0.75 + Math.random() / 4), signal)
-      pauseMs = Math.min(pauseMs * 2, BACKOFF_MAX_MS)
+      await pause(backoffMs(BACKOFF, failures++) * (0.75 + Math.random() / 4), signal)
     }
   }
 }

@@ -1,3 +1,4 @@
+import { backoffMs } from '../../../runtime/backoff.ts'
 import type { Problem } from '../plan/desired.ts'
 import type { Plan, Step } from '../plan/planner.ts'
 import type { Change, Refusal } from '../writer.ts'
@@ -13,7 +14,7 @@ export interface DeletionLimits {
 /** A step, and why it is not taken now; null if it is. */
 export type TimedStep = Step & { readonly waits: string | null }
 
-const REPEAT_MS = { first: 500, max: 5 * 60_000 }
+const REPEAT = { firstMs: 500, maxMs: 5 * 60_000 }
 /** A change that was applied this often without effect is reported. Before that, the list of the service may just lag. */
 const ATTEMPTS_QUIET = 3
 
@@ -85,7 +86,7 @@ export class Brakes {
     const refused = new Map(refusals.map(({ change, why }) => [keyOf(change), why]))
     for (const key of steps.map(keyOf)) {
       const count = this.#tried.get(key)?.count ?? 0
-      const againAt = now + Math.min(REPEAT_MS.first * 2 ** count, REPEAT_MS.max)
+      const againAt = now + backoffMs(REPEAT, count)
       this.#tried.set(key, { count: count + 1, againAt, refusal: refused.get(key) ?? null })
     }
   }

@@ -1,10 +1,11 @@
+import { backoffMs } from '../../../runtime/backoff.ts'
 import type { DnsWriterError } from '../errors.ts'
 
-const PAUSE_MS = { first: 250, max: 60_000 }
+const BACKOFF = { firstMs: 250, maxMs: 60_000 }
 /** The breaker opens after this many failures in a row. */
 const FAILURES_MAX = 5
-/** First pause after a refusal that only a person can mend. Services lock out those who keep trying a wrong secret. */
-const DENIED_MS = 15_000
+/** After a refusal that only a person can mend. Services lock out those who keep trying a wrong secret. */
+const DENIED_BACKOFF = { ...BACKOFF, firstMs: 15_000 }
 /** How long an open breaker speaks against this node as the writer, if the node makes no further attempt. */
 const OPEN_MS = 5 * 60_000
 
@@ -32,7 +33,7 @@ export class Breaker {
 
   failed(error: DnsWriterError, now: number): void {
     const isDenied = error.code === 'DNS_DENIED'
-    const pauseMs = Math.min((isDenied ? DENIED_MS : PAUSE_MS.first) * 2 ** this.#failures, PAUSE_MS.max)
+    const pauseMs = backoffMs(isDenied ? DENIED_BACKOFF : BACKOFF, this.#failures)
     this.#error = error
     this.#failures += 1
     this.#retryAt = now + Math.max(pauseMs, error.retryAfterMs ?? 0)

@@ -5,6 +5,7 @@ import {
   isOwnOrOrigin,
   textToKey,
 } from '../../../consensus/client.ts'
+import { Backoff } from '../../../runtime/backoff.ts'
 import type { Problem } from '../plan/desired.ts'
 import type { Step } from '../plan/planner.ts'
 import type { AddressSet, DnsWriter, StandingRecord } from '../writer.ts'
@@ -14,7 +15,7 @@ import { setUnderLease } from './memory.ts'
 
 /** How long a write without an answer may still take effect. */
 const WATCH_MS = 5 * 60_000
-const REPEAT_MS = { first: 500, max: 60_000 }
+const REPEAT = { firstMs: 500, maxMs: 60_000 }
 
 const keyOf = ({ name, type }: Pick<AddressSet, 'name' | 'type'>): string => `${name} ${type}`
 
@@ -39,7 +40,7 @@ export class Journal {
   #entries: readonly AddressSet[] = []
   /** When this holder first saw each entry, or last sent a write for it that got no answer. */
   #since = new Map<string, number>()
-  #repeat = { at: Number.NEGATIVE_INFINITY, pauseMs: REPEAT_MS.first }
+  readonly #repeat = new Backoff(REPEAT)
 
   constructor(
     { kind, zone }: DnsWriter,
@@ -99,10 +100,9 @@ export class Journal {
     turn: Turn,
   ): Promise<boolean> {
     const lost = this.#lost(records)
-    const { at, pauseMs } = this.#repeat
-    if (lost.length === 0) this.#repeat = { at: this.#now(), pauseMs: REPEAT_MS.first }
-    if (lost.length === 0 || this.#now() < at) return false
-    this.#repeat = { at: this.#now() + pauseMs, pauseMs: Math.min(pauseMs * 2, REPEAT_MS.max) }
+    if (lost.length === 0) this.#repeat.reset()
+    if (lost.length === 0 || this.#repeat.waitMs(this.#now()) > 0) return false
+    this.#repeat.failed(this.#now())
     for (const set of lost) {
       if (!(await restore(set))) continue
       await this.#store(

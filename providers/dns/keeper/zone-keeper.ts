@@ -1,4 +1,5 @@
 import { ConsensusError } from '../../../consensus/errors.ts'
+import { backoffMs } from '../../../runtime/backoff.ts'
 import { DnsWriterError } from '../errors.ts'
 import { readSecretFile } from '../writing/secret-file.ts'
 import { Breaker } from './breaker.ts'
@@ -46,7 +47,8 @@ export class ZoneKeeper {
   #waiting = 0
   /** The inputs of the last round: their cheap version, and what the records depend on. */
   #seen = { version: '', essence: '' }
-  #pauseMs = AGAIN_MS
+  /** Rounds since the last change. */
+  #rounds = 0
   #dueAt = Number.NEGATIVE_INFINITY
   /** The outcome of the last round, or why it made no plan. */
   #last: Outcome | string = 'the zone has not been read yet'
@@ -229,8 +231,7 @@ export class ZoneKeeper {
           'a DNS record was written',
         )
     }
-    this.#dueAt = now() + this.#pauseMs
-    this.#pauseMs = Math.min(this.#pauseMs * 2, intervalMs)
+    this.#dueAt = now() + backoffMs({ firstMs: AGAIN_MS, maxMs: intervalMs }, this.#rounds++)
     this.#last = outcome
     this.#tell()
     return outcome
@@ -254,7 +255,7 @@ export class ZoneKeeper {
 
   #hurry(): void {
     this.#dueAt = Number.NEGATIVE_INFINITY
-    this.#pauseMs = AGAIN_MS
+    this.#rounds = 0
   }
 
   /** Counts a failure against the DNS service, unless it is the cluster's. Answers a sentence for the operator. */

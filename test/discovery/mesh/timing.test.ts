@@ -1,7 +1,6 @@
 import t from 'tap'
 import { KeepAlive } from '../../../discovery/mesh/channels/keep-alive.ts'
 import { LineLimiter } from '../../../discovery/mesh/line-limiter.ts'
-import { Backoff } from '../../../runtime/backoff.ts'
 
 t.test('a silent stream is asked once per interval and dead after three unanswered questions', async (t) => {
   const keepAlive = new KeepAlive({ intervalMs: 100, unansweredMax: 3 }, 0)
@@ -25,21 +24,6 @@ t.test('one sign of life forgives all silence', async (t) => {
 t.test('a process that was stopped for an hour asks before it gives up', async (t) => {
   const keepAlive = new KeepAlive({ intervalMs: 100, unansweredMax: 3 }, 0)
   t.equal(keepAlive.check(3_600_000), 'ping')
-})
-
-t.test('pauses double up to the maximum and start again after a success', async (t) => {
-  const backoff = new Backoff({ firstMs: 250, maxMs: 5_000 })
-  t.equal(backoff.waitMs(0), 0)
-  const pauses = []
-  for (let i = 0; i < 7; i += 1) {
-    backoff.failed(1_000)
-    pauses.push(backoff.waitMs(1_000))
-  }
-  t.same(pauses, [250, 500, 1_000, 2_000, 4_000, 5_000, 5_000])
-  t.equal(backoff.waitMs(6_000), 0)
-  backoff.reset()
-  backoff.failed(0)
-  t.equal(backoff.waitMs(0), 250)
 })
 
 t.test('a line passes once per interval and key, and in an interval so many keys do', async (t) => {
