@@ -71,7 +71,8 @@ export async function runCli(args: readonly string[], process: CliProcess): Prom
   }
 }
 
-function buildProgram(io: CliIo): Command {
+/** The tree of all commands. */
+export function buildProgram(io: CliIo): Command {
   const program = new Command('constellation')
     .description('A cluster agent: membership, key-value store, locks, service discovery and leases.')
     .version(VERSION, '--version', 'print the version')

@@ -47,8 +47,11 @@ export function collectClusterMetrics(
   gauge('constellation_raft_has_leader', '1 if this node knows a leader', [], () =>
     Number(client.status().leader !== null),
   )
-  gauge('constellation_catalog_instances', 'Instances in the cluster by status', ['status'], () =>
-    Object.entries(count(names().flatMap((name) => catalog.instances(name)))),
+  gauge(
+    'constellation_catalog_instances',
+    'Instances in the cluster: passing, warning, critical, or in maintenance, which includes cordons',
+    ['status'],
+    () => Object.entries(count(names().flatMap((name) => catalog.instances(name)))),
   )
   gauge(
     'constellation_catalog_services_down',
@@ -58,7 +61,7 @@ export function collectClusterMetrics(
   )
   gauge(
     'constellation_catalog_critical_instances',
-    'Critical instances of each service that has some',
+    'Critical instances of each service that has some. Empty with access control, which guards their names',
     ['service'],
     () =>
       mayNameServices()
@@ -67,8 +70,11 @@ export function collectClusterMetrics(
             .map(({ name, critical }) => [name, critical])
         : [],
   )
-  gauge('constellation_traefik_document_items', 'What the document for Traefik holds', ['kind'], () =>
-    Object.entries(routes()),
+  gauge(
+    'constellation_traefik_document_items',
+    'The routers, services, servers and problems of the document; only on nodes that a Traefik has polled',
+    ['kind'],
+    () => Object.entries(routes()),
   )
 }
 

@@ -18,7 +18,7 @@ export function addPageRoutes(routes: RouteTable, context: HttpContext): void {
       url,
       permission: 'public',
       tag: 'ui',
-      summary: 'The page. It holds no data of the cluster.',
+      summary: 'The web UI. It holds no data of the cluster.',
       responses: { 200: { description: 'The page', media: 'text/html' }, 304: { description: 'Unchanged' } },
       handler: async (request, reply) => {
         page ??= import('./bundle.ts').then(({ buildPage }) => buildPage())

@@ -21,7 +21,7 @@ export async function startTracing(
 ): Promise<Tracing | null> {
   const counter = new Counter({
     name: 'constellation_trace_spans_total',
-    help: 'Spans that were made, that were sent to the collector, and that failed to reach it',
+    help: 'Spans: made, sent to the collector, failed. The rest waits or was dropped',
     labelNames: ['result'],
     registers: [metrics],
   })

@@ -38,18 +38,18 @@ export class ReplicaMetrics {
     this.snapshots = new SnapshotMetrics(registry)
     this.#dropped = new Counter({
       name: 'constellation_raft_proposals_dropped_total',
-      help: 'Writes that were not taken into the log, by reason',
+      help: 'Writes not taken into the log: overloaded, transferring, not-leader, malformed',
       labelNames: ['reason'],
       registers,
     })
     this.#configurationChanges = new Counter({
       name: 'constellation_raft_configuration_changes_total',
-      help: 'Changes of the configuration applied since the start',
+      help: 'Changes of who belongs to Raft that were applied since the start, replayed ones included',
       registers,
     })
     this.#messages = new Counter({
       name: 'constellation_raft_messages_total',
-      help: 'Messages of the protocol by direction and type',
+      help: 'Messages of the protocol, in and out',
       labelNames: ['direction', 'type'],
       registers,
     })

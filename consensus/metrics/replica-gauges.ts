@@ -36,7 +36,11 @@ const GAUGES: readonly (readonly [name: string, figure: Figure, help: string])[]
   ['reads_waiting', 'readsWaiting', 'Reads that wait for the confirmation that this node leads'],
   ['write_queue_length', 'writesQueued', 'Writes that wait for the disk'],
   ['write_queue_bytes', 'writeBytesQueued', 'Bytes of the entries in the writes that wait for the disk'],
-  ['uncommitted_bytes', 'uncommittedBytes', 'Bytes of entries of this leader without a quorum yet'],
+  [
+    'uncommitted_bytes',
+    'uncommittedBytes',
+    'Bytes of entries of this leader without a quorum yet; beyond 64 MiB it refuses writes',
+  ],
   ['log_entries', 'logEntries', 'Log entries kept in memory'],
   ['log_bytes', 'logBytes', 'Bytes of the log entries kept in memory'],
 ]

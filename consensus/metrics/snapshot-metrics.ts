@@ -16,13 +16,13 @@ export class SnapshotMetrics {
     const labelNames = ['event']
     this.#done = new Counter({
       name: 'constellation_raft_snapshots_total',
-      help: 'Snapshots taken of the own state, installed from the leader, sent to a follower',
+      help: 'Snapshots: taken by this node, installed from the leader, sent to a follower',
       labelNames,
       registers,
     })
     this.#failed = new Counter({
       name: 'constellation_raft_snapshot_failures_total',
-      help: 'Snapshots that could not be taken, installed or sent',
+      help: 'Snapshots that could not be taken or sent; for installed, each part that was refused',
       labelNames,
       registers,
     })
@@ -45,7 +45,7 @@ export class SnapshotMetrics {
     })
     this.#timestamp = new Gauge({
       name: 'constellation_raft_snapshot_timestamp_seconds',
-      help: 'When the last snapshot was taken or installed since the start, Unix time',
+      help: 'When the last snapshot was taken or installed, Unix time; 0 if none since the start',
       registers,
     })
   }

@@ -29,7 +29,7 @@ export class CatalogMetrics {
     const registers = registry ? [registry] : []
     this.rejected = new Counter({
       name: 'constellation_catalog_rejected_total',
-      help: 'Received catalogue messages or records that were not taken',
+      help: 'Catalog messages or records that were received and rejected, by reason',
       labelNames: ['reason'],
       registers,
     })
@@ -40,13 +40,13 @@ export class CatalogMetrics {
     })
     this.fetches = new Counter({
       name: 'constellation_catalog_fetches_total',
-      help: 'Requests for whole records',
+      help: 'Whole records requested from other nodes',
       labelNames: ['result'],
       registers,
     })
     this.exchanges = new Counter({
       name: 'constellation_catalog_exchanges_total',
-      help: 'Comparisons of digests with a peer',
+      help: 'Comparisons of the catalog with another node',
       labelNames: ['result'],
       registers,
     })
@@ -60,12 +60,12 @@ export class CatalogMetrics {
           this.set(read())
         },
       })
-    gauge('constellation_catalog_nodes', 'Nodes shown', () => readings.nodes())
+    gauge('constellation_catalog_nodes', 'Nodes in the catalog', () => readings.nodes())
     gauge(
       'constellation_catalog_digest',
-      'First 48 bits of the digest of the catalogue: equal on all nodes that hold the same records',
+      'First 48 bits of the digest of the catalog: equal on all nodes once they agree',
       () => readings.digest(),
     )
-    gauge('constellation_catalog_services', 'Names of services known', () => readings.services())
+    gauge('constellation_catalog_services', 'Names of services in the catalog', () => readings.services())
   }
 }

@@ -37,7 +37,7 @@ export class GossipEvents implements UserEvents {
     this.#with = collaborators
     this.#outcomes = new Counter({
       name: 'constellation_events_total',
-      help: 'User events that were fired here, or came and were taken, not for this node, known already, or unreadable',
+      help: 'User events: fired here; of those received, taken, not_for_us, repeated, rejected',
       labelNames: ['outcome'],
       registers: collaborators.metrics ? [collaborators.metrics] : [],
     })

@@ -20,7 +20,11 @@ export class RunnerMetrics {
         },
       })
     gauge('constellation_health_probes', 'Health probes under way.', () => queue.running)
-    gauge('constellation_health_probes_slow', 'Those of them that are slow.', () => queue.slow)
+    gauge(
+      'constellation_health_probes_slow',
+      'Health probes that have been running for more than half a second.',
+      () => queue.slow,
+    )
     gauge(
       'constellation_health_probes_waiting',
       'Health probes that are due and wait for a free place.',

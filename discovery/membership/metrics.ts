@@ -48,7 +48,7 @@ export class MembershipMetrics {
     })
     this.implausible = new Counter({
       name: 'constellation_swim_implausible_updates_total',
-      help: 'News of members with an incarnation they cannot have',
+      help: 'Updates with an incarnation that the member cannot have; the log names the sender. Above 0, the state of a node is damaged, or somebody with the cluster key tampers',
       registers,
     })
     this.failures = new Counter({
@@ -58,12 +58,12 @@ export class MembershipMetrics {
     })
     this.conflicts = new Counter({
       name: 'constellation_swim_name_conflicts_total',
-      help: 'Pairs of living nodes seen to claim one name',
+      help: 'Pairs of living nodes that claimed one name; the log says which has to be renamed',
       registers,
     })
     this.rtt = new Histogram({
       name: 'constellation_swim_rtt_seconds',
-      help: 'From a ping to the answer of the member itself',
+      help: 'Time from a ping to the answer of the member itself',
       buckets: RTT_BUCKETS_S,
       registers,
     })
@@ -71,7 +71,7 @@ export class MembershipMetrics {
     registerCounts(registry, readings)
     new Gauge({
       name: 'constellation_swim_members',
-      help: 'Members by status',
+      help: 'Members: alive, suspect, failed, left',
       labelNames: ['status'],
       registers,
       collect() {
@@ -82,7 +82,7 @@ export class MembershipMetrics {
     })
     new Gauge({
       name: 'constellation_swim_health_score',
-      help: 'How much this node distrusts itself: 0 healthy to 8',
+      help: 'Local health score, from 0 (healthy) to 8. Above 0 this node is overloaded, or its network is bad',
       registers,
       collect() {
         this.set(readings.healthScore())
@@ -115,7 +115,7 @@ function registerCounts(registry: Registry, readings: MembershipReadings): void 
   }
   new Counter({
     name: 'constellation_swim_probes_total',
-    help: 'Probes that ended, by who answered',
+    help: 'Probes: answered by the member, relayed through another, or silent',
     labelNames: ['result'],
     registers,
     collect() {
@@ -127,7 +127,7 @@ function registerCounts(registry: Registry, readings: MembershipReadings): void 
   })
   new Counter({
     name: 'constellation_swim_suspicions_total',
-    help: 'Members that became suspect, by who said so first',
+    help: 'Members that became suspect: this node said so first (own), or others did (heard)',
     labelNames: ['origin'],
     registers,
     collect() {
@@ -143,12 +143,12 @@ function registerCounts(registry: Registry, readings: MembershipReadings): void 
   )
   counter(
     'false_suspicions',
-    'Suspicions this node raised and the member refuted',
+    'Suspicions this node raised and the member refuted. If it rises, this node or its network is slow',
     () => readings.counts()?.falselyRaised ?? 0,
   )
   counter(
     'refutations',
-    'Times this node had to refute what was said of it',
+    'Times this node had to refute what was said of it. If it rises, the others do not reach it in time',
     () => readings.counts()?.refutations ?? 0,
   )
   counter('rejected_coordinates', 'Network coordinates no node can have', () =>

@@ -46,7 +46,7 @@ export class MeshMetrics {
     )
     this.connectionsMax = new Gauge({
       name: 'constellation_mesh_connections_max',
-      help: 'Bounds of the connections, by kind: kept or on_demand',
+      help: 'Bounds of the connections: kept and on_demand. A node never has more connections than both together',
       labelNames: ['kind'],
       registers,
     })
@@ -70,10 +70,18 @@ export class MeshMetrics {
     this.refused = labelled(
       'reason',
       'constellation_mesh_refused_peers_total',
-      'Connections refused before they became visible, by reason',
+      'Connections refused, by reason, such as a wrong key or cluster, full, identity_in_use or revoked',
     )
-    this.dials = labelled('result', 'constellation_mesh_dials_total', 'Connection attempts, by result')
-    this.requests = labelled('result', 'constellation_mesh_requests_total', 'Requests sent, by result')
+    this.dials = labelled(
+      'result',
+      'constellation_mesh_dials_total',
+      'Connection attempts: ok, failed, or full if there was no room for another connection',
+    )
+    this.requests = labelled(
+      'result',
+      'constellation_mesh_requests_total',
+      'Requests to other nodes, by result',
+    )
   }
 }
 
@@ -94,7 +102,7 @@ function registerReadings(registry: Registry, { queued, frames }: MeshMetrics, s
   gauge('constellation_mesh_queued_bytes', 'Bytes of the frames waiting to be written', () => queued.bytes)
   new Counter({
     name: 'constellation_mesh_frames_total',
-    help: 'Frames written and read',
+    help: 'Frames written (out) and read (in)',
     labelNames: ['direction'],
     registers,
     collect() {

@@ -30,19 +30,21 @@ export class DockerMetrics {
       })
     const counter = <T extends string>(name: string, help: string, labelNames: readonly T[] = []) =>
       new Counter({ name: `constellation_docker_${name}`, help, labelNames, registers })
-    gauge('connected', 'Whether the engine answers.', () => Number(read.connected()))
+    gauge('connected', '1 while the Docker engine answers.', () => Number(read.connected()))
     gauge('containers', 'Containers of the engine, running or not.', read.containers)
-    gauge('instances', 'Those of them that are in the catalogue.', read.instances)
-    gauge('problems', 'What is wrong with their labels and ports.', read.problems)
-    this.#events = counter('events_total', 'Events of the engine that were heard.', ['action'])
-    this.#resyncs = counter('resyncs_total', 'Looks at all containers.')
+    gauge('instances', 'Containers that are in the catalog.', read.instances)
+    gauge('problems', 'Problems of the labels and ports of containers.', read.problems)
+    this.#events = counter('events_total', 'Events received from the engine.', ['action'])
+    this.#resyncs = counter('resyncs_total', 'Times the agent listed all containers.')
     this.#disconnects = counter('disconnects_total', 'Connections to the engine that were lost.')
-    this.#restarts = counter('restarts_total', 'Unhealthy containers that were to be restarted, by result.', [
-      'result',
-    ])
+    this.#restarts = counter(
+      'restarts_total',
+      'Restarts of unhealthy containers: done, failed, or held back.',
+      ['result'],
+    )
     this.#runOnce = counter(
       'run_once_total',
-      'Starts and stops of containers of which one runs in the cluster, by result.',
+      'Each start and stop of a run-once container: done or failed.',
       ['action', 'result'],
     )
   }

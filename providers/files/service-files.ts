@@ -289,7 +289,7 @@ export class ServiceFiles {
     const report = () => this.report()
     new Gauge({
       name: 'constellation_service_files',
-      help: 'Files of services, by whether they are taken as they are',
+      help: 'Service files: taken or refused. Only with providers.files',
       labelNames: ['state'],
       registers: [registry],
       collect() {

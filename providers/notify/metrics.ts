@@ -13,13 +13,13 @@ export class NotifyMetrics {
     this.attempts = new Counter({
       ...shared,
       name: `${PREFIX}attempts_total`,
-      help: 'Attempts to deliver, by result.',
+      help: 'Attempts to deliver: sent or failed.',
       labelNames: ['receiver', 'result'],
     })
     this.dropped = new Counter({
       ...shared,
       name: `${PREFIX}dropped_total`,
-      help: 'Messages that were given up, and events that found no room.',
+      help: 'Notifications that were given up, and events that found no room.',
     })
     const gauge = (name: string, help: string, value: (receiver: ReceiverReport) => number) =>
       new Gauge({
@@ -32,8 +32,8 @@ export class NotifyMetrics {
           for (const each of all) this.set({ receiver: each.name }, value(each))
         },
       })
-    gauge('waiting', 'Messages in the outbox that are still to be sent.', ({ waiting }) => waiting)
-    gauge('failing', 'Whether the receiver does not take messages.', ({ state }) =>
+    gauge('waiting', 'Notifications in the outbox that are due or held.', ({ waiting }) => waiting)
+    gauge('failing', '1 while the receiver is failing or stopped.', ({ state }) =>
       Number(state === 'failing' || state === 'stopped'),
     )
   }

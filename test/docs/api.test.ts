@@ -13,8 +13,8 @@ t.test('every route is named, and nothing that is no route', async (t) => {
   const served = Object.entries(paths).flatMap(([path, methods]) =>
     Object.keys(methods).map((method) => `${method.toUpperCase()} ${path}`),
   )
-  const named = [...`${OWN}${CONSUL}`.matchAll(/`((?:GET|PUT|DELETE|POST) \/[^`?\s]*)`/g)].map(
-    ([, route = '']) => route,
+  const named = [...`${OWN}${CONSUL}`.matchAll(/`((?:(?:GET|PUT|DELETE|POST),? )+)(\/[^`?\s]*)`/g)].flatMap(
+    ([, methods = '', path]) => (methods.match(/\w+/g) ?? []).map((method) => `${method} ${path}`),
   )
   t.ok(served.length > 40, 'the routes were read')
   t.same([...new Set(named)].toSorted(), served.toSorted())

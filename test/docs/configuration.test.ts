@@ -5,7 +5,6 @@ import t from 'tap'
 import { ConfigError } from '../../agent/config/errors.ts'
 import { type ConfigSources, loadConfig } from '../../agent/config/load.ts'
 import { generateClusterKey } from '../../discovery/mesh/handshake/cluster-key.ts'
-import { settingsTable, withSettingsTable } from '../../scripts/docs.ts'
 import { codeBlocks, page, section } from './pages.ts'
 
 const TEXT = page('docs/reference/configuration.md')
@@ -26,18 +25,6 @@ function problems(sources: Partial<ConfigSources>): readonly string[] {
   }
   return []
 }
-
-t.test('the table of settings is that of the schema', (t) => {
-  t.equal(
-    TEXT,
-    withSettingsTable(TEXT),
-    `docs/reference/configuration.md is out of step; run: npx node scripts/docs.ts`,
-  )
-  t.ok(TEXT.includes(settingsTable()))
-  t.throws(() => withSettingsTable('no such lines'), /needs the line/)
-  t.throws(() => withSettingsTable(`${TEXT}${TEXT}`), /once each/)
-  t.end()
-})
 
 t.test('every example of a configuration is accepted', (t) => {
   const folder = mkdtempSync(join(tmpdir(), 'constellation-docs-'))

@@ -15,6 +15,7 @@ const METRICS = page('docs/reference/metrics.md')
 /** Starts an agent alone, in this process; it ends with the test. */
 async function startAgent(t: Test) {
   const dataDir = mkdtempSync(join(tmpdir(), 'constellation-docs-'))
+  const services = t.testdir()
   const port = await freePort()
   const config = loadConfig({
     file: null,
@@ -24,6 +25,7 @@ async function startAgent(t: Test) {
       'dns.listen': '127.0.0.1:0',
       'providers.docker.socket': join(dataDir, 'no-engine.sock'),
       'providers.docker': 'true',
+      'providers.files.directory': services,
     },
     env: {},
     hostname: 'n1',

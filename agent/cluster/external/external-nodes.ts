@@ -54,7 +54,7 @@ export class DeclaredNodes {
     const damaged = () => this.#damaged.size
     new Gauge({
       name: 'constellation_catalog_declared_nodes',
-      help: 'Nodes about which something is declared.',
+      help: 'Nodes that are external, or have an external service or check.',
       registers: [metrics],
       collect() {
         this.set(nodes())
@@ -62,7 +62,7 @@ export class DeclaredNodes {
     })
     new Gauge({
       name: 'constellation_catalog_declarations_unreadable',
-      help: 'Keys below constellation/catalog/ whose value is no declaration.',
+      help: 'Keys below constellation/catalog/ that hold no valid external registration.',
       registers: [metrics],
       collect() {
         this.set(damaged())

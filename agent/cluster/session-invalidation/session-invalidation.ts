@@ -62,7 +62,7 @@ export class SessionInvalidation {
     this.#faults = new SessionFaults({ graceMs: options.graceMs ?? 15_000 })
     this.#ended = new Counter({
       name: 'constellation_sessions_invalidated_total',
-      help: 'Sessions this node, as leader, ended because of their node or a check',
+      help: 'Sessions this node ended as leader: node-failed, node-missing, check-critical, check-missing',
       labelNames: ['reason'],
       registers: collaborators.metrics ? [collaborators.metrics] : [],
     })

@@ -20,7 +20,7 @@ export class BackupMetrics {
     })
     this.#lastSuccess = new Gauge({
       name: 'constellation_backup_last_success_timestamp_seconds',
-      help: 'When the newest scheduled snapshot was last known to hold all keys, Unix time',
+      help: 'When the newest scheduled snapshot was last known to hold all keys, Unix time; 0 if never since the start',
       registers,
     })
     this.#seconds = new Gauge({

@@ -143,7 +143,7 @@ export class LoadBalancer {
     const registers = [this.#with.metrics]
     const entry: Gauge<'state'> = new Gauge({
       name: 'constellation_lb_entry',
-      help: 'Whether the entry check of this node passes',
+      help: '1 for the verdict of the ingress health check of this node: up or down',
       labelNames: ['state'],
       registers,
       collect: () => {
@@ -153,7 +153,7 @@ export class LoadBalancer {
     })
     const states: Gauge<'address' | 'state'> = new Gauge({
       name: 'constellation_lb_address',
-      help: 'How each floating address stands on this host',
+      help: '1 for the state of each floating address on this host: here, standby, unable or conflict',
       labelNames: ['address', 'state'],
       registers,
       collect: () => {

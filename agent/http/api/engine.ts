@@ -40,7 +40,7 @@ export function addEngineRoutes(routes: RouteTable, context: HttpContext): void 
     url: '/api/v1/engine',
     permission: 'operator:read',
     tag: 'api',
-    summary: 'Where the cluster makes its decisions, and how this node sees the endpoints of etcd.',
+    summary: 'The consensus backend of the cluster, and how this node sees the endpoints of etcd.',
     responses: { 200: { description: 'The engine', json: EngineSchema } },
     handler: (request, reply) => {
       const { etcd, moving } = context.consensus.status()
@@ -57,7 +57,7 @@ export function addEngineRoutes(routes: RouteTable, context: HttpContext): void 
     url: '/api/v1/engine',
     permission: 'operator:write',
     tag: 'api',
-    summary: 'Move the running cluster to an engine, with its keys, sessions and indexes.',
+    summary: 'Move the running cluster to a consensus backend, with its keys, sessions and indexes.',
     query: query({ to: 'raft or etcd', 'dry-run': 'Only check that every node could move' }),
     responses: {
       200: { description: 'What was done', json: MigratedSchema },

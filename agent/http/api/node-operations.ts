@@ -18,8 +18,7 @@ const CordonSchema = Type.Object({
 })
 
 const SUMMARIES = {
-  cordon:
-    'Decide that a node gets no new traffic and does not vote or lead; another takes its place if there is one.',
+  cordon: 'Keep new traffic, votes and leadership away from a node; another takes its place if there is one.',
   drain: 'Cordon a node and make it give up its leases, so that it can be stopped.',
   uncordon: 'Lift the cordon of a node, and end its drain.',
 }

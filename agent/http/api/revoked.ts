@@ -30,7 +30,7 @@ export function addRevokedRoutes(routes: RouteTable, context: HttpContext): void
     url: '/api/v1/revoked',
     permission: 'keyring:read',
     tag: 'api',
-    summary: 'The identities that this node refuses.',
+    summary: 'The revoked identities.',
     responses: { 200: { description: 'OK', json: Type.Array(RevokedSchema) }, ...FAILURES },
     handler: (request, reply) => sendJson(request, reply, revocations.list()),
   })

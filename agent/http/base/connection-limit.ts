@@ -77,7 +77,7 @@ export class OpenConnections {
     max.set(options.connectionsMax)
     this.#closed = new Counter({
       name: 'constellation_http_connections_closed_total',
-      help: 'HTTP connections closed because there were too many.',
+      help: 'HTTP connections closed because there were too many: idle ones that made room, and those refused.',
       labelNames: ['reason'],
       registers,
     })

@@ -107,7 +107,7 @@ export class AuditRecord {
     const registers = [metrics]
     const lines: Counter = new Counter({
       name: 'constellation_audit_lines_total',
-      help: 'Lines added to the audit record.',
+      help: 'Lines added to the audit log.',
       registers,
       collect: () => {
         lines.inc(this.#lines)
@@ -116,13 +116,13 @@ export class AuditRecord {
     })
     const stopped: Gauge = new Gauge({
       name: 'constellation_audit_stopped',
-      help: '1 while the audit record cannot be written.',
+      help: '1 while the audit log cannot be written.',
       registers,
       collect: () => stopped.set(this.problem() === null ? 0 : 1),
     })
     return new Counter({
       name: 'constellation_audit_lost_lines_total',
-      help: 'Lines of the audit record that were dropped.',
+      help: 'Lines dropped while the audit log could not be written.',
       registers,
     })
   }

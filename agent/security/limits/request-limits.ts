@@ -31,7 +31,7 @@ export class RequestLimits {
     this.#now = now
     this.#limited = new Counter({
       name: 'constellation_http_limited_total',
-      help: 'Requests refused because their caller sent too many.',
+      help: 'Requests refused by a rate limit.',
       registers,
     })
     this.#failedLogins = new Counter({

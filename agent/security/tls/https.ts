@@ -45,7 +45,7 @@ export class Https {
     const registers = [collaborators.metrics]
     this.#refused = new Counter({
       name: 'constellation_tls_refused_total',
-      help: 'Connections to the HTTPS port that were refused, by reason.',
+      help: 'Refused HTTPS connections: handshake, client_certificate, plain_http, no_certificate, too_many unfinished handshakes.',
       labelNames: ['reason'],
       registers,
     })

@@ -28,14 +28,16 @@ export class DnsMetrics {
           for (const each of zones()) this.set({ zone: each.zone }, value(each))
         },
       })
-    gauge('in_sync', 'Whether the last round found nothing to do now.', ({ state }) =>
-      Number(state === 'in-sync'),
+    gauge('in_sync', '1 while the zone is in-sync.', ({ state }) => Number(state === 'in-sync'))
+    gauge('pending_changes', 'Changes in the last plan, waiting ones included.', ({ pending }) => pending)
+    gauge(
+      'problems',
+      'Names that do not get what was asked for, up to 200.',
+      ({ problems }) => problems.length,
     )
-    gauge('pending_changes', 'Changes in the last plan.', ({ pending }) => pending)
-    gauge('problems', 'Names that do not get what was asked for.', ({ problems }) => problems.length)
     this.rounds = new Counter({
       name: `${PREFIX}rounds_total`,
-      help: 'Comparisons of a zone with the cluster, by result.',
+      help: 'Comparisons of a zone with the cluster: ok, unavailable, rate_limited, denied, fenced.',
       labelNames: ['zone', 'result'],
       registers,
     })

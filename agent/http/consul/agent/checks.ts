@@ -77,7 +77,7 @@ export function addAgentCheckRoutes(routes: RouteTable, context: HttpContext): v
     wildcard: 'id',
     ...OF_OWNER,
     tag: 'agent',
-    summary: 'Remove a check. PUT; GET is answered for old clients.',
+    summary: 'Remove a check. GET is for old clients.',
     responses: { 200: { description: 'Removed' }, ...NOT_FOUND, ...ERRORS },
     handler: (request, reply) => deregister(context, request, reply),
   })
@@ -88,7 +88,7 @@ export function addAgentCheckRoutes(routes: RouteTable, context: HttpContext): v
       wildcard: 'id',
       ...OF_OWNER,
       tag: 'agent',
-      summary: `Report a ttl check as ${status}. PUT; GET is answered for old clients.`,
+      summary: `Report a TTL check as ${status}. GET is for old clients.`,
       query: query({ note: 'Becomes the output of the check' }),
       responses: { 200: { description: 'Reported' }, ...NOT_FOUND, ...ERRORS },
       handler: (request, reply) => {
@@ -109,7 +109,7 @@ export function addAgentCheckRoutes(routes: RouteTable, context: HttpContext): v
     wildcard: 'id',
     ...OF_OWNER,
     tag: 'agent',
-    summary: 'Report status and output of a ttl check.',
+    summary: 'Report status and output of a TTL check.',
     body: CheckUpdateSchema,
     responses: { 200: { description: 'Reported' }, ...NOT_FOUND, ...ERRORS },
     handler: (request, reply) => update(context, request, reply),

@@ -23,7 +23,7 @@ export function addForceLeaveRoute(routes: RouteTable, { membership }: HttpConte
     permission: PERMISSION,
     rules: 'own-copy',
     tag: 'agent',
-    summary: 'Declare a failed member left, for everybody. PUT; GET is answered for old clients.',
+    summary: 'Declare a failed member left, for everybody. GET is for old clients.',
     query: query({ prune: 'Forget the member entirely; also one that left' }),
     responses: { 200: { description: 'Declared left' }, ...ERRORS },
     handler: (request, reply) => {

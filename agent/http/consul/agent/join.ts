@@ -23,7 +23,7 @@ export function addJoinRoute(routes: RouteTable, { operations }: HttpContext): v
     rules: 'own-copy',
     resource: 'own-node',
     tag: 'agent',
-    summary: 'Connect to a member of the cluster, once. PUT; GET is answered for old clients.',
+    summary: 'Connect to a member of the cluster, once. GET is for old clients.',
     query: query({ wan: 'Refused: there is one datacenter' }),
     responses: { 200: { description: 'Connected to a member' }, ...ERRORS },
     handler: async (request, reply) => {

@@ -83,7 +83,7 @@ export function addAgentServiceRoutes(routes: RouteTable, context: HttpContext):
     rules: 'own-copy',
     resource: 'demanded',
     tag: 'agent',
-    summary: 'Remove a service and its checks. PUT; GET is answered for old clients.',
+    summary: 'Remove a service and its checks. GET is for old clients.',
     responses: {
       200: { description: 'Removed' },
       404: { description: 'Unknown', media: 'text/plain' },

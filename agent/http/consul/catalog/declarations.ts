@@ -35,7 +35,7 @@ export function addDeclarationRoutes(routes: RouteTable, context: HttpContext): 
     resource: 'demanded',
     permissionsByBody: ['node:write'],
     tag: 'catalog',
-    summary: 'Declare a node without an agent, or a service or check on any node.',
+    summary: 'Register an external node, or an external service or check on any node.',
     body: CatalogRegistrationSchema,
     responses: DONE,
     handler: (request, reply) => register(context, request, reply),
@@ -48,7 +48,7 @@ export function addDeclarationRoutes(routes: RouteTable, context: HttpContext): 
     permissionsByBody: ['node:write'],
     tag: 'catalog',
     summary:
-      'Take back what was declared: a node with all on it, a service with its checks, or a check. A failed member is declared left.',
+      'Remove what is external: a node with all on it, a service with its checks, or a check. A failed member is declared left.',
     body: CatalogDeregistrationSchema,
     responses: DONE,
     handler: (request, reply) => deregister(context, request, reply),

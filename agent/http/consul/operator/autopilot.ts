@@ -96,8 +96,7 @@ export function addAutopilotRoutes(routes: RouteTable, context: HttpContext): vo
     url: '/v1/operator/autopilot/configuration',
     permission: 'operator:write',
     tag: 'operator',
-    summary:
-      'Decide how the leader manages the servers. Fields that the body does not name get their default.',
+    summary: 'Set how the leader manages the servers. Fields that the body does not name get their default.',
     query: query({ cas: 'Only if ModifyIndex is this; 0 = only if it was never set' }),
     responses: { 200: DONE, ...ERRORS },
     handler: async (request, reply) => {
@@ -130,7 +129,7 @@ export function addAutopilotRoutes(routes: RouteTable, context: HttpContext): vo
     url: '/v1/operator/autopilot/state',
     permission: 'operator:read',
     tag: 'operator',
-    summary: 'The same as a map by id, with what each server is.',
+    summary: 'The health of the servers as a map by id, with the role of each.',
     responses: { 200: { description: 'State', json: AutopilotStateSchema }, ...ERRORS },
     handler: async (request, reply) =>
       sendJson(request, reply, stateJson(context, await consensus.report(leaderCall(reply)))),

@@ -61,7 +61,7 @@ export function addKvRoutes(routes: RouteTable, context: HttpContext): void {
     rules: 'with-proposal',
     resource: pathTail,
     tag: 'kv',
-    summary: 'Write a key. The body is the value, at most kv.value_bytes_max (512 KiB).',
+    summary: 'Write a key. The body is the value, at most `kv.value_bytes_max`.',
     query: query({
       ttl: 'How long the key lives unless it is written again with a ttl, e.g. 30s; an extension',
       flags: 'Number of up to 64 bits, kept with the value',

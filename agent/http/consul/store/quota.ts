@@ -49,10 +49,16 @@ export class StoreQuota {
       help: 'Writes that this node refused because the store is full.',
       registers: [collaborators.metrics],
     })
-    this.#gauge('constellation_kv_keys', 'Keys in the store.', (size) => size.keys)
+    this.#gauge(
+      'constellation_kv_keys',
+      'Keys in the store, those of the agents included.',
+      (size) => size.keys,
+    )
     this.#gauge('constellation_kv_bytes', 'Bytes of keys, values and sessions.', (size) => size.bytes)
-    this.#gauge('constellation_kv_usage_ratio', 'How full the store is; 1 is full.', (size) =>
-      Math.max(size.keys / this.#max.keys, size.bytes / this.#max.bytes),
+    this.#gauge(
+      'constellation_kv_usage_ratio',
+      'Keys or bytes of the store as a share of their limit, whichever is larger; 1 is full.',
+      (size) => Math.max(size.keys / this.#max.keys, size.bytes / this.#max.bytes),
     )
   }
 

@@ -35,7 +35,8 @@ export function addTransactionRoutes(routes: RouteTable, context: HttpContext): 
     resource: 'filtered',
     permissionsByBody: ['key:read', 'node:write', 'service:write', 'node:read', 'service:read'],
     tag: 'kv',
-    summary: 'Carry out up to 128 operations on keys and declared things, in order, all of them or none.',
+    summary:
+      'Carry out up to 128 operations on keys and external nodes, services and checks, in order, all of them or none.',
     body: TransactionRequestSchema,
     bodyLimit: Math.max(context.config.kv.valueBytesMax, BODY_BYTES_MIN),
     responses: {
