@@ -1,5 +1,5 @@
 import { fstatSync } from 'node:fs'
-import { type DestinationStream, type Logger, pino, symbols } from 'pino'
+import { type DestinationStream, type LogFn, type Logger, pino, symbols } from 'pino'
 import pinoPretty from 'pino-pretty'
 import type { Config } from '../config/types.ts'
 import { stackLines, visible } from '../visible-text.ts'
@@ -72,9 +72,24 @@ export function createLogger(options: LogOptions, stream: LogStream = process.st
       timestamp: journal ? false : pino.stdTimeFunctions.isoTime,
       serializers: { err: pino.stdSerializers.err, error: pino.stdSerializers.err },
       redact: { paths: secretPaths(), censor: '[redacted]' },
+      hooks: { logMethod: logDespiteFields },
     },
     destination,
   )
+}
+
+/**
+ * Redaction copies the fields, and the getters of a copied Event or URL throw. A stream may reject with an Event, and a throw in
+ * the handler that logs it would end the agent. The line then has only the names of its fields.
+ */
+function logDespiteFields(this: Logger, args: Parameters<LogFn>, method: LogFn): void {
+  try {
+    method.apply(this, args)
+  } catch (error) {
+    const [fields, message] = args
+    if (typeof fields !== 'object' || fields === null) throw error
+    method.call(this, { unreadable: Object.keys(fields) }, message)
+  }
 }
 
 /** Renders lines for people. Invisible characters are escaped before that, because the renderer adds some for colours. */

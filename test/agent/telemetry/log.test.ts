@@ -134,3 +134,16 @@ t.test('the journal gets the priority at the start of every line and no time', (
   closeSync(fd)
   t.end()
 })
+
+t.test('fields that cannot be read cost the line its fields, and do not throw', async (t) => {
+  for (const err of [new Event('close'), new URL('http://user:s3cret@host')]) {
+    const { stream, lines } = memory()
+    const logger = createLogger({ level: 'debug', format: 'json' }, stream).child({ part: 'mesh' })
+    logger.debug({ token: 's3cret', err }, 'dial failed')
+    t.match(
+      lines().map((line) => JSON.parse(line)),
+      [{ level: 20, part: 'mesh', msg: 'dial failed', unreadable: ['token', 'err'] }],
+    )
+    t.notMatch(lines()[0], /s3cret/)
+  }
+})
