@@ -67,7 +67,7 @@ export function commandLine(parts: readonly string[]): Command {
     .option('--deaths <n>', 'membership: how often one is killed and one leaves', count, 3)
     .option('--value-sizes <a,b>', 'scale: bytes of a value', counts, [100, 4096, 65_536, 524_288])
     .option('--key-counts <a,b>', 'scale: keys in the store', counts, [1000, 10_000, 100_000, 1_000_000])
-    .option('--service-counts <a,b>', 'scale: services in the catalogue', counts, [10, 100, 1000, 10_000])
+    .option('--service-counts <a,b>', 'scale: services in the catalog', counts, [10, 100, 1000, 10_000])
     .option('--executable <file>', 'the program (default: dist/constellation, built if it is old)', (file) =>
       resolve(file),
     )

@@ -61,7 +61,7 @@ export const access: Part = {
       await turns(1, rows.length === 0 ? warmUp : seconds)
       const [on = [], off = []] = await turns(rounds, seconds)
       rows.push(
-        [`${title}: per second`, medianOf(on, 'rate'), medianOf(off, 'rate'), ['ratio', '≥', 0.95]],
+        [`${title}: per second`, medianOf(on, 'rate'), medianOf(off, 'rate')],
         [`${title}: CPU µs`, medianOf(on, 'cpu'), medianOf(off, 'cpu')],
       )
     }

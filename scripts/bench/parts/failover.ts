@@ -1,7 +1,7 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import { until } from '../../../test/until.ts'
 import type { Part } from '../options.ts'
-import { type Aim, alternate, type Comparison, comparisons, quantile } from '../report/figures.ts'
+import { alternate, type Comparison, comparisons, quantile } from '../report/figures.ts'
 import { keyOf, newValue, send } from '../stores/apis.ts'
 import { foundSides, type Side } from '../stores/sides.ts'
 
@@ -61,18 +61,18 @@ export const failover: Part = {
   async run(options) {
     await using stack = new AsyncDisposableStack()
     const sides = (await foundSides(stack, options)).slice(0, 2)
-    const rows = async (what: string, event: typeof kill, aim: Aim): Promise<Comparison[]> => {
+    const rows = async (what: string, event: typeof kill): Promise<Comparison[]> => {
       const [own = [], theirs = []] = await alternate(sides, options.rounds, event)
       return [
-        [`${what}, ms`, quantile(own, 0.5), quantile(theirs, 0.5), aim],
+        [`${what}, ms`, quantile(own, 0.5), quantile(theirs, 0.5)],
         [`${what}, worst round`, Math.max(...own), Math.max(...theirs)],
       ]
     }
     return [
       `The longest time without an acknowledged write. A write is sent every ${EVERY_MS} ms without waiting for the one before: to the old leader\nat a transfer, to a follower at a kill. We hold an election when the connection to the leader breaks, while etcd waits for its\ntimeout of 1 s. A host that vanishes breaks no connection, so we then wait for a timeout too.`,
       comparisons('etcd', [
-        ...(await rows('planned transfer', transfer, ['ours', '<', 100])),
-        ...(await rows('`kill -9` of the leader', kill, ['ratio', '≤', 1 / 3])),
+        ...(await rows('planned transfer', transfer)),
+        ...(await rows('`kill -9` of the leader', kill)),
       ]),
     ]
   },

@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import type { Options, Part } from '../options.ts'
 import { rssBytes } from '../process-cost.ts'
-import { type Aim, type Comparison, comparisons, quantile, table } from '../report/figures.ts'
+import { type Comparison, comparisons, quantile, table } from '../report/figures.ts'
 import { fill } from '../stores/apis.ts'
 import type { Cluster } from '../stores/cluster.ts'
 import { compactEtcd, defragmentEtcd, etcd } from '../stores/programs.ts'
@@ -11,7 +11,6 @@ import { foundSides, puts, type Side, turn } from '../stores/sides.ts'
 
 const MIB = 2 ** 20
 const STEPS = 10
-const NO_MORE: Aim = ['ratio', '≤', 1]
 
 function resident(cluster: Cluster, field?: Parameters<typeof rssBytes>[1]): number {
   return Math.max(...cluster.seats.map((seat) => rssBytes(cluster.pid(seat), field))) / MIB
@@ -50,33 +49,24 @@ export const memory: Part = {
     await using stack = new AsyncDisposableStack()
     const [own, peer] = await foundSides(stack, options)
     const rows: Comparison[] = []
-    const note = (what: string, read: (cluster: Cluster) => number, aim?: Aim) =>
-      rows.push([what, read(own.cluster), read(peer.cluster), aim])
+    const note = (what: string, read: (cluster: Cluster) => number) =>
+      rows.push([what, read(own.cluster), read(peer.cluster)])
     const noteIdle = async (what: string): Promise<void> => {
       await delay(options.idle * 1000)
-      note(what, resident, NO_MORE)
+      note(what, resident)
       note(`${what}, without mapped files`, (cluster) => resident(cluster, 'RssAnon'))
     }
     await noteIdle('empty')
     for (const side of [own, peer])
       await turn(side, { calls: puts(), role: 'leader', clients: 64 }, options.warmUp)
-    note(
-      `peak while 64 clients write for ${options.warmUp} s`,
-      (cluster) => resident(cluster, 'VmHWM'),
-      NO_MORE,
-    )
+    note(`peak while 64 clients write for ${options.warmUp} s`, (cluster) => resident(cluster, 'VmHWM'))
     const [ours, theirs] = [await course(own, options), await course(peer, options)]
     note('peak during all writes', (cluster) => resident(cluster, 'VmHWM'))
     await noteIdle('idle after all writes')
-    note('disk after compaction', disk, NO_MORE)
+    note('disk after compaction', disk)
     const growth = (after: readonly number[]): number =>
       quantile(after.slice(7), 0.5) / quantile(after.slice(2, 5), 0.5)
-    rows.push([
-      'flat: median of tenths 8–10 ÷ that of 3–5',
-      growth(ours),
-      growth(theirs),
-      ['ours', '≤', 1.05],
-    ])
+    rows.push(['growth: median of tenths 8–10 ÷ that of 3–5', growth(ours), growth(theirs)])
     return [
       'Resident MiB of the largest node, in one run. The many writes are transactions of 64 sets. etcd is asked through its gateway, compacted\nafter each tenth of the writes and defragmented at the end; its disk includes the log files that it allocates ahead. Our store\ncompacts by itself.',
       comparisons('etcd', rows),

@@ -1,6 +1,6 @@
 import { randomInt } from 'node:crypto'
 import type { Options, Part } from '../options.ts'
-import { alternate, medianOf, table, yesNo } from '../report/figures.ts'
+import { alternate, medianOf, table } from '../report/figures.ts'
 import { type Call, consulApi, fill, jsonCall, send } from '../stores/apis.ts'
 import { Cluster } from '../stores/cluster.ts'
 import { ours } from '../stores/programs.ts'
@@ -26,7 +26,7 @@ function registration(service: number, Port: number): Call {
   })
 }
 
-async function declare(port: number, from: number, to: number): Promise<void> {
+async function register(port: number, from: number, to: number): Promise<void> {
   let next = from
   const client = async (): Promise<void> => {
     while (next < to) await send(port, registration(next++, 80))
@@ -46,7 +46,7 @@ function axes(options: Options): readonly Axis[] {
     {
       title: 'services',
       sizes: options.serviceCounts,
-      grow: declare,
+      grow: register,
       calls: (services) => () =>
         Array.from({ length: 2000 }, (_, i) =>
           registration((i * 11) % Math.min(services, 1000), randomInt(1, 65_536)),
@@ -59,36 +59,35 @@ async function climb(axis: Axis, options: Options): Promise<string> {
   await using cluster = new Cluster(ours(options.executable))
   await cluster.found()
   const side = { name: 'constellation', cluster, api: consulApi }
-  const head = [axis.title, 'writes per second', 'p99 ms', 'CPU µs', 'failed', 'at most linear']
+  const head = [axis.title, 'writes per second', 'p99 ms', 'CPU µs', 'failed']
   const rows: (string | number)[][] = []
-  let last: { size: number; rate: number; p99: number } | null = null
+  let reached = 0
   for (const size of axis.sizes) {
     try {
-      await axis.grow?.((await cluster.roles()).leader.port, last?.size ?? 0, size)
+      await axis.grow?.((await cluster.roles()).leader.port, reached, size)
     } catch (error) {
       // A size that cannot be reached is a result, and the smaller ones still count.
       return `${table(head, rows)}\n\n**${size} ${axis.title} were not reached:** ${error}`
     }
     await cluster.rest()
     const work: Work = { calls: axis.calls(size), role: 'leader', clients: CLIENTS }
-    if (last === null) await turn(side, work, options.warmUp)
+    if (reached === 0) await turn(side, work, options.warmUp)
     const [turns = []] = await alternate([side], options.rounds, () => turn(side, work, options.seconds))
     const [rate, p99] = [medianOf(turns, 'rate'), medianOf(turns, 'p99Ms')]
     const failed = turns.reduce((sum, each) => sum + each.failed, 0)
-    const linear = last === null ? '' : yesNo(Math.max(last.rate / rate, p99 / last.p99) <= size / last.size)
-    rows.push([size.toLocaleString('en-US'), rate, p99, medianOf(turns, 'cpu'), failed, linear])
-    last = { size, rate, p99 }
+    rows.push([size.toLocaleString('en-US'), rate, p99, medianOf(turns, 'cpu'), failed])
+    reached = size
   }
   return table(head, rows)
 }
 
-/** How the cost of a write grows with the value, the store and the catalogue. */
+/** How the cost of a write grows with the value, the store and the catalog. */
 export const scale: Part = {
   needs: ['wrk'],
   uses: ['rounds', 'seconds', 'warmUp', 'valueSizes', 'keyCounts', 'serviceCounts'],
   async run(options) {
     const blocks = [
-      `Our store alone, with ${CLIENTS} clients at the leader. A step is at most linear if neither the rate nor p99 gets worse by a larger factor than\nthe size grows. Services are declared through \`/v1/catalog/register\`, ${SERVICES_OF_A_NODE} to a node, and a write changes the port of one.`,
+      `Our store alone, with ${CLIENTS} clients at the leader. Services are external ones, registered through \`/v1/catalog/register\`,\n${SERVICES_OF_A_NODE} to a node, and a write changes the port of one.`,
     ]
     for (const axis of axes(options)) blocks.push(await climb(axis, options))
     return blocks

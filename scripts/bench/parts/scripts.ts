@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { promisify } from 'node:util'
 import type { Measured } from '../membership.ts'
 import type { Part } from '../options.ts'
-import { type Aim, type Comparison, comparisons, LOWER, quantile } from '../report/figures.ts'
+import { type Comparison, comparisons, quantile } from '../report/figures.ts'
 
 /** Runs a benchmark that needs a process of its own, for its network namespace or its heap. Answers what it printed. */
 async function script(file: string, args: readonly string[] = []): Promise<string> {
@@ -19,27 +19,22 @@ export const membership: Part = {
     if (nodes < 3) throw new Error('give at least 3 --nodes')
     const flags = [`--nodes=${nodes}`, `--idle=${idle}`, `--repeat=${deaths}`, `--executable=${executable}`]
     const [own, peer]: [Measured, Measured] = JSON.parse(await script('membership.ts', [...flags, '--json']))
-    const row = (what: string, read: (measured: Measured) => number, aim?: Aim): Comparison => [
+    const row = (what: string, read: (measured: Measured) => number): Comparison => [
       what,
       read(own),
       read(peer),
-      aim,
     ]
     return [
-      'One program runs after the other, once. Each agent has a network namespace on one bridge, which needs root, `ip` and `nft`. serf has\nits settings for local networks and is encrypted. It knows members and events; our agent also keeps the Raft log, leases and the\ncatalogue. We notice a killed process by its broken connections, which a host that vanishes does not offer.',
+      'One program runs after the other, once. Each agent has a network namespace on one bridge, which needs root, `ip` and `nft`. serf has\nits settings for local networks and is encrypted. It knows members and events; our agent also keeps the Raft log, leases and the\ncatalog. We notice a killed process by its broken connections, which a host that vanishes does not offer.',
       comparisons('serf', [
-        row('all start at once: ms until all know all', (each) => each.allKnowAll, LOWER),
+        row('all start at once: ms until all know all', (each) => each.allKnowAll),
         row('CPU ms of an agent until then', (each) => each.startCpuSeconds * 1000),
         row('`kill -9`: ms until a node knows', (each) => quantile(each.failed, 0.5)),
-        row('`kill -9`: ms until all know, worst time', (each) => Math.max(...each.failed), LOWER),
+        row('`kill -9`: ms until all know, worst time', (each) => Math.max(...each.failed)),
         row('leave: ms until all know, worst time', (each) => Math.max(...each.left)),
-        row('idle agent: bytes per second, both directions', (each) => each.bytesPerSecond, [
-          'ratio',
-          '≤',
-          3,
-        ]),
+        row('idle agent: bytes per second, both directions', (each) => each.bytesPerSecond),
         row('idle agent: packets per second', (each) => each.packetsPerSecond),
-        row('idle agent: % of a core', (each) => each.cpuShare * 100, ['ratio', '≤', 3]),
+        row('idle agent: % of a core', (each) => each.cpuShare * 100),
         row('idle agent: resident MiB', (each) => each.rssBytes / 2 ** 20),
       ]),
     ]

@@ -23,9 +23,9 @@ export const start: Part = {
     return [
       "One node, from the start of the process until `/readyz`, or etcd's `/health`, answers 200. etcd spends most of that time waiting\nfor a random election timeout.",
       comparisons('etcd', [
-        ['with an empty folder, ms', ...pair('first'), ['ours', '<', 400]],
+        ['with an empty folder, ms', ...pair('first')],
         ['CPU ms until then', ...pair('cpu')],
-        ['again after SIGTERM, ms', ...pair('again'), ['ours', '<', 400]],
+        ['again after SIGTERM, ms', ...pair('again')],
       ]),
     ]
   },

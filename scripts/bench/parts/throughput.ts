@@ -1,14 +1,5 @@
 import type { Options, Part } from '../options.ts'
-import {
-  type Aim,
-  alternate,
-  type Comparison,
-  comparisons,
-  figure,
-  LOWER,
-  medianOf,
-  table,
-} from '../report/figures.ts'
+import { alternate, figure, medianOf, ratio, table } from '../report/figures.ts'
 import { type Api, fill, keyOf, TXN_OPERATIONS } from '../stores/apis.ts'
 import { foundSides, gets, puts, type Turn, turn, type Work, withHeader } from '../stores/sides.ts'
 
@@ -26,14 +17,17 @@ const HEAD = [
   'leader',
   'a follower',
   'failed',
+  'ratio',
 ]
 
-/** Our median of a figure, and that of etcd through one interface. */
-type Pair = (key: keyof Turn, through: 'gateway' | 'gRPC') => readonly [number, number]
+const RATIO_NAMES = { rate: 'per second', p50Ms: 'p50', cpu: 'CPU' } as const
 
 interface Case extends Work {
   readonly title: string
-  compare(pair: Pair): readonly Comparison[]
+  /** The figure of which the ratio is shown, for etcd's gateway and for its gRPC. */
+  readonly compared: readonly (keyof typeof RATIO_NAMES)[]
+  /** Operations in one request, if there are several. */
+  readonly operations?: number
 }
 
 async function measure(options: Options, cases: readonly Case[]): Promise<readonly string[]> {
@@ -41,7 +35,7 @@ async function measure(options: Options, cases: readonly Case[]): Promise<readon
   const sides = await foundSides(stack, options)
   for (const { cluster, api } of sides.slice(0, 2))
     await fill((await cluster.roles()).leader.port, api, 0, KEYS)
-  const compared: Comparison[] = []
+  const notes: string[] = []
   const details: (string | number)[][] = []
   let last: Case | undefined
   for (const work of cases) {
@@ -52,18 +46,27 @@ async function measure(options: Options, cases: readonly Case[]): Promise<readon
     }
     last = work
     const results = await alternate(sides, options.rounds, (side) => turn(side, work, options.seconds))
-    const [own = [], gateway = [], gRPC = []] = results
-    const pair: Pair = (key, through) => [medianOf(own, key), medianOf({ gateway, gRPC }[through], key)]
-    for (const [what, ...rest] of work.compare(pair)) compared.push([`${work.title}: ${what}`, ...rest])
-    details.push(
-      ...results.map((turns, i) => [i === 0 ? work.title : '', sides[i]?.name ?? '', ...detail(turns)]),
-    )
+    const measured = sides.map(({ name }, i) => ({ name, turns: results[i] ?? [] }))
+    details.push(...caseRows(work, measured))
+    const { operations } = work
+    if (operations === undefined) continue
+    const rates = measured.map(({ name, turns }) => `${name} ${figure(medianOf(turns, 'rate') * operations)}`)
+    notes.push(`Operations per second: ${rates.join('; ')}.`)
   }
-  return [
-    comparisons('etcd', compared),
-    'CPU is the user and system time of the three nodes for one request, then that of the leader\nand of the mean follower. Failed requests are summed over the rounds and count for no rate.',
-    table(HEAD, details),
-  ]
+  return [table(HEAD, details), ...notes]
+}
+
+/** A row for each side. Ours comes first, and the row of a peer ends with our ratio to it. */
+export function caseRows(
+  { title, compared }: Pick<Case, 'title' | 'compared'>,
+  sides: readonly { readonly name: string; readonly turns: readonly Turn[] }[],
+): (string | number)[][] {
+  const own = sides[0]?.turns ?? []
+  return sides.map(({ name, turns }, i) => {
+    const key = compared[i - 1]
+    const shown = key && `${RATIO_NAMES[key]} ${figure(ratio(medianOf(own, key), medianOf(turns, key)))}`
+    return [i === 0 ? title : '', name, ...detail(turns), shown ?? '']
+  })
 }
 
 function detail(turns: readonly Turn[]): readonly (string | number)[] {
@@ -76,13 +79,8 @@ function detail(turns: readonly Turn[]): readonly (string | number)[] {
   ]
 }
 
-/** A case for each role and number of clients. One client is judged by its latency, more by their rate. */
-function grid(
-  options: Options,
-  prefix: string,
-  calls: Work['calls'],
-  aim: (clients: number) => Aim | undefined,
-): Case[] {
+/** A case for each role and number of clients. One client is compared by its latency, more by their rate. */
+function grid(options: Options, prefix: string, calls: Work['calls']): Case[] {
   return options.roles.flatMap((role) =>
     options.clients.map(
       (clients): Case => ({
@@ -90,38 +88,27 @@ function grid(
         calls,
         role,
         clients,
-        compare: (pair) => [
-          clients === 1
-            ? ['p50 ms, gateway', ...pair('p50Ms', 'gateway'), LOWER]
-            : ['per second, gateway', ...pair('rate', 'gateway'), aim(clients)],
-          ['CPU µs, gRPC', ...pair('cpu', 'gRPC'), LOWER],
-        ],
+        compared: [clients === 1 ? 'p50Ms' : 'rate', 'cpu'],
       }),
     ),
   )
 }
 
-/** The case of a client that does not get the lean path, for an unknown header or for other requests on its connection. */
+/** The case of a client that does not get the fast path, for an unknown header or for other requests on its connection. */
 function general(options: Options, prefix: string, calls: Work['calls']): Case[] {
   const only = {
     ...options,
     roles: options.roles.slice(0, 1),
     clients: options.clients.filter((count) => count === 64),
   }
-  return grid(only, `general path, ${prefix}`, withHeader(calls, 'X-Other: 1'), () => undefined)
+  return grid(only, `general path, ${prefix}`, withHeader(calls, 'X-Other: 1'))
 }
-
-const WRITE_AIMS: Readonly<Record<number, Aim>> = { 64: ['ratio', '≥', 3], 256: ['ratio', '≥', 4] }
 
 /** Durable writes of single keys. */
 export const writes: Part = {
   needs: NEEDS,
   uses: USES,
-  run: (options) =>
-    measure(options, [
-      ...grid(options, '', puts(), (clients) => WRITE_AIMS[clients]),
-      ...general(options, '', puts()),
-    ]),
+  run: (options) => measure(options, [...grid(options, '', puts()), ...general(options, '', puts())]),
 }
 
 /** Linearizable and stale reads of single keys. */
@@ -130,8 +117,8 @@ export const reads: Part = {
   uses: USES,
   run: (options) =>
     measure(options, [
-      ...grid(options, 'linearizable, ', gets(false), () => ['ratio', '≥', 4]),
-      ...grid(options, 'stale, ', gets(true), () => ['ratio', '≥', 6]),
+      ...grid(options, 'linearizable, ', gets(false)),
+      ...grid(options, 'stale, ', gets(true)),
       ...general(options, 'linearizable, ', gets(false)),
     ]),
 }
@@ -144,14 +131,15 @@ export const txn: Part = {
     const keysOf = (n: number) =>
       Array.from({ length: TXN_OPERATIONS }, (_, i) => keyOf((n * TXN_OPERATIONS + i) % KEYS))
     const calls = (api: Api) => Array.from({ length: 125 }, (_, n) => api.txn(keysOf(n)))
-    const operations = ([ours, theirs]: readonly [number, number]) =>
-      [ours * TXN_OPERATIONS, theirs * TXN_OPERATIONS] as const
-    const compare: Case['compare'] = (pair) => [
-      ['operations per second, gateway', ...operations(pair('rate', 'gateway')), ['ours', '≥', 100_000]],
-      ['operations per second, gRPC', ...operations(pair('rate', 'gRPC'))],
-    ]
     return measure(options, [
-      { title: '64 sets in a request, leader, 16 clients', calls, role: 'leader', clients: 16, compare },
+      {
+        title: '64 sets in a request, leader, 16 clients',
+        calls,
+        role: 'leader',
+        clients: 16,
+        compared: ['rate', 'rate'],
+        operations: TXN_OPERATIONS,
+      },
     ])
   },
 }

@@ -5,7 +5,7 @@ import type { Duplex } from 'node:stream'
 import { ask } from '../../../test/real/http.ts'
 import { until } from '../../../test/until.ts'
 import type { Part } from '../options.ts'
-import { alternate, type Comparison, comparisons, LOWER, medianOf } from '../report/figures.ts'
+import { alternate, type Comparison, comparisons, medianOf } from '../report/figures.ts'
 import {
   base64,
   consulApi,
@@ -100,7 +100,7 @@ export const watch: Part = {
       wakeUp(side, options.watchers),
     )
     const rows = Object.entries({ gateway, gRPC }).flatMap(([name, theirs]): Comparison[] => [
-      [`ms to the last wake-up, ${name}`, medianOf(own, 'ms'), medianOf(theirs, 'ms'), LOWER],
+      [`ms to the last wake-up, ${name}`, medianOf(own, 'ms'), medianOf(theirs, 'ms')],
       [`CPU µs for a watcher, ${name}`, medianOf(own, 'cpu'), medianOf(theirs, 'cpu')],
     ])
     return [

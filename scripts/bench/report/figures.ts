@@ -41,32 +41,17 @@ export function table(head: readonly string[], rows: readonly (readonly (string 
   return [line(head), `${'|---'.repeat(head.length)}|`, ...rows.map(line)].join('\n')
 }
 
-/** A bound on our own figure, or on its ratio to the figure of the peer. */
-export type Aim = readonly [of: 'ours' | 'ratio', relation: '<' | '≤' | '≥', bound: number]
-export const LOWER: Aim = ['ratio', '<', 1]
+export type Comparison = readonly [what: string, ours: number, theirs: number]
 
-export type Comparison = readonly [what: string, ours: number, theirs: number, aim?: Aim | undefined]
-
-/** A table of our figures beside those of a peer. It says of each aim whether it is met. */
-export function comparisons(peer: string, rows: readonly Comparison[]): string {
-  return table(
-    ['', 'constellation', peer, 'ratio', 'aim', 'met'],
-    rows.map(([what, ours, theirs, aim]) => {
-      const cells = [what, ours, theirs, ours / theirs]
-      if (aim === undefined) return [...cells, '', '']
-      const [of, relation, bound] = aim
-      const value = of === 'ours' ? ours : ours / theirs
-      const isMet = { '<': value < bound, '≤': value <= bound, '≥': value >= bound }[relation]
-      const isKnown = Number.isFinite(value) && (of === 'ours' || Number.isFinite(theirs))
-      return [
-        ...cells,
-        `${relation} ${figure(bound)}${of === 'ratio' ? '×' : ''}`,
-        isKnown ? yesNo(isMet) : '–',
-      ]
-    }),
-  )
+/** Our figure divided by the peer's; NaN if the peer answered nothing. */
+export function ratio(ours: number, theirs: number): number {
+  return Number.isFinite(theirs) && theirs !== 0 ? ours / theirs : Number.NaN
 }
 
-export function yesNo(isMet: boolean): string {
-  return isMet ? 'yes' : '**no**'
+/** A table of our figures beside those of a peer. */
+export function comparisons(peer: string, rows: readonly Comparison[]): string {
+  return table(
+    ['', 'constellation', peer, 'ratio'],
+    rows.map(([what, ours, theirs]) => [what, ours, theirs, ratio(ours, theirs)]),
+  )
 }

@@ -2,13 +2,13 @@ const HEAD = `# Benchmarks
 
 Constellation beside etcd and serf on one machine. \`npm run bench\` writes this page, and \`npm run bench -- PART\` writes one
 section of it; \`--help\` lists the options. It needs Linux and Debian's \`etcd-server\`, \`serf\`, \`wrk\` and \`nghttp2-client\`.
-[Footprint](footprint.md) explains start time, memory and idle cost. Other figures are in [measurements](measurements.md).
+[Measurements](measurements.md) says what these costs consist of, and has all other figures.
 
 **Method.** Each store has three nodes on loopback with default settings, and its data in \`TMPDIR\`. The nodes and the load share
 the cores, so a rate says what these cores pay for, and CPU time per request is the steadier figure. The sides take turns, each
 round begins with another side, and the cluster that waits is idle. A figure is the median of the rounds. A ratio is our figure
 divided by the peer's. Values have 100 random bytes unless a table says otherwise. Requests for one key take our
-[lean path](performance.md#the-lean-path) unless a row says "general path".
+[fast path](measurements.md#the-fast-path) unless a row says "general path".
 
 | | constellation | etcd, gateway | etcd, gRPC |
 |---|---|---|---|
@@ -21,7 +21,10 @@ divided by the peer's. Values have 100 random bytes unless a table says otherwis
 | requests | go round 1,000 keys | the same | repeat one request, as \`h2load\` has one body |
 
 The gateway translates JSON to gRPC inside etcd, which costs it time. Most of etcd's clients use gRPC. \`wrk\` corrects its
-percentiles for the requests that a stall held back and \`h2load\` does not, so compare p99 only between the first two.`
+percentiles for the requests that a stall held back and \`h2load\` does not, so compare p99 only between the first two.
+
+In the tables of writes, reads and transactions, CPU is the user and system time of the three nodes for one request, then that of the
+leader and of the mean follower. Failed requests are summed over the rounds and count for no rate.`
 
 /** The page with the section `name` replaced or added. Sections stand in the given order; the others keep their text. */
 export function withSection(page: string, order: readonly string[], name: string, text: string): string {

@@ -2,7 +2,8 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import t from 'tap'
 import { commandLine, type Options, type Part } from '../../../scripts/bench/options.ts'
-import { alternate, comparisons, LOWER, quantile } from '../../../scripts/bench/report/figures.ts'
+import { caseRows } from '../../../scripts/bench/parts/throughput.ts'
+import { alternate, comparisons, quantile } from '../../../scripts/bench/report/figures.ts'
 import { runSuite } from '../../../scripts/bench/suite.ts'
 
 function parse(...args: string[]): Options {
@@ -48,19 +49,27 @@ t.test('the median of an even number of rounds favours neither neighbour', async
   t.equal(quantile([100, 9, 10], 0.5), 10)
 })
 
-t.test('an aim is judged before rounding, and not against a peer that answered nothing', async (t) => {
+t.test('there is no ratio to a peer that answered nothing', async (t) => {
   const text = comparisons('peer', [
-    ['a', 3000, 1000, ['ratio', '≥', 3]],
-    ['b', 2999, 1000, ['ratio', '≥', 3]],
-    ['c', 500, 1000, ['ours', '<', 400]],
-    ['d', 10, 0, ['ratio', '≥', 3]],
-    ['e', 10, Number.POSITIVE_INFINITY, LOWER],
+    ['a', 2999, 1000],
+    ['b', 10, 0],
+    ['c', 10, Number.POSITIVE_INFINITY],
   ])
-  t.same(text.split('\n').slice(2), [
-    '| a | 3,000 | 1,000 | 3 | ≥ 3× | yes |',
-    '| b | 3,000 | 1,000 | 3 | ≥ 3× | **no** |',
-    '| c | 500 | 1,000 | 0.5 | < 400 | **no** |',
-    '| d | 10 | 0 | – | ≥ 3× | – |',
-    '| e | 10 | – | 0 | < 1× | – |',
-  ])
+  t.same(text.split('\n').slice(2), ['| a | 3,000 | 1,000 | 3 |', '| b | 10 | 0 | – |', '| c | 10 | – | – |'])
+})
+
+t.test('the row of each peer has our ratio to it, of the figure that is compared', async (t) => {
+  const side = (name: string, rate: number, cpu: number) => ({
+    name,
+    turns: [{ rate, cpu, p50Ms: 1, p99Ms: 2, leaderCpu: 3, followerCpu: 4, failed: 0 }],
+  })
+  const sides = [side('ours', 600, 50), side('gateway', 200, 80), side('gRPC', 900, 100)]
+  t.same(
+    caseRows({ title: 'case', compared: ['rate', 'cpu'] }, sides).map((row) => [row[0], row[1], row.at(-1)]),
+    [
+      ['case', 'ours', ''],
+      ['', 'gateway', 'per second 3'],
+      ['', 'gRPC', 'CPU 0.5'],
+    ],
+  )
 })
