@@ -1,6 +1,7 @@
 import { readFileSync, statSync } from 'node:fs'
 import { parseClusterKey } from '../../discovery/mesh/handshake/cluster-key.ts'
 import { decodeAscii } from '../../runtime/encoding.ts'
+import { shellQuote } from '../../runtime/shell-quote.ts'
 import { fileReason } from './errors.ts'
 
 const MODE_OTHERS = 0o007
@@ -20,7 +21,7 @@ export function checkKeyFile(file: string): void {
     if ((status.mode & MODE_OTHERS) !== 0) {
       const mode = (status.mode & 0o777).toString(8)
       throw new Error(
-        `every user of this machine can open it (mode ${mode}); run chmod 600 ${shellWord(file)}`,
+        `every user of this machine can open it (mode ${mode}); run chmod 600 ${shellQuote(file)}`,
       )
     }
     if (status.size > FILE_BYTES_MAX) throw new Error('it is too large for a cluster key')
@@ -33,9 +34,4 @@ export function checkKeyFile(file: string): void {
   } catch (error) {
     throw new Error(`${shown} holds no cluster key: ${(error as Error).message}`)
   }
-}
-
-/** The path as one word of a shell command. */
-function shellWord(path: string): string {
-  return /^[\w@%+=:,./-]+$/.test(path) ? path : `'${path.replaceAll("'", "'\\''")}'`
 }

@@ -1,4 +1,5 @@
 import { relative } from 'node:path'
+import { shellQuote } from '../../../runtime/shell-quote.ts'
 import type { Program } from './node-process.ts'
 
 /** What the user has to type, for the hints that `dev` prints. */
@@ -15,14 +16,10 @@ export function invocationOf(
   { argv0, env }: Pick<NodeJS.Process, 'argv0' | 'env'>,
 ): Invocation {
   const script = args.at(-1)
-  if (script === undefined) return { program: shellWord(argv0), httpPort: '--http-port' }
+  if (script === undefined) return { program: shellQuote(argv0), httpPort: '--http-port' }
   return {
     // npm changes to the top of the checkout, and INIT_CWD is where the user stands.
-    program: `npx node ${shellWord(relative(env.INIT_CWD ?? '.', script))}`,
+    program: `npx node ${shellQuote(relative(env.INIT_CWD ?? '.', script))}`,
     httpPort: env.npm_lifecycle_event === 'start' ? '`npm start -- --http-port PORT`' : '--http-port',
   }
-}
-
-function shellWord(text: string): string {
-  return /^[\w./-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`
 }
