@@ -1,4 +1,5 @@
 import type { Member } from '../../discovery/membership/types.ts'
+import { ReportCache } from '../../discovery/mesh/report-cache.ts'
 import type { NodeReports } from '../../discovery/mesh/reports.ts'
 import type { Clock } from '../../runtime/clock.ts'
 import { type Finding, isFinding } from './finding.ts'
@@ -26,7 +27,7 @@ export type Views = ReadonlyMap<string, View | null>
 type Peer = Pick<Member, 'id' | 'name'>
 
 interface ViewCollaborators {
-  readonly reports: Pick<NodeReports, 'ask' | 'offer'>
+  readonly reports: Pick<NodeReports, 'askAll' | 'offer'>
   /** The other living nodes. */
   readonly others: () => readonly Peer[]
   /** A text that changes when the services of this node do. */
@@ -38,10 +39,15 @@ interface ViewCollaborators {
 /** Exchanges views with the other nodes. Nothing is sent unless somebody asks for findings. */
 export class PeerViews {
   readonly #with: ViewCollaborators
-  #known = new Map<string, { view: View | null; version: string; askedAt: number; isAsking: boolean }>()
+  readonly #cache: ReportCache<Peer, View>
 
   constructor(collaborators: ViewCollaborators) {
     this.#with = collaborators
+    this.#cache = new ReportCache({
+      // One lost answer must not end the findings of a node.
+      ask: async (peer, cached) => (await this.#ask([peer], false)).get(peer.name) ?? cached,
+      now: () => collaborators.clock.now(),
+    })
   }
 
   /** Answers the other nodes with these findings. */
@@ -55,44 +61,35 @@ export class PeerViews {
   }
 
   /** Asks all now. Never rejects. */
-  async ask(probe: boolean): Promise<Views> {
-    const asked = this.#with
-      .others()
-      .map(async (peer, i) => [peer.name, i < NODES_MAX ? await this.#ask(peer, probe) : null] as const)
-    return new Map(await Promise.all(asked))
+  ask(probe: boolean): Promise<Views> {
+    return this.#ask(this.#with.others(), probe)
   }
 
   /** The views of the last `refresh`, so that a node that hangs delays no news about it. */
   known(): Views {
-    return new Map(this.#with.others().map(({ id, name }) => [name, this.#known.get(id)?.view ?? null]))
+    return new Map(this.#with.others().map(({ id, name }) => [name, this.#cache.get(id)]))
   }
 
   /** Asks the nodes whose view is old or whose services have changed, and calls `onView` for each answer. Never rejects. */
-  async refresh(onView: () => void): Promise<void> {
-    const { others, versionOf, clock } = this.#with
-    const before = this.#known
-    this.#known = new Map()
-    const asked = others()
-      .slice(0, NODES_MAX)
-      .map(async (peer) => {
-        const entry = before.get(peer.id) ?? { view: null, version: '', askedAt: -STALE_MS, isAsking: false }
-        this.#known.set(peer.id, entry)
-        const version = versionOf(peer.name)
-        if (entry.isAsking || (entry.version === version && clock.now() - entry.askedAt < STALE_MS)) return
-        Object.assign(entry, { version, askedAt: clock.now(), isAsking: true })
-        // One lost answer must not end the findings of a node.
-        entry.view = (await this.#ask(peer, false)) ?? entry.view
-        entry.isAsking = false
-        onView()
-      })
-    await Promise.all(asked)
+  refresh(onView: () => void): Promise<void> {
+    const { others, versionOf } = this.#with
+    return this.#cache.refresh(others(), onView, ({ name }) => ({
+      version: versionOf(name),
+      ageMsMax: STALE_MS,
+    }))
   }
 
-  async #ask({ id, name }: Peer, probe: boolean): Promise<View | null> {
-    const { reports, clock } = this.#with
-    const answer = await reports
-      .ask(id, REPORT, { probe }, { timeoutMs: probe ? PROBE_MS : ASK_MS })
-      .catch(() => null)
+  async #ask(peers: readonly Peer[], probe: boolean): Promise<Views> {
+    const { answers } = await this.#with.reports.askAll(peers.slice(0, NODES_MAX), {
+      name: REPORT,
+      question: () => ({ probe }),
+      read: (answer, { name }) => this.#read(answer, name),
+      timeoutMs: probe ? PROBE_MS : ASK_MS,
+    })
+    return new Map(peers.map((peer) => [peer.name, answers.get(peer) ?? null]))
+  }
+
+  #read(answer: unknown, name: string): View | null {
     const { findings, wallMs, unpolledMs } = Object(answer)
     if (!Array.isArray(findings) || typeof wallMs !== 'number') return null
     return {
@@ -100,7 +97,7 @@ export class PeerViews {
         .slice(0, FINDINGS_MAX)
         .filter(isFinding)
         .map((each) => ({ ...each, toldBy: name })),
-      clockAheadMs: wallMs - clock.wall(),
+      clockAheadMs: wallMs - this.#with.clock.wall(),
       unpolledMs: typeof unpolledMs === 'number' ? unpolledMs : null,
     }
   }

@@ -24,7 +24,7 @@ interface Question {
 interface MigrationCollaborators {
   readonly consensus: EngineHost
   readonly membership: Pick<Membership, 'local' | 'members'>
-  readonly reports: Pick<NodeReports, 'offer' | 'ask'>
+  readonly reports: Pick<NodeReports, 'offer' | 'askAll'>
   readonly settings: Pick<NodeSettings, 'running'>
 }
 
@@ -91,13 +91,15 @@ export class Migration {
   }
 
   async #ask(members: readonly Member[], question: Question): Promise<void> {
-    const answers = members.map(async ({ id, name }) => {
-      const problem = await this.#with.reports
-        .ask(id, TRIAL, question, { timeoutMs: TRIAL_MS })
-        .catch(() => 'it does not answer')
-      return problem === null ? [] : [`${name}: ${problem}`]
+    const { answers } = await this.#with.reports.askAll(members, {
+      name: TRIAL,
+      question: () => question,
+      read: (problem) => problem,
+      timeoutMs: TRIAL_MS,
     })
-    const problems = (await Promise.all(answers)).flat()
+    const problems = members
+      .filter((member) => answers.get(member) !== null)
+      .map((member) => `${member.name}: ${answers.get(member) ?? 'it does not answer'}`)
     if (problems.length > 0) throw refused(`nothing was moved; ${problems.join('; ')}`)
   }
 

@@ -1,5 +1,6 @@
 import type { Member, Membership } from '../membership/types.ts'
 import { MeshError } from '../mesh/errors.ts'
+import { askEach } from '../mesh/reports.ts'
 import type { Mesh, PeerId } from '../mesh/types.ts'
 import { readAnnouncement } from './announcement.ts'
 import type { NodeKeys } from './types.ts'
@@ -39,16 +40,8 @@ export class Survey {
 
   /** Sends a request to every such node, a bounded number at a time. For those without an answer, returns the reason. */
   async ask(payload: Uint8Array): Promise<readonly Answer[]> {
-    const nodes = this.#nodes()
-    const answers: Answer[] = []
-    const waiting = [...nodes]
-    const ask = async () => {
-      for (let node = waiting.pop(); node !== undefined; node = waiting.pop()) {
-        answers.push(await this.#ask(node, payload))
-      }
-    }
-    await Promise.all(Array.from({ length: Math.min(ASKED_AT_ONCE_MAX, nodes.length) }, ask))
-    return answers
+    const { answers } = await askEach(this.#nodes(), ASKED_AT_ONCE_MAX, (node) => this.#ask(node, payload))
+    return [...answers.values()]
   }
 
   /** Every listed member, including those that failed or left, and every other node that belongs to the cluster. */

@@ -2,9 +2,26 @@ import { MeshError } from './errors.ts'
 import type { Mesh, PeerId, RequestOptions } from './types.ts'
 
 const CHANNEL = 'report'
+const CONCURRENCY = 128
 
 /** Makes a report for the node `from`. The question comes from another node, so check it. The result must survive JSON. */
 type Reporter = (question: unknown, from: PeerId, signal: AbortSignal) => unknown
+
+/** A request to several nodes. `timeoutMs` counts for each node from the moment when it is asked. */
+interface GroupRequest<Node, Report> extends RequestOptions {
+  readonly name: string
+  readonly question: (node: Node) => unknown
+  /** Checks an answer as soon as it arrives; it may come from another release. If this throws, the node counts as missing. */
+  readonly read: (answer: unknown, node: Node) => Report
+  /** How many nodes are asked at a time. Default 128. */
+  readonly concurrency?: number
+}
+
+/** Each node that was asked is in one of the two maps. Both keep the order in which the nodes were given. */
+interface GroupAnswers<Node, Report> {
+  readonly answers: ReadonlyMap<Node, Report>
+  readonly missing: ReadonlyMap<Node, Error>
+}
 
 /** Lets one node ask another for a named report. Question and report travel as JSON, each in one frame of the mesh. */
 export class NodeReports {
@@ -33,12 +50,45 @@ export class NodeReports {
     return decode(await this.#answer(peer, payload, AbortSignal.any(signals)))
   }
 
+  /** Asks several nodes, which may include this one. Never rejects: a node without a usable answer is among the missing. */
+  askAll<Node extends { readonly id: PeerId }, Report>(
+    nodes: readonly Node[],
+    { name, question, read, concurrency = CONCURRENCY, ...options }: GroupRequest<Node, Report>,
+  ): Promise<GroupAnswers<Node, Report>> {
+    return askEach(nodes, concurrency, async (node) => {
+      options.signal?.throwIfAborted()
+      return read(await this.ask(node.id, name, question(node), options), node)
+    })
+  }
+
   async #answer(from: PeerId, payload: Uint8Array, signal: AbortSignal): Promise<Uint8Array> {
     const { name, question } = Object(decode(payload))
     const reporter = this.#reporters.get(name)
     if (reporter === undefined) throw new MeshError('MSH_REMOTE', 'this node makes no such report')
     return encode(await reporter(question, from, signal))
   }
+}
+
+/** `askAll` for a protocol with a channel of its own. `ask` must limit its time. */
+export async function askEach<Node, Report>(
+  nodes: readonly Node[],
+  concurrency: number,
+  ask: (node: Node) => Promise<Report>,
+): Promise<GroupAnswers<Node, Report>> {
+  const answers = new Map<Node, Report>()
+  const missing = new Map<Node, Error>()
+  const waiting = nodes.values()
+  const work = async (): Promise<void> => {
+    for (const node of waiting)
+      await ask(node).then(
+        (report) => answers.set(node, report),
+        (error: Error) => missing.set(node, error),
+      )
+  }
+  await Promise.all(nodes.slice(0, concurrency).map(work))
+  const inOrder = <Value>(map: Map<Node, Value>): Map<Node, Value> =>
+    new Map(nodes.filter((node) => map.has(node)).map((node) => [node, map.get(node) as Value]))
+  return { answers: inOrder(answers), missing: inOrder(missing) }
 }
 
 function encode(value: unknown): Uint8Array {

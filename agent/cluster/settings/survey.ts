@@ -45,23 +45,22 @@ export class Survey {
   }
 
   /** Shows a record to all living members, this one too. Never rejects. */
-  ask(record: SettingsRecord): Promise<readonly Surveyed[]> {
-    const living = this.#with.membership
-      .members()
-      .filter(({ status }) => status === 'alive' || status === 'suspect')
-    return Promise.all(
-      living.map(async (member) => ({
-        member,
-        report: await this.#askOne(member, record).catch(() => null),
-      })),
-    )
-  }
-
-  async #askOne({ id, meta }: Member, record: SettingsRecord): Promise<NodeReport> {
+  async ask(record: SettingsRecord): Promise<readonly Surveyed[]> {
     const { reports, membership } = this.#with
-    if (id === membership.local().id) return this.#report(record)
-    if (announcementOf(meta) === null) return KNOWS_NONE
-    return (await reports.ask(id, REPORT, record, { timeoutMs: ANSWER_MS })) as NodeReport
+    const living = membership.members().filter(({ status }) => status === 'alive' || status === 'suspect')
+    const able = living.filter(
+      ({ id, meta }) => id === membership.local().id || announcementOf(meta) !== null,
+    )
+    const { answers, missing } = await reports.askAll(able, {
+      name: REPORT,
+      question: () => record,
+      read: readReport,
+      timeoutMs: ANSWER_MS,
+    })
+    return living.map((member) => ({
+      member,
+      report: missing.has(member) ? null : (answers.get(member) ?? KNOWS_NONE),
+    }))
   }
 
   #report(record: SettingsRecord): NodeReport {
@@ -78,4 +77,10 @@ export class Survey {
       objections,
     }
   }
+}
+
+function readReport(answer: unknown): NodeReport {
+  const { known, values, pending, objections } = Object(answer)
+  if (values && [known, pending, objections].every(Array.isArray)) return answer as NodeReport
+  throw new Error('the report is malformed')
 }

@@ -10,7 +10,7 @@ interface ClusterFound extends Found {
 
 interface ClusterAuditCollaborators {
   readonly record: Pick<AuditRecord, 'search'>
-  readonly reports: Pick<NodeReports, 'offer' | 'ask'>
+  readonly reports: Pick<NodeReports, 'offer' | 'askAll'>
   readonly membership: Pick<Membership, 'members'>
 }
 
@@ -32,24 +32,27 @@ export class ClusterAudit {
   /** Searches the record of the node with this name, or of all nodes. */
   async search(wanted: Search, node: string | undefined, signal: AbortSignal): Promise<ClusterFound> {
     const { membership, reports } = this.#with
-    const members = membership
-      .members()
-      .filter(({ name }) => node === undefined || name === node)
-      .values()
-    const missing: ClusterFound['missing'][number][] = []
+    const members = membership.members().filter(({ name }) => node === undefined || name === node)
+    const gone = members.filter(({ status }) => status === 'failed' || status === 'left')
     let found: Found = { entries: [], more: false }
-    const askInTurn = async (): Promise<void> => {
-      for (const { id, name, status } of members) {
-        try {
-          if (status === 'failed' || status === 'left') throw new Error(`it has ${status}`)
-          const part = await reports.ask(id, REPORT, wanted, { timeoutMs: ANSWER_MS, signal })
+    const asked = await reports.askAll(
+      members.filter((member) => !gone.includes(member)),
+      {
+        name: REPORT,
+        question: () => wanted,
+        // An answer has up to 2 MiB, so each is merged at once and not kept.
+        read: (part) => {
           found = merge([found, part as Found], wanted.limit)
-        } catch (error) {
-          missing.push({ node: name, why: (error as Error).message })
-        }
-      }
-    }
-    await Promise.all(Array.from({ length: ASKED_AT_ONCE }, askInTurn))
+        },
+        concurrency: ASKED_AT_ONCE,
+        timeoutMs: ANSWER_MS,
+        signal,
+      },
+    )
+    const missing = [
+      ...gone.map(({ name, status }) => ({ node: name, why: `it has ${status}` })),
+      ...[...asked.missing].map(([{ name }, error]) => ({ node: name, why: error.message })),
+    ]
     return { ...found, missing: missing.sort((a, b) => (a.node < b.node ? -1 : 1)) }
   }
 }

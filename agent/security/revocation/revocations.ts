@@ -109,18 +109,16 @@ export class Revocations {
   /** Asks all other hosts whether they refuse `id`. Returns the ids of those without a good answer. */
   async #silent(id: string, isGood: (answer: unknown) => boolean): Promise<readonly string[]> {
     const { membership, reports } = this.#with
-    const waiting = new Set([...roster(this.#with), ...membership.members()].map((host) => host.id))
-    waiting.delete(id)
-    const next = waiting.values()
-    const silent: string[] = []
-    const ask = async (): Promise<void> => {
-      for (const other of next) {
-        const answer = reports.ask(other, REPORT, id, { timeoutMs: CONFIRM_MS })
-        if (!(await answer.then(isGood, () => false))) silent.push(other)
-      }
-    }
-    await Promise.all(Array.from({ length: ASKED_AT_ONCE_MAX }, ask))
-    return silent
+    const hosts = new Map([...roster(this.#with), ...membership.members()].map((host) => [host.id, host]))
+    hosts.delete(id)
+    const { answers } = await reports.askAll([...hosts.values()], {
+      name: REPORT,
+      question: () => id,
+      read: isGood,
+      concurrency: ASKED_AT_ONCE_MAX,
+      timeoutMs: CONFIRM_MS,
+    })
+    return [...hosts.values()].filter((host) => !answers.get(host)).map((host) => host.id)
   }
 
   #fingerprints(): readonly string[] {

@@ -1,4 +1,4 @@
-import type { Member, Membership } from '../../../discovery/membership/types.ts'
+import type { Membership } from '../../../discovery/membership/types.ts'
 import type { NodeReports } from '../../../discovery/mesh/reports.ts'
 import { type Journal, KEPT_MS } from './journal.ts'
 import { type Happening, mergeSightings } from './merge.ts'
@@ -14,7 +14,7 @@ interface Wanted {
 
 interface TimelineCollaborators {
   readonly journal: Pick<Journal, 'list'>
-  readonly reports: Pick<NodeReports, 'offer' | 'ask'>
+  readonly reports: Pick<NodeReports, 'offer' | 'askAll'>
   readonly membership: Pick<Membership, 'members' | 'local'>
   readonly wall: () => number
 }
@@ -35,32 +35,33 @@ export class Timeline {
 
   /** The newest happenings first, and the names of the nodes that gave no answer. */
   async read(wanted: Wanted, signal: AbortSignal): Promise<{ entries: Happening[]; missing: string[] }> {
-    const { membership } = this.#with
+    const { membership, reports, wall } = this.#with
     const members = membership.members().toSorted((a, b) => (a.name < b.name ? -1 : 1))
     const alive = members.filter(({ status }) => status === 'alive')
-    const answers = await Promise.allSettled(
-      alive.map(async (member, i) => {
-        const isWitness = i < WITNESSES_MAX || member.id === membership.local().id
-        const node = wanted.node ?? (isWitness ? undefined : member.name)
-        const isAsked = isWitness || node === member.name
-        return [member.name, isAsked ? await this.#ask(member, { ...wanted, node }, signal) : []] as const
-      }),
+    const witnesses = alive.filter(({ id }, i) => i < WITNESSES_MAX || id === membership.local().id)
+    const asked = alive.filter(
+      (member) => witnesses.includes(member) || (wanted.node ?? member.name) === member.name,
     )
-    const heard = new Map(answers.flatMap((answer) => (answer.status === 'fulfilled' ? [answer.value] : [])))
+    const askedMs = wall()
+    const { answers, missing } = await reports.askAll(asked, {
+      name: REPORT,
+      question: (member) => (witnesses.includes(member) ? wanted : { ...wanted, node: member.name }),
+      read: (answer) => this.#read(answer, askedMs),
+      timeoutMs: ANSWER_MS,
+      signal,
+    })
+    const heard = new Map([...answers].map(([{ name }, sightings]) => [name, sightings]))
     return {
       entries: mergeSightings(heard).slice(0, wanted.limit),
       missing: members
-        .filter(({ name, status }) => status !== 'left' && !heard.has(name))
+        .filter((member) => missing.has(member) || (member.status !== 'alive' && member.status !== 'left'))
         .map(({ name }) => name),
     }
   }
 
-  async #ask({ id }: Member, wanted: Wanted, signal: AbortSignal): Promise<Sighting[]> {
-    const { reports, wall } = this.#with
-    const askedMs = wall()
-    const { nowMs, sightings } = Object(
-      await reports.ask(id, REPORT, wanted, { timeoutMs: ANSWER_MS, signal }),
-    )
+  #read(answer: unknown, askedMs: number): Sighting[] {
+    const { wall } = this.#with
+    const { nowMs, sightings } = Object(answer)
     // A right clock shows a time between question and answer. Whole seconds keep the times steady from one reading to the next.
     const aheadMs = Math.round((nowMs - Math.min(Math.max(nowMs, askedMs), wall())) / 1000) * 1000
     return readSightings(sightings)

@@ -1,9 +1,10 @@
+import type { Member } from '../../../discovery/membership/types.ts'
+import { ReportCache } from '../../../discovery/mesh/report-cache.ts'
 import type { HttpContext } from '../../http/collaborators.ts'
 import { BEAT_MS, type IdleContainer } from '../model.ts'
 
 const REPORT = 'page'
 const STALE_MS = 10_000
-const NODES_MAX = 128
 const CONTAINERS_MAX = 200
 
 /** What a node knows and gossip does not carry. */
@@ -23,7 +24,10 @@ interface Heard extends Account {
 /** Asks the living nodes for their own accounts, while a page is open. */
 export class Witnesses {
   readonly #context: HttpContext
-  readonly #asked = new Map<string, { heard: Heard | null; stamp: string; atMs: number; isAsking: boolean }>()
+  readonly #cache = new ReportCache<Member, Heard>({
+    ask: ({ id }) => this.#ask(id),
+    now: () => performance.now(),
+  })
 
   constructor(context: HttpContext) {
     this.#context = context
@@ -34,30 +38,21 @@ export class Witnesses {
   of(id: string): Heard | null {
     if (id === this.#context.membership.local().id)
       return { ...ownAccount(this.#context), heardAt: Date.now() }
-    return this.#asked.get(id)?.heard ?? null
+    return this.#cache.get(id)
   }
 
   /** Asks those whose account may be outdated, and calls `onAnswer` for each. */
   refresh(onAnswer: () => void): void {
     const { membership, catalog } = this.#context
-    for (const id of this.#asked.keys()) if (membership.get(id)?.status !== 'alive') this.#asked.delete(id)
     const ours = missedIds(this.#context).join()
     const others = membership
       .members()
       .filter(({ id, status }) => status === 'alive' && id !== membership.local().id)
-    for (const { id, name } of others.slice(0, NODES_MAX)) {
-      const entry = this.#asked.get(id) ?? { heard: null, stamp: '', atMs: 0, isAsking: false }
-      this.#asked.set(id, entry)
-      const stamp = `${ours} ${catalog.node(name)?.modifyIndex} ${catalog.node(name)?.record.version.sequence}`
+    void this.#cache.refresh(others, onAnswer, ({ name }, heard) => ({
+      version: `${ours} ${catalog.node(name)?.modifyIndex} ${catalog.node(name)?.record.version.sequence}`,
       // Most disagreements end within a moment.
-      const freshMs = (entry.heard?.misses.join() ?? ours) === ours ? STALE_MS : BEAT_MS / 2
-      if (entry.isAsking || (entry.stamp === stamp && performance.now() - entry.atMs < freshMs)) continue
-      Object.assign(entry, { stamp, atMs: performance.now(), isAsking: true })
-      void this.#ask(id).then((heard) => {
-        Object.assign(entry, { heard, isAsking: false })
-        onAnswer()
-      })
-    }
+      ageMsMax: (heard?.misses.join() ?? ours) === ours ? STALE_MS : BEAT_MS / 2,
+    }))
   }
 
   async #ask(id: string): Promise<Heard | null> {

@@ -5,6 +5,7 @@ import type { Code } from '../../../agent/findings/catalog.ts'
 import { type Finding, finding } from '../../../agent/findings/finding.ts'
 import { Findings } from '../../../agent/findings/findings.ts'
 import { PeerViews } from '../../../agent/findings/views.ts'
+import { fakeReports } from '../../discovery/fake-reports.ts'
 import { FakeTimers } from '../../fake-timers.ts'
 
 const on = (code: Code, node: string) => finding(code, { node, seen: 'seen' })
@@ -24,7 +25,7 @@ function bench() {
     return state.view
   }
   const views = new PeerViews({
-    reports: { offer: () => {}, ask },
+    reports: fakeReports(ask),
     others: () => [{ id: 'b', name: 'n2' }],
     versionOf: () => state.version,
     unpolledMs: () => null,

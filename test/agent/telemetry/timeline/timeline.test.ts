@@ -9,6 +9,7 @@ import { type Sighting, sightingOf } from '../../../../agent/telemetry/timeline/
 import { Timeline } from '../../../../agent/telemetry/timeline/timeline.ts'
 import { silent } from '../../../consensus/cluster.ts'
 import { FakeMembership } from '../../../discovery/catalog/fixtures.ts'
+import { fakeReports } from '../../../discovery/fake-reports.ts'
 import { until } from '../../../until.ts'
 import { type LocalNode, localCluster } from '../../local-cluster.ts'
 import { closedServer, rules } from '../../security/access/fixtures.ts'
@@ -43,7 +44,7 @@ t.test('a wrong clock makes no second entry, and a silent node is named', async 
   }
   const timeline = new Timeline({
     journal: { list: () => [] },
-    reports: { offer() {}, ask },
+    reports: fakeReports(ask),
     membership,
     wall: () => 100_000,
   })
