@@ -1,7 +1,7 @@
-import { get as getPlain, type IncomingMessage } from 'node:http'
-import { get as getSecure, type RequestOptions } from 'node:https'
+import type { RequestOptions } from 'node:https'
+import { httpRequest } from '../../runtime/http-request.ts'
 
-const PAGE_CHARS_MAX = 8 << 20
+const PAGE_BYTES_MAX = 8 << 20
 
 /** The size of a store and its quota, in bytes; 0 = not told. A negative quota is switched off. */
 export interface Sizes {
@@ -26,15 +26,7 @@ export async function askSizes(url: string, tls: RequestOptions, timeoutMs: numb
 }
 
 async function page(url: string, tls: RequestOptions, timeoutMs: number): Promise<string> {
-  const get = url.startsWith('https:') ? getSecure : getPlain
-  const options = { ...tls, agent: false, signal: AbortSignal.timeout(timeoutMs) }
-  const answer = await new Promise<IncomingMessage>((resolve, reject) =>
-    get(url, options, resolve).on('error', reject),
-  )
-  let text = ''
-  for await (const chunk of answer.setEncoding('utf8')) {
-    text += chunk
-    if (text.length > PAGE_CHARS_MAX) throw new Error('the page is too long')
-  }
-  return text
+  return (
+    await httpRequest(url, { connection: { ...tls, agent: false }, timeoutMs, bytesMax: PAGE_BYTES_MAX })
+  ).text
 }

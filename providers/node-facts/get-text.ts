@@ -1,9 +1,9 @@
 import { once } from 'node:events'
-import http from 'node:http'
 import { connect, isIP, type Socket } from 'node:net'
 import { connect as connectTls } from 'node:tls'
 import { addressAttempts } from '../../discovery/health/probes/address-attempts.ts'
 import { type Names, socketLookup } from '../../discovery/health/probes/name-lookup.ts'
+import { type HttpRequestError, httpRequest } from '../../runtime/http-request.ts'
 import { LOOK_MS_MAX } from './source.ts'
 
 const BODY_BYTES_MAX = 1024 * 1024
@@ -63,22 +63,15 @@ async function tunnel(socket: Socket, proxy: Place, destination: Place): Promise
 }
 
 async function exchange(socket: Socket, url: URL, signal: AbortSignal): Promise<string> {
-  const response = await new Promise<http.IncomingMessage>((resolve, reject) => {
-    const headers = { Host: url.host, 'User-Agent': 'constellation' }
-    http
-      .get({ createConnection: () => socket, path: url.pathname + url.search, headers, signal }, resolve)
-      .on('error', reject)
-      .on('close', () => reject(new Error('the connection was closed')))
+  const { status, text } = await httpRequest(url.origin + url.pathname + url.search, {
+    headers: { host: url.host },
+    connection: { createConnection: () => socket },
+    bytesMax: BODY_BYTES_MAX,
+    signal,
+  }).catch((error: HttpRequestError) => {
+    if (error.partial !== undefined && error.partial.status !== 200) return error.partial
+    throw error.code === 'HTTP_TOO_LARGE' ? new Error('the answer is larger than 1 MiB') : error
   })
-  if (response.statusCode !== 200) throw new Error(`the answer has the status ${response.statusCode}`)
-  const chunks: Buffer[] = []
-  let bytes = 0
-  for await (const chunk of response as AsyncIterable<Buffer>) {
-    bytes += chunk.length
-    if (bytes > BODY_BYTES_MAX) throw new Error('the answer is larger than 1 MiB')
-    chunks.push(chunk)
-  }
-  // An answer without a length seems complete when the signal closes its connection.
-  signal.throwIfAborted()
-  return Buffer.concat(chunks).toString('utf8')
+  if (status !== 200) throw new Error(`the answer has the status ${status}`)
+  return text
 }

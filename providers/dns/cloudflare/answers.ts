@@ -1,4 +1,5 @@
-import { fieldsOf, parseJson, quoted, unusable } from '../writing/http.ts'
+import { fieldsOf, parseJson } from '../../../runtime/json.ts'
+import { quoted, unusable } from '../writing/http.ts'
 import { canonicalName, canonicalValue, type ListedRecord } from '../writing/records.ts'
 
 /** What surrounds every answer of the API. */

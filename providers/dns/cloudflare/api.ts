@@ -1,8 +1,10 @@
 import { setTimeout as delay } from 'node:timers/promises'
+import type { HttpResponse } from '../../../runtime/http-request.ts'
+import { fieldsOf } from '../../../runtime/json.ts'
 import { DnsWriterError } from '../errors.ts'
 import type { Mandate } from '../writer.ts'
 import { Denial } from '../writing/check-steps.ts'
-import { fieldsOf, HTTP_TIMEOUT_MS, type HttpAnswer, HttpService, unusable } from '../writing/http.ts'
+import { HttpService, unusable } from '../writing/http.ts'
 import { assertHolds } from '../writing/mandate.ts'
 import { canonicalName, isWithin } from '../writing/records.ts'
 import { readSecretFile } from '../writing/secret-file.ts'
@@ -47,7 +49,7 @@ export class CloudflareApi {
   constructor(options: CloudflareOptions) {
     this.#options = options
     this.#budget = options.budget ?? new RequestBudget()
-    this.#service = new HttpService('Cloudflare', options.timeoutMs ?? HTTP_TIMEOUT_MS)
+    this.#service = new HttpService('Cloudflare', options.timeoutMs)
   }
 
   /** Asks without a token. Any answer but a failure of the service will do. */
@@ -144,11 +146,12 @@ export class CloudflareApi {
       throw new Denial('credentials', `the token file ${tokenFile} must hold an API token and nothing else`)
     const { createSdk } = await import('./sdk.ts')
     await pause(this.#budget.book(performance.now()), signal)
-    const send = async (url: string, init: RequestInit): Promise<HttpAnswer> => {
+    const send = async (url: string, { method, headers, body }: RequestInit): Promise<HttpResponse> => {
       if (mandate !== null) assertHolds(mandate)
+      const init = { method, headers: Object.fromEntries(new Headers(headers)), body: body?.toString() }
       return this.#service.request(url, init, signal)
     }
-    const { status, text } = await new Promise<HttpAnswer>((resolve, reject) => {
+    const { status, text } = await new Promise<HttpResponse>((resolve, reject) => {
       const sdk = createSdk(baseUrl, token, async (url, init = {}) => {
         await send(String(url), init).then(resolve, reject)
         return new Response()

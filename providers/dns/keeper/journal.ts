@@ -6,10 +6,10 @@ import {
   textToKey,
 } from '../../../consensus/client.ts'
 import { Backoff } from '../../../runtime/backoff.ts'
+import { fieldsOf, parseJson } from '../../../runtime/json.ts'
 import type { Problem } from '../plan/desired.ts'
 import type { Step } from '../plan/planner.ts'
 import type { AddressSet, DnsWriter, StandingRecord } from '../writer.ts'
-import { fieldsOf, parseJson } from '../writing/http.ts'
 import { indexSets } from '../writing/records.ts'
 import { setUnderLease } from './memory.ts'
 

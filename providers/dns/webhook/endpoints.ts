@@ -1,4 +1,5 @@
-import { fieldsOf, parseJson, unusable } from '../writing/http.ts'
+import { fieldsOf, parseJson } from '../../../runtime/json.ts'
+import { unusable } from '../writing/http.ts'
 import { canonicalName, canonicalValue, isWithin, type ListedRecord } from '../writing/records.ts'
 
 /** What messages call the service. */

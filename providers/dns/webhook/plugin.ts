@@ -1,6 +1,7 @@
+import type { HttpResponse } from '../../../runtime/http-request.ts'
 import type { AddressSet } from '../writer.ts'
 import { Denial } from '../writing/check-steps.ts'
-import { type HttpAnswer, HttpService, unusable } from '../writing/http.ts'
+import { HttpService, unusable } from '../writing/http.ts'
 import type { Obstacle } from '../writing/obstacles.ts'
 import { isWithin } from '../writing/records.ts'
 import {
@@ -28,7 +29,7 @@ export class Plugin {
   /** When the plugin accepted each record that it has not listed since, by `name value`. */
   readonly #unlisted = new Map<string, number>()
 
-  constructor(zone: string, url: string, timeoutMs: number) {
+  constructor(zone: string, url: string, timeoutMs?: number) {
     this.zone = zone
     this.#url = url.replace(/\/$/, '')
     this.#service = new HttpService(PLUGIN, timeoutMs)
@@ -38,8 +39,7 @@ export class Plugin {
   async negotiate(signal: AbortSignal): Promise<(name: string) => boolean> {
     const answer = await this.#request('/', null, signal)
     const text = textOf(answer, 'server')
-    if (answer.headers.get('content-type')?.replaceAll(' ', '').startsWith(MEDIA_TYPE))
-      return decodeFilter(text)
+    if (answer.headers['content-type']?.replaceAll(' ', '').startsWith(MEDIA_TYPE)) return decodeFilter(text)
     throw new Denial(
       'server',
       'the answer is not that of an external-dns webhook: check the URL, whose port is usually 8888',
@@ -92,8 +92,8 @@ export class Plugin {
     throw failure(answer, 'write')
   }
 
-  #request(path: string, body: object | null, signal: AbortSignal): Promise<HttpAnswer> {
-    const init: RequestInit =
+  #request(path: string, body: object | null, signal: AbortSignal): Promise<HttpResponse> {
+    const init =
       body === null
         ? { headers: { accept: MEDIA_TYPE } }
         : {
@@ -105,17 +105,17 @@ export class Plugin {
   }
 }
 
-function textOf(answer: HttpAnswer, step: Denial['step']): string {
+function textOf(answer: HttpResponse, step: Denial['step']): string {
   if (answer.status !== 200) throw failure(answer, step)
   return answer.text
 }
 
-function failure(answer: HttpAnswer, step: Denial['step']): Error {
+function failure(answer: HttpResponse, step: Denial['step']): Error {
   if (answer.status >= 500) return unusable(PLUGIN, describe(answer))
   return new Denial(step, `${PLUGIN} answers ${describe(answer)}: check its URL, and see its log`)
 }
 
 /** The body is left out: plugins pass on errors of their service, which may hold their credentials. */
-function describe({ status }: HttpAnswer): string {
+function describe({ status }: HttpResponse): string {
   return `HTTP ${status}`
 }

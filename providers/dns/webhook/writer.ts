@@ -1,6 +1,5 @@
 import type { AddressSet, Change, CheckStep, DnsWriter, Mandate, Refusal, ZoneReading } from '../writer.ts'
 import { Denial, runCheck } from '../writing/check-steps.ts'
-import { HTTP_TIMEOUT_MS } from '../writing/http.ts'
 import { leftOverMarkers } from '../writing/markers.ts'
 import { isWritableName } from '../writing/obstacles.ts'
 import { indexSets } from '../writing/records.ts'
@@ -30,7 +29,7 @@ export class WebhookWriter implements DnsWriter {
   /** The records of the last reading, with the markers. */
   #lastRead: readonly PluginRecord[] = []
 
-  constructor({ zone, url, markers, timeoutMs = HTTP_TIMEOUT_MS }: WebhookOptions) {
+  constructor({ zone, url, markers, timeoutMs }: WebhookOptions) {
     this.zone = zone
     this.marks = markers
     this.#plugin = new Plugin(zone, url, timeoutMs)

@@ -1,5 +1,5 @@
 import { type KvEntry, NOTIFY_PREFIX, type StateView } from '../../../consensus/client.ts'
-import { parseJson } from '../../dns/writing/http.ts'
+import { parseJson } from '../../../runtime/json.ts'
 import { fits, type Records } from './records.ts'
 
 /** One table of the records, decoded. Every receiver reads it after every change, so it follows the changes of the store. */

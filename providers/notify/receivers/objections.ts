@@ -1,4 +1,4 @@
-import { fieldsOf, parseJson } from '../../dns/writing/http.ts'
+import { fieldsOf, parseJson } from '../../../runtime/json.ts'
 
 /** Why a heartbeat with this body in a 2xx did not count. The two texts are those of healthchecks.io. */
 export function heartbeatObjection(body: string): string | undefined {

@@ -1,10 +1,16 @@
 import { unescape as percentDecoded } from 'node:querystring'
-import { fieldsOf, parseJson } from '../../dns/writing/http.ts'
+import {
+  type HttpRequestError,
+  type HttpResponse,
+  httpRequest,
+  parseRetryAfter,
+} from '../../../runtime/http-request.ts'
+import { fieldsOf, parseJson } from '../../../runtime/json.ts'
 import { DeliveryError } from '../errors.ts'
 
 const ANSWER_BYTES_MAX = 16 * 1024
 /** These failures come before the first byte of the request. */
-const NOT_CONNECTED = /^(ECONNREFUSED|ENOTFOUND|EAI_AGAIN|E(HOST|NET)UNREACH|UND_ERR_CONNECT_TIMEOUT)$/
+const NOT_CONNECTED = /^(ECONNREFUSED|ENOTFOUND|EAI_AGAIN|E(HOST|NET)UNREACH|HTTP_CONNECT_TIMEOUT)$/
 
 /** One request to a receiver. A login in the URL is sent as Basic authentication. */
 export interface Request {
@@ -20,7 +26,7 @@ export interface Request {
   readonly moved?: (body: string) => { readonly json: object; readonly advice: string } | undefined
 }
 
-/** Sends it, by default as a POST. Follows no redirect, which could take a token elsewhere. @throws DeliveryError */
+/** Sends it, by default as a POST. @throws DeliveryError */
 export async function send({ moved, ...request }: Request, signal: AbortSignal): Promise<void> {
   const { url, method, headers, json, secret = '', objection } = request
   const login = percentDecoded(`${url.username}:${url.password}`)
@@ -28,58 +34,50 @@ export async function send({ moved, ...request }: Request, signal: AbortSignal):
     ...(login === ':' ? {} : { authorization: `Basic ${Buffer.from(login).toString('base64')}` }),
     ...headers,
   }
-  const response = await fetch(url.origin + url.pathname + url.search, {
+  const response = await httpRequest(url.origin + url.pathname + url.search, {
     method: method ?? 'POST',
-    headers: { 'user-agent': 'constellation', ...(json && { 'content-type': 'application/json' }), ...own },
-    body: json === undefined ? null : JSON.stringify(json),
-    redirect: 'manual',
+    headers: { ...(json && { 'content-type': 'application/json' }), ...own },
+    body: JSON.stringify(json),
+    bytesMax: ANSWER_BYTES_MAX,
     signal,
-  }).catch((error: Error) => {
-    if (signal.aborted) throw new DeliveryError('NTF_FAILED', 'it did not answer in time')
-    const code = String(fieldsOf(error.cause).code ?? 'its URL cannot be used')
+  }).catch(({ code, message, partial }: HttpRequestError) => {
+    // The status tells whether the message was taken, even if the body is too long or breaks off.
+    if (partial !== undefined) return partial
+    if (code === 'HTTP_ABORTED' || code === 'HTTP_TIMEOUT')
+      throw new DeliveryError('NTF_FAILED', 'it did not answer in time')
     throw new DeliveryError(
       NOT_CONNECTED.test(code) ? 'NTF_UNREACHABLE' : 'NTF_FAILED',
-      `the connection failed (${code})`,
+      `the connection failed (${code === 'HTTP_INVALID' ? message : code})`,
     )
   })
-  const text = await beginningOf(response).catch(() => '')
-  const said = summary(response, text, [url.href, login, secret, ...Object.values(own)])
-  if (response.ok) {
+  const { status, text } = response
+  const said = summary(response, [url.href, login, secret, ...Object.values(own)])
+  if (status >= 200 && status < 300) {
     const why = objection?.(text)
     if (why !== undefined) throw new DeliveryError('NTF_FAILED', `${said}, but ${why}`)
     return
   }
   const next = moved?.(text)
-  if (next === undefined) throw refusal(response, text, said)
+  if (next === undefined) throw refusal(response, said)
   await send({ ...request, json: next.json }, signal).catch(({ code, message, pauseMs }: DeliveryError) => {
     throw new DeliveryError(code, `${message}; ${next.advice}`, pauseMs)
   })
 }
 
-async function beginningOf({ body }: Response): Promise<string> {
-  let bytes = Buffer.alloc(0)
-  for await (const chunk of body ?? []) {
-    bytes = Buffer.concat([bytes, chunk])
-    if (bytes.length > ANSWER_BYTES_MAX) break
-  }
-  return bytes.toString()
-}
-
-function summary({ status }: Response, text: string, secrets: readonly string[]): string {
+function summary({ status, text }: HttpResponse, secrets: readonly string[]): string {
   const fields = fieldsOf(parseJson(text))
   const words = fields.description ?? fields.error ?? fields.message ?? text.trim()
   return `it answered ${status}${isHarmless(words, secrets) ? ` "${words}"` : ''}`
 }
 
-function refusal({ status, headers }: Response, text: string, said: string): DeliveryError {
+function refusal({ status, headers, text }: HttpResponse, said: string): DeliveryError {
   const fields = fieldsOf(parseJson(text))
   if (status === 410) return new DeliveryError('NTF_GONE', `${said}: it wants no more messages`)
   if ([400, 413, 422].includes(status)) return new DeliveryError('NTF_REJECTED', said)
   if (status < 400) return new DeliveryError('NTF_FAILED', `${said}: use the URL that it redirects to`)
   if (status <= 405) return new DeliveryError('NTF_FAILED', `${said}: check its URL and its token`)
-  const header = headers.get('retry-after') ?? ''
   const pausesMs = [
-    /^[\d.]+$/.test(header) ? Number(header) * 1000 : Date.parse(header) - Date.now(),
+    parseRetryAfter(headers['retry-after'], Date.now()),
     // Discord, Telegram and Matrix name the pause in the body.
     Number(fields.retry_after ?? fieldsOf(fields.parameters).retry_after) * 1000,
     Number(fields.retry_after_ms),

@@ -1,4 +1,4 @@
-import { fieldsOf, parseJson } from '../../dns/writing/http.ts'
+import { fieldsOf, parseJson } from '../../../runtime/json.ts'
 import type { Message, Notice } from '../message.ts'
 import type { ReceiverOptions } from '../options.ts'
 import { subjectOf, textOf, titleOf, urgencyOf, wholeOf } from './layout.ts'
