@@ -1,12 +1,15 @@
 import { systemClock, type Timers } from './clock.ts'
 
 interface LoopOptions {
-  /** Pause after a step that threw, in milliseconds. */
-  readonly retryMs: number
+  /** Pause after a step that threw, in milliseconds. A function is asked after `failed`. */
+  readonly retryMs: number | (() => number)
 }
 
 interface LoopCollaborators {
-  /** Does the work once. Answers after how many milliseconds the next step is due. `stop` aborts the signal. */
+  /**
+   * Does the work once. Answers after how many milliseconds the next step is due.
+   * With `Infinity` it waits for `wake`. `stop` aborts the signal.
+   */
   readonly step: (signal: AbortSignal) => Promise<number> | number
   /** Hears of a step that threw, unless the loop was stopped meanwhile. */
   readonly failed: (error: unknown) => void
@@ -19,7 +22,7 @@ interface LoopCollaborators {
 export class Loop {
   readonly #options: LoopOptions
   readonly #with: LoopCollaborators
-  #isDue = true
+  #isDue = false
   #endPause = (): void => {}
   #running: Promise<void> | null = null
   #abort = new AbortController()
@@ -33,11 +36,11 @@ export class Loop {
     return this.#running !== null
   }
 
-  /** Takes the first step at once. Does nothing while the loop runs. */
-  start(): void {
+  /** Takes the first step at once, or after `delayMs`. Does nothing while the loop runs. */
+  start(delayMs = 0): void {
     if (this.#running !== null) return
     this.#abort = new AbortController()
-    this.#running = this.#run(this.#abort.signal)
+    this.#running = this.#run(delayMs, this.#abort.signal)
   }
 
   /** Resolves when the current step has ended. */
@@ -54,15 +57,19 @@ export class Loop {
     this.#endPause()
   }
 
-  async #run(signal: AbortSignal): Promise<void> {
+  async #run(delayMs: number, signal: AbortSignal): Promise<void> {
+    const { retryMs } = this.#options
+    this.#isDue = delayMs === 0
     const stops = this.#with.watch?.(this.wake) ?? []
+    if (!this.#isDue) await this.#pause(delayMs)
     while (!signal.aborted) {
       this.#isDue = false
-      let pauseMs = this.#options.retryMs
+      let pauseMs: number
       try {
         pauseMs = await this.#with.step(signal)
       } catch (error) {
         if (!signal.aborted) this.#with.failed(error)
+        pauseMs = typeof retryMs === 'number' ? retryMs : retryMs()
       }
       if (!this.#isDue && !signal.aborted) await this.#pause(pauseMs)
     }
@@ -79,4 +86,31 @@ export class Loop {
       }
     })
   }
+}
+
+/** The collaborators of a loop whose step leaves the timing to the loop. */
+type TaskCollaborators = Omit<LoopCollaborators, 'step'> & {
+  readonly step: (signal: AbortSignal) => Promise<void> | void
+}
+
+/** A loop that pauses for `pauseMs` after each step, however long that took. */
+export function fixedDelayLoop(pauseMs: number, collaborators: TaskCollaborators): Loop {
+  const step = async (signal: AbortSignal): Promise<number> => {
+    await collaborators.step(signal)
+    return pauseMs
+  }
+  return new Loop({ retryMs: pauseMs }, { ...collaborators, step })
+}
+
+/** A loop that begins a step every `intervalMs`. It skips the steps that fall due while one is under way. */
+export function fixedRateLoop(intervalMs: number, collaborators: TaskCollaborators): Loop {
+  const { timers = systemClock } = collaborators
+  let begunAt = 0
+  const restMs = (): number => intervalMs - ((timers.now() - begunAt) % intervalMs)
+  const step = async (signal: AbortSignal): Promise<number> => {
+    begunAt = timers.now()
+    await collaborators.step(signal)
+    return restMs()
+  }
+  return new Loop({ retryMs: restMs }, { ...collaborators, step })
 }

@@ -1,4 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises'
+import { fixedDelayLoop, Loop } from '../../runtime/loop.ts'
 import { beginEra, type Engine } from '../engines/era.ts'
 import type { EtcdSettings } from '../engines/types.ts'
 import { ConsensusError, noLeader } from '../errors.ts'
@@ -15,7 +16,6 @@ import { EtcdReplica } from './etcd-replica.ts'
 import { Keyspace } from './keyspace.ts'
 import { reportMetrics } from './metrics.ts'
 import { findLog } from './opening.ts'
-import { Routine } from './routine.ts'
 import { saveSnapshot } from './snapshots.ts'
 
 const TICK_MS = 100
@@ -37,35 +37,22 @@ export class EtcdNode implements Engine {
   readonly #replica: EtcdReplica
   readonly #election: Election
   readonly #attendance: Attendance
-  readonly #following = new Routine(
-    () => Math.min(RECONNECT_MS.first * this.#failures || BEAT_MS, RECONNECT_MS.max),
-    () => this.#follow(),
+  readonly #following = new Loop(
+    { retryMs: () => this.#reconnectMs() },
+    {
+      step: () => this.#follow().then(() => this.#reconnectMs()),
+      failed: (error) => this.#cannotFollow(error as Error),
+    },
   )
-  readonly #confirming = new Routine(
-    () => BEAT_MS,
-    () => this.#confirm(),
-  )
-  readonly #electing = new Routine(
-    () => BEAT_MS,
-    () => this.#elect(),
-  )
+  readonly #confirming = this.#chore(BEAT_MS, () => this.#confirm())
+  readonly #electing = this.#chore(BEAT_MS, () => this.#elect())
   readonly #chores = [
     this.#confirming,
     this.#electing,
-    new Routine(
-      () => TICK_MS,
-      () => this.#tick(),
-    ),
-    new Routine(
-      () => BEAT_MS,
-      () => this.#truncate(),
-    ),
-    new Routine(
-      () => SURVEY_MS.troubled,
-      () => this.#survey(),
-    ),
+    this.#chore(TICK_MS, () => this.#tick()),
+    this.#chore(BEAT_MS, () => this.#truncate()),
+    this.#chore(SURVEY_MS.troubled, () => this.#survey()),
   ]
-  #followed: Promise<void> = Promise.resolve()
   #failures = 0
   #surveyedAt = 0
   #isLeaving = false
@@ -105,13 +92,8 @@ export class EtcdNode implements Engine {
 
   /** Does not wait for etcd: the catalogue and DNS work without it. */
   async start(): Promise<void> {
-    const { log } = this.#with
-    this.#followed = this.#following.run(({ message }) => {
-      if (this.#failures++ === 0 || message !== this.#replica.problem)
-        log.warn(`the log in etcd cannot be followed: ${message}`)
-      this.#replica.problem = message
-    })
-    for (const chore of this.#chores) void chore.run((err) => log.debug({ err }, 'a step on etcd failed'))
+    if (this.#replica.ended !== null) return
+    for (const loop of [this.#following, ...this.#chores]) loop.start()
   }
 
   async handOver(): Promise<void> {
@@ -127,16 +109,34 @@ export class EtcdNode implements Engine {
   async stop(): Promise<void> {
     const replica = this.#replica
     replica.ended = new ConsensusError('CST_STOPPED', 'the node is stopping', { retryable: true })
-    for (const routine of [this.#following, ...this.#chores]) routine.stop()
+    const followed = this.#following.stop()
+    for (const chore of this.#chores) void chore.stop()
     this.#keys.endpoints.close()
     replica.notice()
-    await this.#followed
+    await followed
     replica.copy.interrupt(replica.ended)
     await this.#with.store.close()
   }
 
   peerLost(peer: string): void {
     if (peer === this.#replica.leader) this.#electing.wake()
+  }
+
+  #chore(pauseMs: number, step: () => Promise<void> | void): Loop {
+    return fixedDelayLoop(pauseMs, {
+      step,
+      failed: (err) => this.#with.log.debug({ err }, 'a step on etcd failed'),
+    })
+  }
+
+  #reconnectMs(): number {
+    return Math.min(RECONNECT_MS.first * this.#failures || BEAT_MS, RECONNECT_MS.max)
+  }
+
+  #cannotFollow({ message }: Error): void {
+    if (this.#failures++ === 0 || message !== this.#replica.problem)
+      this.#with.log.warn(`the log in etcd cannot be followed: ${message}`)
+    this.#replica.problem = message
   }
 
   async #follow(): Promise<void> {

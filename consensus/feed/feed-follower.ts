@@ -1,5 +1,6 @@
 import type { Logger } from 'pino'
 import type { Clock } from '../../runtime/clock.ts'
+import { Loop } from '../../runtime/loop.ts'
 import type { FeedMetrics } from '../metrics/feed-metrics.ts'
 import type { Watchers } from '../replica/watchers.ts'
 import { CodecError } from '../state/codec.ts'
@@ -57,11 +58,17 @@ export class FeedFollower {
   readonly #options: FeedFollowerOptions
   readonly #with: FeedFollowerCollaborators
   readonly #feeders: Feeders
-  readonly #stopping = new AbortController()
+  readonly #loop = new Loop(
+    { retryMs: () => this.#pauseMs() },
+    {
+      step: () => this.#step(),
+      failed: (err) => this.#with.log.error({ err }, 'following the feed failed; trying again'),
+    },
+  )
+  #stopped = false
   #request = new AbortController()
   /** When the current request for entries was sent; null if there is none, or if it is for a part of a state. */
   #askedAt: number | null = null
-  #running: Promise<void> = Promise.resolve()
   #feeder: string | null = null
   #leader = ''
   #term = 0
@@ -119,7 +126,7 @@ export class FeedFollower {
 
   start(members: FeedMembers, leader: string): void {
     this.setMembers(members, leader)
-    this.#running = this.#run()
+    if (!this.#stopped) this.#loop.start()
   }
 
   /** Sets who the members are, as the leader told it. */
@@ -130,11 +137,11 @@ export class FeedFollower {
   }
 
   async stop(): Promise<void> {
-    this.#stopping.abort()
+    this.#stopped = true
     this.#request.abort()
     this.copy.end()
     this.#with.metrics?.lag(0)
-    await this.#running
+    await this.#loop.stop()
   }
 
   /**
@@ -168,29 +175,23 @@ export class FeedFollower {
     if (peer === this.#feeder) this.#request.abort()
   }
 
-  get #stopped(): boolean {
-    return this.#stopping.signal.aborted
-  }
-
-  async #run(): Promise<void> {
+  async #step(): Promise<number> {
     const { clock, log, metrics } = this.#with
-    while (!this.#stopped) {
-      const next = this.#feeders.pick(clock.now())
-      if (next !== null) {
-        if (next !== this.#feeder) metrics?.feederChanged()
-        this.#feeder = next
-        this.#fresh = true
-        try {
-          await this.#follow(next)
-        } catch (error) {
-          if (this.#stopped) return
-          log.debug({ feeder: next, err: error }, 'this member does not feed')
-          this.#feeders.failed(next, clock.now())
-        }
+    const next = this.#feeders.pick(clock.now())
+    if (next !== null) {
+      if (next !== this.#feeder) metrics?.feederChanged()
+      this.#feeder = next
+      this.#fresh = true
+      try {
+        await this.#follow(next)
+      } catch (error) {
+        if (this.#stopped) return 0
+        log.debug({ feeder: next, err: error }, 'this member does not feed')
+        this.#feeders.failed(next, clock.now())
       }
-      if (clock.now() - this.#answeredAt > SILENCE_TICKS * this.#options.tickMs) this.#lostLeader()
-      await this.#pause()
     }
+    if (clock.now() - this.#answeredAt > SILENCE_TICKS * this.#options.tickMs) this.#lostLeader()
+    return this.#pauseMs()
   }
 
   /** No member answers: stops naming a leader and a feeder. */
@@ -201,18 +202,8 @@ export class FeedFollower {
     this.#with.onChange()
   }
 
-  #pause(): Promise<void> {
-    const ms = this.#options.tickMs * (0.5 + this.#with.random())
-    return new Promise((resolve) => {
-      const { signal } = this.#stopping
-      const finish = () => {
-        clearTimeout(timer)
-        signal.removeEventListener('abort', finish)
-        resolve()
-      }
-      const timer = setTimeout(finish, ms)
-      signal.addEventListener('abort', finish, { once: true })
-    })
+  #pauseMs(): number {
+    return this.#options.tickMs * (0.5 + this.#with.random())
   }
 
   /**

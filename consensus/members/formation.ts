@@ -1,6 +1,7 @@
 import { randomUUID } from 'node:crypto'
 import type { Logger } from 'pino'
 import type { Clock } from '../../runtime/clock.ts'
+import { fixedDelayLoop } from '../../runtime/loop.ts'
 import { ConsensusError, isConsensusError } from '../errors.ts'
 import type { LocalCopy } from '../forwarding/local-copy.ts'
 import type { Replica } from '../replica/replica.ts'
@@ -61,8 +62,11 @@ export class Formation {
   readonly #transport: Transport
   readonly #directory: PeerDirectory
   readonly #log: Logger
-  #timer: NodeJS.Timeout | null = null
-  #stepping: Promise<void> | null = null
+  readonly #loop = fixedDelayLoop(STEP_MS, {
+    step: () => this.#step(),
+    failed: (err) => this.#log.warn({ err }, 'forming a cluster failed; trying again'),
+  })
+  #firstStep: Promise<void> | null = null
   readonly #abort = new AbortController()
   readonly #lastReports = { info: Number.NEGATIVE_INFINITY, warn: Number.NEGATIVE_INFINITY }
   /** When this node last knew a leader, or last asked the others for one. */
@@ -111,15 +115,15 @@ export class Formation {
       if (identity === null && pledge?.proposer === this.#replica.id) await this.#replica.setPledge(null)
     })
     const first = this.#step()
-    this.#stepping = first.catch(() => {})
+    this.#firstStep = first.catch(() => {})
     await first
-    this.#schedule()
+    if (!this.#abort.signal.aborted) this.#loop.start(STEP_MS)
   }
 
   async stop(): Promise<void> {
     this.#abort.abort()
-    if (this.#timer !== null) clearTimeout(this.#timer)
-    await this.#stepping
+    await this.#loop.stop()
+    await this.#firstStep
     await this.#deciding
   }
 
@@ -127,15 +131,6 @@ export class Formation {
     const decision = this.#deciding.then(decide)
     this.#deciding = decision.catch(() => {})
     return decision
-  }
-
-  #schedule(): void {
-    if (this.#abort.signal.aborted) return
-    this.#timer = setTimeout(() => {
-      this.#stepping = this.#step()
-        .catch((error: Error) => this.#log.warn({ err: error }, 'forming a cluster failed; trying again'))
-        .finally(() => this.#schedule())
-    }, STEP_MS)
   }
 
   #isDone(): boolean {

@@ -1,7 +1,7 @@
 import type { Logger } from 'pino'
 import type { ConsensusClient } from '../../../consensus/client.ts'
 import { isConsensusError } from '../../../consensus/errors.ts'
-import { Poller } from '../session-invalidation/poller.ts'
+import { fixedRateLoop, type Loop } from '../../../runtime/loop.ts'
 import { retractOperations } from './declaration.ts'
 import { nodeKey } from './keys.ts'
 
@@ -26,30 +26,26 @@ interface OutlivedHostsCollaborators {
 export class OutlivedHosts {
   readonly #with: OutlivedHostsCollaborators
   readonly #since = new Map<string, number>()
-  readonly #poller: Poller
+  readonly #loop: Loop
 
   constructor(collaborators: OutlivedHostsCollaborators) {
     this.#with = collaborators
-    this.#poller = new Poller(
-      { everyMs: EVERY_MS, purpose: 'hosts whose agent left' },
-      { log: collaborators.log, task: (signal) => this.#check(signal) },
-    )
+    this.#loop = fixedRateLoop(EVERY_MS, {
+      step: (signal) => this.check(signal),
+      failed: (err) => collaborators.log.error({ err }, 'looking for hosts whose agent left failed'),
+    })
   }
 
   async start(): Promise<void> {
-    this.#poller.start()
+    this.#loop.start(EVERY_MS)
   }
 
   stop(): Promise<void> {
-    return this.#poller.stop()
+    return this.#loop.stop()
   }
 
   /** Checks once. Resolves when the declarations are taken back, or the attempt is given up. */
-  check(): Promise<void> {
-    return this.#poller.poll()
-  }
-
-  async #check(signal: AbortSignal): Promise<void> {
+  async check(signal: AbortSignal): Promise<void> {
     const { client, catalog, now } = this.#with
     const { outlived } = catalog
     for (const name of this.#since.keys()) if (!outlived.has(name)) this.#since.delete(name)

@@ -3,7 +3,7 @@ import type { ConsensusClient, KvEntry, StateView } from '../../../consensus/cli
 import { isConsensusError } from '../../../consensus/errors.ts'
 import { CatalogError } from '../../../discovery/catalog/errors.ts'
 import type { Catalog, LocalCatalog } from '../../../discovery/catalog/types.ts'
-import { Poller } from '../session-invalidation/poller.ts'
+import { fixedRateLoop, type Loop } from '../../../runtime/loop.ts'
 import { parseDeclaredKey, partPrefix } from './keys.ts'
 import { type DeclaredService, decodeService } from './values.ts'
 
@@ -24,34 +24,35 @@ interface OwnIdsCollaborators {
  */
 export class OwnIds {
   readonly #with: OwnIdsCollaborators
-  readonly #poller: Poller
+  readonly #loop: Loop
   /** Modify indexes by key, so that a deletion that is repeated does not set the tags again over a newer registration. */
   readonly #taken = new Map<string, number>()
-  #stops: readonly (() => void)[] = []
 
   constructor(collaborators: OwnIdsCollaborators) {
     this.#with = collaborators
-    this.#poller = new Poller(
-      { everyMs: EVERY_MS, purpose: 'declarations under the ids of this agent' },
-      { log: collaborators.log, task: (signal) => this.#round(signal) },
-    )
+    this.#loop = fixedRateLoop(EVERY_MS, {
+      step: (signal) => this.#round(signal),
+      watch: (wake) => this.#watch(wake),
+      failed: (err) =>
+        collaborators.log.error({ err }, 'looking for declarations under the ids of this agent failed'),
+    })
   }
 
   async start(): Promise<void> {
-    const { client, catalog, local } = this.#with
-    const { name } = local.record()
-    const poll = (): void => void this.#poller.poll()
-    this.#poller.start()
-    this.#stops = [
-      client.watch({ kind: 'prefix', prefix: partPrefix('service', name) }, poll),
-      catalog.onChange({ kind: 'node', name }, poll),
-    ]
-    poll()
+    this.#loop.start()
   }
 
   stop(): Promise<void> {
-    for (const stop of this.#stops) stop()
-    return this.#poller.stop()
+    return this.#loop.stop()
+  }
+
+  #watch(wake: () => void): readonly (() => void)[] {
+    const { client, catalog, local } = this.#with
+    const { name } = local.record()
+    return [
+      client.watch({ kind: 'prefix', prefix: partPrefix('service', name) }, wake),
+      catalog.onChange({ kind: 'node', name }, wake),
+    ]
   }
 
   async #round(signal: AbortSignal): Promise<void> {

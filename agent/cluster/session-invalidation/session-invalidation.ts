@@ -3,7 +3,7 @@ import { Counter, type Registry } from 'prom-client'
 import type { ConsensusClient } from '../../../consensus/client.ts'
 import { isConsensusError } from '../../../consensus/errors.ts'
 import type { Catalog } from '../../../discovery/catalog/types.ts'
-import { Poller } from './poller.ts'
+import { fixedRateLoop, type Loop } from '../../../runtime/loop.ts'
 import { type SessionEnd, SessionFaults } from './session-faults.ts'
 
 /** Times in milliseconds. Every one has a default. */
@@ -39,7 +39,7 @@ const PAUSE_RUNS = 10
  */
 export class SessionInvalidation {
   readonly #everyMs: number
-  readonly #poller: Poller
+  readonly #loop: Loop
   readonly #settleMs: number
   readonly #retryMs: number
   readonly #with: SessionInvalidationCollaborators
@@ -55,10 +55,10 @@ export class SessionInvalidation {
     this.#settleMs = options.settleMs ?? 3000
     this.#retryMs = options.retryMs ?? 2000
     this.#with = collaborators
-    this.#poller = new Poller(
-      { everyMs: this.#everyMs, purpose: 'sessions to end' },
-      { log: collaborators.log, task: (signal) => this.#check(signal) },
-    )
+    this.#loop = fixedRateLoop(this.#everyMs, {
+      step: (signal) => this.check(signal),
+      failed: (err) => collaborators.log.error({ err }, 'looking for sessions to end failed'),
+    })
     this.#faults = new SessionFaults({ graceMs: options.graceMs ?? 15_000 })
     this.#ended = new Counter({
       name: 'constellation_sessions_invalidated_total',
@@ -69,19 +69,15 @@ export class SessionInvalidation {
   }
 
   async start(): Promise<void> {
-    this.#poller.start()
+    this.#loop.start(this.#everyMs)
   }
 
   stop(): Promise<void> {
-    return this.#poller.stop()
+    return this.#loop.stop()
   }
 
   /** Checks all sessions once. Resolves when those that must end have ended, or the attempt is given up. */
-  check(): Promise<void> {
-    return this.#poller.poll()
-  }
-
-  async #check(signal: AbortSignal): Promise<void> {
+  async check(signal: AbortSignal): Promise<void> {
     const { client, catalog } = this.#with
     const now = this.#with.now()
     const paused = now - this.#lastRunAt > PAUSE_RUNS * this.#everyMs

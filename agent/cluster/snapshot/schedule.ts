@@ -6,6 +6,7 @@ import type { Logger } from 'pino'
 import { isOwnOrOrigin } from '../../../consensus/client.ts'
 import { isConsensusError } from '../../../consensus/errors.ts'
 import type { Clock } from '../../../runtime/clock.ts'
+import { fixedRateLoop } from '../../../runtime/loop.ts'
 import { makeDirectory } from '../../process/data-dir.ts'
 import { type ArchiveMeta, peekClusterId, readArchive } from './archive.ts'
 import type { Backups, SavedArchive } from './backups.ts'
@@ -51,8 +52,10 @@ export class SnapshotSchedule {
   readonly #options: SnapshotScheduleOptions
   readonly #with: SnapshotScheduleCollaborators
   readonly #abort = new AbortController()
-  #timer: NodeJS.Timeout | null = null
-  #running: Promise<void> | null = null
+  readonly #loop = fixedRateLoop(CHECK_MS, {
+    step: () => this.check(),
+    failed: (err) => this.#with.log.error({ err }, 'the schedule of snapshots failed'),
+  })
   /** Monotonic; null until the folder has been read. */
   #dueAt: number | null = null
   /** The newest file and what it holds, once that is known. */
@@ -68,22 +71,13 @@ export class SnapshotSchedule {
   }
 
   async start(): Promise<void> {
-    this.#timer = setInterval(() => void this.check(), CHECK_MS)
+    this.#loop.start(CHECK_MS)
   }
 
   /** Gives up a snapshot under way, which may take longer than a stop may. It is due again after the next start. */
   async stop(): Promise<void> {
-    if (this.#timer !== null) clearInterval(this.#timer)
     this.#abort.abort()
-    await this.#running
-  }
-
-  /** Saves a snapshot if one is due. A failure is logged and counted, and the next call tries again when that is due. */
-  check(): Promise<void> {
-    this.#running ??= this.#check().finally(() => {
-      this.#running = null
-    })
-    return this.#running
+    await this.#loop.stop()
   }
 
   /** It touches no disk, so it also answers while that hangs. */
@@ -92,7 +86,8 @@ export class SnapshotSchedule {
     return { failure: this.#failure, lateMs: Math.max(0, now - (this.#owedAt ?? now)), tookMs: this.#tookMs }
   }
 
-  async #check(): Promise<void> {
+  /** Saves a snapshot if one is due. A failure is logged and counted, and the next call tries again when that is due. */
+  async check(): Promise<void> {
     const { clock, log, metrics } = this.#with
     const { everyMs, directory } = this.#options
     try {

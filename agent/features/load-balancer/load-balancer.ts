@@ -8,7 +8,7 @@ import { systemProbe } from '../../../discovery/health/probes/prober.ts'
 import { FloatingAddress, LOCK_TIMES } from '../../../providers/floating-address/floating-address.ts'
 import { HostAddress } from '../../../providers/floating-address/host-address.ts'
 import { systemClock } from '../../../runtime/clock.ts'
-import { Poller } from '../../cluster/session-invalidation/poller.ts'
+import { fixedRateLoop, type Loop } from '../../../runtime/loop.ts'
 import type { Config } from '../../config/types.ts'
 import type { Entry } from '../../findings/rules/entrance.ts'
 import type { Facts } from '../../wiring/facts.ts'
@@ -45,7 +45,7 @@ export class LoadBalancer {
   /** Visitors find the load balancer only by its public address in DNS. */
   readonly #needsPublicAddress: boolean
   readonly #check: EntryCheck
-  readonly #poller: Poller
+  readonly #loop: Loop
   readonly #addresses: readonly { lease: string; address: string; floating: FloatingAddress }[]
 
   constructor(config: Config, collaborators: LoadBalancerCollaborators) {
@@ -60,10 +60,10 @@ export class LoadBalancer {
       DNS_PROVIDERS.some((provider) => config.publicDns?.[provider]?.lbAddresses.length === 0)
     const registered = () => catalog.local.record().checks
     this.#check = new EntryCheck(lb.checks, { probe: systemProbe(), registered, log })
-    this.#poller = new Poller(
-      { everyMs: CHECK_MS, purpose: 'the entry point' },
-      { log, task: () => this.#look() },
-    )
+    this.#loop = fixedRateLoop(CHECK_MS, {
+      step: () => this.#look(),
+      failed: (err) => this.#failed(err),
+    })
     const hasSuccessor = (): boolean =>
       membership.members().some(({ name, status }) => name !== node && status === 'alive')
     this.#addresses = lb.addresses.map((address, position) => {
@@ -83,13 +83,13 @@ export class LoadBalancer {
   async start(): Promise<void> {
     if (!this.#isOn) return
     await Promise.all(this.#addresses.map(({ floating }) => floating.start()))
-    await this.#poller.poll()
-    this.#poller.start()
+    await this.#look().catch((err: unknown) => this.#failed(err))
+    this.#loop.start(CHECK_MS)
   }
 
   /** Hands the addresses over. Stop the keeper of the leases at the same time. */
   async stop(): Promise<void> {
-    await Promise.all([this.#poller.stop(), ...this.#addresses.map(({ floating }) => floating.stop())])
+    await Promise.all([this.#loop.stop(), ...this.#addresses.map(({ floating }) => floating.stop())])
   }
 
   /** A lease with its floating address, and with what keeps this node from serving visitors under it. */
@@ -110,6 +110,10 @@ export class LoadBalancer {
     }))
     const getsVisitors = this.#isOn && (leases.holds('lb_leader') || addresses.some(({ isHeld }) => isHeld))
     return { addresses, problem: getsVisitors ? this.#problem() : null }
+  }
+
+  #failed(err: unknown): void {
+    this.#with.log.error({ err }, 'looking for the entry point failed')
   }
 
   async #look(): Promise<void> {

@@ -1,3 +1,4 @@
+import { setTimeout as sleep } from 'node:timers/promises'
 import type { Logger } from 'pino'
 import {
   type Command,
@@ -6,6 +7,7 @@ import {
   REBOOT_PREFIX,
 } from '../../../consensus/client.ts'
 import type { Membership } from '../../../discovery/membership/types.ts'
+import { Loop } from '../../../runtime/loop.ts'
 import type { TurnConditions } from './conditions.ts'
 import { type Absence, type Phase, TurnKeys } from './lock-keys.ts'
 
@@ -57,8 +59,18 @@ interface TurnCollaborators {
 export class RebootTurns {
   readonly #options: TurnOptions
   readonly #with: TurnCollaborators
-  #unwatch: (() => void) | null = null
-  #timer: NodeJS.Timeout | undefined
+  readonly #loop = new Loop(
+    { retryMs: 0 },
+    {
+      // The pause is part of the step, so that a change of the keys cannot shorten it.
+      step: async (signal) => {
+        await sleep(LOOK_MS, undefined, { signal })
+        return (await this.#look()) ? 0 : Number.POSITIVE_INFINITY
+      },
+      watch: (wake) => [this.#with.client.watch({ kind: 'prefix', prefix: REBOOT_PREFIX }, wake)],
+      failed: (err) => this.#with.log.debug({ err }, 'the turn to reboot cannot be finished yet'),
+    },
+  )
   /** Orders under way. Between its two writes, one of them holds the turn without an absence. */
   #ordering = 0
 
@@ -68,14 +80,12 @@ export class RebootTurns {
   }
 
   async start(): Promise<void> {
-    this.#unwatch = this.#with.client.watch({ kind: 'prefix', prefix: REBOOT_PREFIX }, () => this.#lookSoon())
-    this.#lookSoon()
+    this.#loop.start()
   }
 
   async stop(): Promise<void> {
-    this.#unwatch?.()
-    this.#unwatch = null
-    clearTimeout(this.#timer)
+    // A step may be waiting for a leader, which must not delay the agent's stop.
+    void this.#loop.stop()
   }
 
   /** Where this node stands, as the client with `ticket` sees it, or anybody. @throws ConsensusError without a leader */
@@ -168,18 +178,6 @@ export class RebootTurns {
     if (absence.phase === 'running') return ['its command has not ended, or the host has not booted']
     if (absence.phase === 'returning') return this.#toReturn(absence)
     return [...conditions.toBeDrained(), ...(await conditions.toLeave(keys.absent, ignored))]
-  }
-
-  #lookSoon(): void {
-    if (this.#unwatch === null) return
-    this.#timer ??= setTimeout(async () => {
-      const isBusy = await this.#look().catch((error: unknown) => {
-        this.#with.log.debug({ err: error }, 'the turn to reboot cannot be finished yet')
-        return true
-      })
-      this.#timer = undefined
-      if (isBusy) this.#lookSoon()
-    }, LOOK_MS)
   }
 
   /** Finishes what no client will finish. Answers whether to look again. */

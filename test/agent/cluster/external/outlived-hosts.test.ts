@@ -19,7 +19,7 @@ async function fixture(t: Test) {
   })
   const look = async (ms = 0) => {
     now += ms
-    await hosts.check()
+    await hosts.check(new AbortController().signal)
     await made.declared.settled()
     await turn()
   }

@@ -28,7 +28,7 @@ async function leader(t: { teardown(fn: () => unknown): unknown }) {
   const step = async (count = 1) => {
     for (let i = 0; i < count; i++) {
       now += EVERY_MS
-      await invalidation.check()
+      await invalidation.check(new AbortController().signal)
     }
   }
   await step(60)
