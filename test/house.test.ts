@@ -124,3 +124,17 @@ t.test('the pure cores have no clock, no timers and no randomness of their own',
   for (const file of files)
     t.notMatch(readFileSync(new URL(`../${file}`, import.meta.url), 'utf8'), /Math\.random/, file)
 })
+
+t.test('only runtime and the pure cores compute a backoff or declare a clock', async (t) => {
+  const filesWith = (pattern: string): readonly string[] => {
+    const folders = ['agent', 'consensus', 'discovery', 'providers', 'runtime', ':!discovery/membership/core']
+    const args = ['grep', '--files-with-matches', '--extended-regexp', pattern, '--', ...folders]
+    return spawnSync('git', args, { cwd: root, encoding: 'utf8' }).stdout.trim().split('\n')
+  }
+  const powerOfCount = String.raw`(Ms|MS\w*|first) \* 2 \*\* [a-zA-Z(]`
+  const cappedDouble = String.raw`Math\.min\([^,]*Ms \* 2,`
+  t.same(filesWith(`${powerOfCount}|${cappedDouble}`), ['runtime/backoff.ts'])
+  t.same(filesWith(String.raw`interface \w*(Clock|Timers)\b|wall\(\): number;? *(\}|$)`), [
+    'runtime/clock.ts',
+  ])
+})
