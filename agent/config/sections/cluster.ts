@@ -42,7 +42,7 @@ export const CLUSTER_SETTINGS = {
   'cluster.engine': {
     kind: oneOf(['raft', 'etcd']),
     default: 'raft',
-    doc: 'Where a new cluster makes its decisions. An existing one changes only with `constellation engine migrate`.',
+    doc: 'The consensus backend of a new cluster. An existing one changes only with `constellation engine migrate`.',
     class: 'founding',
     read: (config) => config.cluster.engine,
   },

@@ -19,7 +19,7 @@ export const ETCD_SETTINGS = {
   'etcd.endpoints': {
     kind: list(endpoint),
     default: '[]',
-    doc: 'Client URLs of all members of the etcd in which the cluster decides, or to which it will move.',
+    doc: 'Client URLs of all members of the etcd that is the consensus backend, or to which the cluster will move.',
     read: (config) => config.etcd.endpoints,
   },
   'etcd.prefix': {

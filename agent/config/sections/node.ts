@@ -24,7 +24,7 @@ export const NODE_SETTINGS = {
   'node.meta': {
     kind: labels(),
     default: '{}',
-    doc: 'Labels of this node, shown in the catalogue. Written "zone=a,rack=2" in the environment.',
+    doc: 'Labels of this node, shown in the catalog. Written "zone=a,rack=2" in the environment.',
     read: (config) => config.node.meta,
   },
 } satisfies Section

@@ -7,7 +7,7 @@ import { integer, oneOf, path, text } from '../values.ts'
 
 const SOCKET_PATH_BYTES_MAX = 107
 
-/** The settings of the unix socket, the audit record and the limits. */
+/** The settings of the unix socket, the audit log and the limits. */
 export const REQUEST_SETTINGS = {
   'http.socket': {
     kind: text(`an absolute path of at most ${SOCKET_PATH_BYTES_MAX} bytes, or off`, (value) => {
@@ -28,25 +28,25 @@ export const REQUEST_SETTINGS = {
   'audit.file': {
     kind: path(),
     default: 'audit/audit.jsonl in data_dir',
-    doc: 'File of the audit record. Older files end in `.1`, `.2` and so on.',
+    doc: 'File of the audit log. Older files end in `.1`, `.2` and so on.',
     read: ({ audit }) => audit.file,
   },
   'audit.file_bytes_max': {
     kind: integer(4096, 2 ** 30),
     default: '16777216',
-    doc: 'Size at which the file of the audit record is rotated.',
+    doc: 'Size at which the file of the audit log is rotated.',
     read: ({ audit }) => audit.fileBytesMax,
   },
   'audit.files': {
     kind: integer(2, 100),
     default: '8',
-    doc: 'How many files of the audit record are kept, the current one included.',
+    doc: 'How many files of the audit log are kept, the current one included.',
     read: ({ audit }) => audit.files,
   },
   'audit.when_full': {
     kind: oneOf(['stop_record', 'stop_writes']),
     default: 'stop_record',
-    doc: 'What stops while the file of the audit record cannot be written.',
+    doc: 'What stops while the file of the audit log cannot be written.',
     read: ({ audit }) => audit.whenFull,
   },
   'limits.requests_per_second': {

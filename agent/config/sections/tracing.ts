@@ -16,7 +16,7 @@ export const TRACING_SETTINGS = {
   'tracing.sample_percent': {
     kind: integer(0, 100),
     default: '100',
-    doc: 'Share of the writes and of the changes of the catalogue that are traced. A traceparent header overrides it.',
+    doc: 'Share of the writes and of the changes of the catalog that are traced. A traceparent header overrides it.',
     read: (config) => config.tracing.samplePercent,
   },
   'tracing.headers_file': {
