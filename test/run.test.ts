@@ -5,8 +5,12 @@ import t from 'tap'
 
 const ROOT = join(import.meta.dirname, '..')
 
-/** What `npm test` prints, and its exit code, in a project that holds these test files. */
-function runTests(t: { testdir: () => string }, files: Readonly<Record<string, string>>) {
+/** What `npm test -- ARGS` prints, and its exit code, in a project that holds these test files. By default it names them all. */
+function runTests(
+  t: { testdir: () => string },
+  files: Readonly<Record<string, string>>,
+  args = Object.keys(files),
+) {
   const folder = t.testdir()
   const head = "import { existsSync, writeFileSync } from 'node:fs'\nimport t from 'tap'\n"
   for (const [name, body] of Object.entries(files)) {
@@ -14,10 +18,34 @@ function runTests(t: { testdir: () => string }, files: Readonly<Record<string, s
     writeFileSync(join(folder, name), `${head}${body}\n`)
   }
   symlinkSync(join(ROOT, 'node_modules'), join(folder, 'node_modules'))
-  const command = [join(ROOT, 'test/run.ts'), ...Object.keys(files)]
+  const command = [join(ROOT, 'test/run.ts'), ...args]
   const { stdout, status } = spawnSync(process.execPath, command, { cwd: folder, encoding: 'utf8' })
   return { status, output: stdout }
 }
+
+t.test('each file is in the short run or in the long one, and runs when it is named', async (t) => {
+  const files = {
+    'test/a/long.test.ts': '// @long\nt.pass()',
+    'test/a/short.test.ts': "t.pass('// @long')",
+    'test/real/short.test.ts': 't.pass()',
+  }
+  for (const [args, expected, end] of [
+    [
+      [],
+      ['test/a/short.test.ts', 'test/real/short.test.ts'],
+      'files left to `npm run test:long`: 1\n\n2 passed',
+    ],
+    [['--long'], ['test/a/long.test.ts'], 'files left to `npm test`: 2\n\n1 passed'],
+    [['test/a/*.ts'], ['test/a/long.test.ts', 'test/a/short.test.ts'], '.test.ts\n\n2 passed'],
+  ] as const) {
+    await t.test(`npm test -- ${args}`, async (t) => {
+      const { status, output } = runTests(t, files, [...args])
+      t.strictSame(output.match(/(?<=^ok .* )test\S+$/gm)?.sort(), expected)
+      t.ok(output.endsWith(`${end}, 0 failed\n`), 'the last lines', { output })
+      t.equal(status, 0)
+    })
+  }
+})
 
 /** Fails when it runs for the first time. */
 const UNSTEADY = `t.test('outer', async (t) => {

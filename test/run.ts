@@ -3,21 +3,24 @@
  * passes then does not fail the run: it is told at the end under `unsteady:` with its first failure. A file that violated a
  * safety invariant (`safety.ts`) is not run again. The last line is `N passed, N failed`.
  *
+ * Unless files are named, it runs those without the line `// @long`, or with `--long` those that have it.
+ *
  * tap's own runner records which modules each file loads, which takes a third of the time of a run.
  *
- * Files of one folder share a process (`together.ts`), because loading the modules takes longer than most tests. Files with
- * real agents have a process each.
+ * Files below one folder of `test` share a process (`together.ts`), because loading the modules takes longer than most tests.
+ * Files with real agents have a process each.
  */
 import { spawn } from 'node:child_process'
-import { globSync } from 'node:fs'
+import { globSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
 import { type Report, readReports } from './report.ts'
 
 const USAGE = `npm test -- [--jobs N] [--timeout SECONDS] [FILE or PATTERN ...]
 
-  npm test                                       all tests
-  npm test -- test/house.test.ts                 one file
+  npm test                                       all files without the line "// @long"
+  npm run test:long                              all files with it
+  npm test -- test/house.test.ts                 one file, long or not
   npm test -- --jobs 1 'test/consensus/**/*.test.ts'
 `
 /** So many failures come from the program and not from a busy machine: they are not tried again. */
@@ -27,13 +30,15 @@ const REAL_MAX = 2
 /** A process that its tests' own limits do not end is killed after this time. */
 const HANG_MS = 600_000
 const IS_REAL = /^test\/(real|nemesis|packages)\//
+const IS_LONG = /^\/\/ @long\b/m
 /** So many files share a process at most. */
-const TOGETHER_MAX = 12
+const TOGETHER_MAX = 24
 const TOGETHER = join(import.meta.dirname, 'together.ts')
 
 const { values, positionals } = parseArgs({
   options: {
-    jobs: { type: 'string', short: 'j', default: '4' },
+    jobs: { type: 'string', short: 'j', default: '6' },
+    long: { type: 'boolean', default: false },
     timeout: { type: 'string', short: 't', default: '400' },
     help: { type: 'boolean', short: 'h', default: false },
   },
@@ -52,9 +57,13 @@ if (values.help) process.stdout.write(USAGE)
 else process.exitCode = await main()
 
 async function main(): Promise<number> {
-  const files = globSync(positionals.length > 0 ? positionals : ['test/**/*.test.ts']).sort()
+  const isNamed = positionals.length > 0
+  const found = globSync(isNamed ? positionals : ['test/**/*.test.ts']).sort()
+  const files = isNamed ? found : found.filter((file) => isLong(file) === values.long)
   if (files.length === 0) {
-    process.stderr.write(`no test file is called ${positionals.join(' or ')}\n`)
+    process.stderr.write(
+      `no test file is ${isNamed ? `called ${positionals.join(' or ')}` : 'there to run'}\n`,
+    )
     return 1
   }
   const first = await run(grouped(files), Number(values.jobs))
@@ -90,9 +99,15 @@ async function main(): Promise<number> {
       .filter(({ violations }) => violations.length > 0)
       .map(({ file, violations, failures }) => indented(file, [...violations, ...failures])),
   )
+  const left = found.length - files.length
+  if (left > 0) print('', `files left to \`${values.long ? 'npm test' : 'npm run test:long'}\`: ${left}`)
   const sum = (name: 'passed' | 'failed') => last.reduce((total, report) => total + report[name], 0)
   print('', `${sum('passed')} passed, ${sum('failed') || (isInterrupted ? 1 : 0)} failed`)
   return sum('failed') > 0 || isInterrupted ? 1 : 0
+}
+
+function isLong(file: string): boolean {
+  return IS_LONG.test(readFileSync(file, 'utf8'))
 }
 
 /** Whether the file failed without violating a safety invariant. */
@@ -124,12 +139,12 @@ function isReal([file = '']: readonly string[]): boolean {
   return IS_REAL.test(file)
 }
 
-/** The files that share a process: neighbours below one of the folders `test/x/y`. */
+/** The files that share a process: neighbours below one of the folders `test/x`. */
 function grouped(files: readonly string[]): readonly (readonly string[])[] {
   const groups: string[][] = []
   let folder = ''
   for (const file of files) {
-    const here = file.split('/').slice(0, -1).slice(0, 3).join('/')
+    const here = file.split('/').slice(0, -1).slice(0, 2).join('/')
     const last = groups.at(-1)
     if (last === undefined || here !== folder || last.length >= TOGETHER_MAX || IS_REAL.test(file)) {
       groups.push([file])

@@ -1,3 +1,5 @@
+// @long: run by `npm run test:long`
+
 import { existsSync } from 'node:fs'
 import t from 'tap'
 import { executable } from '../real/executable.ts'

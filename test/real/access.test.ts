@@ -1,3 +1,5 @@
+// @long: run by `npm run test:long`
+
 import { Resolver } from 'node:dns/promises'
 import { runInProcess } from '../agent/cli/run.ts'
 import { rules } from '../agent/security/access/fixtures.ts'

@@ -1,3 +1,5 @@
+// @long: run by `npm run test:long`
+
 import t from 'tap'
 import { setupUnavailable, trial } from './broken-setups/trial.ts'
 

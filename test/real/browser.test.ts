@@ -1,3 +1,5 @@
+// @long: run by `npm run test:long`
+
 import { enterOwnNamespace, isInOwnNamespace, unavailable } from './docker/own-namespace.ts'
 
 // The browser asks for addresses on the internet by itself, and from a network of its own it reaches none.

@@ -1,3 +1,5 @@
+// @long: run by `npm run test:long`
+
 import t from 'tap'
 import { until } from '../until.ts'
 import { runCli } from './cli.ts'

@@ -1,3 +1,5 @@
+// @long: run by `npm run test:long`
+
 import { discoveryClients } from './clients/discovery.ts'
 import { pythonClients } from './clients/python.ts'
 import { scenariosTest } from './cluster.ts'

@@ -1,3 +1,5 @@
+// @long: run by `npm run test:long`
+
 import t from 'tap'
 import { NAMED_KINDS } from '../../agent/security/access/caller.ts'
 import { ruleText } from '../../agent/security/access/rules/parse.ts'

@@ -1,3 +1,5 @@
+// @long: run by `npm run test:long`
+
 import { sceneUnavailable } from './floating-address/scene.ts'
 import { enterNamespace, isInNamespace } from './thirty/namespaces.ts'
 

@@ -1,3 +1,5 @@
+// @long: run by `npm run test:long`
+
 import { join } from 'node:path'
 import t, { type Test } from 'tap'
 import { safety } from '../safety.ts'

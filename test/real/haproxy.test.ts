@@ -1,3 +1,5 @@
+// @long: run by `npm run test:long`
+
 import { scenariosTest } from './cluster.ts'
 import { missingPrograms } from './dns-tools.ts'
 import { followsDocument } from './haproxy/by-document.ts'

@@ -1,3 +1,5 @@
+// @long: run by `npm run test:long`
+
 import { type Scenario, scenariosTest } from './cluster.ts'
 import { checkDecides } from './healthy/checks.ts'
 import { commandLine } from './healthy/command-line.ts'

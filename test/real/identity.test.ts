@@ -1,3 +1,5 @@
+// @long: run by `npm run test:long`
+
 import { scenariosTest } from './cluster.ts'
 import { movedAndWiped } from './identity/moved-and-wiped.ts'
 import { recoverFromOne } from './identity/recover.ts'

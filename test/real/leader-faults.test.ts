@@ -1,3 +1,5 @@
+// @long: run by `npm run test:long`
+
 import { scenariosTest } from './cluster.ts'
 import { tellEvents } from './faults/events.ts'
 import { handOver } from './faults/hand-over.ts'

@@ -1,3 +1,5 @@
+// @long: run by `npm run test:long`
+
 import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { gunzipSync } from 'node:zlib'

@@ -1,3 +1,5 @@
+// @long: run by `npm run test:long`
+
 import { Resolver } from 'node:dns/promises'
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'

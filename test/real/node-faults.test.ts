@@ -1,3 +1,5 @@
+// @long: run by `npm run test:long`
+
 import { scenariosTest } from './cluster.ts'
 import { killFollower } from './faults/kill-follower.ts'
 import { noQuorum } from './faults/no-quorum.ts'

@@ -1,3 +1,5 @@
+// @long: run by `npm run test:long`
+
 import { existsSync } from 'node:fs'
 import { setTimeout as delay } from 'node:timers/promises'
 import t, { type Test } from 'tap'

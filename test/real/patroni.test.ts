@@ -1,3 +1,5 @@
+// @long: run by `npm run test:long`
+
 import t, { type Test } from 'tap'
 import { reportAtEnd, safety } from '../safety.ts'
 import { until } from '../until.ts'

@@ -1,3 +1,5 @@
+// @long: run by `npm run test:long`
+
 import { BUSYBOX } from './docker/image.ts'
 import { enterOwnNamespace, isInOwnNamespace, unavailable } from './docker/own-namespace.ts'
 

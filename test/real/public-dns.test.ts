@@ -1,3 +1,5 @@
+// @long: run by `npm run test:long`
+
 import { join } from 'node:path'
 import t from 'tap'
 import type { PlanReport, Report } from '../../providers/dns/keeper/reports.ts'

@@ -1,3 +1,5 @@
+// @long: run by `npm run test:long`
+
 import { scenariosTest } from './cluster.ts'
 import { locksOfCommands } from './sessions/command-line.ts'
 import { deathOfAgent } from './sessions/death-of-agent.ts'

@@ -1,3 +1,5 @@
+// @long: run by `npm run test:long`
+
 import { randomBytes } from 'node:crypto'
 import { connect, type Socket } from 'node:net'
 import { setTimeout as delay } from 'node:timers/promises'

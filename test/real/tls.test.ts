@@ -1,3 +1,5 @@
+// @long: run by `npm run test:long`
+
 import { spawn, spawnSync } from 'node:child_process'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'

@@ -1,3 +1,5 @@
+// @long: run by `npm run test:long`
+
 import t from 'tap'
 import { lacksCommit, OLD_COMMITS, unpack } from './upgrade/old-release.ts'
 import { upgrade } from './upgrade/upgrade.ts'

@@ -1,29 +1,10 @@
 import { access } from 'node:fs/promises'
 import { join } from 'node:path'
 import t from 'tap'
-import { judgeAll, mutate, mutatedFiles, StaleMutantError } from './mutant-runs.ts'
+import { mutate, mutatedFiles, StaleMutantError } from './mutant-runs.ts'
 import { mutants, quickMutants } from './mutants/all.ts'
 
 const ROOT = join(import.meta.dirname, '../..')
-/** Processes at a time. */
-const AT_ONCE = 2
-
-t.setTimeout(400_000)
-
-t.test('every bug put into the sources is found', async (t) => {
-  t.setTimeout(380_000)
-  let judged = 0
-  await judgeAll(quickMutants, AT_ONCE, ({ mutant, found, how, output }) => {
-    judged++
-    const { name, catalogue, sentence, foundBy } = mutant
-    t.ok(found, `${name} ${catalogue}: ${sentence}: ${how.slice(0, 160)}`, {
-      output: output.slice(-2000),
-      foundBy,
-    })
-    if (!('test' in foundBy)) t.match(output, `--mutant ${name}`, 'and it says how to replay it')
-  })
-  t.equal(judged, quickMutants.length)
-})
 
 t.test('no mutant is stale, and what must find it exists', async (t) => {
   for (const mutant of mutants) {

@@ -1,3 +1,5 @@
+// @long: run by `npm run test:long`
+
 import { cpSync, renameSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Test } from 'tap'

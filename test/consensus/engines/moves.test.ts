@@ -1,3 +1,5 @@
+// @long: run by `npm run test:long`
+
 import type { Test } from 'tap'
 import { safety } from '../../safety.ts'
 import { until } from '../../until.ts'

@@ -14,7 +14,7 @@ export const mutants: readonly Mutant[] = [
   ...stateMutants,
 ]
 
-/** Those that are found quickly enough for every run of the tests. */
+/** Those that are found quickly enough for `npm run test:long`. */
 export const quickMutants: readonly Mutant[] = mutants.filter(
   ({ foundBy }) => !('test' in foundBy ? foundBy.slow : foundBy.rare),
 )
