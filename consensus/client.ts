@@ -1,5 +1,6 @@
 import type { EngineName, EtcdSettings, EtcdStatus } from './engines/types.ts'
 import { isAgentSession } from './leases/session-names.ts'
+import { heldLease, whileHeld } from './leases/while-held.ts'
 import type { AutopilotConfig, AutopilotEntry } from './members/autopilot.ts'
 import { isOwnOrOrigin, supersedes } from './members/cluster-id.ts'
 import { cordonCommand, uncordonCommand } from './members/cordon.ts'
@@ -29,6 +30,7 @@ import { needsFullRestore, RESTORE_BYTES_MAX } from './state/restore.ts'
 import { growthAtWorst, growthBy, recordBytes } from './state/size.ts'
 import type { ByteKey, Command, CommandResult, KeyRecord, Session, StateView } from './state/types.ts'
 
+export type { HeldLease, Leases } from './leases/while-held.ts'
 export type { AutopilotConfig, AutopilotEntry } from './members/autopilot.ts'
 export type { LeaderReport, ServerReport } from './members/server-health.ts'
 export type {
@@ -59,6 +61,7 @@ export {
   DNS_PREFIX,
   growthAtWorst,
   growthBy,
+  heldLease,
   INVITATION_PREFIX,
   isAgentSession,
   isOwnOrOrigin,
@@ -76,6 +79,7 @@ export {
   supersedes,
   textToKey,
   uncordonCommand,
+  whileHeld,
 }
 
 /**

@@ -70,6 +70,9 @@ export class LeaseKeeper {
   readonly #locks: LeaseLocks
   #leases: readonly LeaseRecord[]
   readonly #loop: Loop
+  /** The leases on which this node could act when the listeners were last told. */
+  #announced = ''
+  #lapse: NodeJS.Timeout | undefined
 
   constructor(
     options: LeaseKeeperOptions,
@@ -118,6 +121,7 @@ export class LeaseKeeper {
     const signal = AbortSignal.timeout(STANDING_MS)
     const held = [...this.#held].filter(([name]) => this.holds(name))
     this.#held.clear()
+    this.#announce()
     // This only leaves the reason: if it fails, the end of the session frees the leases.
     await Promise.allSettled(held.map(([name, token]) => this.#moves.giveBack(name, token, reason, signal)))
     await this.#session.end()
@@ -128,7 +132,7 @@ export class LeaseKeeper {
     return this.#leases.map((lease) => ({ ...lease, heldBySelf: this.holds(lease.name) }))
   }
 
-  /** Calls `listener` when a lease has another holder in this node's state. Returns a function that stops it. */
+  /** Calls `listener` when a lease has another holder in this node's state, or `holds` changes. Returns a function that stops it. */
   onChange(listener: () => void): () => void {
     this.#listeners.add(listener)
     return () => this.#listeners.delete(listener)
@@ -179,6 +183,7 @@ export class LeaseKeeper {
       this.#held.clear()
       this.#loop.wake()
     }
+    this.#announce()
     const waits = await Promise.all(
       this.#leases
         .filter(({ name }) => this.#names.includes(name))
@@ -213,6 +218,7 @@ export class LeaseKeeper {
       this.#held.delete(name)
       this.#givenBack.set(name, { fencingToken, reason, at: this.#clock.now() })
       this.#log.info({ lease: name, reason }, 'this node gives a lease back')
+      this.#announce()
     }
     const given = this.#givenBack.get(name)
     if (given?.fencingToken === fencingToken)
@@ -258,6 +264,17 @@ export class LeaseKeeper {
     const moved =
       before.length !== this.#leases.length ||
       this.#leases.some(({ name, session }, i) => before[i]?.name !== name || before[i].session !== session)
-    if (moved) for (const listener of this.#listeners) listener()
+    this.#announce(moved)
+  }
+
+  /** Tells the listeners of a change. A session that nobody renews runs out without an event, so a timer looks then. */
+  #announce(hasMoved = false): void {
+    const validMs = this.#held.size === 0 ? 0 : this.#session.validForMs
+    clearTimeout(this.#lapse)
+    if (validMs > 0) this.#lapse = setTimeout(() => this.#announce(), Math.ceil(validMs)).unref()
+    const own = validMs > 0 ? [...this.#held].join() : ''
+    if (!hasMoved && own === this.#announced) return
+    this.#announced = own
+    for (const listener of this.#listeners) listener()
   }
 }

@@ -1,5 +1,12 @@
+import { once } from 'node:events'
 import type { Registry } from 'prom-client'
-import type { CallOptions, ConsensusClient, LeaseInfo } from '../../consensus/client.ts'
+import {
+  type CallOptions,
+  type ConsensusClient,
+  type HeldLease,
+  type Leases,
+  whileHeld,
+} from '../../consensus/client.ts'
 import type { Membership } from '../../discovery/membership/types.ts'
 import type { NodeReports } from '../../discovery/mesh/reports.ts'
 import type { Loop } from '../../runtime/loop.ts'
@@ -18,11 +25,7 @@ import { startRounds, startShift } from './shift.ts'
 
 interface NotifierCollaborators extends Pick<Desk, 'options' | 'clock' | 'log'> {
   readonly client: ConsensusClient
-  readonly leases: {
-    list(): readonly LeaseInfo[]
-    holds(name: string): boolean
-    onChange(listener: () => void): () => void
-  }
+  readonly leases: Leases
   readonly membership: Pick<Membership, 'members' | 'local' | 'onChange'>
   readonly reports: Pick<NodeReports, 'ask' | 'offer'>
   readonly metrics: Registry
@@ -41,14 +44,14 @@ export class Notifier {
   readonly #desk: Desk
   #own: Loop[] = []
   #shift: readonly Loop[] = []
-  /** The fencing token under which the shift works; null without a shift. */
-  #duty: number | 'direct' | null = null
+  #whileHeld: { stop(): Promise<void> } | null = null
+  #isDirect = false
   #held: StoreLedger | null = null
   #memory: MemoryLedger | null = null
   #cutOffAt: number | null = null
 
   constructor(names: Pick<Desk, 'node' | 'cluster'>, collaborators: NotifierCollaborators) {
-    const { client, options, clock, log, leases } = collaborators
+    const { client, options, clock, log } = collaborators
     this.#with = collaborators
     this.#store = new StoreLedger(client)
     const metrics = new NotifyMetrics(collaborators.metrics, async () => (await this.queue()).receivers)
@@ -61,19 +64,23 @@ export class Notifier {
       else if (!signal.aborted) log.warn({ ...about, reason: error.message }, 'a message could not be sent')
       return error
     }
-    const maySend = () => leases.holds(NOTIFIER_LEASE)
-    this.#desk = { ...names, options, clock, log, metrics, ledger: this.#store, deliver: counted, maySend }
+    this.#desk = {
+      ...names,
+      options,
+      clock,
+      log,
+      metrics,
+      ledger: this.#store,
+      deliver: counted,
+      maySend: () => false,
+    }
   }
 
   async start(): Promise<void> {
-    const { options, client, leases, membership, onEvent } = this.#with
+    const { options, client, membership, onEvent } = this.#with
     const { receivers } = options()
     if (receivers.length === 0) return
-    const watches: Lookout['watch'][] = [
-      (ask) => client.onStatus(ask),
-      (ask) => leases.onChange(ask),
-      (ask) => membership.onChange(ask),
-    ]
+    const watches: Lookout['watch'][] = [(ask) => client.onStatus(ask), (ask) => membership.onChange(ask)]
     this.#own = [startRounds(this.#desk, () => this.#step(), watches)]
     if (!receivers.some(({ name }) => name === 'relay')) return
     const relay = new Relay(this.#desk)
@@ -87,7 +94,7 @@ export class Notifier {
 
   async stop(): Promise<void> {
     await Promise.all(this.#own.splice(0).map((rounds) => rounds.stop()))
-    await this.#endShift()
+    await this.#stopSending()
   }
 
   /** Call it when the settings have changed. */
@@ -103,9 +110,10 @@ export class Notifier {
     const own = await this.#memory?.read()
     const records =
       own === undefined ? stored : { ...own, outbox: new Map([...stored.outbox, ...own.outbox]) }
-    const holder = this.#isCutOff() ? null : (this.#lease()?.holder ?? null)
+    const lease = this.#with.leases.list().find(({ name }) => name === NOTIFIER_LEASE)
+    const holder = this.#isCutOff() ? null : (lease?.holder ?? null)
     return {
-      sender: this.#duty === 'direct' ? this.#desk.node : holder,
+      sender: this.#isDirect ? this.#desk.node : holder,
       ...queueOf(
         records,
         RECEIVERS.filter((name) => used.has(name)),
@@ -142,33 +150,47 @@ export class Notifier {
   async #step(): Promise<number> {
     if (this.#isCutOff()) return this.#fallBack()
     this.#cutOffAt = null
-    const { holder, session, fencingToken = null } = this.#lease() ?? {}
-    const duty = holder === this.#desk.node ? fencingToken : null
-    if (duty !== this.#duty) await this.#endShift()
+    if (this.#isDirect) await this.#stopSending()
     await this.#memory?.moveTo(this.#store)
     this.#memory = null
-    if (duty === this.#duty || !session) return IDLE_MS
-    this.#duty = duty
-    this.#held = new StoreLedger(this.#with.client, session)
-    this.#shift = startShift(false, { ...this.#desk, ledger: this.#held }, this.#with.lookout(null))
-    for (const rounds of this.#own) rounds.wake()
+    const { leases, log } = this.#with
+    // A restart at each election would cut deliveries short, and forget for how long each finding has lasted.
+    const options = { log, survivesLapse: true }
+    this.#whileHeld ??= whileHeld(
+      leases,
+      NOTIFIER_LEASE,
+      (lease, signal) => this.#send(lease, signal),
+      options,
+    )
     return IDLE_MS
+  }
+
+  async #send({ guard, holds }: HeldLease, signal: AbortSignal): Promise<void> {
+    this.#held = new StoreLedger(this.#with.client, guard)
+    this.#shift = startShift(
+      false,
+      { ...this.#desk, ledger: this.#held, maySend: holds },
+      this.#with.lookout(null),
+    )
+    for (const rounds of this.#own) rounds.wake()
+    await once(signal, 'abort')
+    await this.#endShift()
   }
 
   async #fallBack(): Promise<number> {
     const { client, clock, options, membership, lookout, log } = this.#with
-    if (this.#duty === 'direct') return IDLE_MS
+    if (this.#isDirect) return IDLE_MS
     this.#cutOffAt ??= clock.now()
     const waitMs = this.#cutOffAt + options().policy.afterMs - clock.now()
     if (waitMs > 0) return waitMs
-    await this.#endShift()
+    await this.#stopSending()
     const { id, leader } = client.status()
     // While this node leads with a full disk, the others see a leader and do not step in.
     if (leader !== id && senders(membership)[0]?.id !== membership.local().id) return IDLE_MS
     const { incidents } = await this.#store.read('stale')
     const told = [...incidents.values()].flatMap(({ findings }) => findings)
     log.info('the store cannot be written, so this node sends messages directly')
-    this.#duty = 'direct'
+    this.#isDirect = true
     this.#memory ??= new MemoryLedger()
     this.#shift = startShift(
       true,
@@ -178,8 +200,14 @@ export class Notifier {
     return IDLE_MS
   }
 
+  async #stopSending(): Promise<void> {
+    await this.#whileHeld?.stop()
+    this.#whileHeld = null
+    await this.#endShift()
+  }
+
   async #endShift(): Promise<void> {
-    this.#duty = null
+    this.#isDirect = false
     this.#held = null
     await Promise.all(this.#shift.map((rounds) => rounds.stop()))
     this.#shift = []
@@ -189,9 +217,5 @@ export class Notifier {
   #isCutOff(): boolean {
     const { id, leader, diskFull, failure } = this.#with.client.status()
     return leader === null || failure !== null || (diskFull !== null && leader === id)
-  }
-
-  #lease(): LeaseInfo | undefined {
-    return this.#with.leases.list().find(({ name }) => name === NOTIFIER_LEASE)
   }
 }

@@ -11,19 +11,13 @@ import type { Problem } from '../plan/desired.ts'
 import type { Step } from '../plan/planner.ts'
 import type { AddressSet, DnsWriter, StandingRecord } from '../writer.ts'
 import { indexSets } from '../writing/records.ts'
-import { setUnderLease } from './memory.ts'
+import { type GuardedCall, setUnderLease } from './memory.ts'
 
 /** How long a write without an answer may still take effect. */
 const WATCH_MS = 5 * 60_000
 const REPEAT = { firstMs: 500, maxMs: 60_000 }
 
 const keyOf = ({ name, type }: Pick<AddressSet, 'name' | 'type'>): string => `${name} ${type}`
-
-/** The right to write the store. */
-interface Turn {
-  readonly session: string
-  readonly signal: AbortSignal
-}
 
 /**
  * A write-ahead record of the foreign addresses that a write may delete. It is a key of the store, so the next holder of the lease
@@ -67,10 +61,10 @@ export class Journal {
   }
 
   /** As `Mandate.protect`. */
-  async protect(set: AddressSet, turn: Turn): Promise<() => Promise<void>> {
+  async protect(set: AddressSet, call: GuardedCall): Promise<() => Promise<void>> {
     const key = keyOf(set)
     const put = (values: readonly string[]) =>
-      this.#store([...this.#entries.filter((entry) => keyOf(entry) !== key), { ...set, values }], turn)
+      this.#store([...this.#entries.filter((entry) => keyOf(entry) !== key), { ...set, values }], call)
     // An earlier write may still be on its way, so the end of this one does not release its addresses.
     const earlier = this.#entries.find((entry) => keyOf(entry) === key)?.values ?? []
     const since = this.#since.get(key) ?? this.#now()
@@ -97,7 +91,7 @@ export class Journal {
   async recover(
     records: readonly StandingRecord[],
     restore: (lost: AddressSet) => Promise<boolean>,
-    turn: Turn,
+    call: GuardedCall,
   ): Promise<boolean> {
     const lost = this.#lost(records)
     if (lost.length === 0) this.#repeat.reset()
@@ -107,7 +101,7 @@ export class Journal {
       if (!(await restore(set))) continue
       await this.#store(
         this.#entries.map((entry) => (keyOf(entry) === keyOf(set) ? { ...entry, values: [] } : entry)),
-        turn,
+        call,
       )
     }
     return true
@@ -118,7 +112,7 @@ export class Journal {
     records: readonly StandingRecord[],
     steps: readonly Step[],
     adopted: ReadonlySet<string>,
-    turn: Turn,
+    call: GuardedCall,
   ): Promise<void> {
     const [lost, pending] = [new Set(this.#lost(records).map(keyOf)), new Set(steps.map(keyOf))]
     const isWatched = (key: string) => lost.has(key) || this.#now() - (this.#since.get(key) ?? 0) < WATCH_MS
@@ -126,7 +120,7 @@ export class Journal {
       .filter(({ name }) => !adopted.has(name))
       .map((entry) => (isWatched(keyOf(entry)) ? entry : { ...entry, values: [] }))
       .filter((entry) => entry.values.length > 0 || pending.has(keyOf(entry)))
-    await this.#store(left, turn)
+    await this.#store(left, call)
   }
 
   #lost(records: readonly StandingRecord[]): readonly AddressSet[] {
@@ -140,9 +134,9 @@ export class Journal {
     })
   }
 
-  async #store(entries: readonly AddressSet[], { session, signal }: Turn): Promise<void> {
+  async #store(entries: readonly AddressSet[], call: GuardedCall): Promise<void> {
     if (isDeepStrictEqual(entries, this.#entries)) return
-    await setUnderLease(this.#client, this.#key, { cluster: this.#cluster, entries }, session, signal)
+    await setUnderLease(this.#client, this.#key, { cluster: this.#cluster, entries }, call)
     this.#entries = entries
   }
 }

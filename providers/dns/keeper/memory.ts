@@ -3,8 +3,8 @@ import {
   type ConsensusClient,
   type Consistency,
   DNS_PREFIX,
+  type HeldLease,
   isOwnOrOrigin,
-  LEASE_PREFIX,
   supersedes,
   textToKey,
 } from '../../../consensus/client.ts'
@@ -37,6 +37,11 @@ export interface Remembered extends Observed {
     /** Only for a zone without markers: the addresses that are ours. */
     readonly values: readonly string[]
   }[]
+}
+
+/** What a write to the store needs. */
+export interface GuardedCall extends Pick<HeldLease, 'guard'> {
+  readonly signal: AbortSignal
 }
 
 /** The memory of one zone. It is one key of the store, so each later holder of the lease has it. */
@@ -74,7 +79,6 @@ export class ZoneMemory {
   /**
    * Remembers our records, and those that `steps` will make. It comes before the steps are applied, so that a crash between
    * the two leaves no record that nobody knows.
-   * @param session the session with which this node holds the lease
    * @throws ConsensusError as `ConsensusClient.propose`, DnsWriterError `DNS_FENCED`
    */
   async save(
@@ -85,8 +89,7 @@ export class ZoneMemory {
       readonly steps: readonly Step[]
       readonly observed: Observed
     },
-    session: string,
-    signal: AbortSignal,
+    call: GuardedCall,
   ): Promise<void> {
     const ownership = this.ownership(before)
     const own = zone.records.filter((record) => isAddress(record) && ownership(record) !== 'foreign')
@@ -108,23 +111,22 @@ export class ZoneMemory {
       names: names.sort(byName),
       ...zone.observed,
     }
-    if (!isDeepStrictEqual(next, before)) await setUnderLease(this.#client, this.#key, next, session, signal)
+    if (!isDeepStrictEqual(next, before)) await setUnderLease(this.#client, this.#key, next, call)
   }
 }
 
 /**
- * Sets a key to a value in JSON, if `session` still holds the lease.
+ * Sets a key to a value in JSON, if this node still holds the lease.
  * @throws ConsensusError as `ConsensusClient.propose`, DnsWriterError `DNS_FENCED`
  */
 export async function setUnderLease(
   client: ConsensusClient,
   key: string,
   value: object,
-  session: string,
-  signal: AbortSignal,
+  { guard, signal }: GuardedCall,
 ): Promise<void> {
   const operations = [
-    { verb: 'check-session', key: textToKey(LEASE_PREFIX + WRITER_LEASE), session },
+    guard,
     { verb: 'set', key, value: Buffer.from(JSON.stringify(value)), flags: 0n },
   ] as const
   const { ok } = await client.propose({ type: 'kv.txn', operations }, { signal })

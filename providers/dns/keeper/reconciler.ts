@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto'
 import type { Logger } from 'pino'
-import type { ConsensusClient, LeaseInfo } from '../../../consensus/client.ts'
+import { type ConsensusClient, type HeldLease, heldLease, type Leases } from '../../../consensus/client.ts'
 import type { Catalog } from '../../../discovery/catalog/types.ts'
 import { uncertifiedNames } from '../plan/certificates.ts'
 import { type Desired, desiredRecords, type Problem, type Wish, type ZonePolicy } from '../plan/desired.ts'
@@ -12,7 +12,14 @@ import { riskyWildcards, wildcardUse, withAllowedWildcards } from '../plan/wildc
 import type { AddressSet, DnsWriter, Mandate, Refusal, ZoneReading } from '../writer.ts'
 import { Brakes, type DeletionLimits, keyOf, type TimedStep } from './brakes.ts'
 import { Journal } from './journal.ts'
-import { nodeNames, type Observed, type Remembered, WRITER_LEASE, ZoneMemory } from './memory.ts'
+import {
+  type GuardedCall,
+  nodeNames,
+  type Observed,
+  type Remembered,
+  WRITER_LEASE,
+  ZoneMemory,
+} from './memory.ts'
 import { DnsOrderError, type Order, type PlanReport } from './reports.ts'
 
 /** How one zone is reconciled. */
@@ -26,7 +33,7 @@ export interface ReconcilerOptions extends DeletionLimits {
 export interface ReconcilerCollaborators {
   readonly client: ConsensusClient
   readonly catalog: Catalog
-  readonly leases: { list(): readonly LeaseInfo[]; onChange(listener: () => void): () => void }
+  readonly leases: Leases
   /** Whether this node has exchanged the catalogue with others since its start. */
   readonly isComplete: () => boolean
   /** As in `ClusterPicture`. */
@@ -76,8 +83,8 @@ export class Reconciler {
   }
 
   /** The lease, while this node may act on it. */
-  get lease(): LeaseInfo | undefined {
-    return this.#with.leases.list().find(({ name, heldBySelf }) => name === WRITER_LEASE && heldBySelf)
+  get lease(): HeldLease | null {
+    return heldLease(this.#with.leases, WRITER_LEASE)
   }
 
   /** Whether the deletions of the last plan wait for an operator. */
@@ -226,11 +233,11 @@ export class Reconciler {
   /** Puts back the foreign addresses that a failed write has deleted. Answers whether it may have changed the zone. */
   #recover(
     { remembered, reading: { records } }: Survey,
-    lease: LeaseInfo | undefined,
+    lease: HeldLease | null,
     signal: AbortSignal,
   ): Promise<boolean> {
     const { writer } = this.#options
-    const { mandate, session } = this.#rights(remembered, lease, signal)
+    const { mandate, call } = this.#rights(remembered, lease, signal)
     const ownership = this.#memory.ownership(remembered)
     const restore = async (lost: AddressSet): Promise<boolean> => {
       const { name, type } = lost
@@ -246,20 +253,20 @@ export class Reconciler {
       )
       return true
     }
-    return this.#journal.recover(records, restore, { session, signal })
+    return this.#journal.recover(records, restore, call)
   }
 
   async #apply(
     { remembered, observed, adopt, reading, wishes, steps: planned }: Survey,
     steps: readonly TimedStep[],
-    lease: LeaseInfo | undefined,
+    lease: HeldLease | null,
     signal: AbortSignal,
   ): Promise<readonly Refusal[]> {
     const { records } = reading
-    const { mandate, session } = this.#rights(remembered, lease, signal)
+    const { mandate, call } = this.#rights(remembered, lease, signal)
     // A step that waits may have been applied already, if the service lists it late.
-    await this.#memory.save(remembered, { wishes, records, steps: planned, observed }, session, signal)
-    await this.#journal.prune(records, planned, adopt, { session, signal })
+    await this.#memory.save(remembered, { wishes, records, steps: planned, observed }, call)
+    await this.#journal.prune(records, planned, adopt, call)
     this.#written = []
     // Without steps the writer still raises its fence.
     const refusals = await this.#options.writer.apply(steps, reading, mandate, signal)
@@ -272,18 +279,18 @@ export class Reconciler {
   /** @throws DnsOrderError unless this node still holds `lease` */
   #rights(
     { cluster }: Remembered,
-    lease: LeaseInfo | undefined,
+    lease: HeldLease | null,
     signal: AbortSignal,
-  ): { readonly mandate: Required<Mandate>; readonly session: string } {
-    const { fencingToken = null, session = null } = lease ?? {}
-    const holds = () => this.lease?.fencingToken === fencingToken
-    if (fencingToken === null || session === null || !holds())
+  ): { readonly mandate: Required<Mandate>; readonly call: GuardedCall } {
+    if (!lease?.holds())
       throw new DnsOrderError(
         'DNS_NO_ANSWER',
         `no node with DNS settings holds the lease ${WRITER_LEASE}; try again`,
       )
-    const protect = (foreign: AddressSet) => this.#journal.protect(foreign, { session, signal })
-    return { mandate: { cluster, fencingToken, holds, protect }, session }
+    const { fencingToken, holds, guard } = lease
+    const call = { guard, signal }
+    const protect = (foreign: AddressSet) => this.#journal.protect(foreign, call)
+    return { mandate: { cluster, fencingToken, holds, protect }, call }
   }
 
   async #desired(remembered: Remembered): Promise<Desired> {

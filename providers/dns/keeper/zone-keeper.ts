@@ -99,7 +99,7 @@ export class ZoneKeeper {
   async tick(signal: AbortSignal): Promise<void> {
     const { now } = this.#with
     const isPaused = this.#secret.problem !== null || now() < this.#breaker.retryAt
-    if (this.#waiting > 0 || isPaused || this.#reconciler.lease === undefined) return
+    if (this.#waiting > 0 || isPaused || this.#reconciler.lease === null) return
     await this.#inTurn(async () => {
       try {
         if (await this.#hasChanged(signal)) this.#hurry()
@@ -137,7 +137,7 @@ export class ZoneKeeper {
   status(): Answers['status'] {
     const { name: zone, writer } = this.options
     const last =
-      this.#reconciler.lease === undefined
+      this.#reconciler.lease === null
         ? `no node with DNS settings holds the lease ${WRITER_LEASE}`
         : this.#last
     const { changes = [], problems = [] } = typeof last === 'string' ? {} : last
@@ -271,8 +271,7 @@ export class ZoneKeeper {
         ? error
         : new DnsWriterError('DNS_UNAVAILABLE', 'an internal error; see the log')
     metrics.rounds.inc({ zone, result: known.code.slice('DNS_'.length).toLowerCase() })
-    if (known.code !== 'DNS_FENCED' || this.#reconciler.lease !== undefined)
-      this.#breaker.failed(known, now())
+    if (known.code !== 'DNS_FENCED' || this.#reconciler.lease !== null) this.#breaker.failed(known, now())
     this.#hurry()
     return known.message
   }

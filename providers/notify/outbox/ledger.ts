@@ -3,7 +3,6 @@ import {
   type ConsensusClient,
   type Consistency,
   type KvOperation,
-  LEASE_PREFIX,
   NOTIFY_PREFIX,
 } from '../../../consensus/client.ts'
 import { refused } from '../../../consensus/errors.ts'
@@ -30,11 +29,10 @@ export class StoreLedger implements Ledger {
   readonly #breakers = new StoredTable<Breaker>('breakers')
   readonly #incidents = new StoredTable<Incident>('incidents')
 
-  /** @param session if given, writes succeed only while it holds the lease */
-  constructor(client: ConsensusClient, session?: string) {
+  /** @param guard if given, writes succeed only while this node holds the lease */
+  constructor(client: ConsensusClient, guard?: KvOperation) {
     this.#client = client
-    this.#fence =
-      session === undefined ? [] : [{ verb: 'check-session', key: LEASE_PREFIX + NOTIFIER_LEASE, session }]
+    this.#fence = guard === undefined ? [] : [guard]
   }
 
   async read(consistency: Consistency = 'default'): Promise<Records> {

@@ -1,4 +1,6 @@
+import { once } from 'node:events'
 import t, { type Test } from 'tap'
+import { type HeldLease, whileHeld } from '../../../consensus/client.ts'
 import { LeaseKeeper } from '../../../consensus/leases/leases.ts'
 import { LEASE_PREFIX, textToKey } from '../../../consensus/state/keys.ts'
 import type { Clock } from '../../../runtime/clock.ts'
@@ -267,3 +269,35 @@ t.test('a preferred node gets a head start', async (t) => {
   await until(() => keepers.some((keeper) => keeper.holds(LEASE)), { why: 'one holds' })
   t.equal(keepers[0]?.list()[0]?.holder, 'high')
 })
+
+for (const how of ['is cut off', 'gives the lease back'])
+  t.test(`the task of a holder that ${how} is aborted before the next begins, and fenced`, async (t) => {
+    const k = new Keepers(t)
+    const ids = await k.start(3)
+    const running = new Map<string, HeldLease>()
+    for (const [id, keeper] of k.keepers) {
+      const task = async (lease: HeldLease, signal: AbortSignal) => {
+        if (running.size > 0) k.violations.push(`the task of ${id} beside that of ${[...running.keys()]}`)
+        running.set(id, lease)
+        await once(signal, 'abort')
+        running.delete(id)
+      }
+      const work = whileHeld(keeper, LEASE, task, { log: silent })
+      t.teardown(() => work.stop())
+    }
+    const [first, old] = await until(() => [...running][0])
+    if (how === 'is cut off')
+      k.cluster.network.partition(
+        [first],
+        ids.filter((id) => id !== first),
+      )
+    else k.barred.add(first)
+    const [second, next] = await until(() => [...running].find(([id]) => id !== first))
+    t.ok(next.fencingToken > old.fencingToken)
+    t.equal(old.holds(), false)
+    const passes = async ({ guard }: HeldLease) =>
+      (await k.cluster.client(second).propose({ type: 'kv.txn', operations: [guard] })).ok
+    t.equal(await passes(old), false)
+    await until(() => passes([...running.values()][0] ?? old), { why: 'the guard of the holder passes' })
+    t.same(k.violations, [])
+  })

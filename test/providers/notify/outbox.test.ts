@@ -1,5 +1,5 @@
 import t from 'tap'
-import { NOTIFY_PREFIX } from '../../../consensus/client.ts'
+import { LEASE_PREFIX, NOTIFY_PREFIX } from '../../../consensus/client.ts'
 import { noLeader } from '../../../consensus/errors.ts'
 import { DeliveryError } from '../../../providers/notify/errors.ts'
 import { StoreLedger } from '../../../providers/notify/outbox/ledger.ts'
@@ -84,7 +84,14 @@ t.test('if the note fails, the message is not sent again', async (t) => {
 
 t.test('without the lease a node neither sends nor writes', async (t) => {
   const bench = await benchWith('a')
-  bench.replaceSender({ maySend: () => false, ledger: new StoreLedger(bench.client, 'an ended session') })
+  bench.replaceSender({
+    maySend: () => false,
+    ledger: new StoreLedger(bench.client, {
+      verb: 'check-session',
+      key: `${LEASE_PREFIX}notifier`,
+      session: 'ended',
+    }),
+  })
   await t.rejects(bench.run(40, [cause('web')]), /no longer holds notifier/)
   t.same([tried(bench), (await queue(bench)).messages.length], ['', 1])
 })

@@ -39,7 +39,7 @@ async function startOn(
       clock: systemClock,
       log: desk.log,
       metrics: new Registry(),
-      leases: { list: () => [], holds: () => false, onChange: () => () => {} },
+      leases: { list: () => [], onChange: () => () => {} },
       reports: { offer() {}, ask: async () => true },
       lookout: (told) => lookout({ findings: { subscribe }, catalog, membership }, told),
       onEvent: () => () => {},
