@@ -1,7 +1,7 @@
 import { DOCKER_SETTINGS } from '../features/docker/settings.ts'
 import { LB_SETTINGS } from '../features/load-balancer/settings.ts'
 import { NOTIFY_SETTINGS } from '../features/notify/settings.ts'
-import { PUBLIC_DNS_SETTINGS } from '../features/public-dns/settings.ts'
+import { PUBLIC_DNS_SETTINGS } from '../features/public-dns/table.ts'
 import { TRAEFIK_SETTINGS } from '../features/traefik/settings.ts'
 import { ACCESS_SETTINGS } from './sections/access.ts'
 import { CHECKS_SETTINGS } from './sections/checks.ts'

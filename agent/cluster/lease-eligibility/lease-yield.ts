@@ -1,5 +1,5 @@
 import type { Logger } from 'pino'
-import type { Part } from '../../wiring/parts.ts'
+import type { Part } from '../../process/parts.ts'
 
 /**
  * How long there must be no reason to stand back before a node takes part again. The other cluster has taken over meanwhile, and

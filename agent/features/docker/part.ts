@@ -15,10 +15,10 @@ import { ok, skipped } from '../../findings/finding.ts'
 import { dockerFindings } from '../../findings/rules/services.ts'
 import type { FindingSource } from '../../findings/source.ts'
 import { counted } from '../../findings/words.ts'
+import type { Part } from '../../process/parts.ts'
 import type { ClusterEventLog } from '../../telemetry/cluster-events/event-log.ts'
 import type { ClusterEventType } from '../../telemetry/cluster-events/event-types.ts'
 import type { Facts } from '../../wiring/facts.ts'
-import type { Part } from '../../wiring/parts.ts'
 import { ClusterRunOnceLeases } from './run-once-leases.ts'
 
 /** The parts that turn the containers of this host into services of this node. None is started. */

@@ -12,7 +12,7 @@ import { fixedRateLoop, type Loop } from '../../../runtime/loop.ts'
 import type { Config } from '../../config/types.ts'
 import type { Entry } from '../../findings/rules/entrance.ts'
 import type { Facts } from '../../wiring/facts.ts'
-import { DNS_PROVIDERS } from '../public-dns/settings.ts'
+import { DNS_PROVIDERS } from '../public-dns/table.ts'
 import { EntryCheck } from './ingress-check.ts'
 import type { Fitness } from './placement.ts'
 

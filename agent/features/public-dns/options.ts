@@ -2,7 +2,7 @@ import { zoneOf } from '../../../providers/dns/plan/names.ts'
 import type { Given } from '../../config/given.ts'
 import type { Section } from '../../config/setting.ts'
 import type { DnsServiceConfig, PublicDnsConfig } from '../../config/types.ts'
-import { DNS_DEFAULTS, DNS_PROVIDERS, type DnsProvider, PUBLIC_DNS_SETTINGS } from './settings.ts'
+import { DNS_DEFAULTS, DNS_PROVIDERS, type DnsProvider, PUBLIC_DNS_SETTINGS } from './table.ts'
 
 /**
  * The configuration made from the settings that were found; null without any zone. It reads no secret, because the agent also
