@@ -14,10 +14,15 @@ import { readSeen, type SeenRecord } from './cluster/settings/record.ts'
 import { RecordFollower } from './cluster/settings/record-follower.ts'
 import { SnapshotSchedule } from './cluster/snapshot/schedule.ts'
 import type { Config } from './config/types.ts'
+import type { Feature } from './contract/feature.ts'
+import { tablesOf } from './contract/tables.ts'
+import { FEATURES } from './features/all.ts'
 import type { AgentReadiness } from './findings/readiness.ts'
 import { LEADER_WAIT_MS } from './http/base/leader-call.ts'
+import type { FeatureViews } from './http/collaborators.ts'
 import { prepareDataDir } from './process/data-dir.ts'
 import { openFilesMax, shareDescriptors } from './process/descriptors.ts'
+import type { Entrances } from './process/listeners.ts'
 import { Parts } from './process/parts.ts'
 import { parseFileService } from './service-files/definition.ts'
 import { collectClusterMetrics } from './telemetry/cluster-metrics.ts'
@@ -28,6 +33,8 @@ import { followAccess } from './wiring/access.ts'
 import { scheduleFindings } from './wiring/backups.ts'
 import { composeDecisions, type Decisions } from './wiring/decisions.ts'
 import { composeFacts, type Facts } from './wiring/facts.ts'
+import { type Features, setUpFeatures } from './wiring/features.ts'
+import { composeHttp } from './wiring/http.ts'
 import { openReception } from './wiring/join-server.ts'
 import { composeSurface, type Surface } from './wiring/surface.ts'
 import { startTracing } from './wiring/tracing.ts'
@@ -47,11 +54,16 @@ interface AgentCollaborators {
   readonly onLeave: () => void
   /** Called when a client asks over HTTP for a reload. */
   readonly onReload: () => Promise<Applied>
+  /** Those that the configuration was loaded with. Default: all. */
+  readonly features?: readonly Feature[]
 }
 
 /**
- * The composition root. Builds every part, connects parts that do not know each other, and starts and stops them in order;
- * `wiring/parts.ts` describes that order.
+ * The composition root. It builds the facts (mesh, membership, catalog, health checks), the replicated state (consensus and
+ * leases), the rest of the core, the features, and last the HTTP interface over them all. Building starts nothing.
+ *
+ * Then it starts the store, the facts, HTTP and DNS, consensus, the features, and last the leases. To stop, it gives its leases
+ * back, hands leadership over and leaves the cluster. Only then do the parts stop, the last started first.
  */
 export class Agent {
   /** The configuration at the start. `#settings` has the one in force. */
@@ -68,6 +80,7 @@ export class Agent {
   #facts: Facts | null = null
   #decisions: Decisions | null = null
   #surface: Surface | null = null
+  #featureParts: Features['parts'] = []
   #files: ServiceFiles | null = null
   #standBack: StandBack | null = null
   #stopping: Promise<void> | null = null
@@ -105,37 +118,44 @@ export class Agent {
     collectRuntimeMetrics(metrics)
     const facts = await composeFacts(config, { logger, metrics, descriptors })
     this.#facts = facts
-    const { onFatal } = this.#collaborators
+    const { onFatal, features: all = FEATURES } = this.#collaborators
     const decisions = composeDecisions(config, facts, { logger, metrics, onFatal, settings: this.#settings })
     this.#decisions = decisions
     facts.ring.onChange(() => {
       facts.mesh.setKeys(facts.ring.keys())
       this.#announce()
     })
-    const tracing = await startTracing(this.#settings, facts, decisions, { log: logger('tracing'), metrics })
-    this.#parts.add('tracing', () => tracing?.stop())
-    const surface = composeSurface(config, facts, decisions, {
-      ...this.#collaborators,
-      settings: this.#settings,
-      logger,
+    const views: FeatureViews = {}
+    const tracing = await startTracing(this.#settings, facts, decisions, {
+      log: logger('tracing'),
       metrics,
-      descriptors,
+      views,
+    })
+    this.#parts.add('tracing', () => tracing?.stop())
+    const files = () => this.#files?.report() ?? null
+    const shared = { log: this.#log, settings: this.#settings, logger, metrics, descriptors, views, files }
+    const surface = composeSurface(config, facts, decisions, { ...shared, codes: tablesOf(all).codes })
+    this.#surface = surface
+    const features = await setUpFeatures(all, facts, decisions, surface, shared)
+    this.#featureParts = features.parts
+    const { logFeed, onLeave, onReload } = this.#collaborators
+    const http = composeHttp(config, facts, decisions, surface, {
+      ...{ features, files, metrics, descriptors, onReload },
+      ...(logFeed && { logFeed }),
+      log: logger('http'),
       traceRequests: tracing?.traceRequests,
       onLeave: () => {
-        this.#collaborators.onLeave()
+        onLeave()
         return this.#left.promise
       },
-      files: () => this.#files?.report() ?? null,
     })
-    this.#surface = surface
     collectClusterMetrics(metrics, {
       client: decisions.consensus.client,
       catalog: facts.catalog.store,
       mayNameServices: () => surface.access.standing === 'off',
-      routes: () => surface.traefik?.counts() ?? {},
     })
     followAccess(config, facts, { ...surface, client: decisions.consensus.client, log: logger('access') })
-    await this.#startInOrder(facts, decisions, surface)
+    await this.#startInOrder(facts, decisions, surface, http)
     const { self, mesh } = facts
     this.#log.info(
       { http: self.http, mesh: mesh.advertise, id: mesh.id, dataDir: config.dataDir },
@@ -159,8 +179,6 @@ export class Agent {
     this.#surface?.protection.requestLimits.configure(next.limits)
     this.#surface?.hosts.configure(next.http)
     this.#announce()
-    if (next.providers.traefik !== null) this.#surface?.traefik?.configure(next.providers.traefik)
-    this.#surface?.publicDns.configure(next)
   }
 
   /**
@@ -172,7 +190,7 @@ export class Agent {
     return this.#stopping
   }
 
-  async #startInOrder(facts: Facts, decisions: Decisions, surface: Surface): Promise<void> {
+  async #startInOrder(facts: Facts, decisions: Decisions, surface: Surface, http: Entrances): Promise<void> {
     const { consensus } = decisions
     const config = this.#config
     const parts = this.#parts
@@ -202,15 +220,15 @@ export class Agent {
     await parts.start('facts about this node', facts.monitor)
     await parts.start('catalog', facts.catalog)
     await parts.start('health', facts.health)
-    await parts.start('the Docker source', surface.docker.source)
+    await this.#startFeatures({ early: true })
     await this.#startServiceFiles(facts)
     await parts.start('events', facts.events)
     await parts.start('the timeline', surface.journal)
     await parts.start('cluster events', surface.eventSource)
     parts.add('the audit record', () => record.close())
-    const closeHttp = () => surface.http.close()
+    const closeHttp = () => http.close()
     parts.add('http', closeHttp)
-    facts.self.http = await surface.http.open()
+    facts.self.http = await http.open()
     this.#announce()
     await parts.start('dns', surface.dns)
     const { access, peerNames } = surface
@@ -235,14 +253,10 @@ export class Agent {
     const outlived = { client, catalog: store, now: systemClock.now, log: this.#logger('catalog') }
     await parts.start('hosts whose agent left', new OutlivedHosts(outlived))
     await parts.start('ids of this agent', new OwnIds({ ...outlived, local: facts.catalog.local }))
-    if (surface.traefik !== null) await parts.start('traefik', surface.traefik.memory)
-    await parts.start('public DNS', surface.publicDns.zones)
     await dropBackupOnceLeading(this.#config.dataDir, { client, log: this.#log })
-    await parts.start('the load balancer', decisions.loadBalancer)
+    // Before the leases, so that the others know how fit this node is when it asks for one.
+    await this.#startFeatures({ early: false })
     await parts.start('leases', decisions.leases)
-    const { restarter, runOnce } = surface.docker
-    if (restarter !== null) await parts.start('restarts of containers', restarter)
-    if (runOnce !== null) await parts.start('what runs once', runOnce)
     const invalidation = new SessionInvalidation(
       {},
       {
@@ -254,19 +268,22 @@ export class Agent {
       },
     )
     await parts.start('session checks', invalidation)
-    await parts.start('turns to reboot', surface.turns)
-    await parts.start('messages', surface.notifier)
     await this.#startSnapshots(surface)
     this.#watchReadiness(decisions, surface)
   }
 
+  async #startFeatures({ early }: { readonly early: boolean }): Promise<void> {
+    for (const { name, part, startsEarly = false } of this.#featureParts)
+      if (startsEarly === early) await this.#parts.start(name, part)
+  }
+
   #watchReadiness({ leases }: Decisions, surface: Surface): void {
     const parts = this.#parts
-    const { runOnce } = surface.docker
+    const yielding = this.#featureParts.flatMap(({ part, yields }) => (yields ? [part] : []))
     const catchingUp = new AbortController()
     parts.add('catching up', () => catchingUp.abort())
     void surface.readiness.catchUp(catchingUp.signal)
-    const standBack = new StandBack(runOnce === null ? [leases] : [leases, runOnce], {
+    const standBack = new StandBack([leases, ...yielding], {
       log: this.#log,
       now: systemClock.now,
     })
@@ -337,9 +354,10 @@ export class Agent {
     const parts = this.#parts
     await this.#standBack?.stop()
     await Promise.all([
-      parts.attempt('stopping what runs once', () => this.#surface?.docker.runOnce?.stop()),
       parts.attempt('giving the leases back', () => this.#decisions?.leases.stop()),
-      parts.attempt('handing the floating addresses over', () => this.#decisions?.loadBalancer.stop()),
+      ...this.#featureParts
+        .filter(({ handsOver }) => handsOver)
+        .map(({ name, part }) => parts.attempt(`handing ${name} over`, () => part.stop())),
     ])
     await parts.attempt('handing leadership over', () => this.#decisions?.consensus.handOver())
     await parts.attempt('leaving the cluster', () => this.#facts?.membership.leave())

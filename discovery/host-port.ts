@@ -2,11 +2,17 @@ import { isIP, isIPv6 } from 'node:net'
 
 const IP_ADDRESS = /^[0-9A-Fa-f.:]+(%[A-Za-z0-9._-]+)?$/
 const NAME_CHARS_MAX = 253
+/** An address to listen on or to dial. `host` may be a name, an IPv4 or an unbracketed IPv6 address. */
+export interface HostPort {
+  readonly host: string
+  readonly port: number
+}
+
 /** A part of a host name. Unlike in DNS, "_" and letters of any script are allowed, as names of hosts have them. */
 const LABEL = /^[\p{L}\p{N}_]([\p{L}\p{M}\p{N}_-]{0,61}[\p{L}\p{M}\p{N}_])?$/u
 
 /** `HOST:PORT`, with brackets around an IPv6 address. */
-export function formatHostPort({ host, port }: { readonly host: string; readonly port: number }): string {
+export function formatHostPort({ host, port }: HostPort): string {
   return host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`
 }
 

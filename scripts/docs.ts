@@ -2,7 +2,9 @@ import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { CliIo } from '../agent/cli/io.ts'
 import { buildProgram } from '../agent/cli/run-cli.ts'
-import { SETTING_PATHS, SETTINGS } from '../agent/config/schema.ts'
+import { schemaOf } from '../agent/config/schema.ts'
+import { tablesOf } from '../agent/contract/tables.ts'
+import { FEATURES } from '../agent/features/all.ts'
 import { withCodes } from './findings-page.ts'
 import { withCommands } from './reference/commands.ts'
 import { withMetrics } from './reference/metrics.ts'
@@ -16,13 +18,14 @@ const FOLDER = join(import.meta.dirname, '../docs/reference')
 export async function referencePages(): Promise<ReadonlyMap<string, string>> {
   const { openApi, metrics } = await sampleAgent()
   const isConsul = (path: string): boolean => path.startsWith('/v1/')
-  const settings = SETTING_PATHS.map((path) => [path, SETTINGS[path]] as const)
+  const tables = tablesOf(FEATURES)
+  const settings = [...schemaOf(tables).settings]
   const writers: Readonly<Record<string, (text: string) => string>> = {
     'api.md': (text) => withRoutes(text, openApi, (path) => !isConsul(path)),
-    'command-line.md': (text) => withCommands(text, buildProgram(new CliIo(process))),
+    'command-line.md': (text) => withCommands(text, buildProgram(FEATURES, new CliIo(process, tables))),
     'configuration.md': (text) => withSettings(text, settings),
     'consul-api.md': (text) => withRoutes(text, openApi, isConsul),
-    'findings.md': withCodes,
+    'findings.md': (text) => withCodes(text, tables.codes),
     'metrics.md': (text) => withMetrics(text, metrics),
   }
   return new Map(

@@ -1,14 +1,15 @@
-import { CATALOGUE, CHECKS } from '../agent/findings/catalog.ts'
+import { type Codes, checksOf } from '../agent/findings/catalog.ts'
 import { lasting } from '../agent/findings/words.ts'
 
 const BEGIN = '<!-- codes: the rest is written by scripts/docs.ts -->'
 
 /** The text of docs/reference/findings.md with a section for each code of the catalogue. */
-export function withCodes(text: string): string {
+export function withCodes(text: string, codes: Codes): string {
   const link = (code: string): string => `[${code}](#${code})`
-  const groups = CHECKS.map((check) => Object.entries(CATALOGUE).filter(([, kind]) => kind.check === check))
+  const checks = checksOf(codes)
+  const groups = checks.map((check) => [...codes].filter(([, kind]) => kind.check === check))
   const index = groups.flatMap((kinds, i) =>
-    kinds.length === 0 ? [] : `| \`${CHECKS[i]}\` | ${kinds.map(([code]) => link(code)).join(', ')} |`,
+    kinds.length === 0 ? [] : `| \`${checks[i]}\` | ${kinds.map(([code]) => link(code)).join(', ')} |`,
   )
   const sections = groups.flat().map(([code, { severity, meaning, remedy, afterMs }]) => {
     const delay =

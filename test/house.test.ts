@@ -51,6 +51,13 @@ t.test('imports that would let rooms meet are refused', async (t) => {
     ['agent/http/*', '../../consensus/replica/replica.ts'],
     ['agent/findings/readiness.ts', '../consensus/replica/replica.ts'],
     ['agent/a-new-folder/*', '../../consensus/state/keys.ts'],
+    ['agent/http/api/*', '../../features/reboot/routes.ts'],
+    ['agent/config/*', '../features/all.ts'],
+    ['agent/wiring/*', '../features/notify/part.ts'],
+    ['agent/agent.ts', './features/notify/part.ts'],
+    ['agent/features/reboot/*', '../../wiring/facts.ts'],
+    ['agent/features/reboot/*', '../all.ts'],
+    ['agent/features/reboot/*', '../../../consensus/replica/replica.ts'],
     ['runtime/*', '../discovery/host-port.ts'],
     ['consensus/raft/*', 'node:fs'],
     ['consensus/raft/*', '../storage/log-store.ts'],
@@ -72,6 +79,9 @@ t.test('imports along the one way are allowed', async (t) => {
     ['agent/a-new-folder/*', '../../consensus/errors.ts'],
     ['agent/agent.ts', '../consensus/node.ts'],
     ['agent/wiring/*', '../../consensus/node.ts'],
+    ['agent/cli/run-cli.ts', '../features/all.ts'],
+    ['agent/features/reboot/*', '../public-dns/settings.ts'],
+    ['agent/features/docker/*', '../../../consensus/leases/lease-claims.ts'],
     ['consensus/raft/*', './types.ts'],
   ]
   const findings = lintImports(allowed)

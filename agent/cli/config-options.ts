@@ -62,7 +62,7 @@ export async function configLoader(
     'log.format': options.logFormat,
   }
   const onWarning = (line: string) => io.note(`warning: ${line}`)
-  return () => loadConfig({ file, flags, env: io.env, hostname: hostname(), onWarning })
+  return () => loadConfig({ file, flags, tables: io.tables, env: io.env, hostname: hostname(), onWarning })
 }
 
 /**

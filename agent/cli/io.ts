@@ -1,4 +1,5 @@
 import type { Readable } from 'node:stream'
+import type { Tables } from '../contract/tables.ts'
 import { visible } from '../visible-text.ts'
 import { CliError } from './errors.ts'
 
@@ -17,9 +18,12 @@ export interface CliProcess {
 export class CliIo {
   /** Exit code of the program. A command sets it to fail without an error. */
   exitCode = 0
+  /** The settings and codes of the features. */
+  readonly tables: Tables
   readonly #process: CliProcess
 
-  constructor(process: CliProcess) {
+  constructor(process: CliProcess, tables: Tables) {
+    this.tables = tables
     this.#process = process
   }
 

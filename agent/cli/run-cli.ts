@@ -1,56 +1,15 @@
 import { Command, CommanderError } from 'commander'
-import { composeCommand } from '../features/compose/command.ts'
-import { dockerCommand } from '../features/docker/command.ts'
-import { notifyCommand } from '../features/notify/command.ts'
-import { dnsCommand } from '../features/public-dns/command.ts'
-import { rebootCommand } from '../features/reboot/command.ts'
-import { traefikCommand } from '../features/traefik/command.ts'
+import type { Feature } from '../contract/feature.ts'
+import { tablesOf } from '../contract/tables.ts'
+import { FEATURES } from '../features/all.ts'
 import { VERSION } from '../version.ts'
 import { stackLines } from '../visible-text.ts'
 import { examplesText } from './client-command.ts'
 import { childOf, didYouMean } from './command-tree.ts'
-import { accessCommand } from './commands/access.ts'
-import { agentCommand } from './commands/agent.ts'
-import { auditCommand } from './commands/audit.ts'
-import { completeCommand, completionCommand } from './commands/completion.ts'
-import { configCommand } from './commands/config.ts'
-import { cordonCommand, uncordonCommand } from './commands/cordon.ts'
-import { debugCommand } from './commands/debug.ts'
-import { devCommand } from './commands/dev.ts'
-import { doctorCommand } from './commands/doctor.ts'
-import { drainCommand } from './commands/drain.ts'
-import { engineCommand } from './commands/engine.ts'
-import { eventCommand } from './commands/event.ts'
-import { eventsCommand } from './commands/events.ts'
-import { initCommand } from './commands/init.ts'
-import { inviteCommand } from './commands/invite.ts'
-import { joinCommand } from './commands/join.ts'
-import { keygenCommand } from './commands/keygen.ts'
-import { keyringCommand } from './commands/keyring.ts'
-import { kvCommand } from './commands/kv.ts'
-import { leasesCommand } from './commands/leases.ts'
-import { forceLeaveCommand, leaveCommand } from './commands/leave.ts'
-import { lockCommand } from './commands/lock.ts'
-import { logsCommand } from './commands/logs.ts'
-import { maintCommand } from './commands/maint.ts'
-import { manCommand } from './commands/man.ts'
-import { membersCommand } from './commands/members.ts'
-import { raftCommand } from './commands/raft.ts'
-import { reloadCommand } from './commands/reload.ts'
-import { resolveCommand } from './commands/resolve.ts'
-import { revokeCommand } from './commands/revoke.ts'
-import { rttCommand } from './commands/rtt.ts'
-import { servicesCommand } from './commands/services.ts'
-import { sessionCommand } from './commands/session.ts'
-import { settingsCommand } from './commands/settings.ts'
-import { snapshotCommand } from './commands/snapshot.ts'
-import { statusCommand } from './commands/status.ts'
-import { tlsCommand } from './commands/tls.ts'
-import { txnCommand } from './commands/txn.ts'
-import { validateCommand } from './commands/validate.ts'
-import { versionCommand } from './commands/version.ts'
-import { watchCommand } from './commands/watch.ts'
+import { completeCommand } from './commands/completion.ts'
+import { CORE_COMMANDS } from './core-commands.ts'
 import { CliIo, type CliProcess } from './io.ts'
+import { addCommands } from './overview.ts'
 
 const EXIT_FAILED = 1
 const EXIT_USAGE = 64
@@ -60,9 +19,13 @@ const EXIT_USAGE = 64
  * somebody else holds, 78 bad configuration; `lock` answers the exit code of its command. Never throws and never ends the
  * process.
  */
-export async function runCli(args: readonly string[], process: CliProcess): Promise<number> {
-  const io = new CliIo(process)
-  const program = buildProgram(io)
+export async function runCli(
+  args: readonly string[],
+  process: CliProcess,
+  features: readonly Feature[] = FEATURES,
+): Promise<number> {
+  const io = new CliIo(process, tablesOf(features))
+  const program = buildProgram(features, io)
   try {
     await program.parseAsync(withoutHelpCommand(program, args), { from: 'user' })
     return io.exitCode
@@ -72,7 +35,7 @@ export async function runCli(args: readonly string[], process: CliProcess): Prom
 }
 
 /** The tree of all commands. */
-export function buildProgram(io: CliIo): Command {
+export function buildProgram(features: readonly Feature[], io: CliIo): Command {
   const program = new Command('constellation')
     .description('A cluster agent: membership, key-value store, locks, service discovery and leases.')
     .version(VERSION, '--version', 'print the version')
@@ -80,61 +43,13 @@ export function buildProgram(io: CliIo): Command {
       'after',
       examplesText([
         'constellation dev                      # a cluster of three on this machine',
-        'constellation agent --config /etc/constellation/constellation.yaml',
+        'sudo constellation init                # the first host of a real one',
         'constellation kv put greeting hello',
+        'constellation help kv put              # more about a command',
       ]),
     )
-    .addCommand(initCommand(io))
-    .addCommand(joinCommand(io))
-    .addCommand(inviteCommand(io))
-    .addCommand(agentCommand(io))
-    .addCommand(devCommand(io))
-    .addCommand(statusCommand(io))
-    .addCommand(doctorCommand(io))
-    .addCommand(membersCommand(io))
-    .addCommand(rttCommand(io))
-    .addCommand(leaveCommand(io))
-    .addCommand(forceLeaveCommand(io))
-    .addCommand(cordonCommand(io))
-    .addCommand(uncordonCommand(io))
-    .addCommand(drainCommand(io))
-    .addCommand(rebootCommand(io))
-    .addCommand(notifyCommand(io))
-    .addCommand(reloadCommand(io))
-    .addCommand(logsCommand(io))
-    .addCommand(debugCommand(io))
-    .addCommand(eventsCommand(io))
-    .addCommand(eventCommand(io))
-    .addCommand(watchCommand(io))
-    .addCommand(kvCommand(io))
-    .addCommand(txnCommand(io))
-    .addCommand(sessionCommand(io))
-    .addCommand(lockCommand(io))
-    .addCommand(servicesCommand(io))
-    .addCommand(maintCommand(io))
-    .addCommand(resolveCommand(io))
-    .addCommand(dockerCommand(io))
-    .addCommand(leasesCommand(io))
-    .addCommand(raftCommand(io))
-    .addCommand(engineCommand(io))
-    .addCommand(snapshotCommand(io))
-    .addCommand(traefikCommand(io))
-    .addCommand(composeCommand(io))
-    .addCommand(settingsCommand(io))
-    .addCommand(configCommand(io))
-    .addCommand(validateCommand(io))
-    .addCommand(keygenCommand(io))
-    .addCommand(keyringCommand(io))
-    .addCommand(revokeCommand(io))
-    .addCommand(tlsCommand(io))
-    .addCommand(auditCommand(io))
-    .addCommand(accessCommand(io))
-    .addCommand(dnsCommand(io))
-    .addCommand(versionCommand(io))
-  program
-    .addCommand(completionCommand(io))
-    .addCommand(completeCommand(io, program), { hidden: true })
-    .addCommand(manCommand(io, program))
+  addCommands(program, [...CORE_COMMANDS, ...features.flatMap(({ commands = [] }) => commands)], io)
+  program.addCommand(completeCommand(io, program), { hidden: true })
   configure(program, io, [])
   return program
 }

@@ -4,12 +4,12 @@ import { formatHostPort } from '../../discovery/host-port.ts'
 import { announcement, KEYS_META } from '../../discovery/keyring/announcement.ts'
 import type { RingStore } from '../../discovery/keyring/ring-store.ts'
 import type { MemberMeta, Membership } from '../../discovery/membership/types.ts'
-import { receiversMeta } from '../../providers/notify/peers.ts'
 import type { Config } from '../config/types.ts'
-import type { Fitness } from '../features/load-balancer/placement.ts'
 import { ACCESS_META, accessMeta } from '../security/access/announcement.ts'
 import { VERSION } from '../version.ts'
 import { announce } from './settings/announcement.ts'
+
+type Status = Pick<ConsensusStatus, 'clusterId' | 'feed'>
 
 /** What this agent tells the others about itself, as part of its membership. */
 export class SelfDescription {
@@ -21,22 +21,17 @@ export class SelfDescription {
   #settings = ''
   /** Whether it enforces access control. */
   access: string
-  /** How fit this node is as the entrance of the cluster; null if it does not check that. */
-  fitness: Fitness | null = null
-  /** The positions in `lb.address` of the addresses that it can take, one digit for each. */
-  floats = ''
   readonly #bootstrapExpect: number
   readonly #ring: RingStore
-  readonly #receivers: MemberMeta
-  /** How many DNS zones this node could write; null without DNS settings. */
-  dnsZones: number | null = null
+  /** What the features tell. */
+  readonly #added = new Map<string, string>()
+  #status: Status = { clusterId: null }
 
   constructor(config: Config, { ring }: { readonly ring: RingStore }) {
     this.http = formatHostPort(config.http.listen)
     this.configure(config)
     this.#bootstrapExpect = config.cluster.bootstrapExpect
     this.#ring = ring
-    this.#receivers = receiversMeta(config.notify.receivers)
     this.access = accessMeta(null, config.access.required)
   }
 
@@ -47,7 +42,7 @@ export class SelfDescription {
   }
 
   /** Everything that the agent tells, in the few bytes that gossip carries. */
-  meta({ clusterId, feed }: Pick<ConsensusStatus, 'clusterId' | 'feed'>): MemberMeta {
+  meta({ clusterId, feed }: Status): MemberMeta {
     const keys = announcement(this.#ring.ring)
     return {
       version: VERSION,
@@ -55,22 +50,32 @@ export class SelfDescription {
       priority: String(this.#priority),
       settings: this.#settings,
       [ACCESS_META]: this.access,
-      ...(this.fitness === null ? {} : { lb: this.fitness }),
-      ...(this.floats === '' ? {} : { floats: this.floats }),
       // With how many nodes it founds the cluster; 0 = it only joins.
       expect: String(this.#bootstrapExpect),
       cluster: clusterId ?? '',
       era: String(this.era),
       // Only a client has this: the member that feeds it, or '' while it looks for one.
       ...(feed === undefined ? {} : { fed: feed.feeder ?? '' }),
-      ...(this.dnsZones === null ? {} : { dns: String(this.dnsZones) }),
-      ...this.#receivers,
+      ...Object.fromEntries(this.#added),
       ...(keys === null ? {} : { [KEYS_META]: keys }),
     }
   }
 
+  /** Sets fields of a feature, or removes them with null, and tells the others. */
+  set(membership: Membership, fields: Readonly<Record<string, string | null>>): void {
+    const changed = Object.entries(fields).filter(
+      ([name, value]) => value !== (this.#added.get(name) ?? null),
+    )
+    for (const [name, value] of changed) {
+      if (value === null) this.#added.delete(name)
+      else this.#added.set(name, value)
+    }
+    if (changed.length > 0) membership.setMeta(this.meta(this.#status))
+  }
+
   /** Tells the others if anything has changed. */
-  announce(membership: Membership, status: Pick<ConsensusStatus, 'clusterId' | 'feed'>): void {
+  announce(membership: Membership, status: Status): void {
+    this.#status = status
     const meta = this.meta(status)
     if (!isDeepStrictEqual(membership.local().meta, meta)) membership.setMeta(meta)
   }

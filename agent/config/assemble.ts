@@ -1,9 +1,5 @@
 import { resolve } from 'node:path'
-import { dockerConfig } from '../features/docker/settings.ts'
-import { lbConfig } from '../features/load-balancer/settings.ts'
-import { notifyConfig } from '../features/notify/settings.ts'
-import { publicDnsConfig } from '../features/public-dns/settings.ts'
-import { traefikConfig } from '../features/traefik/settings.ts'
+import type { FeatureSettings } from './feature-settings.ts'
 import { Given } from './given.ts'
 import { accessConfig } from './sections/access.ts'
 import { checksConfig } from './sections/checks.ts'
@@ -21,13 +17,13 @@ import { requestConfig } from './sections/requests.ts'
 import { kvConfig, sessionsConfig } from './sections/store.ts'
 import { tlsConfig } from './sections/tls.ts'
 import { tracingConfig } from './sections/tracing.ts'
-import type { Config } from './types.ts'
+import type { Config, Schema } from './types.ts'
 
 /**
  * Makes the configuration from the settings that were given and the defaults of the others. Notes in `given` what is
  * wrong with the settings taken together; the result counts only if there are no problems.
  */
-export function assemble(given: Given): Config {
+export function assemble(given: Given, schema: Schema, features: readonly FeatureSettings[]): Config {
   const { file } = given.surroundings
   const dataDir = dataDirConfig(given)
   const cluster = clusterConfig(given)
@@ -46,27 +42,40 @@ export function assemble(given: Given): Config {
     kv: kvConfig(given),
     sessions: sessionsConfig(given),
     checks: checksConfig(given),
-    lb: lbConfig(given),
     log: logConfig(given),
     tracing: tracingConfig(given),
     snapshots: snapshotsConfig(given, dataDir),
-    providers: { docker: dockerConfig(given), files: filesConfig(given), traefik: traefikConfig(given) },
-    publicDns: publicDnsConfig(given),
-    notify: notifyConfig(given),
+    providers: { files: filesConfig(given) },
+    ...featureConfig(given, features),
     file: file === null ? null : resolve(file),
     origin: {
+      schema,
       found: given.found,
       remake(found) {
         const other = new Given(found, given.surroundings)
-        return { config: assemble(other), problems: other.problems }
+        return { config: assemble(other, schema, features), problems: other.problems }
       },
     },
   })
 }
 
-function deepFreeze<T extends object>(value: T): T {
-  for (const each of Object.values(value)) {
-    if (typeof each === 'object' && each !== null) deepFreeze(each)
+function featureConfig(
+  given: Given,
+  features: readonly FeatureSettings[],
+): Pick<Config, 'features' | 'addresses'> {
+  const options = new Map(features.map((each) => [each, deepFreeze(each.read(given))]))
+  const addresses = features.map((each) => each.addresses?.(options.get(each)))
+  return {
+    features: options,
+    addresses: {
+      floating: addresses.flatMap((each) => each?.floating ?? []),
+      advertised: addresses.flatMap((each) => each?.advertised ?? []),
+      needsPublic: addresses.some((each) => each?.needsPublic),
+    },
   }
+}
+
+function deepFreeze<T>(value: T): T {
+  if (typeof value === 'object' && value !== null) for (const each of Object.values(value)) deepFreeze(each)
   return Object.freeze(value)
 }

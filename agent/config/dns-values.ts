@@ -1,7 +1,7 @@
 import { isIP, isIPv6 } from 'node:net'
+import type { HostPort } from '../../discovery/host-port.ts'
 import { readDuration } from './duration-text.ts'
 import { isWildcard, parseHostPort } from './host-port.ts'
-import type { HostPort } from './types.ts'
 import { type MapKind, type ScalarKind, text } from './values.ts'
 
 const DNS_PORT = 53

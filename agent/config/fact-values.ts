@@ -1,9 +1,8 @@
 import { isIP } from 'node:net'
-import { formatHostPort } from '../../discovery/host-port.ts'
+import { formatHostPort, type HostPort } from '../../discovery/host-port.ts'
 import { canonical, type Family, isRange, within } from '../../providers/node-facts/addresses.ts'
 import { parseHostPort } from './host-port.ts'
 import { suggest } from './suggest.ts'
-import type { HostPort } from './types.ts'
 import { type MapKind, name, type ScalarKind, text } from './values.ts'
 
 const WAYS: readonly string[] = ['auto', 'interface', 'echo', 'off']

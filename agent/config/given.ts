@@ -27,7 +27,7 @@ export class Given {
   }
 
   /** A function that reads the values of a section with their types, and gives undefined for a setting that was not given. */
-  reader<Own extends Section>(): <Path extends keyof Own & string>(
+  reader<Own extends Section<never>>(): <Path extends keyof Own & string>(
     path: Path,
   ) => ValueOf<Own[Path]['kind']> | undefined {
     return (path) => this.found.get(path)?.value as never

@@ -1,6 +1,5 @@
 import { isIPv4, isIPv6 } from 'node:net'
-import { hostOf } from '../../discovery/host-port.ts'
-import type { HostPort } from './types.ts'
+import { type HostPort, hostOf } from '../../discovery/host-port.ts'
 
 /**
  * Reads `HOST:PORT` or `[IPV6]:PORT`; port 0–65535.

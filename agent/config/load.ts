@@ -5,9 +5,9 @@ import { assemble } from './assemble.ts'
 import { ConfigError, fileReason, formatProblem } from './errors.ts'
 import { Given, type Surroundings } from './given.ts'
 import { resolveSetting } from './paths.ts'
-import { envName, SETTING_PATHS, SETTINGS, type SettingPath } from './schema.ts'
+import { envName, type SettingPath, type SettingTables, schemaOf } from './schema.ts'
 import { checkVariables, fromTexts } from './texts.ts'
-import type { Config, FoundValue } from './types.ts'
+import type { Config, FoundValue, KnownSetting } from './types.ts'
 import { readSettings } from './yaml-file.ts'
 
 const FILE_BYTES_MAX = 1024 * 1024
@@ -18,6 +18,7 @@ export type ConfigFlags = { readonly [Path in SettingPath]?: string | readonly s
 /** Where a configuration comes from. */
 export interface ConfigSources extends Surroundings {
   readonly flags: ConfigFlags
+  readonly tables: SettingTables
   /** Called for each setting that is accepted but probably not meant, with one line in the form of an error. */
   readonly onWarning?: (line: string) => void
 }
@@ -28,39 +29,39 @@ export interface ConfigSources extends Surroundings {
  * @throws ConfigError with every problem found, one line each.
  */
 export function loadConfig(sources: ConfigSources): Config {
-  const found = new Map<SettingPath, FoundValue>()
+  const schema = schemaOf(sources.tables)
+  const flags: Readonly<Record<string, ConfigFlags[SettingPath]>> = sources.flags
+  const found = new Map<string, FoundValue>()
   const given = new Given(found, sources)
   const { problems, warnings } = given
   if (sources.file !== null) {
-    const fromFile = readSettings(sources.file, readText(sources.file))
+    const fromFile = readSettings(schema, sources.file, readText(sources.file))
     problems.push(...fromFile.problems)
-    for (const [settingPath, value] of fromFile.found) {
-      keep(settingPath, value, dirname(sources.file))
-    }
+    for (const [path, value] of fromFile.found) keep(path, value, dirname(sources.file))
   }
-  checkVariables(sources.env, problems, warnings)
-  for (const settingPath of SETTING_PATHS) {
-    const variable = envName(settingPath)
+  checkVariables(schema, sources.env, problems, warnings)
+  for (const [path, setting] of schema.settings) {
+    const variable = envName(path)
     const fromEnv = sources.env[variable]
     // An empty variable counts as unset: EnvironmentFile= and compose files cannot unset one.
-    if (fromEnv !== undefined && fromEnv !== '') take(settingPath, variable, [fromEnv])
-    const fromFlag = [sources.flags[settingPath] ?? []].flat()
-    if (fromFlag.length > 0) take(settingPath, SETTINGS[settingPath].flag ?? settingPath, fromFlag)
+    if (fromEnv !== undefined && fromEnv !== '') take(setting, variable, [fromEnv])
+    const fromFlag = [flags[path] ?? []].flat()
+    if (fromFlag.length > 0) take(setting, setting.flag ?? path, fromFlag)
   }
-  const config = assemble(given)
+  const config = assemble(given, schema, sources.tables.settings)
   if (problems.length > 0) throw new ConfigError('CFG_INVALID', problems)
   for (const warning of warnings) sources.onWarning?.(formatProblem(warning))
   return config
 
-  function take(settingPath: SettingPath, where: string, texts: readonly string[]): void {
+  function take(setting: KnownSetting, where: string, texts: readonly string[]): void {
     const before = problems.length
-    const value = fromTexts(settingPath, where, texts, problems)
-    if (problems.length === before) keep(settingPath, { value, where }, '.')
+    const value = fromTexts(setting, where, texts, problems)
+    if (problems.length === before) keep(setting.path, { value, where }, '.')
   }
 
-  function keep(settingPath: SettingPath, value: FoundValue, folder: string): void {
-    const isPath = 'isPath' in SETTINGS[settingPath].kind
-    found.set(settingPath, isPath ? resolveSetting(settingPath, value, folder, given) : value)
+  function keep(path: string, value: FoundValue, folder: string): void {
+    const isPath = 'isPath' in (schema.settings.get(path)?.kind ?? {})
+    found.set(path, isPath ? resolveSetting(path, value, folder, given) : value)
   }
 }
 

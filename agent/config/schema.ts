@@ -1,8 +1,4 @@
-import { DOCKER_SETTINGS } from '../features/docker/settings.ts'
-import { LB_SETTINGS } from '../features/load-balancer/settings.ts'
-import { NOTIFY_SETTINGS } from '../features/notify/settings.ts'
-import { PUBLIC_DNS_SETTINGS } from '../features/public-dns/table.ts'
-import { TRAEFIK_SETTINGS } from '../features/traefik/settings.ts'
+import { type FeatureSettings, optionsOf } from './feature-settings.ts'
 import { ACCESS_SETTINGS } from './sections/access.ts'
 import { CHECKS_SETTINGS } from './sections/checks.ts'
 import { CLUSTER_SETTINGS } from './sections/cluster.ts'
@@ -19,9 +15,9 @@ import { REQUEST_SETTINGS } from './sections/requests.ts'
 import { KV_SETTINGS, SESSIONS_SETTINGS } from './sections/store.ts'
 import { TLS_SETTINGS } from './sections/tls.ts'
 import { TRACING_SETTINGS } from './sections/tracing.ts'
-import type { Setting } from './setting.ts'
+import type { Config, KnownSetting, Schema } from './types.ts'
 
-const ALL = {
+const CORE = {
   ...NODE_SETTINGS,
   ...FACT_SETTINGS,
   ...CLUSTER_SETTINGS,
@@ -39,39 +35,46 @@ const ALL = {
   ...LOG_SETTINGS,
   ...TRACING_SETTINGS,
   ...SNAPSHOTS_SETTINGS,
-  ...LB_SETTINGS,
-  ...DOCKER_SETTINGS,
   ...FILES_SETTINGS,
   ...TUNNEL_SETTINGS,
-  ...TRAEFIK_SETTINGS,
-  ...PUBLIC_DNS_SETTINGS,
-  ...NOTIFY_SETTINGS,
 }
 
-/** Dotted path of a setting, as written in the YAML file. */
-export type SettingPath = keyof typeof ALL
+/** Dotted path of a setting of the core, as written in the YAML file. */
+export type SettingPath = keyof typeof CORE
 
-/** Every setting of the agent, in the order of the documentation. A key that is not here is an error. */
-export const SETTINGS: Readonly<Record<SettingPath, Setting>> = ALL
+/** What the features add to the settings of the core. */
+export interface SettingTables {
+  readonly settings: readonly FeatureSettings[]
+  /** By the code of each finding. */
+  readonly codes: ReadonlyMap<string, unknown>
+}
 
-/** The paths of all settings, in the order of the documentation. */
-export const SETTING_PATHS: readonly SettingPath[] = Object.keys(SETTINGS) as SettingPath[]
-
-/** True if `text` is the path of a setting. */
-export function isSettingPath(text: string): text is SettingPath {
-  return Object.hasOwn(SETTINGS, text)
+/** The settings of the core, then those of the features. @throws Error if two have the same path */
+export function schemaOf({ settings: features, codes }: SettingTables): Schema {
+  const settings = new Map<string, KnownSetting>(
+    Object.entries(CORE).map(([path, setting]) => [path, { ...setting, path }]),
+  )
+  for (const feature of features) {
+    const table = typeof feature.table === 'function' ? feature.table([...codes.keys()]) : feature.table
+    for (const [path, setting] of Object.entries(table)) {
+      if (settings.has(path)) throw new Error(`the setting ${path} is defined twice`)
+      const read = (config: Config): unknown => setting.read(optionsOf(config, feature))
+      settings.set(path, { ...setting, path, read })
+    }
+  }
+  return { settings, groups: features.flatMap(({ group }) => group ?? []) }
 }
 
 /** Environment variable of a setting: `http.listen` → `CONSTELLATION_HTTP_LISTEN`. */
-export function envName(settingPath: SettingPath): string {
-  return `CONSTELLATION_${settingPath.replaceAll('.', '_').toUpperCase()}`
+export function envName(path: string): string {
+  return `CONSTELLATION_${path.replaceAll('.', '_').toUpperCase()}`
 }
 
 /** Names of the keys directly below a section (`''` = the file itself); empty if there is no such section. */
-export function keysOf(section: string): readonly string[] {
+export function keysOf({ settings }: Schema, section: string): readonly string[] {
   const prefix = section === '' ? '' : `${section}.`
-  const keys = SETTING_PATHS.filter((settingPath) => settingPath.startsWith(prefix)).map(
-    (settingPath) => settingPath.slice(prefix.length).split('.')[0] ?? '',
-  )
+  const keys = [...settings.keys()]
+    .filter((path) => path.startsWith(prefix))
+    .map((path) => path.slice(prefix.length).split('.')[0] ?? '')
   return [...new Set(keys)]
 }

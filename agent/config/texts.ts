@@ -1,6 +1,7 @@
 import { type ConfigProblem, quoteValue } from './errors.ts'
-import { envName, SETTING_PATHS, SETTINGS, type SettingPath } from './schema.ts'
+import { envName } from './schema.ts'
 import { suggest } from './suggest.ts'
+import type { KnownSetting, Schema } from './types.ts'
 import type { ScalarKind } from './values.ts'
 
 /** Other variables of this program, which are not settings of the agent. */
@@ -27,14 +28,13 @@ const COMMAND_VARIABLES = [
  * Adds to `problems` what is wrong; the result counts only if nothing was added.
  */
 export function fromTexts(
-  settingPath: SettingPath,
+  { path, kind }: KnownSetting,
   where: string | null,
   texts: readonly string[],
   problems: ConfigProblem[],
 ): unknown {
-  const { kind } = SETTINGS[settingPath]
   const parse = <T>(scalar: ScalarKind<T>, value: string): T | undefined =>
-    parseText(scalar, value, { where, key: settingPath }, problems)
+    parseText(scalar, value, { where, key: path }, problems)
   // The last of several wins, as everywhere on a command line.
   if (kind.shape === 'scalar') return parse(kind, texts.at(-1) ?? '')
   const parts = texts.flatMap((value) => value.split(',')).map((part) => part.trim())
@@ -44,7 +44,7 @@ export function fromTexts(
     if (at === -1) {
       problems.push({
         where,
-        key: settingPath,
+        key: path,
         what: `${quoteValue(part)} has no "="`,
         allowed: kind.allowed,
       })
@@ -79,22 +79,23 @@ export function parseText<T>(
  * belong to another program, so it is only a warning.
  */
 export function checkVariables(
+  { settings }: Schema,
   env: Readonly<Record<string, string | undefined>>,
   problems: ConfigProblem[],
   warnings: ConfigProblem[],
 ): void {
-  const known = [...SETTING_PATHS.map(envName), ...OTHER_VARIABLES, ...COMMAND_VARIABLES]
+  const known = [...settings.keys().map(envName), ...OTHER_VARIABLES, ...COMMAND_VARIABLES]
   for (const variable of Object.keys(env).sort()) {
     if (!variable.startsWith('CONSTELLATION_') || known.includes(variable)) continue
     const rest = variable.slice('CONSTELLATION_'.length)
-    const flag = SETTING_PATHS.find(
-      (settingPath) => SETTINGS[settingPath].flag === `--${rest.toLowerCase().replaceAll('_', '-')}`,
-    )
+    const flag = settings
+      .values()
+      .find((setting) => setting.flag === `--${rest.toLowerCase().replaceAll('_', '-')}`)
     const near = suggest(
       rest,
       known.map((each) => each.slice('CONSTELLATION_'.length)),
     )
-    const meant = flag !== undefined ? envName(flag) : near !== null ? `CONSTELLATION_${near}` : null
+    const meant = flag !== undefined ? envName(flag.path) : near !== null ? `CONSTELLATION_${near}` : null
     if (meant === null) {
       warnings.push({ where: variable, key: null, what: 'no setting has this variable', allowed: null })
     } else {

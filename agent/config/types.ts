@@ -1,18 +1,9 @@
 import type { EngineName, EtcdSettings } from '../../consensus/client.ts'
-import type { DeletionLimits } from '../../providers/dns/keeper/brakes.ts'
-import type { ReconcilerOptions } from '../../providers/dns/keeper/reconciler.ts'
-import type { ZonePolicy } from '../../providers/dns/plan/desired.ts'
-import type { EngineAddress } from '../../providers/docker/types.ts'
+import type { HostPort } from '../../discovery/host-port.ts'
 import type { TailscaleOptions } from '../../providers/node-facts/tailscale.ts'
 import type { WarpOptions } from '../../providers/node-facts/warp.ts'
-import type { NotifyOptions } from '../../providers/notify/options.ts'
 import type { ConfigProblem } from './errors.ts'
-
-/** An address to listen on or to dial. `host` may be a name, an IPv4 or an unbracketed IPv6 address. */
-export interface HostPort {
-  readonly host: string
-  readonly port: number
-}
+import type { ValueKind } from './values.ts'
 
 /** What the agent finds out about its node. */
 export interface FactsConfig {
@@ -29,77 +20,57 @@ export interface FactsConfig {
   readonly warp: WarpOptions | null
 }
 
-/** Which node is the entrance of the cluster, and which addresses follow it. */
-export interface LbConfig {
-  /** Floating IPv4 addresses. The first follows `lb_leader`. */
-  readonly addresses: readonly string[]
-  /** Null = the interface whose network holds the address. */
-  readonly interface: string | null
-  /** Each is HOST:PORT, a URL or `check:ID`. Null = the ports of Traefik. */
-  readonly checks: readonly string[] | null
-  readonly minHoldMs: number
+/** Everything there is to say about one setting. */
+export interface Setting<Kind extends ValueKind = ValueKind, From = Config> {
+  readonly kind: Kind
+  /** The default as the documentation shows it. */
+  readonly default: string
+  /** Flag of `constellation agent`. */
+  readonly flag?: string
+  /** One sentence for the documentation. */
+  readonly doc: string
+  /**
+   * `cluster`: it has to be equal on all nodes, and `constellation settings` can decide it. Every node stores such a value in
+   * plain text, so it is never a secret, the path of one, or the place that one is sent to. `founding`: it counts only while the
+   * cluster is made. Without a class it belongs to the node.
+   */
+  readonly class?: 'cluster' | 'founding'
+  /** True if a running agent applies a change; otherwise it takes a restart. */
+  readonly reloadable?: boolean
+  /** The value in a finished configuration, or in the options of a feature. */
+  read(from: From): unknown
 }
 
-/** What every DNS service has. */
-export interface DnsServiceConfig extends Pick<ReconcilerOptions, 'dryRun'>, Pick<ZonePolicy, 'lbAddresses'> {
-  /** Never empty. */
-  readonly zones: readonly string[]
+/** A setting with its dotted path, as written in the YAML file. */
+export interface KnownSetting extends Setting {
+  readonly path: string
 }
 
-interface CloudflareConfig extends DnsServiceConfig, Pick<ZonePolicy, 'proxied' | 'proxiedByName'> {
-  readonly zoneId: string | null
-  readonly tokenFile: string
-  readonly baseUrl: string
+/** Settings of the cluster that serve one purpose. The nodes compare theirs group by group. */
+export interface SettingGroup {
+  /** Completes "the settings of …". */
+  readonly name: string
+  readonly paths: RegExp
+  /** The settings that turn the group on. A node without any of them takes no part, and so cannot deviate. */
+  readonly switches: readonly string[]
 }
 
-/** The zones in which the cluster keeps its names. A service without zones is null. */
-export interface PublicDnsConfig
-  extends DeletionLimits,
-    Pick<ZonePolicy, 'names' | 'ttlSeconds' | 'ttlByName'> {
-  /** Whether `public_dns.names` is left to its default. */
-  readonly hasDefaultNames: boolean
-  readonly intervalMs: number
-  readonly cloudflare: CloudflareConfig | null
-  readonly rfc2136: (DnsServiceConfig & { readonly server: HostPort; readonly keyFile: string }) | null
-  readonly dns_webhook:
-    | (DnsServiceConfig & {
-        readonly url: string
-        readonly markers: boolean
-        readonly wildcards: boolean | 'auto'
-      })
-    | null
+/** The settings of the core and of all features. A key that is not here is an error. */
+export interface Schema {
+  /** By path, in the order of the documentation. */
+  readonly settings: ReadonlyMap<string, KnownSetting>
+  /** The groups of the features. */
+  readonly groups: readonly SettingGroup[]
 }
 
-/** Settings of the document for Traefik. */
-export interface TraefikConfig {
-  /** The release to write for, such as "3.4". Default "3.0". */
-  readonly version: string
-  /** Null = services get no host names from the provider. */
-  readonly domain: string | null
-  readonly nodeHosts: boolean
-  readonly entryPoints: readonly string[]
-  readonly certResolver: string | null
-  /** Default 10 minutes. */
-  readonly graceMs: number
-  /** 1 to 100, default 50. */
-  readonly guardPercent: number
-  /** Default 1 minute. */
-  readonly holdMs: number
-  /** Default 1 s. */
-  readonly settleMs: number
-}
-
-/** Where the containers of this host are read from, and what the agent may do with them. */
-export interface DockerConfig {
-  readonly socket: EngineAddress
-  readonly exposeByDefault: boolean
-  /** Address at which other hosts reach published ports; null = the host of the mesh address. */
-  readonly address: string | null
-  readonly routableNetworks: readonly string[]
-  /** Whether the agent may restart containers. Default false. */
-  readonly restart: boolean
-  /** Whether the agent may start and stop containers, so that one copy runs in the cluster. Default false. */
-  readonly runOnce: boolean
+/** What the features say about the addresses of this node. */
+export interface FeatureAddresses {
+  /** They move between hosts. The certificate of each node names them, and none is a node's public address. */
+  readonly floating: readonly string[]
+  /** Further hosts under which others reach this node. */
+  readonly advertised: readonly string[]
+  /** Whether the node has to find out its public addresses. */
+  readonly needsPublic: boolean
 }
 
 /** A value and the place it came from: `FILE:LINE`, a variable or a flag. */
@@ -112,6 +83,7 @@ export interface FoundValue {
 
 /** What a configuration was made from. */
 interface Origin {
+  readonly schema: Schema
   /** By the path of the setting. The other settings have their defaults. */
   readonly found: ReadonlyMap<string, FoundValue>
   /** Makes the configuration from other values, in the same surroundings. */
@@ -218,7 +190,6 @@ export interface Config {
     /** Shortest time that a service is critical before it is deregistered for that. At least 1 s, default 1 minute. */
     readonly deregisterMinMs: number
   }
-  readonly lb: LbConfig
   readonly tracing: {
     /** Where spans are posted; null = no traces. */
     readonly url: string | null
@@ -238,15 +209,12 @@ export interface Config {
     readonly directory: string
   } | null
   readonly providers: {
-    /** Null = containers are not registered as services; the default. */
-    readonly docker: DockerConfig | null
     /** The folder of files from which services are registered; null = none. */
     readonly files: { readonly directory: string } | null
-    readonly traefik: TraefikConfig | null
   }
-  /** Null = the cluster keeps its names in no outside zone; the default. */
-  readonly publicDns: PublicDnsConfig | null
-  readonly notify: NotifyOptions
+  /** The options of each feature, by its `FeatureSettings`. `optionsOf` reads them with their type. */
+  readonly features: ReadonlyMap<object, unknown>
+  readonly addresses: FeatureAddresses
   /** The file the settings came from, for a reload; null = none. */
   readonly file: string | null
   readonly origin: Origin

@@ -1,11 +1,10 @@
 import { isIPv6 } from 'node:net'
 import { domainToASCII } from 'node:url'
-import { hostOf } from '../../discovery/host-port.ts'
+import { type HostPort, hostOf } from '../../discovery/host-port.ts'
 import { parseGoDuration } from '../../runtime/duration.ts'
 import { durationText, readDuration } from './duration-text.ts'
 import { isWildcard, parseHostPort } from './host-port.ts'
 import { suggest } from './suggest.ts'
-import type { HostPort } from './types.ts'
 
 /**
  * Reads one value from text (environment, flag) or from a YAML scalar, which comes with its text in the file. Both throw an Error whose

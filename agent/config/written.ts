@@ -1,13 +1,11 @@
-import { formatHostPort } from '../../discovery/host-port.ts'
+import { formatHostPort, type HostPort } from '../../discovery/host-port.ts'
 import type { ConfigProblem } from './errors.ts'
-import { SETTINGS, type SettingPath } from './schema.ts'
 import { fromTexts, parseText } from './texts.ts'
-import type { HostPort } from './types.ts'
+import type { KnownSetting } from './types.ts'
 import type { ScalarKind } from './values.ts'
 
 /** The value of a setting as JSON, in the form of the YAML file: "1m" and not 60000. Null for a setting without a value. */
-export function toWritten(path: SettingPath, value: unknown): unknown {
-  const { kind } = SETTINGS[path]
+export function toWritten({ kind }: KnownSetting, value: unknown): unknown {
   if (value === null || value === undefined) return null
   if (kind.shape === 'scalar') return writeScalar(kind, value)
   if (kind.shape === 'list') return (value as unknown[]).map((item) => writeScalar(kind.item, item))
@@ -26,8 +24,8 @@ function writeScalar(kind: ScalarKind<unknown>, value: unknown): unknown {
  * Reads what `toWritten` wrote, or text as in the environment. Adds to `problems` what is wrong; the result counts only if
  * nothing was added.
  */
-export function fromWritten(path: SettingPath, written: unknown, problems: ConfigProblem[]): unknown {
-  const { kind } = SETTINGS[path]
+export function fromWritten(setting: KnownSetting, written: unknown, problems: ConfigProblem[]): unknown {
+  const { path, kind } = setting
   const place = { where: null, key: path }
   const refuse = (what: string): void => void problems.push({ ...place, what, allowed: kind.allowed })
   const read = (scalar: ScalarKind<unknown>, value: unknown): unknown =>
@@ -41,7 +39,7 @@ export function fromWritten(path: SettingPath, written: unknown, problems: Confi
     return refuse(`needs a ${kind.shape === 'list' ? 'list' : 'mapping'}`)
   const count = (isText ? String(written).split(',') : Object.keys(written as object)).length
   if (kind.shape === 'map' && count > kind.entriesMax) return refuse(`has ${count} entries`)
-  if (isText) return fromTexts(path, null, [String(written)], problems)
+  if (isText) return fromTexts(setting, null, [String(written)], problems)
   if (kind.shape === 'list') return (written as unknown[]).map((item) => read(kind.item, item))
   const entries = Object.entries(written as object)
   return Object.fromEntries(entries.map(([key, value]) => [read(kind.key, key), read(kind.value, value)]))

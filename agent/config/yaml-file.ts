@@ -2,14 +2,14 @@ import { isMap, isScalar, isSeq, type LineCounter, type ParsedNode } from 'yaml'
 import { missingSpace } from '../../providers/files/text/slips.ts'
 import { parseYaml, YamlError, type YamlText } from '../../providers/files/text/yaml.ts'
 import { ConfigError, type ConfigProblem, quoteValue } from './errors.ts'
-import { isSettingPath, keysOf, SETTING_PATHS, SETTINGS, type SettingPath } from './schema.ts'
+import { keysOf } from './schema.ts'
 import { suggest } from './suggest.ts'
-import type { FoundValue } from './types.ts'
+import type { FoundValue, KnownSetting, Schema } from './types.ts'
 import type { ListKind, MapKind, ScalarKind } from './values.ts'
 
 /** The settings of a file, and everything that is wrong with it. */
 interface FileSettings {
-  readonly found: ReadonlyMap<SettingPath, FoundValue>
+  readonly found: ReadonlyMap<string, FoundValue>
   readonly problems: readonly ConfigProblem[]
 }
 
@@ -17,7 +17,7 @@ interface FileSettings {
  * Reads the settings of a YAML 1.2 file from its text. Every bad key and value becomes a problem with its line.
  * @throws ConfigError `CFG_SYNTAX` when the text is not YAML; there is no point in judging half a file.
  */
-export function readSettings(file: string, content: string): FileSettings {
+export function readSettings(schema: Schema, file: string, content: string): FileSettings {
   const { documents, lines } = parse(file, content)
   const [document, second] = documents
   if (second !== undefined) {
@@ -25,7 +25,7 @@ export function readSettings(file: string, content: string): FileSettings {
     throw notYaml(file, line, 'a second document begins here; a configuration is one, without "---" inside')
   }
   if (document === undefined) return { found: new Map(), problems: [] }
-  const reader = new SettingsReader(file, lines)
+  const reader = new SettingsReader(schema, file, lines)
   if (document.contents !== null) reader.readSection('', document.contents)
   return reader
 }
@@ -47,18 +47,20 @@ function notYaml(file: string, line: number, what: string): ConfigError {
 
 /** Walks through a parsed file, section by section, and collects settings and problems. */
 class SettingsReader implements FileSettings {
-  readonly found = new Map<SettingPath, FoundValue>()
+  readonly found = new Map<string, FoundValue>()
   readonly problems: ConfigProblem[] = []
+  readonly #schema: Schema
   readonly #file: string
   readonly #lines: LineCounter
 
-  constructor(file: string, lines: LineCounter) {
+  constructor(schema: Schema, file: string, lines: LineCounter) {
+    this.#schema = schema
     this.#file = file
     this.#lines = lines
   }
 
   readSection(section: string, node: ParsedNode): void {
-    const allowed = keysOf(section)
+    const allowed = keysOf(this.#schema, section)
     if (!hasValue(node)) return
     if (!isMap(node)) {
       const name = section === '' ? null : section
@@ -79,32 +81,32 @@ class SettingsReader implements FileSettings {
       }
       firstLine.set(key, this.#lines.linePos(keyNode.range?.[0] ?? 0).line)
       if (allowed.includes(key)) this.#readEntry(fullPath, keyNode, pair.value)
-      else this.#problem(keyNode, fullPath, unknownKey(key, allowed), allowed.join(', '))
+      else this.#problem(keyNode, fullPath, unknownKey(this.#schema, key, allowed), allowed.join(', '))
     }
   }
 
   /** Reads one key, which may be a setting, a section, or both. */
   #readEntry(fullPath: string, keyNode: ParsedNode, valueNode: ParsedNode | null): void {
-    const isSection = keysOf(fullPath).length > 0
-    if (isSettingPath(fullPath)) {
+    const isSection = keysOf(this.#schema, fullPath).length > 0
+    const setting = this.#schema.settings.get(fullPath)
+    if (setting !== undefined) {
       // A provider is a switch and a section: `traefik: false`, or `traefik: { … }`, which switches it on.
       if (isSection && (!hasValue(valueNode) || isMap(valueNode)))
         this.found.set(fullPath, { value: true, where: this.#where(keyNode) })
-      else this.#readSetting(fullPath, keyNode, valueNode)
+      else this.#readSetting(setting, keyNode, valueNode)
     }
-    if (isSection && hasValue(valueNode) && (isMap(valueNode) || !isSettingPath(fullPath)))
+    if (isSection && hasValue(valueNode) && (isMap(valueNode) || setting === undefined))
       this.readSection(fullPath, valueNode)
   }
 
-  #readSetting(settingPath: SettingPath, keyNode: ParsedNode, node: ParsedNode | null): void {
-    const { kind } = SETTINGS[settingPath]
+  #readSetting({ path, kind }: KnownSetting, keyNode: ParsedNode, node: ParsedNode | null): void {
     const before = this.problems.length
     let value: unknown
-    if (kind.shape === 'scalar') value = this.#scalar(settingPath, kind, keyNode, node)
+    if (kind.shape === 'scalar') value = this.#scalar(path, kind, keyNode, node)
     else if (!hasValue(node)) return
-    else if (kind.shape === 'list') value = this.#list(settingPath, kind, node)
-    else value = this.#mapping(settingPath, kind, node)
-    if (this.problems.length === before) this.found.set(settingPath, { value, where: this.#where(keyNode) })
+    else if (kind.shape === 'list') value = this.#list(path, kind, node)
+    else value = this.#mapping(path, kind, node)
+    if (this.problems.length === before) this.found.set(path, { value, where: this.#where(keyNode) })
   }
 
   #scalar<T>(key: string, kind: ScalarKind<T>, keyNode: ParsedNode, node: ParsedNode | null): T | undefined {
@@ -190,13 +192,13 @@ function slipIn(text: string, allowed: readonly string[]): string | null {
   return allowed.some((key) => text.startsWith(key)) ? missingSpace(text) : null
 }
 
-function unknownKey(key: string, allowed: readonly string[]): string {
+function unknownKey({ settings }: Schema, key: string, allowed: readonly string[]): string {
   const slip = slipIn(key, allowed)
   if (slip !== null) return slip
   const near = suggest(key, allowed)
   if (near !== null) return `unknown key; did you mean "${near}"?`
   // A key that exists, one section up or down: `join:` at the top, `http.data_dir`.
-  const elsewhere = SETTING_PATHS.find((settingPath) => settingPath.split('.').at(-1) === key)
+  const elsewhere = settings.keys().find((path) => path.split('.').at(-1) === key)
   return elsewhere === undefined ? 'unknown key' : `unknown key; did you mean "${elsewhere}"?`
 }
 

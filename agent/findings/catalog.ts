@@ -1,4 +1,3 @@
-import { MESSAGE_CODES } from '../features/notify/codes.ts'
 import { ACCESS_CODES } from './codes/access.ts'
 import { BACKUP_CODES } from './codes/backups.ts'
 import { CLUSTER_CODES } from './codes/cluster.ts'
@@ -9,8 +8,8 @@ import { PROTECTION_CODES } from './codes/protection.ts'
 import { SERVICE_CODES } from './codes/services.ts'
 import { SETTINGS_CODES } from './codes/settings.ts'
 
-/** What `doctor` looks at, in the order of its lines. */
-export const CHECKS = [
+/** What `doctor` looks at in the core, in the order of its lines. */
+const CHECKS = [
   'binary',
   'unit',
   'config',
@@ -31,15 +30,10 @@ export const CHECKS = [
   'dns',
   'docker',
   'services',
-  'traefik',
-  'entry',
-  'zones',
-  'messages',
-] as const
+]
 
-export type Check = (typeof CHECKS)[number]
-
-const CODES = {
+/** What can be wrong with the core. */
+export const CORE_CODES = {
   ...HOST_CODES,
   ...BACKUP_CODES,
   ...PROTECTION_CODES,
@@ -49,31 +43,41 @@ const CODES = {
   ...ENGINE_CODES,
   ...SETTINGS_CODES,
   ...SERVICE_CODES,
-  ...MESSAGE_CODES,
 }
 
-/** Names one thing that can be wrong. A code is never reused for another meaning. */
-export type Code = keyof typeof CODES
+/** Names one thing that can be wrong with the core. A code is never reused for another meaning. */
+export type Code = keyof typeof CORE_CODES
 
 /** `fail`: something does not work. `warn`: it works, but is at risk. */
 export type Severity = 'warn' | 'fail'
 
 /** What all findings with one code have in common. */
 export interface Kind {
-  readonly check: Check
+  /** The line of `doctor` that it belongs to. */
+  readonly check: string
   readonly severity: Severity
   readonly meaning: string
   readonly remedy: string
   /** Its possible causes. While one of them is found for the same node, this one is hidden. */
-  readonly dependsOn?: readonly Code[]
+  readonly dependsOn?: readonly string[]
   /** How long it must last before subscribers hear of it. Default 0. */
   readonly afterMs?: number
 }
 
-/** Everything that can be wrong. `scripts/docs.ts` writes it into docs/reference/findings.md. */
-export const CATALOGUE: Readonly<Record<Code, Kind>> = CODES
+/** Everything that can be wrong, by code. A node of a later release may report further codes. */
+export type Codes = ReadonlyMap<string, Kind>
 
-/** Undefined for a code that this release does not know. */
-export function kindOf(code: string): Kind | undefined {
-  return Object.hasOwn(CATALOGUE, code) ? CATALOGUE[code as Code] : undefined
+/** The codes of the core and of these tables. @throws Error if a code is defined twice */
+export function codesOf(tables: readonly Readonly<Record<string, Kind>>[]): Codes {
+  const codes = new Map<string, Kind>()
+  for (const [code, kind] of [CORE_CODES, ...tables].flatMap((table) => Object.entries(table))) {
+    if (codes.has(code)) throw new Error(`the code ${code} is defined twice`)
+    codes.set(code, kind)
+  }
+  return codes
+}
+
+/** What `doctor` looks at, in the order of its lines: the core, then the features. */
+export function checksOf(codes: Codes): readonly string[] {
+  return [...new Set([...CHECKS, ...codes.values().map(({ check }) => check)])]
 }

@@ -1,4 +1,4 @@
-import { kindOf } from './catalog.ts'
+import type { Codes } from './catalog.ts'
 import { CUT_OFF } from './codes/network.ts'
 import type { Finding } from './finding.ts'
 
@@ -15,7 +15,7 @@ export interface Diagnosis {
  * cannot make a broken cluster pass.
  * @param alone the node that looks, if it reaches no other: what cuts it off also explains how the others look to it
  */
-export function diagnose(found: readonly Finding[], alone?: string): Diagnosis {
+export function diagnose(codes: Codes, found: readonly Finding[], alone?: string): Diagnosis {
   const all = [...new Map(found.toReversed().map((each) => [each.id, each])).values()].sort(worstFirst)
   const causes = new Map<string, Finding>()
   for (const cause of all.toReversed()) {
@@ -23,7 +23,7 @@ export function diagnose(found: readonly Finding[], alone?: string): Diagnosis {
       causes.set(place(cause.code, node, cause.service), cause)
   }
   const causeOf = (effect: Finding, node: string | null): Finding | undefined =>
-    (kindOf(effect.code)?.dependsOn ?? [])
+    (codes.get(effect.code)?.dependsOn ?? [])
       .flatMap((code) => [
         place(code, node, null),
         place(code, node, effect.service),

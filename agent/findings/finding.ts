@@ -1,4 +1,4 @@
-import { CATALOGUE, type Check, type Code, type Severity } from './catalog.ts'
+import { CORE_CODES, type Kind, type Severity } from './catalog.ts'
 
 const SEEN_CHARS_MAX = 600
 
@@ -6,7 +6,7 @@ const SEEN_CHARS_MAX = 600
 export interface Finding {
   /** Made of code, node and subject. It is the same on every node and for as long as the thing is wrong. */
   readonly id: string
-  /** A `Code`, unless a node of a later release found it. */
+  /** A node of a later release may report one that this node does not know. */
   readonly code: string
   readonly check: string
   readonly severity: Severity
@@ -30,15 +30,22 @@ interface Details
   readonly subject?: string
 }
 
-/** Makes a finding. Check, severity and remedy come from the catalogue unless they are given. */
-export function finding(code: Code, { subject, seen, ...details }: Details): Finding {
-  const { check, severity, remedy } = CATALOGUE[code]
-  const id = [code, details.node ?? '', ...(subject === undefined ? [] : [subject])]
-    .join(':')
-    .replace(/:$/, '')
-  const cut = seen.length > SEEN_CHARS_MAX ? `${seen.slice(0, SEEN_CHARS_MAX)}…` : seen
-  return { id, code, check, severity, service: null, affects: [], seen: cut, remedy, ...details }
+/** The function that makes findings with these codes. Check, severity and remedy come from the code unless they are given. */
+export function findingsOf<Code extends string>(
+  codes: Readonly<Record<Code, Kind>>,
+): (code: Code, details: Details) => Finding {
+  return (code, { subject, seen, ...details }) => {
+    const { check, severity, remedy } = codes[code]
+    const id = [code, details.node ?? '', ...(subject === undefined ? [] : [subject])]
+      .join(':')
+      .replace(/:$/, '')
+    const cut = seen.length > SEEN_CHARS_MAX ? `${seen.slice(0, SEEN_CHARS_MAX)}…` : seen
+    return { id, code, check, severity, service: null, affects: [], seen: cut, remedy, ...details }
+  }
 }
+
+/** Makes a finding about the core. */
+export const finding = findingsOf(CORE_CODES)
 
 /** Whether a value that came over the network is a finding. */
 export function isFinding(value: unknown): value is Finding {
@@ -60,11 +67,11 @@ export interface Summary {
 }
 
 /** The line of a check that has found nothing. */
-export function ok(check: Check, message: string): Summary {
+export function ok(check: string, message: string): Summary {
   return { check, status: 'ok', message }
 }
 
 /** The line of a check that was not made. */
-export function skipped(check: Check, message: string): Summary {
+export function skipped(check: string, message: string): Summary {
   return { check, status: 'skip', message }
 }

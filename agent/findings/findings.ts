@@ -1,5 +1,6 @@
 import type { Logger } from 'pino'
 import type { Timers } from '../../runtime/clock.ts'
+import type { Codes } from './catalog.ts'
 import { type Diagnosis, diagnose } from './diagnosis.ts'
 import { type Finding, finding, type Summary } from './finding.ts'
 import type { FindingSource } from './source.ts'
@@ -19,6 +20,7 @@ export interface Examination extends Diagnosis {
 }
 
 interface FindingsCollaborators {
+  readonly codes: Codes
   readonly views: PeerViews
   readonly timers: Timers
   readonly log: Logger
@@ -39,11 +41,11 @@ export class Findings {
   constructor({ node }: { readonly node: string }, collaborators: FindingsCollaborators) {
     this.#node = node
     this.#with = collaborators
-    const { views } = collaborators
+    const { codes, views } = collaborators
     views.offer(async (probe) => {
       const own = this.#sources.filter(({ isShared }) => isShared !== true)
       const probed = probe ? await this.#probe(own) : []
-      const { findings, hidden } = diagnose([...probed, ...(await this.#find(own, new Map()))])
+      const { findings, hidden } = diagnose(codes, [...probed, ...(await this.#find(own, new Map()))])
       // The list may be cut, so the worst come first.
       return [...findings, ...hidden.map(({ cause: _, ...effect }) => effect)]
     })
@@ -91,7 +93,7 @@ export class Findings {
   }
 
   #diagnose(found: readonly Finding[], views: Views): Diagnosis {
-    return diagnose(found, views.size === 0 ? this.#node : undefined)
+    return diagnose(this.#with.codes, found, views.size === 0 ? this.#node : undefined)
   }
 
   async #find(sources: readonly FindingSource[], views: Views): Promise<readonly Finding[]> {

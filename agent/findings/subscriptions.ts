@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import type { Logger } from 'pino'
 import type { Timers } from '../../runtime/clock.ts'
-import { kindOf } from './catalog.ts'
+import type { Codes } from './catalog.ts'
 import type { Diagnosis } from './diagnosis.ts'
 import type { Finding } from './finding.ts'
 
@@ -13,6 +13,7 @@ const LOOK_MS = 15_000
 type Listener = (diagnosis: Diagnosis) => void
 
 interface SubscriptionCollaborators {
+  readonly codes: Codes
   /** Brings the views of the other nodes up to date. */
   refresh(onView: () => void): Promise<void>
   find(): Promise<readonly Finding[]>
@@ -72,14 +73,14 @@ export class Subscriptions {
 
   /** The diagnosis of what has lasted long enough, and when to look again. */
   #lasting(found: readonly Finding[]): { diagnosis: Diagnosis; waitMs: number } {
-    const { diagnose, timers } = this.#with
+    const { codes, diagnose, timers } = this.#with
     const now = timers.now()
     const before = this.#dueAt
     // What is wrong at the first look may have been so for days.
     const dueAt = new Map(
       found.map(({ id, code }) => [
         id,
-        before === null ? now : (before.get(id) ?? now + (kindOf(code)?.afterMs ?? 0)),
+        before === null ? now : (before.get(id) ?? now + (codes.get(code)?.afterMs ?? 0)),
       ]),
     )
     const isDue = (id: string): boolean => (dueAt.get(id) ?? now) <= now

@@ -1,6 +1,7 @@
 import type { FastifyInstance } from 'fastify'
 import type { Logger } from 'pino'
 import type { Registry } from 'prom-client'
+import type { TSchema } from 'typebox'
 import type {
   CallOptions,
   ConsensusClient,
@@ -15,10 +16,8 @@ import type { HealthRunner } from '../../discovery/health/types.ts'
 import type { Keys } from '../../discovery/keyring/types.ts'
 import type { Membership } from '../../discovery/membership/types.ts'
 import type { NodeReports } from '../../discovery/mesh/reports.ts'
-import type { DnsOrders } from '../../providers/dns/keeper/orders.ts'
 import type { DockerReport } from '../../providers/docker/report.ts'
 import type { ServiceFilesReport } from '../../providers/files/service-files.ts'
-import type { Notifier } from '../../providers/notify/notifier.ts'
 import type { PollLog } from '../../providers/traefik/polls.ts'
 import type { Rendered } from '../../providers/traefik/render.ts'
 import type { PeerNames } from '../cluster/peer-names/peer-names.ts'
@@ -26,7 +25,6 @@ import type { ClusterSettings } from '../cluster/settings/cluster-settings.ts'
 import type { Applied } from '../cluster/settings/node-settings.ts'
 import type { Backups } from '../cluster/snapshot/backups.ts'
 import type { Config } from '../config/types.ts'
-import type { RebootTurns } from '../features/reboot/reboot-lock.ts'
 import type { Findings } from '../findings/findings.ts'
 import type { AccessControl } from '../security/access/access-control.ts'
 import type { AuditRecord } from '../security/audit/audit-log.ts'
@@ -42,30 +40,40 @@ import type { StoreQuota } from './consul/store/quota.ts'
 import type { ParkingLot } from './reads/blocking.ts'
 import type { KeyListings } from './reads/key-listings.ts'
 import type { SharedRenders } from './reads/shared-renders.ts'
+import type { RouteSpec } from './route-table.ts'
 
-/** The document that Traefik polls. */
-export interface TraefikView {
-  /** The body as it is sent, and its entity tag in quotes. `local`: name of the node that the poller runs on. */
-  document(local?: string): { readonly body: string; readonly etag: string }
-  /** Why the document must not yet replace the routes of a running Traefik; null if it may. */
-  reason(): string | null
-  /**
-   * What people should know about the document; every part must survive JSON.stringify. With `service`, also what became of the
-   * instances of that service.
-   */
-  explain(service?: string): {
-    readonly etag: string
-    readonly counts: { readonly routers: number; readonly services: number; readonly servers: number }
-    readonly problems: readonly unknown[]
-    readonly held: readonly string[]
-    readonly gone: readonly string[]
-    readonly withoutServer: readonly { readonly service: string; readonly why: string }[]
-    readonly instances?: readonly unknown[]
-  }
+/** What the web UI, the findings and the traces need to know about the document that Traefik polls. */
+interface TraefikView {
   /** The latest document with all that led to it. */
   current(): Rendered & { readonly etag: string }
   /** Who polled last. */
-  readonly polls: Pick<PollLog, 'note' | 'list'>
+  readonly polls: Pick<PollLog, 'list'>
+  /** For how long no Traefik has asked this agent for routes. */
+  unpolledMs(): number
+  /** How long a change of the catalog may wait before it is in the document. */
+  readonly settleMs: number
+}
+
+/** What features show to the core. Each is absent while its feature is off. */
+export interface FeatureViews {
+  traefik?: TraefikView
+  /** The containers of this host and what became of them. */
+  docker?: () => DockerReport
+}
+
+/** A field that a feature adds to /api/v1/status. */
+export interface StatusField {
+  readonly name: string
+  readonly schema: TSchema
+  /** Undefined leaves the field out. */
+  read(): unknown
+}
+
+/** What the features add to the HTTP interface. */
+export interface FeatureInterfaces {
+  readonly routes: readonly RouteSpec[]
+  readonly status: readonly StatusField[]
+  readonly views: Readonly<FeatureViews>
 }
 
 /** Whether this node is fit to serve, and why not. */
@@ -124,14 +132,11 @@ export interface HttpCollaborators {
   /** Reads the records of all nodes. */
   readonly audit: Pick<ClusterAudit, 'search'>
   readonly requestLimits: RequestLimits
-  readonly publicDns: Pick<DnsOrders, 'ask'>
   /** What happened in the cluster, as this node saw it. */
   readonly clusterEvents: Pick<ClusterEventLog, 'sequence' | 'after' | 'latest' | 'onEvent'>
   readonly timeline: Pick<Timeline, 'read'>
   readonly leases: { list(): readonly LeaseInfo[] }
   readonly reports: Pick<NodeReports, 'offer' | 'ask'>
-  readonly turns: Pick<RebootTurns, 'state' | 'order'>
-  readonly notifier: Pick<Notifier, 'queue' | 'test' | 'retry'>
   readonly revocations: Pick<Revocations, 'list' | 'revoke'>
   /** Moves the cluster to an engine; with `isDryRun` it only checks that it could. @throws ConsensusError */
   readonly migration: { run(to: EngineName, isDryRun: boolean): Promise<Migrated> }
@@ -140,16 +145,13 @@ export interface HttpCollaborators {
     move(name: string, to: string | null, options: CallOptions): Promise<LeaseInfo>
     history(): Promise<readonly LeaseTenure[]>
   }
-  /** Null when the provider is not configured. */
-  readonly traefik: TraefikView | null
-  /** The containers of this host and what became of them; null or absent if the provider is not configured. */
-  readonly docker?: (() => DockerReport) | null
+  readonly features: FeatureInterfaces
   /** What became of the service files; null while no folder is watched. */
   readonly files?: () => ServiceFilesReport | null
   /** Where the DNS server listens, as host:port; null while it does not. */
   readonly dnsAddress?: () => string | null
   readonly readiness: Readiness
-  readonly findings: Pick<Findings, 'examine' | 'subscribe' | 'subscribe'>
+  readonly findings: Pick<Findings, 'examine' | 'subscribe'>
   readonly log: Logger
   readonly metrics: Registry
   /** The lines of the log as they are written. */

@@ -19,7 +19,7 @@ export type ResponseSpec =
   | { readonly description: string }
 
 /** One route: its description, the permission it requires, and its handler. */
-interface RouteSpec extends RouteAccess {
+export interface RouteSpec extends RouteAccess {
   readonly method: 'GET' | 'PUT' | 'DELETE' | readonly ('GET' | 'PUT' | 'POST' | 'DELETE')[]
   /** It may end in `*`, which stands for the rest of the path, slashes included. */
   readonly url: string
@@ -37,13 +37,18 @@ interface RouteSpec extends RouteAccess {
   readonly handler: (request: FastifyRequest, reply: FastifyReply) => unknown
 }
 
+/** Where routes are added. */
+export interface Routes {
+  add(spec: RouteSpec): void
+}
+
 const DEFAULT_BODY_LIMIT_BYTES = 64 * 1024
 
 /**
  * Adds routes to the server. `close` then makes every other method of their paths answer 405 with `Allow`.
  * HEAD is refused below /v1, as Consul does. Elsewhere it answers as GET does, without the body.
  */
-export class RouteTable {
+export class RouteTable implements Routes {
   readonly #app: FastifyInstance
   readonly #methods = new Map<string, Set<string>>()
 

@@ -1,8 +1,7 @@
 import { lookup } from 'node:dns/promises'
 import { createServer } from 'node:net'
 import type { FastifyInstance } from 'fastify'
-import { formatHostPort } from '../../discovery/host-port.ts'
-import type { HostPort } from '../config/types.ts'
+import { formatHostPort, type HostPort } from '../../discovery/host-port.ts'
 
 /** A listener could not be opened. The message names the address and the setting. */
 export class ListenError extends Error {

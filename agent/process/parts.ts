@@ -6,17 +6,7 @@ export interface Part {
   stop(): Promise<void>
 }
 
-/**
- * The running parts of an agent, which are stopped in the opposite order.
- *
- * An agent is put together in three steps, and each step uses the ones before it. `composeFacts` builds the parts that know
- * the other nodes and what runs where: mesh, membership, catalogue, health checks. `composeDecisions` builds those that
- * agree with the other nodes: consensus and leases. `composeSurface` builds the rest: HTTP, DNS, the Traefik document, the
- * Docker source. Building starts nothing. `Agent` then starts the parts in order: first the store, which fails if another
- * process uses the same data; then the mesh and all other facts; then HTTP and DNS, consensus, and last the parts that act
- * as holder of a lease. To stop, the agent gives its leases back, hands leadership over and leaves the cluster. Only then do
- * the parts stop, the last started first.
- */
+/** The running parts of an agent, which are stopped in the opposite order. */
 export class Parts {
   readonly #log: Logger
   readonly #started: { readonly name: string; readonly stop: () => Promise<void> | void }[] = []

@@ -12,14 +12,12 @@ interface Sources {
   readonly catalog: Pick<Catalog, 'services' | 'instances'>
   /** False while a token for the metrics does not give the right to know the services. */
   readonly mayNameServices: () => boolean
-  /** What the document for Traefik holds, by kind. */
-  readonly routes: () => Readonly<Record<string, number>>
 }
 
-/** Registers the metrics about leader, services and routes. They are worked out at each scrape. */
+/** Registers the metrics about the leader and the services. They are worked out at each scrape. */
 export function collectClusterMetrics(
   registry: Registry,
-  { client, catalog, mayNameServices, routes }: Sources,
+  { client, catalog, mayNameServices }: Sources,
 ): void {
   const gauge = (
     name: string,
@@ -69,12 +67,6 @@ export function collectClusterMetrics(
             .slice(0, NAMED_MAX)
             .map(({ name, critical }) => [name, critical])
         : [],
-  )
-  gauge(
-    'constellation_traefik_document_items',
-    'The routers, services, servers and problems of the document; only on nodes that a Traefik has polled',
-    ['kind'],
-    () => Object.entries(routes()),
   )
 }
 

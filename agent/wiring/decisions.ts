@@ -6,27 +6,26 @@ import { FeedMetrics } from '../../consensus/metrics/feed-metrics.ts'
 import { ReplicaMetrics } from '../../consensus/metrics/metrics.ts'
 import { LevelStore } from '../../consensus/storage/level-store.ts'
 import { systemClock } from '../../runtime/clock.ts'
+import { ClusterLeases } from '../cluster/lease-eligibility/cluster-leases.ts'
 import type { NodeSettings } from '../cluster/settings/node-settings.ts'
 import type { Config } from '../config/types.ts'
-import { LoadBalancer } from '../features/load-balancer/load-balancer.ts'
 import { meshTransport } from './consensus-transport.ts'
 import type { Facts } from './facts.ts'
-import { type ClusterLeases, composeLeases } from './leases.ts'
 import { Migration } from './migration.ts'
 import { eraOf, peerDirectory } from './peer-directory.ts'
 
 /** The parts that agree with the other nodes on decisions. None is started. */
-export interface Decisions extends ClusterLeases {
+export interface Decisions {
   readonly replicaMetrics: ReplicaMetrics
   readonly consensus: EngineHost
   readonly migration: Migration
-  readonly loadBalancer: LoadBalancer
+  readonly leases: ClusterLeases
 }
 
 /** Builds these parts, and reports peers lost by the mesh and the membership to consensus. */
 export function composeDecisions(
   config: Config,
-  { mesh, membership, catalog, self, reports }: Facts,
+  { mesh, membership, reports }: Facts,
   collaborators: {
     readonly logger: (part: string) => Logger
     readonly metrics: Registry
@@ -71,15 +70,10 @@ export function composeDecisions(
     if (member.status === 'failed' || member.status === 'left') consensus.peerLost(member.id)
     if (member.meta.cluster && (eraOf(member) ?? 0) !== consensus.era) consensus.look()
   })
-  const { leases, moveLease } = composeLeases(config, { membership, client, settings, log: logger('leases') })
-  const entrance = { membership, catalog, self, client, leases, log: logger('lb'), metrics }
+  const leases = new ClusterLeases(
+    { node: config.node.name },
+    { membership, client, clock: systemClock, log: logger('leases') },
+  )
   const migration = new Migration({ consensus, membership, reports, settings })
-  return {
-    consensus,
-    replicaMetrics,
-    migration,
-    leases,
-    moveLease,
-    loadBalancer: new LoadBalancer(config, entrance),
-  }
+  return { consensus, replicaMetrics, migration, leases }
 }

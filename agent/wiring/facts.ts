@@ -125,8 +125,8 @@ function composeMonitor(
 ): FactMonitor {
   const sources = factSources({
     ...config.facts,
-    hasZone: config.publicDns !== null,
-    floating: config.lb.addresses,
+    hasZone: config.addresses.needsPublic,
+    floating: config.addresses.floating,
   })
   return new FactMonitor(
     { dataDir: config.dataDir },

@@ -27,5 +27,8 @@ export function addSettingFindings(findings: Findings, settings: NodeSettings, {
     membership
       .members()
       .filter(({ meta }) => !meta.cluster || meta.cluster === membership.local().meta.cluster)
-  findings.add({ isShared: true, find: () => deviationFindings(ours(), count() > 0) })
+  findings.add({
+    isShared: true,
+    find: () => deviationFindings(settings.own.origin.schema, ours(), count() > 0),
+  })
 }

@@ -2,6 +2,7 @@ import type { FastifyInstance } from 'fastify'
 import type { Logger } from 'pino'
 import { Counter, type Registry } from 'prom-client'
 import type { NodeSettings } from '../cluster/settings/node-settings.ts'
+import type { FeatureViews } from '../http/collaborators.ts'
 import { readHeadersFile } from '../telemetry/tracing/headers-file.ts'
 import type { Decisions } from './decisions.ts'
 import type { Facts } from './facts.ts'
@@ -17,7 +18,7 @@ export async function startTracing(
   settings: NodeSettings,
   { mesh, reports, catalog }: Facts,
   { consensus, replicaMetrics }: Decisions,
-  { log, metrics }: { readonly log: Logger; readonly metrics: Registry },
+  { log, metrics, views }: { readonly log: Logger; readonly metrics: Registry; readonly views: FeatureViews },
 ): Promise<Tracing | null> {
   const counter = new Counter({
     name: 'constellation_trace_spans_total',
@@ -39,7 +40,7 @@ export async function startTracing(
   )
   const writes = new WriteTraces({ spans, reports, client: consensus.client })
   replicaMetrics.observer = writes
-  const settleMs = (): number => settings.running.providers.traefik?.settleMs ?? 0
+  const settleMs = (): number => views.traefik?.settleMs ?? 0
   const documents = new DocumentTraces({ ownId: mesh.id }, { spans, catalog: catalog.store, settleMs })
   return {
     traceRequests: (app) => traceRequests(app, { spans, writes, documents }),

@@ -39,7 +39,7 @@ const RENEWALS_PER_TTL = 3
  * before it can end anywhere else.
  */
 export class LeaseSession {
-  readonly #options: LeaseSessionOptions
+  #options: LeaseSessionOptions
   readonly #client: ConsensusClient
   readonly #clock: Clock
   readonly #log: Logger
@@ -60,6 +60,11 @@ export class LeaseSession {
     this.#clock = collaborators.clock
     this.#log = collaborators.log
     this.#adopts = options.adopt ?? false
+  }
+
+  /** Lowers the TTL to at most `ttlMs`. Call it before the session is created. */
+  shorten(ttlMs: number): void {
+    this.#options = { ...this.#options, ttlMs: Math.min(ttlMs, this.#options.ttlMs) }
   }
 
   /** Null before the session is created, and after it was lost. */

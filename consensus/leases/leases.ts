@@ -51,7 +51,7 @@ const ORDER_LOOK_MS = 20
  * stopped before the lease is granted to another node.
  */
 export class LeaseKeeper {
-  readonly #names: readonly string[]
+  readonly #names: string[]
   readonly #session: LeaseSession
   readonly #client: ConsensusClient
   readonly #clock: Clock
@@ -107,6 +107,13 @@ export class LeaseKeeper {
           this.#log.debug({ err: error }, 'the lease session could not be kept; trying again'),
       },
     )
+  }
+
+  /** Adds to `names`, and shortens the TTL of all leases to `ttlMs`. Call it before the start. */
+  add(name: string, ttlMs = Number.POSITIVE_INFINITY): void {
+    this.#names.push(name)
+    this.#leases = this.#names.sort().map(freeLease)
+    this.#session.shorten(ttlMs)
   }
 
   async start(): Promise<void> {

@@ -55,9 +55,15 @@ export const ROUTES_PREFIX = 'constellation/traefik/service/'
 /** Prefix of tokens, policies and roles (`agent/security/access`). */
 export const ACCESS_PREFIX = 'constellation/access/'
 
+/** Below this, each feature has a prefix for keys that are in backups (`Host.keys`). */
+export const FEATURE_PREFIX = 'constellation/feature-state/'
+
+/** The same for its keys that are in no backup. */
+export const FEATURE_CLAIM_PREFIX = `${CLAIM_PREFIX}feature-state/`
+
 /**
  * Everything that the agents themselves keep in keys: the keys below a name that ends with a slash, else the one key. All
- * other keys are the users', also those below `constellation/`. Whoever keeps something new in keys adds its place.
+ * other keys are the users', also those below `constellation/`. A new feature uses the two prefixes above.
  */
 export const CLUSTER_KEYS = [
   ACCESS_PREFIX,
@@ -65,6 +71,7 @@ export const CLUSTER_KEYS = [
   CATALOG_PREFIX,
   CLAIM_PREFIX,
   CORDON_PREFIX,
+  FEATURE_PREFIX,
   LEASE_PREFIX,
   DNS_PREFIX,
   RESTART_PREFIX,

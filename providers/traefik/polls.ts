@@ -1,5 +1,5 @@
 /** The last poll of one Traefik. */
-interface Poll {
+export interface Poll {
   /** Address of the poller. */
   readonly address: string
   /** The node that the poller named as its own; null if it named none. */

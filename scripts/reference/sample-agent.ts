@@ -9,6 +9,8 @@ import { pino } from 'pino'
 import { Registry } from 'prom-client'
 import { Agent } from '../../agent/agent.ts'
 import { loadConfig } from '../../agent/config/load.ts'
+import { tablesOf } from '../../agent/contract/tables.ts'
+import { FEATURES } from '../../agent/features/all.ts'
 import type { MetricSpec } from './metrics.ts'
 import type { OpenApi } from './routes.ts'
 
@@ -34,14 +36,17 @@ export async function sampleAgent(): Promise<Sample> {
   }
   // /metrics shows the labels of a metric only once it has a value, so the metrics are taken as they are registered.
   const registered = mock.method(Registry.prototype, 'registerMetric')
-  const agent = new Agent(loadConfig({ file: null, flags, env: {}, hostname: 'n1' }), {
-    log: pino({ level: 'silent' }),
-    onFatal: (error) => {
-      throw error
+  const agent = new Agent(
+    loadConfig({ file: null, flags, tables: tablesOf(FEATURES), env: {}, hostname: 'n1' }),
+    {
+      log: pino({ level: 'silent' }),
+      onFatal: (error) => {
+        throw error
+      },
+      onLeave: () => {},
+      onReload: () => Promise.reject(new Error('nobody asks for a reload')),
     },
-    onLeave: () => {},
-    onReload: () => Promise.reject(new Error('nobody asks for a reload')),
-  })
+  )
   try {
     await agent.start()
     const [answer] = await once(get({ socketPath, path: '/openapi.json' }), 'response')

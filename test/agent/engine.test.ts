@@ -1,11 +1,11 @@
 import { execFileSync } from 'node:child_process'
 import { connect } from 'node:net'
 import t from 'tap'
-import { loadConfig } from '../../agent/config/load.ts'
 import { Migration } from '../../agent/wiring/migration.ts'
 import { EtcdServers, etcdUnavailable } from '../real/etcd-servers.ts'
 import { until } from '../until.ts'
 import { LocalNode, localCluster } from './local-cluster.ts'
+import { loadConfig } from './tables.ts'
 
 async function says(node: LocalNode, line: string): Promise<string> {
   const { out, err } = await node.run(...line.split(' '))

@@ -3,7 +3,6 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { Test } from 'tap'
 import { Agent } from '../../agent/agent.ts'
-import { loadConfig } from '../../agent/config/load.ts'
 import type { Config } from '../../agent/config/types.ts'
 import { createLogger } from '../../agent/telemetry/log.ts'
 import { LogFeed } from '../../agent/telemetry/log-feed.ts'
@@ -11,6 +10,7 @@ import { generateClusterKey } from '../../discovery/mesh/handshake/cluster-key.t
 import { reservePorts } from '../real/ports.ts'
 import { until } from '../until.ts'
 import { runInProcess } from './cli/run.ts'
+import { loadConfig } from './tables.ts'
 
 /** A whole agent in this process, as if on a host of its own. */
 export class LocalNode {

@@ -3,8 +3,9 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import t from 'tap'
 import { ConfigError } from '../../agent/config/errors.ts'
-import { type ConfigSources, loadConfig } from '../../agent/config/load.ts'
+import type { ConfigSources } from '../../agent/config/load.ts'
 import { generateClusterKey } from '../../discovery/mesh/handshake/cluster-key.ts'
+import { loadConfig } from '../agent/tables.ts'
 import { codeBlocks, page, section } from './pages.ts'
 
 const TEXT = page('docs/reference/configuration.md')

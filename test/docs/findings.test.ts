@@ -1,10 +1,10 @@
 import t from 'tap'
-import { CATALOGUE } from '../../agent/findings/catalog.ts'
 import { withCodes } from '../../scripts/findings-page.ts'
+import { TABLES } from '../agent/tables.ts'
 import { page } from './pages.ts'
 
 t.test('each code has its heading and the words of the catalogue', async (t) => {
   const text = page('docs/reference/findings.md')
-  for (const code of Object.keys(CATALOGUE)) t.ok(text.includes(`\n### ${code}\n`), code)
+  for (const code of [...TABLES.codes.keys()]) t.ok(text.includes(`\n### ${code}\n`), code)
   t.ok(text === withCodes(text), 'run scripts/docs.ts after a change of the catalogue')
 })

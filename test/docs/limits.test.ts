@@ -2,10 +2,10 @@ import { readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { runInNewContext } from 'node:vm'
 import t from 'tap'
-import { loadConfig } from '../../agent/config/load.ts'
 import { shareDescriptors } from '../../agent/process/descriptors.ts'
 import { LIMITS } from '../../discovery/catalog/limits.ts'
 import { EVENT_LIMITS } from '../../discovery/events/types.ts'
+import { loadConfig } from '../agent/tables.ts'
 import { page, ROOT, section } from './pages.ts'
 
 const TEXT = page('docs/reference/limits.md')

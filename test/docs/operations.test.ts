@@ -6,7 +6,7 @@ import { join } from 'node:path'
 import { pino } from 'pino'
 import t, { type Test } from 'tap'
 import { Agent } from '../../agent/agent.ts'
-import { loadConfig } from '../../agent/config/load.ts'
+import { loadConfig } from '../agent/tables.ts'
 import { codeInColumn, page, ROOT, section } from './pages.ts'
 
 const TEXT = page('docs/operations/operations.md')

@@ -1,12 +1,13 @@
 import t from 'tap'
 import type { ConfigProblem } from '../../agent/config/errors.ts'
 import { checkVariables } from '../../agent/config/texts.ts'
+import { SCHEMA } from '../agent/tables.ts'
 import { PAGES, page, section } from './pages.ts'
 
 /** What the agent says at its start about an environment with these variables. */
 function complaints(variables: readonly string[]): readonly ConfigProblem[] {
   const found: ConfigProblem[] = []
-  checkVariables(Object.fromEntries(variables.map((name) => [name, 'x'])), found, found)
+  checkVariables(SCHEMA, Object.fromEntries(variables.map((name) => [name, 'x'])), found, found)
   return found
 }
 
@@ -27,7 +28,7 @@ t.test('a configuration loads without a word beside every variable that the docs
 t.test('a misspelt variable for the token is told its right name, and stops no agent', async (t) => {
   const problems: ConfigProblem[] = []
   const warnings: ConfigProblem[] = []
-  checkVariables({ CONSTELLATION_HTTP_TOKN: 'x' }, problems, warnings)
+  checkVariables(SCHEMA, { CONSTELLATION_HTTP_TOKN: 'x' }, problems, warnings)
   t.strictSame(
     [problems, warnings.map(({ what }) => what)],
     [[], ['unknown variable; did you mean CONSTELLATION_HTTP_TOKEN?']],

@@ -13,6 +13,7 @@ import {
   parseClusterKey,
 } from '../../discovery/mesh/handshake/cluster-key.ts'
 import { runInProcess } from '../agent/cli/run.ts'
+import { TABLES } from '../agent/tables.ts'
 import { MEMORY_DIR } from '../memory-dir.ts'
 import { until } from '../until.ts'
 import { startCommand } from './command.ts'
@@ -157,7 +158,7 @@ t.test('a unit is stopped for the attempt, and runs afterwards whatever the outc
     verbs.push(verb)
     if (verb !== 'enable') await (verb === 'stop' ? n3.kill() : n3.start())
   }
-  const installation = new Installation({ config: n3.file }, {})
+  const installation = new Installation({ config: n3.file }, { env: {}, tables: TABLES })
   const setup = { installation, unit: { wasActive: true, run }, say: (line: string) => void said.push(line) }
   const key = n3.read('cluster.key')
   await t.rejects(

@@ -4,8 +4,8 @@ import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { gunzipSync } from 'node:zlib'
 import t, { type Test } from 'tap'
-import { CATALOGUE } from '../../agent/findings/catalog.ts'
 import type { QueueReport } from '../../providers/notify/outbox/queue.ts'
+import { TABLES } from '../agent/tables.ts'
 import { fakeReceivers, SECRET, SIGNING_KEY } from '../providers/notify/fake-receivers.ts'
 import { envOf } from '../providers/notify/fixtures.ts'
 import { until } from '../until.ts'
@@ -151,9 +151,7 @@ t.test('messages of three agents', { timeout: 115_000 }, async (t) => {
   const fake = await fakeReceivers(t)
   const cluster = await Cluster.create(t)
   const { ntfy, relay, heartbeat } = fake.settings
-  const ofMachine = Object.entries(CATALOGUE).filter(
-    ([code, { check }]) => check === 'disk' || code === 'overloaded',
-  )
+  const ofMachine = [...TABLES.codes].filter(([code, { check }]) => check === 'disk' || code === 'overloaded')
   await cluster.addFounders(['n1', 'n2', 'n3'], (name) => ({
     env: envOf({
       after: '700ms',

@@ -8,6 +8,7 @@ import { joinCluster } from '../../agent/cluster/joining/host/join.ts'
 import { parseToken } from '../../agent/cluster/joining/token.ts'
 import type { Diagnosis } from '../../agent/findings/diagnosis.ts'
 import { runInProcess } from '../agent/cli/run.ts'
+import { TABLES } from '../agent/tables.ts'
 import { MEMORY_DIR } from '../memory-dir.ts'
 import { until } from '../until.ts'
 import { startCommand } from './command.ts'
@@ -81,7 +82,7 @@ t.test(
     const run = async (verb: string): Promise<void> => {
       if (verb !== 'enable') await (verb === 'stop' ? n1.kill('SIGTERM') : n1.start())
     }
-    const installation = new Installation({ config: n1.file }, {})
+    const installation = new Installation({ config: n1.file }, { env: {}, tables: TABLES })
     await joinCluster(
       parseToken(token),
       { replace: true },

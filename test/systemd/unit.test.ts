@@ -2,7 +2,7 @@ import { execFileSync, spawnSync } from 'node:child_process'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import t from 'tap'
-import { loadConfig } from '../../agent/config/load.ts'
+import { loadConfig } from '../agent/tables.ts'
 import { codeBlocks, page, section } from '../docs/pages.ts'
 
 const FOLDER = join(import.meta.dirname, '../../systemd')

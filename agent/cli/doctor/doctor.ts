@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs'
 import { formatHostPort } from '../../../discovery/host-port.ts'
 import { suggest } from '../../config/suggest.ts'
-import { CATALOGUE, kindOf } from '../../findings/catalog.ts'
+import { type Codes, checksOf } from '../../findings/catalog.ts'
 import { diagnose } from '../../findings/diagnosis.ts'
 import { type Finding, finding, ok, type Summary, skipped } from '../../findings/finding.ts'
 import type { Examination } from '../../findings/findings.ts'
@@ -30,7 +30,7 @@ export async function runDoctor(options: DoctorOptions, io: CliIo): Promise<void
   const file = options.config ?? (io.env.CONSTELLATION_CONFIG || undefined)
   // An agent that is named may be on another host, or be one of several. The files here then say nothing about it.
   const isLocal = !namesAgent(options, io) || file !== undefined || installed || root !== ''
-  const host = isLocal ? await readInstallation({ file, root, installed }, io.env) : null
+  const host = isLocal ? await readInstallation({ file, root, installed }, io) : null
   const client = await clientFor(host, options, io)
   const answer = await askAgent(client).catch((error: unknown) => {
     if (error instanceof CliError) return error
@@ -42,11 +42,11 @@ export async function runDoctor(options: DoctorOptions, io: CliIo): Promise<void
     ...(host?.results ?? []),
     ...(host === null ? [] : await examineSystem(host.node, { root, installed })),
     ...(answer instanceof CliError
-      ? await withoutAgent(client, answer, host)
+      ? await withoutAgent(client, answer, host, io)
       : [ok('http', `${client.address} answers`)]),
   ]
-  const examination = merged(results, remote)
-  const rows = rowsOf(examination)
+  const examination = merged(io.tables.codes, results, remote)
+  const rows = rowsOf(checksOf(io.tables.codes), examination)
   io.exitCode = exitCodeOf(examination.findings)
   if (options.json === true) io.writeJson(rows)
   else if (options.quiet === true) io.print(rows.filter((row) => 'code' in row).flatMap(linesOf))
@@ -71,6 +71,7 @@ async function withoutAgent(
   client: ApiClient,
   error: CliError,
   host: Installation | null,
+  { tables }: CliIo,
 ): Promise<readonly (Finding | Summary)[]> {
   const what = isAbsent(error)
     ? { seen: `no agent answers at ${client.address}` }
@@ -86,14 +87,15 @@ async function withoutAgent(
   if (!host?.config) return down
   const { examineHost } = await import('./without-agent.ts')
   const mayRun = !isAbsent(error) && !error.message.includes('no Constellation agent')
-  return [...down, ...(await examineHost(host.config, mayRun))]
+  return [...down, ...(await examineHost(host.config, mayRun)), ...tables.examine(host.config)]
 }
 
 function merged(
+  codes: Codes,
   results: readonly (Finding | Summary)[],
   remote: Examination | null,
 ): Omit<Examination, 'node'> {
-  const { findings, hidden } = diagnose([
+  const { findings, hidden } = diagnose(codes, [
     ...(remote?.findings ?? []),
     ...results.filter((each) => 'code' in each),
   ])
@@ -107,9 +109,9 @@ function merged(
 
 /** Prints the entry of the catalogue. @throws CliError `CLI_USAGE` for an unknown code */
 export function explainCode(code: string, { json }: DoctorOptions, io: CliIo): void {
-  const kind = kindOf(code)
+  const kind = io.tables.codes.get(code)
   if (kind === undefined) {
-    const codes = Object.keys(CATALOGUE).sort()
+    const codes = [...io.tables.codes.keys()].sort()
     const meant = suggest(code, codes)
     throw new CliError(
       'CLI_USAGE',

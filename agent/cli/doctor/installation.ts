@@ -1,12 +1,14 @@
 import { accessSync, constants, existsSync, statSync } from 'node:fs'
 import { hostname } from 'node:os'
 import { dirname, resolve } from 'node:path'
+import type { HostPort } from '../../../discovery/host-port.ts'
 import { checkFolder } from '../../../providers/files/content.ts'
 import { effectiveConfig } from '../../cluster/settings/effective.ts'
 import { readSeen } from '../../cluster/settings/record.ts'
 import { ConfigError } from '../../config/errors.ts'
 import { loadConfig, readText } from '../../config/load.ts'
-import type { Config, HostPort } from '../../config/types.ts'
+import { schemaOf } from '../../config/schema.ts'
+import type { Config, Schema } from '../../config/types.ts'
 import { readSettings } from '../../config/yaml-file.ts'
 import { type Finding, finding, ok, type Summary, skipped } from '../../findings/finding.ts'
 import { serviceFileFindings } from '../../findings/rules/services.ts'
@@ -39,11 +41,11 @@ interface Places {
 /** Reads configuration, key and service files as the next start of the agent would. */
 export async function readInstallation(
   { file: named, root, installed }: Places,
-  env: CliIo['env'],
+  { env, tables }: Pick<CliIo, 'env' | 'tables'>,
 ): Promise<Installation> {
   const path = named ?? `${root}${FOLDER}/constellation.yaml`
   const isDemanded = named !== undefined || installed
-  const written = writtenIn(path)
+  const written = writtenIn(schemaOf(tables), path)
   const unread = {
     node: String(written('node.name') ?? hostname()),
     config: null,
@@ -70,7 +72,7 @@ export async function readInstallation(
   if (!isDemanded && isForbidden(resolve(dirname(path), String(flags['cluster.key_file'] ?? key ?? ''))))
     return closed('the cluster key')
   try {
-    const own = loadConfig({ file, flags, env, hostname: hostname() })
+    const own = loadConfig({ file, flags, env, tables, hostname: hostname() })
     const { config } = effectiveConfig(own, readSeen(own.dataDir, () => {}).settings)
     const results =
       file === null
@@ -85,10 +87,11 @@ export async function readInstallation(
 
 /** The values of a file that may have mistakes elsewhere. */
 function writtenIn(
+  schema: Schema,
   file: string,
 ): (setting: 'node.name' | 'http.listen' | 'cluster.key_file' | 'data_dir') => unknown {
   try {
-    const { found } = readSettings(file, statSync(file).isFile() ? readText(file) : '')
+    const { found } = readSettings(schema, file, statSync(file).isFile() ? readText(file) : '')
     return (setting) => found.get(setting)?.value
   } catch {
     // Loading the file says what is wrong with it.

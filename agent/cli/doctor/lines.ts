@@ -1,4 +1,3 @@
-import { CHECKS } from '../../findings/catalog.ts'
 import type { Finding, Summary } from '../../findings/finding.ts'
 import type { Examination } from '../../findings/findings.ts'
 import { counted } from '../../findings/words.ts'
@@ -6,10 +5,12 @@ import { counted } from '../../findings/words.ts'
 /** One line of `doctor`, and one element of its JSON. */
 type Row = Summary | (Finding & { readonly status: Finding['severity']; readonly message: string })
 
-/** A row for each finding and for each check without one. A check whose findings are all hidden has none. */
-export function rowsOf({ findings, hidden, checks }: Omit<Examination, 'node'>): readonly Row[] {
+/** A row for each finding and for each check without one, in this order. A check whose findings are all hidden has none. */
+export function rowsOf(
+  order: readonly string[],
+  { findings, hidden, checks }: Omit<Examination, 'node'>,
+): readonly Row[] {
   const troubled = new Set([...findings, ...hidden].map(({ check }) => check))
-  const order: readonly string[] = CHECKS
   const rank = ({ check }: Summary) => (order.includes(check) ? order.indexOf(check) : order.length)
   const well = checks.filter(({ check, status }) => status === 'skip' || !troubled.has(check))
   // The findings come last, where a terminal shows them without scrolling.

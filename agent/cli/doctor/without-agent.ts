@@ -14,7 +14,6 @@ import { listeners, ownerOf } from '../../findings/probes/sockets.ts'
 import { type Addresses, addressFindings } from '../../findings/rules/addresses.ts'
 import { diskFindings, diskSummary, portFindings, type TakenPort } from '../../findings/rules/host.ts'
 import { reachFindings, type Target } from '../../findings/rules/reach.ts'
-import { dockerFindings } from '../../findings/rules/services.ts'
 
 const WILDCARDS = ['0.0.0.0', '::']
 
@@ -41,7 +40,6 @@ export async function examineHost(config: Config, mayRun: boolean): Promise<read
     ),
     ...addressFindings(addresses),
     ...ofSeeds,
-    ...missingEngine(config),
   ]
 }
 
@@ -88,14 +86,4 @@ async function dialSeeds({ cluster, dataDir }: Config, addresses: Addresses): Pr
   return dials.some(isFine)
     ? []
     : reachFindings({ self, clusterName: cluster.name, hasLeader: false, targets, dials })
-}
-
-/** Whether the socket may be opened depends on the user, so only the agent can tell that. */
-function missingEngine({ node, providers }: Config): readonly Finding[] {
-  const socket = providers.docker?.socket
-  if (socket?.kind !== 'unix' || existsSync(socket.path)) return []
-  return dockerFindings(node.name, {
-    containers: [],
-    error: { code: 'DKR_UNREACHABLE', message: `there is no engine at ${socket.path}` },
-  })
 }

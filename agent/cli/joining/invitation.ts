@@ -11,7 +11,7 @@ export async function order<Given extends Order>(
 ): Promise<OrderResults[Given['order']]> {
   const { Installation } = await import('../../cluster/joining/host/installation.ts')
   const { askOwnAgent } = await import('../../cluster/joining/host/own-agent.ts')
-  return await askOwnAgent(new Installation(places, io.env), given)
+  return await askOwnAgent(new Installation(places, io), given)
 }
 
 /** Makes an invitation and prints the line for the other hosts. @throws ConfigError, JoinError */

@@ -42,7 +42,7 @@ export function addTermOptions(command: Command, uses: number): Command {
 export async function findSetup(places: Places, io: CliIo): Promise<Setup> {
   const { Installation } = await import('../../cluster/joining/host/installation.ts')
   const { findUnit } = await import('../../cluster/joining/host/unit.ts')
-  const installation = new Installation(places, io.env)
+  const installation = new Installation(places, io)
   return { installation, unit: await findUnit(installation.file), say: (...lines) => io.print(lines) }
 }
 

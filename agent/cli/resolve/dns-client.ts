@@ -3,8 +3,7 @@ import dgram from 'node:dgram'
 import { once } from 'node:events'
 import net, { isIPv6 } from 'node:net'
 import packet, { type DecodedPacket, type OptAnswer, type RecordType } from 'dns-packet'
-import { formatHostPort } from '../../../discovery/host-port.ts'
-import type { HostPort } from '../../config/types.ts'
+import { formatHostPort, type HostPort } from '../../../discovery/host-port.ts'
 import { CliError } from '../errors.ts'
 
 /** A question, and how to ask it. */

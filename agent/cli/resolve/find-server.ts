@@ -1,5 +1,5 @@
+import type { HostPort } from '../../../discovery/host-port.ts'
 import { parseHostPort } from '../../config/host-port.ts'
-import type { HostPort } from '../../config/types.ts'
 import type { ApiClient } from '../api-client.ts'
 import { record } from '../client-command.ts'
 

@@ -1,38 +1,39 @@
 import { hash } from 'node:crypto'
 import type { MemberMeta } from '../../../discovery/membership/types.ts'
-import { SETTINGS } from '../../config/schema.ts'
-import type { Config } from '../../config/types.ts'
+import type { Config, Schema } from '../../config/types.ts'
 import { toWritten } from '../../config/written.ts'
-import { CLUSTER_PATHS, GROUPS, groupOf, takesPart } from './groups.ts'
+import { clusterSettings, groupOf, groupsOf, takesPart } from './groups.ts'
 
 /** What gossip says about the settings of a node. */
 interface Announcement {
   /** A hash of the settings that its release knows. Only nodes with the same one can compare `hashes`. */
   readonly schema: string
   readonly ignores: boolean
-  /** For each of `GROUPS`, a hash of the values, with those that wait for a restart; empty if the node takes no part. */
+  /** For each group, a hash of the values, with those that wait for a restart; empty if the node takes no part. */
   readonly hashes: readonly string[]
 }
 
 /** The values of the cluster's settings that a node runs with, in written form, without the groups that are off. */
 export function valuesInForce(config: Config): Readonly<Record<string, unknown>> {
-  const paths = CLUSTER_PATHS.filter((path) => takesPart(config, groupOf(path)))
-  return Object.fromEntries(paths.map((path) => [path, toWritten(path, SETTINGS[path].read(config))]))
+  const { schema } = config.origin
+  const used = clusterSettings(schema).filter(({ path }) => takesPart(config, groupOf(schema, path)))
+  return Object.fromEntries(used.map((each) => [each.path, toWritten(each, each.read(config))]))
 }
 
 /** The text that a node with this configuration gossips. */
 export function announce(config: Config): string {
   const values = valuesInForce(config)
-  const hashes = GROUPS.map((group) => {
-    const paths = CLUSTER_PATHS.filter((path) => groupOf(path) === group)
-    return takesPart(config, group) ? short(paths.map((path) => values[path])) : ''
+  const { schema } = config.origin
+  const hashes = groupsOf(schema).map((group) => {
+    const own = clusterSettings(schema).filter(({ path }) => groupOf(schema, path) === group)
+    return takesPart(config, group) ? short(own.map(({ path }) => values[path])) : ''
   })
-  return [schemaHash(), config.cluster.ignoreSettings ? 'i' : '', ...hashes].join('.')
+  return [schemaHash(schema), config.cluster.ignoreSettings ? 'i' : '', ...hashes].join('.')
 }
 
 /** `Announcement.schema` of this release. */
-export function schemaHash(): string {
-  return short(CLUSTER_PATHS.map((path) => [path, SETTINGS[path].kind.allowed]))
+export function schemaHash(schema: Schema): string {
+  return short(clusterSettings(schema).map(({ path, kind }) => [path, kind.allowed]))
 }
 
 /** What a member gossips; null for one of a release without settings of the cluster. */

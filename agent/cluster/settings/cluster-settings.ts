@@ -86,7 +86,7 @@ export class ClusterSettings {
     const { client, membership } = this.#with
     const nodes = await this.#survey.ask(record)
     const refusal = (message: string): Error => new SettingsError('SET_NOT_EVERYWHERE', message)
-    const schema = schemaHash()
+    const schema = schemaHash(this.node.own.origin.schema)
     for (const { id } of client.status().peers.filter(({ voter }) => voter)) {
       const member = membership.members().find((each) => each.id === id)
       const voter = member?.name ?? id

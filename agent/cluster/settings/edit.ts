@@ -1,12 +1,11 @@
 import { isDeepStrictEqual } from 'node:util'
 import { type ConfigProblem, formatProblem, quoteValue } from '../../config/errors.ts'
-import { isSettingPath, SETTING_PATHS, SETTINGS, type SettingPath } from '../../config/schema.ts'
 import { suggest } from '../../config/suggest.ts'
-import type { Config } from '../../config/types.ts'
+import type { Config, KnownSetting, Schema } from '../../config/types.ts'
 import { fromWritten, toWritten } from '../../config/written.ts'
 import { problemsAlone } from './effective.ts'
 import { SettingsError } from './errors.ts'
-import { CLUSTER_PATHS, isClusterPath } from './groups.ts'
+import { clusterSetting, clusterSettings } from './groups.ts'
 import { encodeRecord, RECORD_BYTES_MAX, type SettingsRecord } from './record.ts'
 
 /** New values by name, in written form or as text. Null takes a setting out of the record. */
@@ -23,22 +22,25 @@ export interface Change {
 const PROBLEMS_SHOWN = 5
 
 /** The setting of the cluster with this name. @throws SettingsError `SET_INVALID` */
-export function clusterPath(name: string): SettingPath {
-  if (isClusterPath(name)) return name
-  if (isSettingPath(name))
+export function requireClusterSetting(schema: Schema, name: string): KnownSetting {
+  const setting = clusterSetting(schema, name)
+  if (setting !== undefined) return setting
+  if (schema.settings.has(name))
     throw new SettingsError(
       'SET_INVALID',
       `${name} belongs to each node: set it in the configuration file; \`constellation config show\` prints it`,
     )
-  const near = CLUSTER_PATHS.find((path) => path.endsWith(`.${name}`)) ?? suggest(name, SETTING_PATHS)
+  const near =
+    clusterSettings(schema).find(({ path }) => path.endsWith(`.${name}`))?.path ??
+    suggest(name, [...schema.settings.keys()])
   const advice = near === null ? '`constellation settings list` names them' : `did you mean ${near}?`
   throw new SettingsError('SET_INVALID', `${quoteValue(name)} is no setting; ${advice}`)
 }
 
 /** What flags, variables and file of a node say about settings of the cluster. */
-export function ownValues({ origin: { found } }: Config): Wishes {
-  const given = CLUSTER_PATHS.filter((path) => found.has(path))
-  return Object.fromEntries(given.map((path) => [path, toWritten(path, found.get(path)?.value)]))
+export function ownValues({ origin: { found, schema } }: Config): Wishes {
+  const given = clusterSettings(schema).filter(({ path }) => found.has(path))
+  return Object.fromEntries(given.map((each) => [each.path, toWritten(each, found.get(each.path)?.value)]))
 }
 
 /**
@@ -50,15 +52,18 @@ export function edit(
   wishes: Wishes,
   { own, ...author }: { readonly own: Config; readonly setBy: string; readonly setAt: string },
 ): { readonly record: SettingsRecord; readonly changes: readonly Change[] } {
+  const { schema } = own.origin
   const entries = new Map(Object.entries(old))
   const changes: Change[] = []
   for (const [name, wish] of Object.entries(wishes)) {
     const before = entries.get(name)?.value ?? null
-    const value = wish === null && entries.has(name) ? null : checked(clusterPath(name), wish)
+    const value =
+      wish === null && entries.has(name) ? null : checked(requireClusterSetting(schema, name), wish)
     if (isDeepStrictEqual(before, value)) continue
     if (value === null) entries.delete(name)
     else entries.set(name, { value, ...author })
-    changes.push({ name, before, value, needsRestart: isClusterPath(name) && !SETTINGS[name].reloadable })
+    const setting = clusterSetting(schema, name)
+    changes.push({ name, before, value, needsRestart: setting !== undefined && !setting.reloadable })
   }
   const record = Object.fromEntries(entries)
   if (encodeRecord(record).length > RECORD_BYTES_MAX)
@@ -67,12 +72,12 @@ export function edit(
   return { record, changes }
 }
 
-function checked(path: SettingPath, wish: unknown): unknown {
+function checked(setting: KnownSetting, wish: unknown): unknown {
   if (wish === null) return null
   const problems: ConfigProblem[] = []
-  const value = fromWritten(path, wish, problems)
+  const value = fromWritten(setting, wish, problems)
   refuse(problems)
-  return toWritten(path, value)
+  return toWritten(setting, value)
 }
 
 function refuse(problems: readonly ConfigProblem[], advice = ''): void {

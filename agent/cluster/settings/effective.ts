@@ -1,9 +1,8 @@
 import { isDeepStrictEqual } from 'node:util'
 import { type ConfigProblem, formatProblem } from '../../config/errors.ts'
-import { SETTING_PATHS, SETTINGS, type SettingPath } from '../../config/schema.ts'
 import type { Config, FoundValue } from '../../config/types.ts'
 import { fromWritten, toWritten } from '../../config/written.ts'
-import { CLUSTER_PATHS, groupOf, isClusterPath } from './groups.ts'
+import { clusterSetting, clusterSettings, groupOf } from './groups.ts'
 import type { SettingsRecord } from './record.ts'
 import { spoken } from './value-text.ts'
 
@@ -37,17 +36,18 @@ export function effectiveConfig(own: Config, record: SettingsRecord): Effective 
   if (decisions.length === 0) return { config: own, overridden, unusable }
   const found = new Map(own.origin.found)
   for (const [key, { value: written, setBy, setAt }] of decisions) {
-    if (!isClusterPath(key)) {
+    const setting = clusterSetting(own.origin.schema, key)
+    if (setting === undefined) {
       unusable.push({ where: null, key, what: 'is no setting of the cluster in this release', allowed: null })
       continue
     }
     const before = unusable.length
-    const value = fromWritten(key, written, unusable)
+    const value = fromWritten(setting, written, unusable)
     if (unusable.length > before) continue
     const line = found.get(key)
     found.set(key, { value, where: FROM_CLUSTER })
     if (line === undefined || isDeepStrictEqual(line.value, value)) continue
-    const what = `${spoken(toWritten(key, line.value))} is overridden by the cluster's ${spoken(written)}, set by ${setBy} at ${setAt}`
+    const what = `${spoken(toWritten(setting, line.value))} is overridden by the cluster's ${spoken(written)}, set by ${setBy} at ${setAt}`
     overridden.push({ where: line.where, key, what, allowed: null })
   }
   const conflicts = conflictsOf(own, found)
@@ -70,23 +70,23 @@ export function warningsOf({ config, overridden, unusable }: Effective): readonl
 /** What is wrong with the known settings of a record on a node that has none of them in its file, such as the next to join. */
 export function problemsAlone(own: Config, record: SettingsRecord): readonly ConfigProblem[] {
   const found = new Map<string, FoundValue>()
-  for (const path of CLUSTER_PATHS.filter((each) => each in record)) {
+  for (const setting of clusterSettings(own.origin.schema).filter(({ path }) => path in record)) {
     const unreadable: ConfigProblem[] = []
-    const value = fromWritten(path, record[path]?.value, unreadable)
-    if (unreadable.length === 0) found.set(path, { value, where: FROM_CLUSTER })
+    const value = fromWritten(setting, record[setting.path]?.value, unreadable)
+    if (unreadable.length === 0) found.set(setting.path, { value, where: FROM_CLUSTER })
   }
   return conflictsOf(own, found)
 }
 
 function conflictsOf(own: Config, found: ReadonlyMap<string, FoundValue>): readonly ConfigProblem[] {
-  return own.origin.remake(found).problems.filter(({ key }) => isClusterPath(key ?? ''))
+  return own.origin.remake(found).problems.filter(({ key }) => clusterSetting(own.origin.schema, key ?? ''))
 }
 
 /** The settings in which two configurations differ. */
-export function differences(one: Config, other: Config): readonly SettingPath[] {
-  return SETTING_PATHS.filter(
-    (path) => !isDeepStrictEqual(SETTINGS[path].read(one), SETTINGS[path].read(other)),
-  )
+export function differences(one: Config, other: Config): readonly string[] {
+  return [...one.origin.schema.settings.values()]
+    .filter(({ read }) => !isDeepStrictEqual(read(one), read(other)))
+    .map(({ path }) => path)
 }
 
 /**
@@ -95,11 +95,13 @@ export function differences(one: Config, other: Config): readonly SettingPath[] 
  */
 export function withoutRestart(running: Config, wanted: Config): Config {
   const differing = differences(running, wanted)
-  const waits = (path: SettingPath): boolean =>
-    !SETTINGS[path].reloadable || groupOf(path).switches.some((each) => differing.includes(each))
+  const { schema } = running.origin
+  const waits = (path: string): boolean =>
+    !schema.settings.get(path)?.reloadable ||
+    groupOf(schema, path).switches.some((each) => differing.includes(each))
   if (!differing.some(waits)) return wanted
   const found = new Map<string, FoundValue>()
-  for (const path of SETTING_PATHS) {
+  for (const path of schema.settings.keys()) {
     const value = (waits(path) ? running : wanted).origin.found.get(path)
     if (value !== undefined) found.set(path, value)
   }

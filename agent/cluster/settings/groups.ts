@@ -1,47 +1,34 @@
-import { isSettingPath, SETTING_PATHS, SETTINGS, type SettingPath } from '../../config/schema.ts'
-import type { Config } from '../../config/types.ts'
+import type { Config, KnownSetting, Schema, SettingGroup } from '../../config/types.ts'
 
-/** Settings of the cluster that serve one purpose. */
-interface Group {
-  /** Completes "the settings of …". */
-  readonly name: string
-  readonly paths: RegExp
-  /** The settings that turn the group on. A node without any of them takes no part, and so cannot deviate. */
-  readonly switches: readonly SettingPath[]
+const FIRST: readonly SettingGroup[] = [
+  { name: 'Raft and the mesh', paths: /^(cluster|mesh)\./, switches: [] },
+  { name: 'the DNS interface', paths: /^dns\./, switches: [] },
+]
+const REST: SettingGroup = { name: 'limits and times', paths: /./, switches: [] }
+
+/** All groups, in the order in which gossip has their hashes. */
+export function groupsOf({ groups }: Schema): readonly SettingGroup[] {
+  return [...FIRST, ...groups, REST]
 }
 
 /** A setting belongs to the first group that matches. */
-export const GROUPS: readonly Group[] = [
-  { name: 'Raft and the mesh', paths: /^(cluster|mesh)\./, switches: [] },
-  { name: 'the DNS interface', paths: /^dns\./, switches: [] },
-  { name: 'Traefik', paths: /^providers\.traefik\./, switches: ['providers.traefik'] },
-  { name: 'the floating addresses', paths: /^lb\.address$/, switches: ['lb.address'] },
-  {
-    name: 'public DNS',
-    paths: /^(public_dns|providers\.(cloudflare|rfc2136|dns_webhook))\./,
-    switches: ['providers.cloudflare.zone', 'providers.rfc2136.zone', 'providers.dns_webhook.zone'],
-  },
-  {
-    name: 'messages',
-    paths: /^notify\./,
-    switches: SETTING_PATHS.filter((path) => /^notify\.\w+\.url/.test(path)),
-  },
-  { name: 'limits and times', paths: /./, switches: [] },
-]
-
-/** The settings that the cluster can decide. */
-export const CLUSTER_PATHS: readonly SettingPath[] = SETTING_PATHS.filter(isClusterPath)
-
-/** Whether the cluster can decide the setting of this name. */
-export function isClusterPath(name: string): name is SettingPath {
-  return isSettingPath(name) && SETTINGS[name].class === 'cluster'
+export function groupOf(schema: Schema, path: string): SettingGroup {
+  return groupsOf(schema).find(({ paths }) => paths.test(path)) ?? REST
 }
 
-export function groupOf(path: SettingPath): Group {
-  return GROUPS.find(({ paths }) => paths.test(path)) as Group
+/** The settings that can be set for the cluster. */
+export function clusterSettings({ settings }: Schema): readonly KnownSetting[] {
+  return [...settings.values()].filter((setting) => setting.class === 'cluster')
+}
+
+/** The setting of this name, if it can be set for the cluster. */
+export function clusterSetting({ settings }: Schema, name: string): KnownSetting | undefined {
+  const setting = settings.get(name)
+  return setting?.class === 'cluster' ? setting : undefined
 }
 
 /** Whether a node with this configuration uses the settings of a group. */
-export function takesPart(config: Config, { switches }: Group): boolean {
-  return switches.length === 0 || switches.flatMap((path) => SETTINGS[path].read(config)).some(Boolean)
+export function takesPart(config: Config, { switches }: SettingGroup): boolean {
+  const { settings } = config.origin.schema
+  return switches.length === 0 || switches.flatMap((path) => settings.get(path)?.read(config)).some(Boolean)
 }

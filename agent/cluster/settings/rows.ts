@@ -1,5 +1,5 @@
-import { envName, SETTING_PATHS, SETTINGS, type SettingPath } from '../../config/schema.ts'
-import type { Config } from '../../config/types.ts'
+import { envName } from '../../config/schema.ts'
+import type { Config, KnownSetting } from '../../config/types.ts'
 import { toWritten } from '../../config/written.ts'
 import { differences, effectiveConfig, FROM_CLUSTER } from './effective.ts'
 import type { SettingsRecord } from './record.ts'
@@ -24,36 +24,39 @@ export interface SettingRow {
 export function settingRows(own: Config, record: SettingsRecord, running?: Config): readonly SettingRow[] {
   const { config, overridden } = effectiveConfig(own, record)
   const pending = differences(running ?? config, config)
-  return SETTING_PATHS.map((name) => {
-    const { read, class: settingClass = 'node' } = SETTINGS[name]
+  return [...own.origin.schema.settings.values()].map((setting) => {
+    const { path: name, read, class: settingClass = 'node' } = setting
     const found = config.origin.found.get(name)
     const decision = found?.where === FROM_CLUSTER ? record[name] : undefined
     const line = overridden.some(({ key }) => key === name) ? own.origin.found.get(name) : undefined
     return {
       name,
       class: settingClass,
-      value: shown(name, read(config) ?? found?.value),
+      value: shown(setting, read(config) ?? found?.value),
       ...(decision
         ? { from: 'cluster', setBy: decision.setBy, setAt: decision.setAt }
-        : sourceOf(name, found?.where)),
-      ...(line && { overrides: { value: shown(name, line.value), where: line.where } }),
-      ...(running && pending.includes(name) && { untilRestart: shown(name, read(running)) }),
+        : sourceOf(setting, found?.where)),
+      ...(line && { overrides: { value: shown(setting, line.value), where: line.where } }),
+      ...(running && pending.includes(name) && { untilRestart: shown(setting, read(running)) }),
     }
   })
 }
 
-function sourceOf(name: SettingPath, where: string | undefined): Pick<SettingRow, 'from' | 'where'> {
+function sourceOf(
+  { path, flag }: KnownSetting,
+  where: string | undefined,
+): Pick<SettingRow, 'from' | 'where'> {
   if (where === undefined) return { from: 'default' }
-  if (where === SETTINGS[name].flag) return { from: 'flag', where }
-  return { from: where === envName(name) ? 'variable' : 'file', where }
+  if (where === flag) return { from: 'flag', where }
+  return { from: where === envName(path) ? 'variable' : 'file', where }
 }
 
 /** Secrets are files, but the login or the query of a URL can hold one too. */
-function shown(name: SettingPath, value: unknown): unknown {
+function shown(setting: KnownSetting, value: unknown): unknown {
   const hide = (each: unknown): unknown =>
     typeof each === 'string' && /^\w+:\/\//.test(each)
       ? each.replace(/\?.*/s, '?***').replace(/\/\/.*@/s, '//***@')
       : each
-  const written = toWritten(name, value)
+  const written = toWritten(setting, value)
   return Array.isArray(written) ? written.map(hide) : hide(written)
 }

@@ -3,7 +3,7 @@ import type { NodeReports } from '../../../discovery/mesh/reports.ts'
 import { formatProblem } from '../../config/errors.ts'
 import { announcementOf, valuesInForce } from './announcement.ts'
 import { effectiveConfig } from './effective.ts'
-import { CLUSTER_PATHS } from './groups.ts'
+import { clusterSettings } from './groups.ts'
 import type { NodeSettings } from './node-settings.ts'
 import { isRecord, type SettingsRecord } from './record.ts'
 
@@ -70,7 +70,7 @@ export class Survey {
       .unusable.map((problem) => ({ key: problem.key, text: formatProblem(problem) }))
       .filter(({ text }) => !today.has(text))
     return {
-      known: CLUSTER_PATHS,
+      known: clusterSettings(own.origin.schema).map(({ path }) => path),
       values: valuesInForce(running),
       pending,
       ignores: own.cluster.ignoreSettings,

@@ -14,6 +14,7 @@ const PART_OF = {
   'constellation/claim/': null,
   'constellation/cluster-settings': 'settings',
   'constellation/cordon/': null,
+  'constellation/feature-state/': 'features',
   'constellation/lease/': null,
   'constellation/public-dns/': 'public-dns',
   'constellation/restart/': null,
@@ -23,6 +24,8 @@ const PART_OF = {
 
 /** What a restore decides and reports as a whole. */
 export type Part = 'keys' | 'ttl-keys' | 'revoked' | NonNullable<(typeof PART_OF)[keyof typeof PART_OF]>
+
+const STREAMED: readonly Part[] = ['keys', 'ttl-keys', 'declared', 'routes', 'features']
 
 /** Null for a key that no restore brings back. */
 export function partOf({ key, ttlMs }: KeyRecord): Part | null {
@@ -34,7 +37,7 @@ export function partOf({ key, ttlMs }: KeyRecord): Part | null {
 
 /** True for the parts that can be large and need no decision. They go from the file to the log, and are never held. */
 export function isStreamed(part: Part | null): boolean {
-  return part === 'keys' || part === 'ttl-keys' || part === 'declared' || part === 'routes'
+  return part !== null && STREAMED.includes(part)
 }
 
 /** What an archive holds, gathered while it is read. */

@@ -3,6 +3,7 @@ import {
   CATALOG_PREFIX,
   DNS_PREFIX,
   type EtcdStatus,
+  FEATURE_PREFIX,
   type KeyRecord,
   needsFullRestore,
   RESTORE_BYTES_MAX,
@@ -99,7 +100,9 @@ export function planRestore(
     records.some((each) => needsFullRestore(each, target.view))
   if (isFull) refusals.push(...olderNodes(around.nodes()))
   if (refusals.length > 0) throw new RestoreRefusal(refusals)
-  const parts = verdicts.map(({ part, outcome, detail }) => ({ part, outcome, detail }))
+  const parts = verdicts
+    .filter(({ part, detail }) => part !== 'features' || detail !== '')
+    .map(({ part, outcome, detail }) => ({ part, outcome, detail }))
   return { records, isFull, report: { parts, neverSaved: NEVER_SAVED } }
 }
 
@@ -159,6 +162,7 @@ function decide(contents: Contents, target: Target, around: Surroundings): Recor
     revoked: decideRevoked(whole('revoked', 'host'), target, around.nodes()),
     autopilot: decideAutopilot(whole('autopilot', 'configuration'), target),
     'public-dns': decideZones(replacing('public-dns', 'zone', DNS_PREFIX), target),
+    features: replacing('features', 'key', FEATURE_PREFIX),
   }
 }
 

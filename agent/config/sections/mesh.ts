@@ -1,7 +1,8 @@
+import type { HostPort } from '../../../discovery/host-port.ts'
 import type { Given } from '../given.ts'
 import { isLoopback } from '../host-port.ts'
 import type { Section } from '../setting.ts'
-import type { Config, HostPort } from '../types.ts'
+import type { Config } from '../types.ts'
 import { dialAddress, integer, listenAddress } from '../values.ts'
 
 /** The settings below `mesh`. */

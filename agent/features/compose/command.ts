@@ -9,6 +9,9 @@ import { CliError } from '../../cli/errors.ts'
 import { utf8Text } from '../../cli/input.ts'
 import type { CliIo } from '../../cli/io.ts'
 import { paragraphs, renderTable } from '../../cli/table.ts'
+import { optionsOf } from '../../config/feature-settings.ts'
+import { DOCKER_SETTINGS } from '../docker/settings.ts'
+import { TRAEFIK_SETTINGS } from '../traefik/settings.ts'
 
 interface ComposeOptions {
   readonly config?: string
@@ -125,8 +128,8 @@ async function lint(io: CliIo, files: readonly string[], options: ComposeOptions
   const { traefikOptions } = await import('../traefik/options.ts')
   const { suggest } = await import('../../config/suggest.ts')
   const config = options.config === undefined ? null : (await loadWithoutAgent({}, options.config, io)).config
-  const docker = config?.providers.docker ?? null
-  const traefik = config?.providers.traefik ?? null
+  const docker = config && optionsOf(config, DOCKER_SETTINGS)
+  const traefik = config && optionsOf(config, TRAEFIK_SETTINGS)
   try {
     const project = await loadProject(files, { read: readText, env: io.env })
     const report = lintProject(project, {

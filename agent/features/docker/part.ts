@@ -1,6 +1,3 @@
-import type { Logger } from 'pino'
-import type { Registry } from 'prom-client'
-import type { ConsensusClient } from '../../../consensus/client.ts'
 import { DockerEngine } from '../../../providers/docker/docker-engine.ts'
 import { ownContainerId } from '../../../providers/docker/own-container.ts'
 import { type DockerReport, dockerReport } from '../../../providers/docker/report.ts'
@@ -8,63 +5,31 @@ import { ClusterRestartBrake } from '../../../providers/docker/restart-brake.ts'
 import { DockerRestarter } from '../../../providers/docker/restarter.ts'
 import { DockerRunOnce } from '../../../providers/docker/run-once.ts'
 import { DockerSource, forgetContainers } from '../../../providers/docker/source.ts'
-import { systemClock } from '../../../runtime/clock.ts'
 import { suggest } from '../../config/suggest.ts'
-import type { Config } from '../../config/types.ts'
-import { ok, skipped } from '../../findings/finding.ts'
-import { dockerFindings } from '../../findings/rules/services.ts'
-import type { FindingSource } from '../../findings/source.ts'
-import { counted } from '../../findings/words.ts'
+import type { Host } from '../../contract/host.ts'
+import { skipped } from '../../findings/finding.ts'
 import type { Part } from '../../process/parts.ts'
-import type { ClusterEventLog } from '../../telemetry/cluster-events/event-log.ts'
 import type { ClusterEventType } from '../../telemetry/cluster-events/event-types.ts'
-import type { Facts } from '../../wiring/facts.ts'
+import { engineSource } from './findings.ts'
+import { addDockerRoutes } from './routes.ts'
 import { ClusterRunOnceLeases } from './run-once-leases.ts'
+import type { DockerConfig } from './settings.ts'
 
-/** The parts that turn the containers of this host into services of this node. None is started. */
-export interface DockerParts {
-  readonly source: Part
-  /** Null if the agent may not restart containers. */
-  readonly restarter: Part | null
-  /** Null if the agent may not start and stop containers. */
-  readonly runOnce: RunOnceParts | null
-  /** Null if the source is off. */
-  readonly report: (() => DockerReport) | null
-  readonly findings: FindingSource
-}
-
-/** Keeps one copy of a service running in the cluster. Its leases stop last, so that they end after the containers. */
-interface RunOnceParts extends Part {
-  readonly leases: ClusterRunOnceLeases
-}
-
-const OFF: FindingSource = { summaries: () => [skipped('docker', 'providers.docker is off')] }
-
-/** Builds the source. If it is off, its part only removes the instances that an earlier run left in the catalogue. */
-export function composeDocker(
-  config: Config,
-  { catalog, health, mesh, membership }: Pick<Facts, 'catalog' | 'health' | 'mesh' | 'membership'>,
-  collaborators: {
-    readonly logger: (part: string) => Logger
-    readonly metrics: Registry
-    readonly client: ConsensusClient
-    readonly events: Pick<ClusterEventLog, 'add'>
-  },
-): DockerParts {
-  const { logger, metrics, client, events } = collaborators
-  const settings = config.providers.docker
-  const { local } = catalog
+/** Turns the containers of this host into services of this node. If that is off, it removes those of an earlier run. */
+export function setUp(host: Host<DockerConfig | null>): void {
+  const settings = host.options()
   if (settings === null) {
-    const forget: Part = {
-      start: async () => forgetContainers({ local, health }),
-      stop: async () => {},
-    }
-    return { source: forget, restarter: null, runOnce: null, report: null, findings: OFF }
-  }
+    const start = async (): Promise<void> =>
+      forgetContainers({ local: host.catalog.local, health: host.health })
+    host.run('the Docker source', { start, stop: async () => {} }, { startsEarly: true })
+    host.findings.add({ summaries: () => [skipped('docker', 'providers.docker is off')] })
+  } else host.views.docker = followEngine(host, settings)
+  addDockerRoutes(host.routes, host.views.docker ?? null)
+}
+
+function followEngine(host: Host, settings: DockerConfig): () => DockerReport {
+  const { node, client, membership, health, clock, log, metrics } = host
   const engine = new DockerEngine({ address: settings.socket })
-  const timers = systemClock
-  const log = logger('docker')
-  const { name: node } = config.node
   const source = new DockerSource(
     {
       node,
@@ -75,43 +40,43 @@ export function composeDocker(
       address: settings.address,
       suggest,
     },
-    { engine, local, health, timers, random: Math.random, log, metrics },
+    { engine, local: host.catalog.local, health, timers: clock, random: Math.random, log, metrics },
   )
+  host.run('the Docker source', source, { startsEarly: true })
+  host.findings.add(engineSource(node, source))
   const means = {
     source,
     engine,
-    timers,
+    timers: clock,
     log,
     metrics: source.metrics,
-    onEvent: (event: ClusterEventType, data: Record<string, unknown>) => events.add(event, { node, ...data }),
+    onEvent: (event: ClusterEventType, data: Record<string, unknown>) =>
+      host.events.add(event, { node, ...data }),
   }
   const ownContainer = ownContainerId()
-  const restarter = new DockerRestarter(
-    { ownContainer },
-    { ...means, brake: new ClusterRestartBrake({ node }, { client }) },
-  )
+  if (settings.restart) {
+    const brake = new ClusterRestartBrake({ node }, { client })
+    host.run('restarts of containers', new DockerRestarter({ ownContainer }, { ...means, brake }))
+  }
   const leases = new ClusterRunOnceLeases(
-    { node, nodeId: mesh.id },
-    { membership, status: () => client.status(), client, clock: systemClock, log },
+    { node, nodeId: host.mesh.id },
+    { membership, status: () => client.status(), client, clock, log },
   )
   const runner = new DockerRunOnce({ ownContainer }, { ...means, leases })
-  return {
-    source,
-    restarter: settings.restart ? restarter : null,
-    runOnce: settings.runOnce ? withLeases(runner, leases) : null,
-    findings: findingsOf(node, source),
-    report: () =>
-      dockerReport(source, settings.socket, timers.now(), (service) => ({
-        holder: leases.holder(service),
-        note: runner.note(service),
-      })),
+  if (settings.runOnce) {
+    host.run('what runs once', withLeases(runner, leases), { handsOver: true, yields: true })
+    host.leases.annotate((lease) => leases.annotate(lease))
   }
+  return () =>
+    dockerReport(source, settings.socket, clock.now(), (service) => ({
+      holder: leases.holder(service),
+      note: runner.note(service),
+    }))
 }
 
-/** The runner and its leases as one part. */
-function withLeases(runner: DockerRunOnce, leases: ClusterRunOnceLeases): RunOnceParts {
+/** The runner and its leases as one part. The leases stop last, so that they end after the containers. */
+function withLeases(runner: DockerRunOnce, leases: ClusterRunOnceLeases): Part {
   return {
-    leases,
     start: async () => {
       await leases.claims.start()
       await runner.start()
@@ -120,23 +85,5 @@ function withLeases(runner: DockerRunOnce, leases: ClusterRunOnceLeases): RunOnc
       await runner.stop()
       await leases.claims.stop()
     },
-  }
-}
-
-function findingsOf(node: string, source: DockerSource): FindingSource {
-  return {
-    find: () => {
-      const containers = source.fates().map(({ translation: { container, service }, problems }) => ({
-        name: container.name,
-        service: service?.name ?? null,
-        problems,
-      }))
-      return dockerFindings(node, { error: source.standing.error, containers })
-    },
-    summaries: () =>
-      source.standing.connected
-        ? [ok('docker', `the engine has ${counted(source.fates().length, 'container')}`)]
-        : [],
-    onChange: (listener) => source.onChange(listener),
   }
 }

@@ -1,10 +1,10 @@
 import { Type } from 'typebox'
+import type { DockerReport } from '../../../providers/docker/report.ts'
 import { FAILURES, Failure } from '../../http/api/failures.ts'
 import { notFound } from '../../http/base/errors.ts'
 import { sendJson } from '../../http/base/replies.ts'
 import { nullable } from '../../http/base/schemas.ts'
-import type { HttpContext } from '../../http/collaborators.ts'
-import type { RouteTable } from '../../http/route-table.ts'
+import type { Routes } from '../../http/route-table.ts'
 
 const TextOrNull = nullable(Type.String())
 
@@ -42,8 +42,7 @@ const DockerSchema = Type.Object({
 })
 
 /** The containers of this host: /api/v1/docker. */
-export function addDockerRoutes(routes: RouteTable, context: HttpContext): void {
-  const { docker } = context
+export function addDockerRoutes(routes: Routes, docker: (() => DockerReport) | null): void {
   routes.add({
     method: 'GET',
     url: '/api/v1/docker',
@@ -57,9 +56,7 @@ export function addDockerRoutes(routes: RouteTable, context: HttpContext): void 
       ...FAILURES,
     },
     handler: (request, reply) => {
-      if (docker === undefined || docker === null) {
-        throw notFound('the Docker source is off on this node: see providers.docker')
-      }
+      if (docker === null) throw notFound('the Docker source is off on this node: see providers.docker')
       return sendJson(request, reply, docker())
     },
   })

@@ -14,22 +14,6 @@ import {
  */
 const RUN_ONCE_PREFIX = 'run-once/'
 
-/**
- * All leases. `heldBySelf` is also true for those of run-once services that this node holds, which the keeper does not
- * know.
- */
-export function allLeases(
-  keeper: { list(): readonly LeaseInfo[] },
-  runOnce: ClusterRunOnceLeases | null,
-): readonly LeaseInfo[] {
-  const held = new Set(runOnce?.claims.list().flatMap((l) => (l.heldBySelf ? [l.fencingToken] : [])))
-  return keeper
-    .list()
-    .map((lease) =>
-      lease.fencingToken !== null && held.has(lease.fencingToken) ? { ...lease, heldBySelf: true } : lease,
-    )
-}
-
 type RunOnceLeasesCollaborators = StandingCollaborators & ConstructorParameters<typeof LeaseClaims>[1]
 
 /** The identity of this node, and how long leases last. The defaults are those of `LeaseClaims`. */
@@ -60,6 +44,12 @@ export class ClusterRunOnceLeases implements RunOnceLeases {
 
   get known(): boolean {
     return this.claims.known
+  }
+
+  /** Sets `heldBySelf` in a lease of the cluster's list if this node holds it, which the keeper does not know. */
+  annotate(lease: LeaseInfo): LeaseInfo {
+    const isHeld = this.claims.list().some((own) => own.heldBySelf && own.fencingToken === lease.fencingToken)
+    return isHeld ? { ...lease, heldBySelf: true } : lease
   }
 
   claim(services: ReadonlySet<string>): void {

@@ -1,20 +1,33 @@
+import type { EngineAddress } from '../../../providers/docker/types.ts'
+import type { FeatureSettings } from '../../config/feature-settings.ts'
 import type { Given } from '../../config/given.ts'
 import { type Section, settingsOf } from '../../config/setting.ts'
-import type { DockerConfig } from '../../config/types.ts'
 import { flag, list } from '../../config/values.ts'
 import { engineAddress, hostAddress, networkName } from './values.ts'
 
+/** Where the containers of this host are read from, and what the agent may do with them. */
+export interface DockerConfig {
+  readonly socket: EngineAddress
+  readonly exposeByDefault: boolean
+  /** Address at which other hosts reach published ports; null = the host of the mesh address. */
+  readonly address: string | null
+  readonly routableNetworks: readonly string[]
+  /** Whether the agent may restart containers. Default false. */
+  readonly restart: boolean
+  /** Whether the agent may start and stop containers, so that one copy runs in the cluster. Default false. */
+  readonly runOnce: boolean
+}
+
 const SOCKET = '/var/run/docker.sock'
 
-const docker = settingsOf((config) => config.providers.docker)
+const docker = settingsOf((options: DockerConfig | null) => options)
 
-/** The settings below `providers.docker`. */
-export const DOCKER_SETTINGS = {
+const TABLE = {
   'providers.docker': {
     kind: flag(),
     default: 'false',
     doc: 'Whether the containers of this host are registered as services of this node. A mapping with the keys below means true.',
-    read: (config) => config.providers.docker !== null,
+    read: (options) => options !== null,
   },
   'providers.docker.socket': docker(
     engineAddress(),
@@ -52,11 +65,17 @@ export const DOCKER_SETTINGS = {
     'Whether this agent starts and stops containers with the label constellation.run-once, so that one copy runs in the cluster. The engine must allow it.',
     ({ runOnce }) => runOnce,
   ),
-} satisfies Section
+} satisfies Section<DockerConfig | null>
 
-/** The configuration made from the settings that were found; null if the source is off. */
-export function dockerConfig(given: Given): DockerConfig | null {
-  const get = given.reader<typeof DOCKER_SETTINGS>()
+/** The settings below `providers.docker`. The options are null while the source is off, which is the default. */
+export const DOCKER_SETTINGS: FeatureSettings<DockerConfig | null> = {
+  table: TABLE,
+  read,
+  addresses: (options) => ({ advertised: options?.address ? [options.address] : [] }),
+}
+
+function read(given: Given): DockerConfig | null {
+  const get = given.reader<typeof TABLE>()
   if (get('providers.docker') !== true) return null
   return {
     socket: get('providers.docker.socket') ?? { kind: 'unix', path: SOCKET },

@@ -1,46 +1,33 @@
-import type { Logger } from 'pino'
-import { Gauge, type Registry } from 'prom-client'
-import type { ConsensusClient, LeaseInfo } from '../../../consensus/client.ts'
+import { Gauge } from 'prom-client'
+import type { LeaseInfo } from '../../../consensus/client.ts'
 import { AddressLock } from '../../../consensus/leases/address-lock.ts'
-import type { LeaseKeeper } from '../../../consensus/leases/leases.ts'
 import { publicAddresses } from '../../../discovery/catalog/node-facts.ts'
 import { systemProbe } from '../../../discovery/health/probes/prober.ts'
 import { FloatingAddress, LOCK_TIMES } from '../../../providers/floating-address/floating-address.ts'
 import { HostAddress } from '../../../providers/floating-address/host-address.ts'
-import { systemClock } from '../../../runtime/clock.ts'
 import { fixedRateLoop, type Loop } from '../../../runtime/loop.ts'
-import type { Config } from '../../config/types.ts'
-import type { Entry } from '../../findings/rules/entrance.ts'
-import type { Facts } from '../../wiring/facts.ts'
+import { optionsOf } from '../../config/feature-settings.ts'
+import type { Host } from '../../contract/host.ts'
+import { PUBLIC_DNS_SETTINGS } from '../public-dns/settings.ts'
 import { DNS_PROVIDERS } from '../public-dns/table.ts'
+import type { Ingress } from './findings.ts'
 import { EntryCheck } from './ingress-check.ts'
 import type { Fitness } from './placement.ts'
+import type { LbConfig } from './settings.ts'
 
 const CHECK_MS = 500
-
-/** Whether this node is set up to keep records in a DNS zone. */
-export function writesDns(config: Config): boolean {
-  return config.publicDns !== null
-}
 
 /** The lease whose holder has the address at this position of `lb.address`. */
 export function addressLease(address: string, position: number): string {
   return position === 0 ? 'lb_leader' : `lb_${address}`
 }
 
-interface LoadBalancerCollaborators extends Pick<Facts, 'membership' | 'catalog' | 'self'> {
-  readonly client: ConsensusClient
-  readonly leases: LeaseKeeper
-  readonly log: Logger
-  readonly metrics: Registry
-}
-
 /**
- * This node as an entrance of the cluster: it checks its entry point, tells the others how fit it is, and has the floating
+ * This node as the place where visitors arrive: it checks its entry point, tells the others how fit it is, and has the floating
  * addresses of its leases. Without settings for an address, a check or DNS it does nothing.
  */
 export class LoadBalancer {
-  readonly #with: LoadBalancerCollaborators
+  readonly #with: Host
   readonly #isOn: boolean
   /** Visitors find the load balancer only by its public address in DNS. */
   readonly #needsPublicAddress: boolean
@@ -48,16 +35,16 @@ export class LoadBalancer {
   readonly #loop: Loop
   readonly #addresses: readonly { lease: string; address: string; floating: FloatingAddress }[]
 
-  constructor(config: Config, collaborators: LoadBalancerCollaborators) {
-    const { client, leases, catalog, membership, log } = collaborators
-    const { lb } = config
-    const node = config.node.name
-    const { now } = systemClock
-    this.#with = collaborators
-    this.#isOn = lb.addresses.length > 0 || lb.checks !== null || writesDns(config)
+  constructor(host: Host<LbConfig>) {
+    const { node, client, leases, catalog, membership, clock, log } = host
+    const lb = host.options()
+    const publicDns = optionsOf(host.config(), PUBLIC_DNS_SETTINGS)
+    const { now } = clock
+    this.#with = host
+    this.#isOn = lb.addresses.length > 0 || lb.checks !== null || publicDns !== null
     this.#needsPublicAddress =
       lb.addresses.length === 0 &&
-      DNS_PROVIDERS.some((provider) => config.publicDns?.[provider]?.lbAddresses.length === 0)
+      DNS_PROVIDERS.some((provider) => publicDns?.[provider]?.lbAddresses.length === 0)
     const registered = () => catalog.local.record().checks
     this.#check = new EntryCheck(lb.checks, { probe: systemProbe(), registered, log })
     this.#loop = fixedRateLoop(CHECK_MS, {
@@ -68,12 +55,9 @@ export class LoadBalancer {
       membership.members().some(({ name, status }) => name !== node && status === 'alive')
     this.#addresses = lb.addresses.map((address, position) => {
       const lease = addressLease(address, position)
-      const lock = new AddressLock(
-        { node, address, lease, ...LOCK_TIMES },
-        { client, clock: systemClock, log },
-      )
-      const host = new HostAddress({ address, interface: lb.interface }, { now })
-      const parts = { lock, host, leases, hasSuccessor, now, log }
+      const lock = new AddressLock({ node, address, lease, ...LOCK_TIMES }, { client, clock, log })
+      const onHost = new HostAddress({ address, interface: lb.interface }, { now })
+      const parts = { lock, host: onHost, leases, hasSuccessor, now, log }
       return { lease, address, floating: new FloatingAddress({ node, address, lease }, parts) }
     })
     this.#addMetrics()
@@ -100,8 +84,8 @@ export class LoadBalancer {
     return { ...lease, ...(own && { address: own.address }), ...(problem !== null && { problem }) }
   }
 
-  /** How this node stands as an entrance. */
-  entry(): Entry {
+  /** The state of this node as the place where visitors arrive. */
+  ingress(): Ingress {
     const { leases } = this.#with
     const addresses = this.#addresses.map(({ lease, address, floating }) => ({
       address,
@@ -117,16 +101,12 @@ export class LoadBalancer {
   }
 
   async #look(): Promise<void> {
-    const { self, membership, client } = this.#with
     await this.#check.check()
-    const fitness = this.#fitness()
     const floats = this.#addresses
       .map(({ floating }, position) => (floating.status().state === 'unable' ? '' : position))
       .join('')
-    if (self.fitness === fitness && self.floats === floats) return
-    self.floats = floats
-    self.fitness = fitness
-    self.announce(membership, client.status())
+    // `floats` has one digit for each position in `lb.address` whose address this node can take.
+    this.#with.meta.set({ lb: this.#fitness(), floats: floats || null })
   }
 
   /** Why visitors would not be served here; null if they would. */

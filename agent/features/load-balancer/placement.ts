@@ -1,4 +1,5 @@
 import type { LeaseInfo } from '../../../consensus/client.ts'
+import type { Placement } from '../../cluster/lease-eligibility/cluster-leases.ts'
 import { priority, type StandingCollaborators } from '../../cluster/lease-eligibility/eligibility.ts'
 
 /**
@@ -29,7 +30,7 @@ interface EntryPlacementCollaborators extends StandingCollaborators {
  * cordon, load and priority, in this order. No fitness excludes a node, so the leases always have a holder. The load counts only
  * leases that come earlier in the list: the place of a lease never depends on later ones, so they cannot chase each other.
  */
-export class EntryPlacement {
+export class EntryPlacement implements Placement {
   readonly #names: readonly string[]
   #minHoldMs: number
   readonly #with: EntryPlacementCollaborators

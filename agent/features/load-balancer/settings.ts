@@ -1,21 +1,31 @@
 import { isIPv4, isIPv6 } from 'node:net'
 import { formatHostPort } from '../../../discovery/host-port.ts'
+import type { FeatureSettings } from '../../config/feature-settings.ts'
 import type { Given } from '../../config/given.ts'
 import { parseHostPort } from '../../config/host-port.ts'
 import type { Section } from '../../config/setting.ts'
-import type { LbConfig } from '../../config/types.ts'
 import { duration, list, text } from '../../config/values.ts'
+
+/** Which node takes the visitors, and which addresses follow it. */
+export interface LbConfig {
+  /** Floating IPv4 addresses. The first follows `lb_leader`. */
+  readonly addresses: readonly string[]
+  /** Null = the interface whose network holds the address. */
+  readonly interface: string | null
+  /** Each is HOST:PORT, a URL or `check:ID`. Null = the ports of Traefik. */
+  readonly checks: readonly string[] | null
+  readonly minHoldMs: number
+}
 
 const ITEMS_MAX = 8
 
-/** The settings below `lb`. */
-export const LB_SETTINGS = {
+const TABLE = {
   'lb.address': {
     kind: list(text('IPv4 addresses such as 192.168.1.250', floatingAddress)),
     default: '[]',
     doc: `Up to ${ITEMS_MAX} unused addresses of the local network that follow living nodes. The holder of \`lb_leader\` has the first.`,
     class: 'cluster',
-    read: ({ lb }) => lb.addresses,
+    read: (lb) => lb.addresses,
   },
   'lb.interface': {
     kind: text('the name of a network interface, such as eth0', (value) => {
@@ -25,13 +35,13 @@ export const LB_SETTINGS = {
     }),
     default: 'the one whose network holds the address',
     doc: 'Network interface of this host for the floating addresses, by its name or an alternative name.',
-    read: ({ lb }) => lb.interface,
+    read: (lb) => lb.interface,
   },
   'lb.check': {
-    kind: list(text('HOST:PORT, an http or https URL, or check:ID', entryCheck)),
+    kind: list(text('HOST:PORT, an http or https URL, or check:ID', ingressCheck)),
     default: 'port 80 or 443 of 127.0.0.1',
     doc: `Up to ${ITEMS_MAX} checks that all pass while the entry point of this host answers. \`lb_leader\` goes to such a node.`,
-    read: ({ lb }) => lb.checks,
+    read: (lb) => lb.checks,
   },
   'lb.min_hold': {
     kind: duration('1s', '8760h'),
@@ -39,13 +49,20 @@ export const LB_SETTINGS = {
     doc: 'How long a node that is well keeps `lb_leader` or a floating address after a preferred node has become ready for it.',
     class: 'cluster',
     reloadable: true,
-    read: ({ lb }) => lb.minHoldMs,
+    read: (lb) => lb.minHoldMs,
   },
-} satisfies Section
+} satisfies Section<LbConfig>
 
-/** The settings below `lb` with their defaults. Refuses what is wrong with them taken together. */
-export function lbConfig(given: Given): LbConfig {
-  const get = given.reader<typeof LB_SETTINGS>()
+/** The settings below `lb`. */
+export const LB_SETTINGS: FeatureSettings<LbConfig> = {
+  table: TABLE,
+  read,
+  group: { name: 'the floating addresses', paths: /^lb\.address$/, switches: ['lb.address'] },
+  addresses: ({ addresses }) => ({ floating: addresses }),
+}
+
+function read(given: Given): LbConfig {
+  const get = given.reader<typeof TABLE>()
   for (const key of ['lb.address', 'lb.check'] as const) {
     const { length } = get(key) ?? []
     if (length > ITEMS_MAX) given.refuse(key, `has ${length} entries`, `at most ${ITEMS_MAX}`)
@@ -69,7 +86,7 @@ function floatingAddress(value: string): string {
   return value
 }
 
-function entryCheck(value: string): string {
+function ingressCheck(value: string): string {
   if (/^check:./.test(value)) return value
   if (/^:?\d+$/.test(value)) throw new Error(`has no host; write "127.0.0.1:${value.replace(':', '')}"`)
   if (value.includes('://')) {

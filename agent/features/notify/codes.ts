@@ -1,5 +1,7 @@
-/** What can be wrong with messages. */
-export const MESSAGE_CODES = {
+import { findingsOf } from '../../findings/finding.ts'
+
+/** What can be wrong with notifications. */
+export const NOTIFY_CODES = {
   'receiver-failing': {
     check: 'messages',
     severity: 'warn',
@@ -21,3 +23,6 @@ export const MESSAGE_CODES = {
     afterMs: 600_000,
   },
 } as const
+
+/** Makes a finding with one of these codes. */
+export const finding = findingsOf(NOTIFY_CODES)

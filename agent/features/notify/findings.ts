@@ -1,17 +1,19 @@
-import { type ConsensusClient, NOTIFY_PREFIX } from '../../../consensus/client.ts'
+import { NOTIFY_PREFIX } from '../../../consensus/client.ts'
 import type { Notifier } from '../../../providers/notify/notifier.ts'
+import type { NotifyOptions } from '../../../providers/notify/options.ts'
 import { whyUnusable } from '../../../providers/notify/receivers/deliver.ts'
-import type { Config } from '../../config/types.ts'
-import { type Finding, finding, ok } from '../../findings/finding.ts'
+import type { Host } from '../../contract/host.ts'
+import { type Finding, ok } from '../../findings/finding.ts'
 import type { FindingSource } from '../../findings/source.ts'
 import { listed } from '../../findings/words.ts'
+import { finding } from './codes.ts'
 
 /** Receivers that fail, and what would keep this node from sending when its turn comes. */
-export function messageSources(
-  { node: { name: node }, notify }: Config,
+export function receiverSources(
+  { node, client, options }: Host<NotifyOptions>,
   notifier: Notifier,
-  client: ConsensusClient,
 ): readonly FindingSource[] {
+  const notify = options()
   const failing: FindingSource = {
     isShared: true,
     find: async () =>

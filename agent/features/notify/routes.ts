@@ -1,4 +1,5 @@
 import { Type } from 'typebox'
+import type { Notifier } from '../../../providers/notify/notifier.ts'
 import { RECEIVERS } from '../../../providers/notify/options.ts'
 import { FAILURES, Failure } from '../../http/api/failures.ts'
 import { badRequest, notFound } from '../../http/base/errors.ts'
@@ -6,8 +7,7 @@ import { leaderCall } from '../../http/base/leader-call.ts'
 import { firstParam } from '../../http/base/query.ts'
 import { clientSignal, sendJson } from '../../http/base/replies.ts'
 import { nullable, query } from '../../http/base/schemas.ts'
-import type { HttpContext } from '../../http/collaborators.ts'
-import type { RouteTable } from '../../http/route-table.ts'
+import type { Routes } from '../../http/route-table.ts'
 import { QUOTED_IN_MESSAGES } from '../../security/access/rules/rights.ts'
 
 const error = nullable(Type.String())
@@ -41,7 +41,7 @@ const REFUSALS = {
 }
 
 /** The outbox of messages, and what operators do with it. */
-export function addNotifyRoutes(routes: RouteTable, { notifier }: HttpContext): void {
+export function addNotifyRoutes(routes: Routes, notifier: Pick<Notifier, 'queue' | 'test' | 'retry'>): void {
   routes.add({
     method: 'GET',
     url: '/api/v1/notify',

@@ -5,8 +5,10 @@ import {
   type ReceiverName,
   type ReceiverOptions,
 } from '../../../providers/notify/options.ts'
+import type { FeatureSettings } from '../../config/feature-settings.ts'
 import type { Given } from '../../config/given.ts'
-import { type Section, type Setting, settingsOf } from '../../config/setting.ts'
+import { type Section, settingsOf } from '../../config/setting.ts'
+import type { Setting } from '../../config/types.ts'
 import { duration, integer, list, oneOf, path, text, type ValueKind } from '../../config/values.ts'
 import {
   eventPattern,
@@ -34,7 +36,7 @@ const NEEDED: Readonly<Record<ReceiverName, readonly string[]>> = {
   heartbeat: ['url_file'],
 }
 
-const shared = settingsOf(({ notify }) => notify, { class: 'cluster', reloadable: true })
+const shared = settingsOf((options: NotifyOptions) => options, { class: 'cluster', reloadable: true })
 const severity = oneOf(['warn', 'fail'])
 
 function of(
@@ -43,8 +45,8 @@ function of(
   doc: string,
   read: (receiver: ReceiverOptions) => unknown,
   shown = 'none',
-): Setting {
-  return settingsOf(({ notify }) => notify.receivers.find((each) => each.name === name) ?? null)(
+): Setting<ValueKind, NotifyOptions> {
+  return settingsOf(({ receivers }: NotifyOptions) => receivers.find((each) => each.name === name) ?? null)(
     kind,
     shown,
     doc,
@@ -52,6 +54,8 @@ function of(
   )
 }
 
+const mute = (codes: readonly string[]) =>
+  shared(list(findingCode(codes)), 'none', 'Findings that are never told.', ({ policy }) => policy.mute)
 const urlFile = (name: ReceiverName, what: string) =>
   of(name, path(), `File with the URL of ${what}.`, (each) => each.urlFile)
 const secretFile = (name: ReceiverName, what: string) =>
@@ -62,8 +66,7 @@ const least = (name: ReceiverName) =>
 const server = (name: ReceiverName, doc: string, shown?: string) =>
   of(name, text('a URL without login and query', String), doc, (each) => each.url, shown)
 
-/** The settings of messages. Receivers belong to the node; what is told and when can be set for the cluster. */
-export const NOTIFY_SETTINGS = {
+const TABLE = {
   'notify.after': shared(
     duration('100ms', '24h'),
     '30s',
@@ -82,12 +85,7 @@ export const NOTIFY_SETTINGS = {
     'How long it must be well again before the end is told.',
     ({ policy }) => policy.endAfterMs,
   ),
-  'notify.mute': shared(
-    list(findingCode),
-    'none',
-    'Findings that are never told.',
-    ({ policy }) => policy.mute,
-  ),
+  'notify.mute': mute([]),
   'notify.quiet_hours': shared(
     quietHours,
     'off',
@@ -190,12 +188,23 @@ export const NOTIFY_SETTINGS = {
     'Time between two heartbeats.',
     ({ heartbeatMs }) => heartbeatMs,
   ),
-} satisfies Section
+} satisfies Section<NotifyOptions>
 
-/** These settings with their defaults. Refuses a receiver that is incomplete, and a secret where its file belongs. */
-export function notifyConfig(given: Given): NotifyOptions {
-  const get = given.reader<typeof NOTIFY_SETTINGS>()
-  const own = Object.entries(NOTIFY_SETTINGS).filter(
+/** The settings below `notify`. Receivers belong to the node; what is sent and when can be set for the cluster. */
+export const NOTIFY_SETTINGS: FeatureSettings<NotifyOptions> = {
+  table: (codes) => ({ ...TABLE, 'notify.mute': mute(codes) }),
+  read,
+  group: {
+    name: 'messages',
+    paths: /^notify\./,
+    switches: Object.keys(TABLE).filter((key) => /^notify\.\w+\.url/.test(key)),
+  },
+}
+
+/** Refuses a receiver that is incomplete, and a secret where its file belongs. */
+function read(given: Given): NotifyOptions {
+  const get = given.reader<typeof TABLE>()
+  const own = Object.entries(TABLE).filter(
     ([key, setting]) => setting.class === undefined && given.found.has(key),
   )
   return {

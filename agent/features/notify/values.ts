@@ -2,7 +2,6 @@ import { localTime } from '../../../providers/notify/incidents/local-time.ts'
 import { matches } from '../../../providers/notify/options.ts'
 import { suggest } from '../../config/suggest.ts'
 import { type ScalarKind, text } from '../../config/values.ts'
-import { CATALOGUE, kindOf } from '../../findings/catalog.ts'
 import { CLUSTER_EVENT_TYPES } from '../../telemetry/cluster-events/event-types.ts'
 
 /** Text of a certain form. */
@@ -31,10 +30,13 @@ export const timeZone = text('local, or a zone such as Europe/Berlin', (value) =
   return value
 })
 
-export const findingCode = text('codes of findings, such as two-hosts', (value) => {
-  if (kindOf(value) === undefined) throw unknown('code of a finding', value, Object.keys(CATALOGUE))
-  return value
-})
+/** One of these codes. */
+export function findingCode(codes: readonly string[]): ScalarKind<string> {
+  return text('codes of findings, such as two-hosts', (value) => {
+    if (!codes.includes(value)) throw unknown('code of a finding', value, codes)
+    return value
+  })
+}
 
 export const eventPattern = text('types of events, which may end with *', (value) => {
   if (!CLUSTER_EVENT_TYPES.some((type) => matches(value, type)))

@@ -1,11 +1,19 @@
 import type { Member } from '../../../discovery/membership/types.ts'
-import { mayHoldLeases, type StandingCollaborators } from '../../cluster/lease-eligibility/eligibility.ts'
+import type { LeasePolicy } from '../../cluster/lease-eligibility/cluster-leases.ts'
+import type { StandingCollaborators } from '../../cluster/lease-eligibility/eligibility.ts'
+
+/** Who may hold `dns_writer`. */
+export function writerPolicy(standing: StandingCollaborators): LeasePolicy {
+  return {
+    among: { ids: () => bestDnsWriters(standing), otherwise: 'can write fewer DNS zones than another node' },
+  }
+}
 
 /**
  * Ids of the nodes among which `dns_writer` belongs: those that can write the most zones, as each announces in its meta. If
  * none can write, they are the nodes with DNS settings, which can say what is wrong. If none has settings, they are all.
  */
-export function bestDnsWriters({ membership, status }: StandingCollaborators): ReadonlySet<string> {
+function bestDnsWriters({ membership, status }: StandingCollaborators): ReadonlySet<string> {
   const { draining } = status()
   const { cluster } = membership.local().meta
   const living = membership
@@ -18,12 +26,6 @@ export function bestDnsWriters({ membership, status }: StandingCollaborators): R
       .filter((member) => zonesOf(member) >= most)
       .map(({ id }) => id),
   )
-}
-
-/** Whether this node may take or keep `dns_writer`. */
-export function mayWriteDns(standing: StandingCollaborators): boolean {
-  const best = bestDnsWriters(standing)
-  return best.has(standing.membership.local().id) && mayHoldLeases(standing, best)
 }
 
 function zonesOf({ meta }: Member): number {

@@ -1,7 +1,9 @@
 import type { FastifyRequest } from 'fastify'
 import { type TSchema, Type } from 'typebox'
+import type { DnsOrders } from '../../../providers/dns/keeper/orders.ts'
 import {
   CheckSchema,
+  DnsOrderError,
   ExportSchema,
   type Order,
   PlanSchema,
@@ -11,12 +13,11 @@ import {
 import { recordName } from '../../../providers/dns/plan/labels.ts'
 import { FAILURES, Failure } from '../../http/api/failures.ts'
 import { hasBody } from '../../http/base/body.ts'
-import { badRequest } from '../../http/base/errors.ts'
+import { badRequest, HttpError } from '../../http/base/errors.ts'
 import { firstParam } from '../../http/base/query.ts'
 import { sendJson } from '../../http/base/replies.ts'
 import { nullable, query } from '../../http/base/schemas.ts'
-import type { HttpContext } from '../../http/collaborators.ts'
-import type { RouteTable } from '../../http/route-table.ts'
+import type { Routes } from '../../http/route-table.ts'
 
 interface DnsRoute {
   readonly action: Order['action']
@@ -60,8 +61,14 @@ const ROUTES: readonly DnsRoute[] = [
   },
 ]
 
+const DNS_STATUS: Readonly<Record<DnsOrderError['code'], number>> = {
+  DNS_NOT_FOUND: 404,
+  DNS_REFUSED: 409,
+  DNS_NO_ANSWER: 503,
+}
+
 /** The records of the cluster in outside zones: /api/v1/dns. */
-export function addDnsRoutes(routes: RouteTable, { publicDns }: HttpContext): void {
+export function addDnsRoutes(routes: Routes, publicDns: Pick<DnsOrders, 'ask'>): void {
   for (const route of ROUTES) {
     const { action, method, summary, parameters, zone } = route
     const json = Type.Object({
@@ -86,13 +93,20 @@ export function addDnsRoutes(routes: RouteTable, { publicDns }: HttpContext): vo
         ...FAILURES,
       },
       handler: async (request, reply) => {
-        const report = await publicDns.ask(orderOf(request, route), firstParam(request.query, 'node'))
+        const report = await publicDns
+          .ask(orderOf(request, route), firstParam(request.query, 'node'))
+          .catch(refuse)
         const message = method === 'PUT' ? failuresOf(report).join('; ') : ''
         if (message === '') return sendJson(request, reply, report)
         return sendJson(request, reply.code(409), { error: { code: 'DNS_NOT_APPLIED', message }, ...report })
       },
     })
   }
+}
+
+function refuse(error: unknown): never {
+  if (!(error instanceof DnsOrderError)) throw error
+  throw new HttpError<DnsOrderError['code']>(error.code, DNS_STATUS[error.code], error.message)
 }
 
 function orderOf(request: FastifyRequest, { action, parameters = {} }: DnsRoute): Order {

@@ -1,15 +1,25 @@
 import { zoneOf } from '../../../providers/dns/plan/names.ts'
+import type { FeatureSettings } from '../../config/feature-settings.ts'
 import type { Given } from '../../config/given.ts'
 import type { Section } from '../../config/setting.ts'
-import type { DnsServiceConfig, PublicDnsConfig } from '../../config/types.ts'
-import { DNS_DEFAULTS, DNS_PROVIDERS, type DnsProvider, PUBLIC_DNS_SETTINGS } from './table.ts'
+import type { DnsServiceConfig, PublicDnsConfig } from './options.ts'
+import { DNS_DEFAULTS, DNS_PROVIDERS, type DnsProvider, TABLE } from './table.ts'
 
-/**
- * The configuration made from the settings that were found; null without any zone. It reads no secret, because the agent also
- * runs without one.
- */
-export function publicDnsConfig(given: Given): PublicDnsConfig | null {
-  const get = given.reader<typeof PUBLIC_DNS_SETTINGS>()
+/** The settings of public DNS. The options are null without any zone, which is the default. */
+export const PUBLIC_DNS_SETTINGS: FeatureSettings<PublicDnsConfig | null> = {
+  table: TABLE,
+  read,
+  group: {
+    name: 'public DNS',
+    paths: /^(public_dns|providers\.(cloudflare|rfc2136|dns_webhook))\./,
+    switches: DNS_PROVIDERS.map((provider) => `providers.${provider}.zone`),
+  },
+  addresses: (options) => ({ needsPublic: options !== null }),
+}
+
+/** Reads no secret, because the agent also runs without one. */
+function read(given: Given): PublicDnsConfig | null {
+  const get = given.reader<typeof TABLE>()
   const service = <Own>(provider: DnsProvider, own: Own): (DnsServiceConfig & Own) | null => {
     const zones = [...new Set(get(`providers.${provider}.zone`))]
     const dryRun = get(`providers.${provider}.dry_run`) ?? 'until_confirmed'
@@ -67,7 +77,7 @@ function demand(given: Given, section: string, name: string): void {
   const key = section + name
   if (given.found.has(key) || given.isRefused(key)) return
   const others = [...given.found.keys()].filter((path) => path.startsWith(section))
-  const shared = others.find((path) => (PUBLIC_DNS_SETTINGS as Section)[path]?.class === 'cluster')
+  const shared = others.find((path) => (TABLE as Section<never>)[path]?.class === 'cluster')
   if (shared !== undefined) {
     const what = `not set, and ${shared} has no effect without it`
     given.problems.push({ where: given.where(shared), key, what, allowed: null })

@@ -1,10 +1,10 @@
 import { isAddress } from '../../../discovery/catalog/node-facts.ts'
-import { hostOf } from '../../../discovery/host-port.ts'
+import { type HostPort, hostOf } from '../../../discovery/host-port.ts'
 import type { ReconcilerOptions } from '../../../providers/dns/keeper/reconciler.ts'
 import { DNS_LABELS, recordName } from '../../../providers/dns/plan/labels.ts'
 import { parseHostPort } from '../../config/host-port.ts'
-import { type Section, type Setting, settingsOf } from '../../config/setting.ts'
-import type { HostPort } from '../../config/types.ts'
+import { type Section, settingsOf } from '../../config/setting.ts'
+import type { Setting } from '../../config/types.ts'
 import {
   baseUrl,
   duration,
@@ -18,6 +18,7 @@ import {
   type ScalarKind,
   text,
 } from '../../config/values.ts'
+import type { PublicDnsConfig } from './options.ts'
 
 /** The sections below `providers` that name a DNS service. */
 export const DNS_PROVIDERS = ['cloudflare', 'rfc2136', 'dns_webhook'] as const
@@ -33,10 +34,11 @@ export const DNS_DEFAULTS = {
 const NAMES_MAX = 256
 const ZONE_ID = /^[0-9a-f]{32}$/
 
-const setting = settingsOf((config) => config.publicDns, { class: 'cluster', reloadable: true })
+const own = (options: PublicDnsConfig | null) => options
+const setting = settingsOf(own, { class: 'cluster', reloadable: true })
 /** A node builds its writers from these, and decides whether it needs a public address. */
-const atStart = settingsOf((config) => config.publicDns, { class: 'cluster' })
-const ofNode = settingsOf((config) => config.publicDns)
+const atStart = settingsOf(own, { class: 'cluster' })
+const ofNode = settingsOf(own)
 
 const zoneName = text('zones such as "example.com"', (value) => {
   const name = recordName(value)
@@ -82,7 +84,7 @@ function byName<T>(value: ScalarKind<T>): MapKind<T> {
   }
 }
 
-function zones(provider: DnsProvider, where: string): Setting<ListKind<string>> {
+function zones(provider: DnsProvider, where: string): Setting<ListKind<string>, PublicDnsConfig | null> {
   return atStart(
     list(zoneName),
     'none',
@@ -91,7 +93,9 @@ function zones(provider: DnsProvider, where: string): Setting<ListKind<string>> 
   )
 }
 
-function dryRun(provider: DnsProvider): Setting<ScalarKind<ReconcilerOptions['dryRun']>> {
+function dryRun(
+  provider: DnsProvider,
+): Setting<ScalarKind<ReconcilerOptions['dryRun']>, PublicDnsConfig | null> {
   return setting(
     text('until_confirmed, true, false', (value) =>
       value === 'until_confirmed' ? value : flag().fromText(value),
@@ -102,7 +106,7 @@ function dryRun(provider: DnsProvider): Setting<ScalarKind<ReconcilerOptions['dr
   )
 }
 
-function lbAddresses(provider: DnsProvider): Setting<ListKind<string>> {
+function lbAddresses(provider: DnsProvider): Setting<ListKind<string>, PublicDnsConfig | null> {
   return atStart(
     list(address),
     'those of the holder of lb_leader',
@@ -112,7 +116,7 @@ function lbAddresses(provider: DnsProvider): Setting<ListKind<string>> {
 }
 
 /** The settings of the DNS services, and those below `public_dns`, which hold for all zones. */
-export const PUBLIC_DNS_SETTINGS = {
+export const TABLE = {
   'providers.cloudflare.zone': zones('cloudflare', 'at Cloudflare'),
   'providers.cloudflare.zone_id': atStart(
     zoneId,
@@ -220,4 +224,4 @@ export const PUBLIC_DNS_SETTINGS = {
     'If more names of a zone than this are to go, all of them wait for an operator.',
     (dns) => dns.deletionsMax,
   ),
-} satisfies Section
+} satisfies Section<PublicDnsConfig | null>

@@ -1,58 +1,38 @@
-import type { Logger } from 'pino'
-import type { PeerNames } from '../../cluster/peer-names/peer-names.ts'
-import type { NodeSettings } from '../../cluster/settings/node-settings.ts'
-import type { Config } from '../../config/types.ts'
-import { finding } from '../../findings/finding.ts'
-import type { AgentReadiness } from '../../findings/readiness.ts'
-import type { FindingSource } from '../../findings/source.ts'
-import type { Decisions } from '../../wiring/decisions.ts'
-import type { Facts } from '../../wiring/facts.ts'
-import type { DockerParts } from '../docker/part.ts'
+import { optionsOf } from '../../config/feature-settings.ts'
+import type { Host } from '../../contract/host.ts'
+import { PUBLIC_DNS_SETTINGS } from '../public-dns/settings.ts'
 import { bootIdOf } from './boot-id.ts'
+import { finding } from './codes.ts'
 import { TurnConditions } from './conditions.ts'
 import { RebootTurns } from './reboot-lock.ts'
+import { addRebootRoutes } from './routes.ts'
 
 /** Two polls of a Traefik with its default interval. */
 const PROXY_PAUSE_MS = 10_000
 
-/** Builds what lets this node take its turn to reboot. */
-export function composeTurns(
-  settings: NodeSettings,
-  { membership, catalog, health }: Facts,
-  { consensus: { client }, leases }: Decisions,
-  {
-    peerNames,
-    readiness,
-    docker,
-  }: { readonly peerNames: PeerNames; readonly readiness: AgentReadiness; readonly docker: DockerParts },
-  log: Logger,
-): RebootTurns {
+/** Lets this node take the reboot lock, and finishes what a reboot has interrupted. */
+export function setUp(host: Host): void {
+  const { node } = host
   const conditions = new TurnConditions({
-    client,
-    membership,
-    peerNames,
-    catalog: catalog.store,
-    health,
-    leases,
-    readiness,
-    knowsContainers: () => docker.report?.().engine.connected === true,
+    ...host,
+    catalog: host.catalog.store,
+    knowsContainers: () => host.views.docker?.().engine.connected === true,
   })
   const options = {
     bootId: bootIdOf(process.env),
     get pauseMs(): number {
-      return PROXY_PAUSE_MS + (settings.running.publicDns?.ttlSeconds ?? 0) * 1000
+      return PROXY_PAUSE_MS + (optionsOf(host.config(), PUBLIC_DNS_SETTINGS)?.ttlSeconds ?? 0) * 1000
     },
   }
-  return new RebootTurns(options, { client, membership, conditions, log })
-}
-
-/** Tells of a turn that this node could not finish. After a timer has begun it, nobody else would. */
-export function turnFindings({ node: { name } }: Config, turns: RebootTurns): FindingSource {
-  return {
+  const turns = new RebootTurns(options, { ...host, conditions })
+  addRebootRoutes(host.routes, turns)
+  // After a timer has begun the reboot, nobody else would tell that it was not finished.
+  host.findings.add({
     async find() {
       const reasons = await turns.overdue()
-      const seen = `${name} stays drained after its turn to reboot: ${reasons.join('; ')}`
-      return reasons.length === 0 ? [] : [finding('reboot-unfinished', { node: name, seen })]
+      const seen = `${node} stays drained after its turn to reboot: ${reasons.join('; ')}`
+      return reasons.length === 0 ? [] : [finding('reboot-unfinished', { node, seen })]
     },
-  }
+  })
+  host.run('the reboot lock', turns)
 }

@@ -4,10 +4,9 @@ import { badRequest } from '../../http/base/errors.ts'
 import { allParams, firstParam } from '../../http/base/query.ts'
 import { sendJson } from '../../http/base/replies.ts'
 import { nullable, query } from '../../http/base/schemas.ts'
-import type { HttpContext } from '../../http/collaborators.ts'
-import type { RouteTable } from '../../http/route-table.ts'
+import type { Routes } from '../../http/route-table.ts'
 import { PHASES } from './lock-keys.ts'
-import type { TurnOrder } from './reboot-lock.ts'
+import type { RebootTurns, TurnOrder } from './reboot-lock.ts'
 
 const TIMEOUT_S_MAX = 86_400
 const IGNORE = 'Name of a node that need not be well; repeatable'
@@ -25,7 +24,7 @@ const TurnSchema = Type.Object({
 const ANSWERS = { 200: { description: 'Where this node stands', json: TurnSchema }, ...FAILURES }
 
 /** The turn that lets one host at a time go out of service. Both routes are about the node that is asked. */
-export function addRebootRoutes(routes: RouteTable, { turns }: HttpContext): void {
+export function addRebootRoutes(routes: Routes, turns: Pick<RebootTurns, 'state' | 'order'>): void {
   routes.add({
     method: 'GET',
     url: '/api/v1/reboot',

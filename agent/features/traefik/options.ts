@@ -2,7 +2,7 @@ import type { Member } from '../../../discovery/membership/types.ts'
 import { compareText } from '../../../providers/traefik/merge.ts'
 import { DEFAULT_PRIORITY } from '../../../providers/traefik/traffic-split.ts'
 import type { TraefikViewOptions } from '../../../providers/traefik/view.ts'
-import type { TraefikConfig } from '../../config/types.ts'
+import type { TraefikConfig } from './settings.ts'
 
 /** The settings in the form that the view takes. */
 export function traefikOptions(settings: TraefikConfig): TraefikViewOptions {

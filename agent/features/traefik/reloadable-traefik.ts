@@ -3,15 +3,14 @@ import type { ConsensusClient } from '../../../consensus/client.ts'
 import type { Catalog } from '../../../discovery/catalog/types.ts'
 import type { Membership } from '../../../discovery/membership/types.ts'
 import { explainEmpty, explainService } from '../../../providers/traefik/explain.ts'
-import { PollLog } from '../../../providers/traefik/polls.ts'
+import { type Poll, PollLog } from '../../../providers/traefik/polls.ts'
 import { TraefikView } from '../../../providers/traefik/view.ts'
 import type { Clock } from '../../../runtime/clock.ts'
-import type { TraefikConfig } from '../../config/types.ts'
-import type { TraefikView as ServedView } from '../../http/collaborators.ts'
 import { prioritiesOf, traefikOptions } from './options.ts'
 import { RouteMemory } from './route-memory.ts'
+import type { TraefikConfig } from './settings.ts'
 
-/** The holder of this lease writes the memory of routes. */
+/** The holder of this lease of the load balancer writes the memory of routes. */
 const WRITER_LEASE = 'lb_leader'
 
 interface TraefikCollaborators {
@@ -30,20 +29,20 @@ interface TraefikCollaborators {
  * what needs the cluster: the memory of routes (`route-memory.ts`), the wait after a start until the catalogue is complete, and
  * settings that can change while the agent runs.
  */
-export class ReloadableTraefik implements ServedView {
+export class ReloadableTraefik {
   readonly memory: RouteMemory
   readonly polls: PollLog
   readonly #synced: () => boolean
   readonly #clock: Clock
   readonly #view: TraefikView
-  #holdMs: number
+  #settings: TraefikConfig
   #syncedAt: number | null = null
 
   constructor(settings: TraefikConfig, collaborators: TraefikCollaborators) {
     const { catalog, membership, client, leases, synced, clock, log } = collaborators
     this.#synced = synced
     this.#clock = clock
-    this.#holdMs = settings.holdMs
+    this.#settings = settings
     this.polls = new PollLog({ wall: clock.wall })
     this.memory = new RouteMemory(settings, {
       client,
@@ -63,11 +62,29 @@ export class ReloadableTraefik implements ServedView {
   }
 
   configure(settings: TraefikConfig): void {
-    this.#holdMs = settings.holdMs
+    this.#settings = settings
     this.memory.configure(settings)
     this.#view.configure(traefikOptions(settings))
   }
 
+  get settleMs(): number {
+    return this.#settings.settleMs
+  }
+
+  /** The last poll of each Traefik, the latest first. Our own commands send no user agent, and people look with curl. */
+  traefikPolls(): readonly (Poll & { readonly agoMs: number })[] {
+    return this.polls
+      .list()
+      .filter(({ userAgent }) => userAgent !== '' && !userAgent.startsWith('curl/'))
+      .map((poll) => ({ ...poll, agoMs: this.#clock.wall() - Date.parse(poll.time) }))
+  }
+
+  /** For how long no Traefik has asked this agent for routes. */
+  unpolledMs(): number {
+    return this.traefikPolls()[0]?.agoMs ?? process.uptime() * 1000
+  }
+
+  /** The body as it is sent, and its entity tag in quotes. `local`: name of the node that the poller runs on. */
   document(local?: string) {
     return this.#view.document(local)
   }
@@ -87,6 +104,7 @@ export class ReloadableTraefik implements ServedView {
     return { ...counts, problems: problems.length }
   }
 
+  /** What people should know about the document. With `service`, also what became of the instances of that service. */
   explain(service?: string) {
     const document = this.#view.current()
     const { etag, counts, problems, held } = document
@@ -108,7 +126,7 @@ export class ReloadableTraefik implements ServedView {
   reason(): string | null {
     if (!this.#synced()) return 'the catalogue is not complete yet'
     this.#syncedAt ??= this.#clock.now()
-    if (this.#clock.now() - this.#syncedAt >= this.#holdMs) return null
+    if (this.#clock.now() - this.#syncedAt >= this.#settings.holdMs) return null
     const missing = this.#view.missing()
     if (missing.length === 0) return null
     const some = missing.slice(0, 3).join(', ')

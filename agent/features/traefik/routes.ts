@@ -4,15 +4,18 @@ import { FAILURES, Failure } from '../../http/api/failures.ts'
 import { HttpError, notFound } from '../../http/base/errors.ts'
 import { sendJson, sendJsonText } from '../../http/base/replies.ts'
 import { nullable } from '../../http/base/schemas.ts'
-import type { HttpContext, TraefikView } from '../../http/collaborators.ts'
-import type { RouteTable } from '../../http/route-table.ts'
+import type { StatusField } from '../../http/collaborators.ts'
+import type { Routes } from '../../http/route-table.ts'
+import type { ReloadableTraefik } from './reloadable-traefik.ts'
+
+type TraefikView = Pick<ReloadableTraefik, 'document' | 'reason' | 'explain' | 'polls'>
 
 const RETRY_AFTER_SECONDS = 2
 const NOT_CONFIGURED = { description: 'The provider is not configured', json: Failure }
 const TextOrNull = nullable(Type.String())
 
 /** Schema of the part of /api/v1/status about Traefik. */
-export const TraefikStatusSchema = Type.Object({
+const TraefikStatusSchema = Type.Object({
   ready: Type.Boolean(),
   reason: nullable(Type.String({ description: 'Why polls are answered with 503' })),
   etag: Type.String({ description: 'Of the document without ?local' }),
@@ -53,27 +56,22 @@ const TraefikExplainSchema = Type.Object({
 })
 
 /** What /api/v1/status says about the document for Traefik; nothing if the provider is off. */
-export function traefikStatus({ traefik }: HttpContext): { readonly traefik?: object } {
-  if (traefik === null) return {}
-  const { etag, problems, held } = traefik.explain()
-  const reason = traefik.reason()
-  return {
-    traefik: {
-      ready: reason === null,
-      reason,
-      etag,
-      problems: problems.length,
-      held: held.length,
-      polls: traefik.polls.list(),
-    },
+export function traefikStatus(traefik: TraefikView | null): StatusField {
+  const read = (): unknown => {
+    if (traefik === null) return undefined
+    const { etag, problems, held } = traefik.explain()
+    const reason = traefik.reason()
+    const polls = traefik.polls.list()
+    return { ready: reason === null, reason, etag, problems: problems.length, held: held.length, polls }
   }
+  return { name: 'traefik', schema: TraefikStatusSchema, read }
 }
 
 /** The document that Traefik polls, and an explanation of it: /api/v1/traefik and /api/v1/traefik/explain. */
-export function addTraefikRoutes(routes: RouteTable, context: HttpContext): void {
+export function addTraefikRoutes(routes: Routes, node: string, view: TraefikView | null): void {
   const configured = (): TraefikView => {
-    if (context.traefik === null) throw notFound('the traefik provider is not configured')
-    return context.traefik
+    if (view === null) throw notFound('the traefik provider is not configured')
+    return view
   }
   routes.add({
     method: 'GET',
@@ -95,7 +93,7 @@ export function addTraefikRoutes(routes: RouteTable, context: HttpContext): void
       503: { description: 'The view is not trustworthy yet; Traefik keeps what it has', json: Failure },
       ...FAILURES,
     },
-    handler: (request, reply) => sendDocument(configured(), request, reply, context.config.node.name),
+    handler: (request, reply) => sendDocument(configured(), request, reply, node),
   })
   routes.add({
     method: 'GET',

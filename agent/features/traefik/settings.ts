@@ -1,20 +1,38 @@
 import { parseGoDuration } from '../../../runtime/duration.ts'
+import type { FeatureSettings } from '../../config/feature-settings.ts'
 import type { Given } from '../../config/given.ts'
 import { type Section, settingsOf } from '../../config/setting.ts'
-import type { TraefikConfig } from '../../config/types.ts'
 import { domain, duration, flag, integer, list, name, type ScalarKind, text } from '../../config/values.ts'
+
+/** Settings of the document for Traefik. */
+export interface TraefikConfig {
+  /** The release to write for, such as "3.4". Default "3.0". */
+  readonly version: string
+  /** Null = services get no host names from the provider. */
+  readonly domain: string | null
+  readonly nodeHosts: boolean
+  readonly entryPoints: readonly string[]
+  readonly certResolver: string | null
+  /** Default 10 minutes. */
+  readonly graceMs: number
+  /** 1 to 100, default 50. */
+  readonly guardPercent: number
+  /** Default 1 minute. */
+  readonly holdMs: number
+  /** Default 1 s. */
+  readonly settleMs: number
+}
 
 const DEFAULTS = { version: '3.0', grace: '10m', guard: 50, hold: '1m', settle: '1s' }
 
-const traefik = settingsOf((config) => config.providers.traefik, { class: 'cluster', reloadable: true })
+const traefik = settingsOf((options: TraefikConfig | null) => options, { class: 'cluster', reloadable: true })
 
-/** The settings below `providers.traefik`. */
-export const TRAEFIK_SETTINGS = {
+const TABLE = {
   'providers.traefik': {
     kind: flag(),
     default: 'true',
     doc: 'Whether this node serves the document that Traefik polls. A mapping with the keys below means true.',
-    read: (config) => config.providers.traefik !== null,
+    read: (options) => options !== null,
   },
   'providers.traefik.version': traefik(
     release(),
@@ -70,11 +88,17 @@ export const TRAEFIK_SETTINGS = {
     'How long after a change of the document the next change waits, so that changes in quick succession become one. Servers are removed at once.',
     ({ settleMs }) => settleMs,
   ),
-} satisfies Section
+} satisfies Section<TraefikConfig | null>
 
-/** The configuration made from the settings that were found; null if the provider is off. */
-export function traefikConfig(given: Given): TraefikConfig | null {
-  const get = given.reader<typeof TRAEFIK_SETTINGS>()
+/** The settings below `providers.traefik`. The options are null while the provider is off. */
+export const TRAEFIK_SETTINGS: FeatureSettings<TraefikConfig | null> = {
+  table: TABLE,
+  read,
+  group: { name: 'Traefik', paths: /^providers\.traefik\./, switches: ['providers.traefik'] },
+}
+
+function read(given: Given): TraefikConfig | null {
+  const get = given.reader<typeof TABLE>()
   if (get('providers.traefik') === false) return null
   return {
     version: get('providers.traefik.version') ?? DEFAULTS.version,

@@ -21,14 +21,6 @@ export const CLUSTER_CODES = {
     meaning: 'Two hosts have the same node name. The later one is not admitted.',
     remedy: 'Give the later one another `node.name` and restart its agent.',
   },
-  'reboot-unfinished': {
-    check: 'members',
-    severity: 'warn',
-    afterMs: 30_000,
-    meaning:
-      'The services of a host did not pass in time after `constellation reboot`. It stays drained, and no other host reboots.',
-    remedy: 'Mend the services, or accept them as they are with `constellation uncordon NAME`.',
-  },
   'cloned-disk': {
     check: 'members',
     severity: 'fail',

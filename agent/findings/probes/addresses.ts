@@ -1,8 +1,8 @@
 import { lookup } from 'node:dns/promises'
 import { networkInterfaces } from 'node:os'
 import { setTimeout as sleep } from 'node:timers/promises'
+import type { HostPort } from '../../../discovery/host-port.ts'
 import { isLoopback } from '../../config/host-port.ts'
-import type { HostPort } from '../../config/types.ts'
 import type { Addresses } from '../rules/addresses.ts'
 
 const LOOKUP_MS_MAX = 2000

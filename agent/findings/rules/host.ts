@@ -1,5 +1,4 @@
-import { formatHostPort } from '../../../discovery/host-port.ts'
-import type { HostPort } from '../../config/types.ts'
+import { formatHostPort, type HostPort } from '../../../discovery/host-port.ts'
 import { type Finding, finding, ok, type Summary } from '../finding.ts'
 import { lasting, listed, sized } from '../words.ts'
 

@@ -5,11 +5,8 @@ import {
   NODE_MAINTENANCE,
   serviceMaintenanceId,
 } from '../../../discovery/health/maintenance.ts'
-import { formatHostPort } from '../../../discovery/host-port.ts'
-import type { DockerErrorCode } from '../../../providers/docker/errors.ts'
-import type { DockerProblem } from '../../../providers/docker/problem.ts'
+import { formatHostPort, type HostPort } from '../../../discovery/host-port.ts'
 import { isLoopback } from '../../config/host-port.ts'
-import type { HostPort } from '../../config/types.ts'
 import { type Finding, finding } from '../finding.ts'
 
 const OUTPUT_CHARS_MAX = 200
@@ -95,49 +92,6 @@ export function loopbackFindings(
     const seen = `"${name}" listens on ${hosts[0]} only, but others are sent to ${formatHostPort({ host: record.address, port })}`
     return finding('service-on-loopback', { node: record.name, service: name, subject: id, seen })
   })
-}
-
-/** The container engine of a node. `error`: why it is not connected. */
-interface Engine {
-  readonly error: { readonly code: DockerErrorCode; readonly message: string } | null
-  readonly containers: readonly {
-    readonly name: string
-    readonly service: string | null
-    readonly problems: readonly DockerProblem[]
-  }[]
-}
-
-/** For the refusals against which the group `docker` does not help. */
-const ENGINE_REMEDIES: Partial<Record<DockerErrorCode, string>> = {
-  DKR_FILTERED: 'Allow this request in the proxy of the socket.',
-  DKR_FOLDER_CLOSED:
-    'Let systemd pass the socket on to the agent: see "Podman and rootless engines" in docs/guides/docker.md.',
-}
-
-/** An engine that cannot be used, and mistakes in labels. Ports are judged from the catalogue. */
-export function dockerFindings(node: string, { error, containers }: Engine): readonly Finding[] {
-  const labels = containers.flatMap(({ name, service, problems }) =>
-    problems
-      .filter(({ code }) => code !== 'unreachable')
-      .map(({ about, message }) =>
-        finding('container-label', {
-          node,
-          service,
-          subject: `${name}:${about}`,
-          seen: `container "${name}": ${message}`,
-        }),
-      ),
-  )
-  if (error === null) return labels
-  const remedy = ENGINE_REMEDIES[error.code]
-  return [
-    finding(error.code === 'DKR_DENIED' || remedy ? 'docker-forbidden' : 'docker-missing', {
-      node,
-      seen: error.message,
-      ...(remedy && { remedy }),
-    }),
-    ...labels,
-  ]
 }
 
 /** @param problems lines that begin with the name or the path of their file */

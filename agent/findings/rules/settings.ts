@@ -1,8 +1,9 @@
 import type { Member } from '../../../discovery/membership/types.ts'
 import { announcementOf, schemaHash } from '../../cluster/settings/announcement.ts'
 import type { Effective } from '../../cluster/settings/effective.ts'
-import { GROUPS } from '../../cluster/settings/groups.ts'
+import { groupsOf } from '../../cluster/settings/groups.ts'
 import { type ConfigProblem, formatProblem } from '../../config/errors.ts'
+import type { Schema } from '../../config/types.ts'
 import type { Code } from '../catalog.ts'
 import { type Finding, finding } from '../finding.ts'
 
@@ -29,6 +30,7 @@ export function ownSettingFindings(
 
 /** What gossip shows about the settings of the living members. `isAnySet`: the cluster has decided a setting. */
 export function deviationFindings(
+  schema: Schema,
   members: readonly Pick<Member, 'name' | 'status' | 'meta'>[],
   isAnySet: boolean,
 ): readonly Finding[] {
@@ -44,9 +46,9 @@ export function deviationFindings(
         seen: `${node} is too old to follow the settings of the cluster`,
       }),
     )
-  const schema = schemaHash()
-  const comparable = living.filter(({ told }) => told?.schema === schema && !told.ignores)
-  for (const [i, { name: subject }] of GROUPS.entries()) {
+  const hash = schemaHash(schema)
+  const comparable = living.filter(({ told }) => told?.schema === hash && !told.ignores)
+  for (const [i, { name: subject }] of groupsOf(schema).entries()) {
     const camps = Map.groupBy(comparable, ({ told }) => told?.hashes[i])
     camps.delete('')
     const [most = [], ...others] = [...camps.values()].sort((a, b) => b.length - a.length)

@@ -1,10 +1,5 @@
 import type { FastifyReply } from 'fastify'
 import { type TSchema, Type } from 'typebox'
-import { addDockerRoutes } from '../../features/docker/routes.ts'
-import { addNotifyRoutes } from '../../features/notify/routes.ts'
-import { addDnsRoutes } from '../../features/public-dns/routes.ts'
-import { addRebootRoutes } from '../../features/reboot/routes.ts'
-import { addTraefikRoutes } from '../../features/traefik/routes.ts'
 import { visibleCatalog } from '../../security/access/visible-catalog.ts'
 import { knownCaller, type RouteAccess } from '../base/permissions.ts'
 import { sendJson } from '../base/replies.ts'
@@ -31,7 +26,7 @@ import { addRevokedRoutes } from './revoked.ts'
 import { ServicesSchema, servicesJson } from './services.ts'
 import { addSettingsRoutes } from './settings.ts'
 import { addRestoreRoute } from './snapshot.ts'
-import { StatusSchema, statusJson } from './status.ts'
+import { statusJson, statusSchema } from './status.ts'
 import { addTimelineRoute } from './timeline.ts'
 import { addTlsRoutes } from './tls.ts'
 
@@ -51,7 +46,7 @@ export function addApiRoutes(routes: RouteTable, context: HttpContext): void {
       permission: 'agent:read',
       resource: 'own-node',
       summary: 'This node at a glance.',
-      json: StatusSchema,
+      json: statusSchema(context.features.status),
       value: () => statusJson(context),
     },
     {
@@ -94,25 +89,21 @@ export function addApiRoutes(routes: RouteTable, context: HttpContext): void {
   addFindingRoutes(routes, context)
   addNodeOperations(routes, context)
   addRemoteMaintenance(routes, context)
-  addRebootRoutes(routes, context)
   addReloadRoute(routes, context)
   addEngineRoutes(routes, context)
   addDebugRoutes(routes, context)
   addLeaseOperations(routes, context)
   addRaftOperations(routes, context)
-  addTraefikRoutes(routes, context)
   addKeyringRoutes(routes, context)
   addRevokedRoutes(routes, context)
   addTlsRoutes(routes, context)
   addAuditRoutes(routes, context)
   addSettingsRoutes(routes, context)
   addRestoreRoute(routes, context)
-  addDockerRoutes(routes, context)
-  addDnsRoutes(routes, context)
-  addNotifyRoutes(routes, context)
   addKvWatchRoutes(routes, context)
   addClusterEventRoutes(routes, context)
   addTimelineRoute(routes, context)
+  for (const route of context.features.routes) routes.add(route)
 }
 
 function addView(routes: RouteTable, { path, summary, json, value, ...access }: View): void {

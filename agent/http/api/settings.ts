@@ -1,6 +1,6 @@
 import type { FastifyRequest } from 'fastify'
 import { Type } from 'typebox'
-import { clusterPath, ownValues, type Wishes } from '../../cluster/settings/edit.ts'
+import { ownValues, requireClusterSetting, type Wishes } from '../../cluster/settings/edit.ts'
 import { RECORD_BYTES_MAX } from '../../cluster/settings/record.ts'
 import { settingRows } from '../../cluster/settings/rows.ts'
 import { bodyJson } from '../base/body.ts'
@@ -78,7 +78,10 @@ export function addSettingsRoutes(routes: RouteTable, context: HttpContext): voi
     responses: { 200: { description: 'OK', json: Listing }, ...INVALID, ...FAILURES },
     handler: async (request, reply) => {
       const name = firstParam(request.query, 'name')
-      const only = name === undefined || Object.hasOwn(node.record, name) ? name : clusterPath(name)
+      const only =
+        name === undefined || Object.hasOwn(node.record, name)
+          ? name
+          : requireClusterSetting(node.own.origin.schema, name).path
       const listing = await settings.list(leaderCall(reply))
       const rows = listing.settings.filter((row) => only === undefined || row.name === only)
       return sendJson(request, reply, { ...listing, settings: rows })

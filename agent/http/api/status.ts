@@ -1,12 +1,10 @@
-import { Type } from 'typebox'
-import { TraefikStatusSchema, traefikStatus } from '../../features/traefik/routes.ts'
+import { type TSchema, Type } from 'typebox'
 import { nullable } from '../base/schemas.ts'
-import type { HttpContext } from '../collaborators.ts'
+import type { HttpContext, StatusField } from '../collaborators.ts'
 import { nodeName } from './node-names.ts'
 import { FeedSchema, feedJson } from './raft-clients.ts'
 
-/** Schema of /api/v1/status. */
-export const StatusSchema = Type.Object({
+const CORE_FIELDS = {
   node: Type.String(),
   cluster: Type.String(),
   clusterId: nullable(Type.String()),
@@ -24,7 +22,6 @@ export const StatusSchema = Type.Object({
     Type.String({ description: 'Set while the disk is full: this node accepts no writes' }),
   ),
   feed: Type.Optional(FeedSchema),
-  traefik: Type.Optional(TraefikStatusSchema),
   serviceFiles: Type.Optional(
     Type.Object({
       directory: Type.String(),
@@ -36,7 +33,13 @@ export const StatusSchema = Type.Object({
   failure: Type.Optional(
     Type.String({ description: 'Why storage failed; the node serves stale reads only' }),
   ),
-})
+}
+
+/** Schema of /api/v1/status, with the fields that features add. */
+export function statusSchema(added: readonly StatusField[]): TSchema {
+  const fields = added.map(({ name, schema }) => [name, Type.Optional(schema)])
+  return Type.Object({ ...CORE_FIELDS, ...Object.fromEntries(fields) })
+}
 
 /** This node at a glance. */
 export function statusJson(context: HttpContext) {
@@ -56,7 +59,7 @@ export function statusJson(context: HttpContext) {
     catalog: catalog.digest(),
     ...(dns === null ? {} : { dns }),
     ...feedJson(context, status),
-    ...traefikStatus(context),
+    ...Object.fromEntries(context.features.status.map((field) => [field.name, field.read()])),
     ...(serviceFiles === null ? {} : { serviceFiles }),
     ...(status.failure === null ? {} : { failure: status.failure }),
     ...(status.diskFull === null ? {} : { diskFull: status.diskFull }),

@@ -1,7 +1,6 @@
 import { ConsensusError, type ConsensusErrorCode } from '../../../consensus/errors.ts'
 import { CatalogError, type CatalogErrorCode } from '../../../discovery/catalog/errors.ts'
 import { KeyringError, type KeyringErrorCode } from '../../../discovery/keyring/errors.ts'
-import { DnsOrderError } from '../../../providers/dns/keeper/reports.ts'
 import { SettingsError } from '../../cluster/settings/errors.ts'
 import { RestoreRefusal } from '../../cluster/snapshot/errors.ts'
 import { AccessError } from '../../security/access/errors.ts'
@@ -60,12 +59,6 @@ const KEYRING_STATUS: Readonly<Record<KeyringErrorCode, number>> = {
   KRG_BAD_MESSAGE: 500,
 }
 
-const DNS_STATUS: Readonly<Record<DnsOrderError['code'], number>> = {
-  DNS_NOT_FOUND: 404,
-  DNS_REFUSED: 409,
-  DNS_NO_ANSWER: 503,
-}
-
 /**
  * Translates any error into an answer. An unexpected error becomes a bare 500: its text may name files or peers, so it goes to the
  * log and not to the client.
@@ -90,8 +83,6 @@ export function answerFor(error: unknown): ErrorAnswer {
   if (error instanceof SettingsError)
     return { status: error.code === 'SET_INVALID' ? 400 : 409, text: error.message, code: error.code }
   if (error instanceof RestoreRefusal) return { status: 409, text: error.message, code: error.code }
-  if (error instanceof DnsOrderError)
-    return { status: DNS_STATUS[error.code], text: error.message, code: error.code }
   const status = clientErrorStatus(error)
   if (status !== null && error instanceof Error) {
     return { status, text: error.message, code: status === 413 ? 'HTTP_TOO_LARGE' : 'HTTP_BAD_REQUEST' }

@@ -14,12 +14,12 @@ type HttpErrorCode =
   | 'HTTP_INTERNAL'
   | 'HTTP_UNAVAILABLE'
 
-/** A refusal, with the status and the text that the client gets. */
-export class HttpError extends Error {
-  readonly code: HttpErrorCode
+/** A refusal, with the status and the text that the client gets. A feature may use codes of its own. */
+export class HttpError<Code extends string = HttpErrorCode> extends Error {
+  readonly code: Code
   readonly statusCode: number
 
-  constructor(code: HttpErrorCode, statusCode: number, message: string) {
+  constructor(code: NoInfer<Code>, statusCode: number, message: string) {
     super(message)
     this.name = 'HttpError'
     this.code = code

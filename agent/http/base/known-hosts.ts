@@ -11,9 +11,9 @@ export class KnownHosts {
 
   /** `isMachine` tells whether a name is one of this machine. */
   constructor(config: Config, isMachine: (name: string) => boolean) {
-    const { node, cluster, mesh, http, dns, providers } = config
+    const { node, cluster, mesh, http, dns } = config
     const addresses = [http.listen, mesh.listen, mesh.advertise, ...cluster.join]
-    const hosts = [node.name, providers.docker?.address, ...addresses.map((address) => address?.host)]
+    const hosts = [node.name, ...config.addresses.advertised, ...addresses.map((address) => address?.host)]
     this.#own = [
       ...['*.consul', dns.domain, `*.${dns.domain}`],
       ...(config.tls?.names ?? []),

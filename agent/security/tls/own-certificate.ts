@@ -30,7 +30,7 @@ export function ownCertificate(
 }
 
 /** The names and addresses under which clients reach this node now. */
-export function ownHosts({ node, dns, http, tls, mesh, lb }: Config): readonly string[] {
+export function ownHosts({ node, dns, http, tls, mesh, addresses }: Config): readonly string[] {
   const listen = (tls?.listen ?? http.listen).host
   const interfaces = isWildcard(listen)
     ? Object.values(networkInterfaces()).flatMap((each) => each ?? [])
@@ -38,7 +38,7 @@ export function ownHosts({ node, dns, http, tls, mesh, lb }: Config): readonly s
   const hosts = [
     ...['localhost', '127.0.0.1', '::1', 'host.docker.internal', 'host.containers.internal'],
     ...[node.name, hostname(), `${node.name}.node.${dns.domain}`, `${node.name}.node.consul`],
-    ...[listen, (mesh.advertise ?? mesh.listen).host, ...lb.addresses, ...(tls?.names ?? [])],
+    ...[listen, (mesh.advertise ?? mesh.listen).host, ...addresses.floating, ...(tls?.names ?? [])],
     // Each container adds a link-local address, which no client uses.
     ...interfaces.filter(({ scopeid }) => !scopeid).map(({ address }) => address),
   ].map((host) => host.toLowerCase().replace(/^\[|\]$|%.*|\.$/g, ''))

@@ -69,8 +69,8 @@ export class OverviewFeed {
   }
 
   #serviceTexts(): Texts {
-    const { catalog, traefik } = this.#context
-    const document = traefik?.current() ?? null
+    const { catalog, features } = this.#context
+    const document = features.views.traefik?.current() ?? null
     const before = this.#services
     const etag = document?.etag
     if (before?.index === catalog.index && before.etag === etag) return before.texts
@@ -81,10 +81,15 @@ export class OverviewFeed {
   }
 
   #overview(findings: Overview['findings']): Overview {
-    const { config, version, traefik, leases, clusterEvents } = this.#context
+    const { config, version, features, leases, clusterEvents } = this.#context
     const { leader, problem, appliedIndex } = raftJson(this.#context)
     return {
-      self: { node: config.node.name, cluster: config.cluster.name, version, hasTraefik: traefik !== null },
+      self: {
+        node: config.node.name,
+        cluster: config.cluster.name,
+        version,
+        hasTraefik: features.views.traefik !== undefined,
+      },
       raft: { leader, problem },
       hosts: hostRows(this.#context, this.#witnesses),
       leases: leases.list(),

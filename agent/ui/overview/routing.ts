@@ -5,7 +5,7 @@ import type { TraefikProblem } from '../../../providers/traefik/problem.ts'
 import type { Rendered } from '../../../providers/traefik/render.ts'
 import { isObject, type JsonObject } from '../../../providers/traefik/syntax/json.ts'
 import { referencesOf } from '../../../providers/traefik/syntax/references.ts'
-import { withGuess } from '../../findings/rules/entrance.ts'
+import { withGuess } from '../../findings/words.ts'
 import { reasonOf } from '../../telemetry/cluster-events/event-source.ts'
 import type { Break, Copy, Router } from '../model.ts'
 

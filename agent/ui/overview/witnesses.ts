@@ -64,8 +64,8 @@ export class Witnesses {
 }
 
 function ownAccount(context: HttpContext): Account {
-  const poll = context.traefik?.polls.list().find(({ status }) => status === 200)
-  const idle = context.docker?.().containers.filter(({ instance }) => instance === null) ?? []
+  const poll = context.features.views.traefik?.polls.list().find(({ status }) => status === 200)
+  const idle = context.features.views.docker?.().containers.filter(({ instance }) => instance === null) ?? []
   return {
     misses: missedIds(context),
     containers: idle

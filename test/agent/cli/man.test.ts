@@ -14,7 +14,7 @@ function man(files: readonly string[]): { readonly stdout: string; readonly stde
 t.test('man shows a page for each command, without warnings', { skip }, async (t) => {
   const folder = join(t.testdir(), 'man1')
   t.equal((await inProcess('man', folder)).code, 0)
-  const [, list = ''] = (await inProcess('--help')).out.split('Commands:')
+  const [, list = ''] = (await inProcess('--help')).out.split('Get started:')
   const pages = [...list.matchAll(/^ {2}([a-z-]+) /gm)].map(([, name]) => `constellation-${name}.1`)
   t.strictSame(readdirSync(folder).toSorted(), [...pages, 'constellation.1'].toSorted())
   t.equal(man(readdirSync(folder).map((name) => join(folder, name))).stderr, '')

@@ -1,8 +1,8 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import t from 'tap'
-import { loadConfig } from '../../../agent/config/load.ts'
 import { tempDir } from '../../discovery/temp-dir.ts'
+import { loadConfig } from '../tables.ts'
 
 t.test('the settings of facts are read, and their mistakes are named', async (t) => {
   const file = join(tempDir(t), 'agent.yaml')

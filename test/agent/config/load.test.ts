@@ -4,9 +4,10 @@ import { pino } from 'pino'
 import t from 'tap'
 import { NodeSettings } from '../../../agent/cluster/settings/node-settings.ts'
 import { ConfigError } from '../../../agent/config/errors.ts'
-import { type ConfigSources, loadConfig } from '../../../agent/config/load.ts'
+import type { ConfigSources } from '../../../agent/config/load.ts'
 import type { Config } from '../../../agent/config/types.ts'
 import { generateClusterKey } from '../../../discovery/mesh/handshake/cluster-key.ts'
+import { loadConfig, withOptions } from '../tables.ts'
 
 const dir = t.testdir({
   'cluster.key': `${generateClusterKey()}\n`,
@@ -25,10 +26,12 @@ function write(yaml: string): string {
   return file
 }
 
-function load(yaml: string | null, sources: Partial<ConfigSources> = {}): Config {
+function configOf(yaml: string | null, sources: Partial<ConfigSources> = {}) {
   const file = yaml === null ? null : write(yaml)
   return loadConfig({ file, flags: {}, env: {}, hostname: 'host1', ...sources })
 }
+
+const load = (...args: Parameters<typeof configOf>) => withOptions(configOf(...args))
 
 /** The lines of the refusal, with the path of the file cut to F. */
 function refusal(yaml: string | Uint8Array | null, sources: Partial<ConfigSources> = {}): readonly string[] {
@@ -53,7 +56,7 @@ const CURLY = 'curly quotes (“ ”) are not quotes here; write "'
 const DIAL = 'HOST:PORT or [IPV6]:PORT, port 1-65535'
 const NAME = '1-63 of [A-Za-z0-9._-], starting with a letter or digit'
 const SECTIONS =
-  'node, cluster, data_dir, mesh, http, audit, limits, tls, access, etcd, dns, kv, sessions, checks, log, tracing, snapshots, lb, providers, public_dns, notify'
+  'node, cluster, data_dir, mesh, http, audit, limits, tls, access, etcd, dns, kv, sessions, checks, log, tracing, snapshots, providers, lb, public_dns, notify'
 const KEY_FILE = 'a file made with `constellation keygen` that only this user or group can read'
 const FACTS: Config['facts'] = {
   publicIpv4: 'auto',
@@ -85,11 +88,11 @@ const BAD: readonly (readonly [yaml: string, ...lines: string[]])[] = [
   ['<<: { http: {} }', `F:1: <<: unknown key; allowed: ${SECTIONS}`],
   [
     'providers:\n  dokcer: {}',
-    'F:2: providers.dokcer: unknown key; did you mean "docker"? allowed: docker, files, tailscale, warp, traefik, cloudflare, rfc2136, dns_webhook',
+    'F:2: providers.dokcer: unknown key; did you mean "docker"? allowed: files, tailscale, warp, docker, traefik, cloudflare, rfc2136, dns_webhook',
   ],
   [
     'providers: { route53: {} }',
-    'F:1: providers.route53: unknown key; allowed: docker, files, tailscale, warp, traefik, cloudflare, rfc2136, dns_webhook',
+    'F:1: providers.route53: unknown key; allowed: files, tailscale, warp, docker, traefik, cloudflare, rfc2136, dns_webhook',
   ],
   [
     'providers: { traefik: { entrypoints: [web] } }',
@@ -858,13 +861,13 @@ t.test('paths: ~ is the home folder, a relative path of a flag starts where the 
 })
 
 t.test('a reload tells what changed and what needs a restart', (t) => {
-  const before = load('node: { meta: { a: x, b: y } }')
+  const before = configOf('node: { meta: { a: x, b: y } }')
   const settings = new NodeSettings(before, {}, { log: pino({ level: 'silent' }) })
-  t.strictSame(settings.reload(load('node: { meta: { b: y, a: x } }')), {
+  t.strictSame(settings.reload(configOf('node: { meta: { b: y, a: x } }')), {
     changed: [],
     needsRestart: [],
   })
-  const next = load(
+  const next = configOf(
     'node: { priority: 5 }\nhttp: { listen: "127.0.0.1:1" }\nlog: { level: debug, format: json }\nproviders: { traefik: { entry_points: [web] } }',
   )
   t.strictSame(settings.reload(next), {

@@ -2,9 +2,9 @@ import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import t, { type Test } from 'tap'
 import { Document } from 'yaml'
-import { loadConfig } from '../../../agent/config/load.ts'
-import { envName, SETTING_PATHS, SETTINGS, type SettingPath } from '../../../agent/config/schema.ts'
+import { envName } from '../../../agent/config/schema.ts'
 import { certificate, NO_OPENSSL } from '../security/tls/openssl.ts'
+import { loadConfig, SETTING_PATHS, SETTINGS } from '../tables.ts'
 
 const base = t.testdir({ etc: { in: {} }, cwd: { in: {} }, home: { in: {} }, in: {} })
 const before = process.cwd()
@@ -16,7 +16,7 @@ function enterFolder(t: Test): void {
 }
 
 /** These also take a word or an address, which a relative path could be mistaken for. */
-const ABSOLUTE_ONLY: readonly SettingPath[] = ['http.socket', 'providers.docker.socket']
+const ABSOLUTE_ONLY: readonly string[] = ['http.socket', 'providers.docker.socket']
 const PATHS = SETTING_PATHS.filter(
   (key) =>
     (/(file|dir|directory|folder|socket)$/.test(key) || /\bpath\b/.test(SETTINGS[key].kind.allowed)) &&
@@ -52,15 +52,14 @@ function load(settings: Record<string, string>, env: Record<string, string> = {}
     isKeyOptional: true,
     onWarning: (line) => warnings.push(line),
   })
-  return { read: (key: SettingPath) => SETTINGS[key].read(config), warnings }
+  return { read: (key: string) => SETTINGS[key].read(config), warnings }
 }
 
 t.test('every path follows the same rule', { skip: NO_OPENSSL }, async (t) => {
   enterFolder(t)
-  const all = (value: (key: SettingPath) => unknown, name: (key: SettingPath) => string = String) =>
+  const all = (value: (key: string) => unknown, name: (key: string) => string = String) =>
     Object.fromEntries(PATHS.map((key) => [name(key), String(value(key))]))
-  const below = (start: string) => (key: SettingPath) =>
-    `${start}in/a.${key === 'tls.key_file' ? 'key' : 'pem'}`
+  const below = (start: string) => (key: string) => `${start}in/a.${key === 'tls.key_file' ? 'key' : 'pem'}`
   t.ok(PATHS.length > 25)
   for (const [start, folder] of Object.entries({ './': 'etc', '': 'etc', '../': '', '~/': 'home' })) {
     certificate(join(base, folder, 'in'), 'a')

@@ -1,8 +1,9 @@
 import t from 'tap'
 import { isLoopback, isWildcard, parseHostPort } from '../../../agent/config/host-port.ts'
-import { envName, keysOf, SETTING_PATHS, SETTINGS } from '../../../agent/config/schema.ts'
+import { envName, keysOf } from '../../../agent/config/schema.ts'
 import { suggest } from '../../../agent/config/suggest.ts'
 import { formatHostPort } from '../../../discovery/host-port.ts'
+import { SCHEMA, SETTING_PATHS, SETTINGS } from '../tables.ts'
 
 t.test('every setting is documented, and no variable or flag means two of them', (t) => {
   const variables = SETTING_PATHS.map(envName)
@@ -15,7 +16,7 @@ t.test('every setting is documented, and no variable or flag means two of them',
     t.not(SETTINGS[path].kind.allowed, '', path)
   }
   t.equal(envName('http.listen'), 'CONSTELLATION_HTTP_LISTEN')
-  t.strictSame(keysOf('cluster'), [
+  t.strictSame(keysOf(SCHEMA, 'cluster'), [
     'name',
     'key_file',
     'join',
@@ -28,17 +29,17 @@ t.test('every setting is documented, and no variable or flag means two of them',
     'dead_learner_grace',
     'ignore_settings',
   ])
-  t.strictSame(keysOf('providers'), [
-    'docker',
+  t.strictSame(keysOf(SCHEMA, 'providers'), [
     'files',
     'tailscale',
     'warp',
+    'docker',
     'traefik',
     'cloudflare',
     'rfc2136',
     'dns_webhook',
   ])
-  t.strictSame(keysOf('data_dir'), [])
+  t.strictSame(keysOf(SCHEMA, 'data_dir'), [])
   t.end()
 })
 

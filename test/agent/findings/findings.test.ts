@@ -1,14 +1,14 @@
 import { setImmediate as turn } from 'node:timers/promises'
 import { pino } from 'pino'
 import t from 'tap'
-import type { Code } from '../../../agent/findings/catalog.ts'
-import { type Finding, finding } from '../../../agent/findings/finding.ts'
+import type { Finding } from '../../../agent/findings/finding.ts'
 import { Findings } from '../../../agent/findings/findings.ts'
 import { PeerViews } from '../../../agent/findings/views.ts'
 import { fakeReports } from '../../discovery/fake-reports.ts'
 import { FakeTimers } from '../../fake-timers.ts'
+import { finding, TABLES } from '../tables.ts'
 
-const on = (code: Code, node: string) => finding(code, { node, seen: 'seen' })
+const on = (code: string, node: string) => finding(code, { node, seen: 'seen' })
 
 /** n1 with one source, and n2, which answers `state.view`. */
 function bench() {
@@ -31,7 +31,10 @@ function bench() {
     unpolledMs: () => null,
     clock: { now: () => timers.now(), wall: () => 0 },
   })
-  const findings = new Findings({ node: 'n1' }, { views, timers, log: pino({ level: 'silent' }) })
+  const findings = new Findings(
+    { node: 'n1' },
+    { codes: TABLES.codes, views, timers, log: pino({ level: 'silent' }) },
+  )
   findings.add({
     find: () => state.found,
     onChange: (listener) => {

@@ -1,19 +1,15 @@
 import t from 'tap'
-import { CATALOGUE, type Code } from '../../../agent/findings/catalog.ts'
+import { ingressFindings } from '../../../agent/features/load-balancer/findings.ts'
+import { zoneFindings } from '../../../agent/features/public-dns/findings.ts'
+import { remotePollFindings, routeFindings, unpolledFindings } from '../../../agent/features/traefik/rules.ts'
 import { diagnose } from '../../../agent/findings/diagnosis.ts'
 import { type Finding, finding } from '../../../agent/findings/finding.ts'
-import {
-  entryFindings,
-  remotePollFindings,
-  routeFindings,
-  unpolledFindings,
-  zoneFindings,
-} from '../../../agent/findings/rules/entrance.ts'
 import { clockFindings, diskFindings, loadFindings } from '../../../agent/findings/rules/host.ts'
 import { memberFindings } from '../../../agent/findings/rules/members.ts'
 import { loopbackFindings } from '../../../agent/findings/rules/services.ts'
 import { problem } from '../../../providers/traefik/problem.ts'
 import { instance } from '../../providers/traefik/fixtures.ts'
+import { TABLES } from '../tables.ts'
 import {
   addresses,
   checked,
@@ -27,14 +23,23 @@ import {
 } from './situations.ts'
 
 const shown = (...found: (readonly Finding[])[]) =>
-  diagnose(found.flat()).findings.map(({ severity, id }) => `${severity} ${id}`)
+  diagnose(TABLES.codes, found.flat()).findings.map(({ severity, id }) => `${severity} ${id}`)
+
+t.test('each cause is a code', async (t) => {
+  const causes = [...TABLES.codes.values()].flatMap(({ dependsOn = [] }) => dependsOn)
+  t.ok(causes.includes('docker-missing'))
+  t.strictSame(
+    causes.filter((code) => !TABLES.codes.has(code)),
+    [],
+  )
+})
 
 t.test('no finding is its own cause, so something is always shown', async (t) => {
-  const circles = (code: Code, path: readonly Code[]): readonly string[] =>
+  const circles = (code: string, path: readonly string[]): readonly string[] =>
     path.includes(code)
       ? [[...path, code].join(' → ')]
-      : (CATALOGUE[code].dependsOn ?? []).flatMap((cause) => circles(cause, [...path, code]))
-  t.same((Object.keys(CATALOGUE) as Code[]).flatMap((code) => circles(code, [])).slice(0, 3), [])
+      : (TABLES.codes.get(code).dependsOn ?? []).flatMap((cause) => circles(cause, [...path, code]))
+  t.same([...TABLES.codes.keys()].flatMap((code) => circles(code, [])).slice(0, 3), [])
 })
 
 t.test('sound set-ups that look like broken ones', async (t) => {
@@ -87,7 +92,7 @@ t.test('a cause hides only what it explains', async (t) => {
     ['fail port-not-published:n1:web', 'warn check-failing:n1'],
     'not another service',
   )
-  t.match(diagnose(silent('n2')).hidden, [{ id: 'voter-silent:n2', cause: 'host-failed:n2' }])
+  t.match(diagnose(TABLES.codes, silent('n2')).hidden, [{ id: 'voter-silent:n2', cause: 'host-failed:n2' }])
 })
 
 t.test('a host that advertises its outer address has a closed port, not a problem with NAT', async (t) => {
@@ -113,7 +118,7 @@ t.test('a name does not become part of a command', async (t) => {
 t.test('floating addresses, zones and conflicts of routes', async (t) => {
   const entry = (state: string, isHeld: boolean, why: string | null = null) =>
     shown(
-      entryFindings('n1', { problem: why, addresses: [{ address: '10.0.0.9', state, note: 'x', isHeld }] }),
+      ingressFindings('n1', { problem: why, addresses: [{ address: '10.0.0.9', state, note: 'x', isHeld }] }),
     )
   t.same(entry('standby', false), [])
   t.same(entry('conflict', true), ['fail address-conflict::10.0.0.9'])

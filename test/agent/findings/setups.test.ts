@@ -1,7 +1,8 @@
 import t from 'tap'
+import { dockerFindings } from '../../../agent/features/docker/findings.ts'
+import { remotePollFindings, unpolledFindings } from '../../../agent/features/traefik/rules.ts'
 import { diagnose } from '../../../agent/findings/diagnosis.ts'
 import type { Finding } from '../../../agent/findings/finding.ts'
-import { remotePollFindings, unpolledFindings } from '../../../agent/findings/rules/entrance.ts'
 import {
   clockFindings,
   diskFindings,
@@ -11,9 +12,10 @@ import {
   slowDiskFindings,
 } from '../../../agent/findings/rules/host.ts'
 import { memberFindings } from '../../../agent/findings/rules/members.ts'
-import { dockerFindings, loopbackFindings } from '../../../agent/findings/rules/services.ts'
+import { loopbackFindings } from '../../../agent/findings/rules/services.ts'
 import { instance } from '../../providers/traefik/fixtures.ts'
 import { SETUPS } from '../../real/broken-setups/trial.ts'
+import { TABLES } from '../tables.ts'
 import {
   addresses,
   container,
@@ -121,7 +123,11 @@ const FOUND: Readonly<Record<string, readonly (readonly Finding[])[]>> = {
 t.test('each broken set-up gives one finding, with what was seen and what to do', async (t) => {
   t.equal(Object.keys(SETUPS).length, 32)
   for (const [name, { code, says }] of Object.entries(SETUPS)) {
-    const { findings } = diagnose(FOUND[name]?.flat() ?? [], name === 'cloned-disk' ? 'n4' : undefined)
+    const { findings } = diagnose(
+      TABLES.codes,
+      FOUND[name]?.flat() ?? [],
+      name === 'cloned-disk' ? 'n4' : undefined,
+    )
     t.same(
       findings.map((each) => each.code),
       [code],

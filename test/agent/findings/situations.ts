@@ -1,8 +1,7 @@
-import type { TraefikConfig } from '../../../agent/config/types.ts'
 import { traefikOptions } from '../../../agent/features/traefik/options.ts'
+import { routeFindings } from '../../../agent/features/traefik/rules.ts'
 import type { Finding } from '../../../agent/findings/finding.ts'
 import { type Addresses, addressFindings } from '../../../agent/findings/rules/addresses.ts'
-import { routeFindings } from '../../../agent/findings/rules/entrance.ts'
 import type { Disk, Resolvers } from '../../../agent/findings/rules/host.ts'
 import { memberFindings } from '../../../agent/findings/rules/members.ts'
 import { raftFindings } from '../../../agent/findings/rules/raft.ts'
@@ -19,7 +18,7 @@ import { renderContributions } from '../../../providers/traefik/render.ts'
 import { instance } from '../../providers/traefik/fixtures.ts'
 import { check } from '../cluster/session-invalidation/catalog-fixture.ts'
 import { FakeConsensus } from '../http/fake-consensus.ts'
-import { CONFIG } from '../http/harness.ts'
+import { TRAEFIK_DEFAULTS } from '../tables.ts'
 
 /* What the rules find in a cluster of n1 to n4, as n4 sees it. */
 
@@ -133,7 +132,7 @@ export function container(labels: Record<string, string>, hostIp: string): reado
     status: main?.problem ? 'critical' : 'passing',
   })
   const web = { ...plain, service: { ...plain.service, endpoints } }
-  const { render } = traefikOptions(CONFIG.providers.traefik as TraefikConfig)
+  const { render } = traefikOptions(TRAEFIK_DEFAULTS)
   const { problems } = renderContributions([contributionOf(web, render)], render, {})
   return [...checked([web], main?.problem ?? ''), ...routeFindings(problems, () => true)]
 }

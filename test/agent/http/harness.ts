@@ -10,10 +10,15 @@ import { Registry } from 'prom-client'
 import { ClusterSettings } from '../../../agent/cluster/settings/cluster-settings.ts'
 import { NodeSettings } from '../../../agent/cluster/settings/node-settings.ts'
 import { Backups } from '../../../agent/cluster/snapshot/backups.ts'
-import { loadConfig } from '../../../agent/config/load.ts'
 import type { Config } from '../../../agent/config/types.ts'
+import { addDockerRoutes } from '../../../agent/features/docker/routes.ts'
+import { addNotifyRoutes } from '../../../agent/features/notify/routes.ts'
+import { addDnsRoutes } from '../../../agent/features/public-dns/routes.ts'
+import { addRebootRoutes } from '../../../agent/features/reboot/routes.ts'
+import { addTraefikRoutes, traefikStatus } from '../../../agent/features/traefik/routes.ts'
 import { KnownHosts } from '../../../agent/http/base/known-hosts.ts'
-import type { HttpCollaborators } from '../../../agent/http/collaborators.ts'
+import type { FeatureInterfaces, HttpCollaborators } from '../../../agent/http/collaborators.ts'
+import type { RouteSpec } from '../../../agent/http/route-table.ts'
 import { buildHttpServer, type HttpLimits } from '../../../agent/http/server.ts'
 import { AccessControl } from '../../../agent/security/access/access-control.ts'
 import { AuditRecord } from '../../../agent/security/audit/audit-log.ts'
@@ -23,6 +28,7 @@ import { KeyBackup } from '../../../consensus/forwarding/key-backup.ts'
 import { GossipEvents } from '../../../discovery/events/gossip-events.ts'
 import { NodeReports } from '../../../discovery/mesh/reports.ts'
 import { FakeNetwork } from '../../discovery/fake-mesh.ts'
+import { loadConfig } from '../tables.ts'
 import { FakeConsensus } from './fake-consensus.ts'
 import { FakeCatalog, FakeHealth, FakeMembership } from './fake-discovery.ts'
 import { FakeKeyring } from './fake-keyring.ts'
@@ -64,23 +70,9 @@ export const CONFIG: Config = {
   sessions: { ttlMinMs: 10_000, ttlFactor: 2 },
   checks: { scripts: 'off', dockerSocket: '/nonexistent/docker.sock', deregisterMinMs: 60_000 },
   log: { level: 'info', format: 'auto' },
-  lb: { addresses: [], interface: null, checks: null, minHoldMs: 30_000 },
   snapshots: null,
-  providers: {
-    docker: null,
-    traefik: {
-      version: '3.0',
-      domain: null,
-      nodeHosts: true,
-      entryPoints: [],
-      certResolver: null,
-      graceMs: 600_000,
-      guardPercent: 50,
-      holdMs: 60_000,
-      settleMs: 1000,
-    },
-    files: null,
-  },
+  providers: { files: null },
+  addresses: { floating: [], advertised: [], needsPublic: false },
   file: null,
 }
 
@@ -95,6 +87,29 @@ const NO_TURN = {
   pauseMs: 0,
 }
 const DEFAULTS = loadConfig({ file: null, flags: {}, env: {}, hostname: 'n1' })
+
+/** What stands behind the routes of the features. */
+interface FeatureFakes {
+  readonly traefik?: Parameters<typeof traefikStatus>[0]
+  readonly docker?: Parameters<typeof addDockerRoutes>[1]
+  readonly publicDns?: Parameters<typeof addDnsRoutes>[1]
+}
+
+function featuresOver({ traefik = null, docker = null, publicDns }: FeatureFakes): FeatureInterfaces {
+  const all: RouteSpec[] = []
+  const routes = { add: (route: RouteSpec) => all.push(route) }
+  addDockerRoutes(routes, docker)
+  addTraefikRoutes(routes, 'n1', traefik)
+  addDnsRoutes(routes, publicDns ?? { ask: async () => ({ node: 'n1', writer: null, zones: [] }) })
+  addRebootRoutes(routes, { state: async () => NO_TURN, order: async () => NO_TURN })
+  addNotifyRoutes(routes, {
+    queue: async () => ({ sender: null, receivers: [], messages: [] }),
+    test: async () => [],
+    retry: async () => 0,
+  })
+  const views = { ...(traefik && { traefik }), ...(docker && { docker }) }
+  return { routes: all, status: [traefikStatus(traefik)], views }
+}
 
 /** A server over fakes, and the fakes. */
 export interface Harness {
@@ -112,7 +127,7 @@ export interface Harness {
 
 /** Builds a server that waits at most `random` = 0 longer than asked. */
 export function harness(
-  overrides: Partial<HttpCollaborators> = {},
+  overrides: Partial<HttpCollaborators> & FeatureFakes = {},
   options: { config?: Config; limits?: Partial<HttpLimits>; random?: () => number } = {},
 ): Harness {
   const consensus = new FakeConsensus()
@@ -165,21 +180,14 @@ export function harness(
       }),
       keyring: new FakeKeyring(),
       ...unprotected(metrics),
-      publicDns: { ask: async () => ({ node: 'n1', writer: null, zones: [] }) },
       timeline: { read: async () => ({ entries: [], missing: [] }) },
       clusterEvents: new ClusterEventLog({ wall: () => 0, log: pino({ level: 'silent' }) }),
       leases: { list: () => [] },
       reports: new NodeReports({ mesh }),
       revocations: { list: () => [], revoke: async (id) => ({ id, name: id, unconfirmed: [] }) },
       migration: { run: async () => ({ outcome: 'already', pauseMs: 0, absent: [] }) },
-      turns: { state: async () => NO_TURN, order: async () => NO_TURN },
-      notifier: {
-        queue: async () => ({ sender: null, receivers: [], messages: [] }),
-        test: async () => [],
-        retry: async () => 0,
-      },
       leaseMoves: { move: () => Promise.reject(new Error('there is no lease')), history: async () => [] },
-      traefik: null,
+      features: featuresOver(overrides),
       readiness: {
         ready: () => true,
         reasons: () => [],

@@ -1,9 +1,9 @@
 import t from 'tap'
-import { finding } from '../../../agent/findings/finding.ts'
 import { serviceRows } from '../../../agent/ui/overview/rows.ts'
 import { judgeHosts } from '../../../agent/ui/page/data/hosts.ts'
 import { judgeServices } from '../../../agent/ui/page/data/services.ts'
 import { verdictOf } from '../../../agent/ui/page/data/verdict.ts'
+import { finding } from '../tables.ts'
 import { failing, routed, scene } from './scene.ts'
 
 const { catalog, traefik, membership, run } = scene(3)

@@ -1,7 +1,7 @@
 import { pino } from 'pino'
 import { ReloadableTraefik } from '../../../agent/features/traefik/reloadable-traefik.ts'
+import { routeFindings } from '../../../agent/features/traefik/rules.ts'
 import { type Diagnosis, diagnose } from '../../../agent/findings/diagnosis.ts'
-import { routeFindings } from '../../../agent/findings/rules/entrance.ts'
 import { memberFindings } from '../../../agent/findings/rules/members.ts'
 import { checkFindings } from '../../../agent/findings/rules/services.ts'
 import type { HttpCollaborators } from '../../../agent/http/collaborators.ts'
@@ -10,7 +10,8 @@ import type { HealthCheck, ServiceInstance } from '../../../discovery/catalog/ty
 import { systemClock } from '../../../runtime/clock.ts'
 import { check, FakeMembership, record, service } from '../../discovery/catalog/fixtures.ts'
 import { FakeConsensus } from '../http/fake-consensus.ts'
-import { CONFIG, harness } from '../http/harness.ts'
+import { harness } from '../http/harness.ts'
+import { TABLES, TRAEFIK_DEFAULTS } from '../tables.ts'
 
 const log = pino({ level: 'silent' })
 
@@ -33,7 +34,7 @@ export function scene(hosts: number, overrides: Partial<HttpCollaborators> = {})
   const names = Array.from({ length: hosts }, (_, i) => `n${i + 1}`)
   const peers = names.slice(0, 5).map((id) => ({ ...consensus.status().peers[0], id, leader: id === 'n1' }))
   consensus.extra = { id: 'n1', leader: 'n1', peers }
-  const traefik = new ReloadableTraefik(CONFIG.providers.traefik, {
+  const traefik = new ReloadableTraefik(TRAEFIK_DEFAULTS, {
     catalog,
     membership,
     client: consensus,
@@ -54,7 +55,7 @@ export function scene(hosts: number, overrides: Partial<HttpCollaborators> = {})
   const subscribers = new Set<(diagnosis: Diagnosis) => void>()
   const tell = (listener: (diagnosis: Diagnosis) => void): void =>
     listener(
-      diagnose([
+      diagnose(TABLES.codes, [
         ...memberFindings(membership.members(), 3),
         ...checkFindings(catalog),
         ...routeFindings(traefik.explain().problems, () => true),

@@ -1,4 +1,5 @@
 // biome-ignore-all lint/suspicious/noTemplateCurlyInString: the syntax of Compose looks like it
+
 import { deepStrictEqual, equal } from 'node:assert/strict'
 import { parse, stringify } from 'yaml'
 import { CliError } from '../../../agent/cli/errors.ts'
@@ -19,6 +20,7 @@ import { ServiceFileError } from '../../../providers/files/errors.ts'
 import { findJsonSlip } from '../../../providers/files/text/json.ts'
 import { parseYaml } from '../../../providers/files/text/yaml.ts'
 import { decodeText, EncodingError } from '../../../runtime/encoding.ts'
+import { SCHEMA } from '../../agent/tables.ts'
 import { fc } from '../../fast-check.ts'
 import type { NamedProperty } from './property.ts'
 
@@ -98,7 +100,7 @@ export const FILE_PROPERTIES: readonly NamedProperty[] = [
   {
     name: 'any text is read or refused as a configuration, a service file and a Compose file',
     property: fc.property(YAML, (text) => {
-      readOrRefuse(ConfigError, () => readSettings('F', text))
+      readOrRefuse(ConfigError, () => readSettings(SCHEMA, 'F', text))
       readOrRefuse(ServiceFileError, () => readDefinitions(text).map(readFields))
       readOrRefuse(ComposeError, () => readTrees('F', text, variables, { unset: [], slips: [] }))
     }),

@@ -1,9 +1,9 @@
 import { createServer } from 'node:net'
 import t from 'tap'
-import { loadConfig } from '../../../agent/config/load.ts'
 import type { ReceiverOptions } from '../../../providers/notify/options.ts'
 import { deliver } from '../../../providers/notify/receivers/deliver.ts'
 import { greetingName } from '../../../providers/notify/receivers/email.ts'
+import { loadConfig } from '../../agent/tables.ts'
 import { listen } from '../node-facts/servers.ts'
 import { envOf, messageOf, NEVER, optionsOf } from './fixtures.ts'
 

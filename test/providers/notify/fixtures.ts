@@ -1,6 +1,5 @@
 import { pino } from 'pino'
 import { Registry } from 'prom-client'
-import { loadConfig } from '../../../agent/config/load.ts'
 import type { Desk } from '../../../providers/notify/desk.ts'
 import type { DeliveryError } from '../../../providers/notify/errors.ts'
 import type { Cause, Situation } from '../../../providers/notify/incidents/situation.ts'
@@ -11,6 +10,7 @@ import type { NotifyOptions } from '../../../providers/notify/options.ts'
 import { Courier } from '../../../providers/notify/outbox/courier.ts'
 import { StoreLedger } from '../../../providers/notify/outbox/ledger.ts'
 import { FakeConsensus } from '../../agent/http/fake-consensus.ts'
+import { loadConfig, withOptions } from '../../agent/tables.ts'
 
 export const HOSTILE =
   '=cmd() <img onerror=alert(1)> @everyone @room <!channel> *b* _i_ [a](b) `c` &lt; Größe'
@@ -26,7 +26,7 @@ export function envOf(section: object, prefix = 'CONSTELLATION_NOTIFY'): Record<
 }
 
 export function optionsOf(section: object): NotifyOptions {
-  return loadConfig({ file: null, flags: {}, env: envOf(section), hostname: 'n1' }).notify
+  return withOptions(loadConfig({ file: null, flags: {}, env: envOf(section), hostname: 'n1' })).notify
 }
 
 export function messageOf(id: string, more: Partial<Notice> = {}): Message<Notice> {

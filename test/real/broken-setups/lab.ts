@@ -2,7 +2,6 @@ import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdirSync, openSync, writeFileSync } from 'node:fs'
 import { dirname } from 'node:path'
-import type { Code } from '../../../agent/findings/catalog.ts'
 import { generateClusterKey } from '../../../discovery/mesh/handshake/cluster-key.ts'
 import { until } from '../../until.ts'
 import { type Finished, runCommand } from '../command.ts'
@@ -10,7 +9,7 @@ import { type Finished, runCommand } from '../command.ts'
 /** One way to break a cluster. */
 export interface Setup {
   /** The only finding that `doctor` may print. */
-  readonly code: Code
+  readonly code: string
   /** What it must say, the remedy included. */
   readonly says: RegExp
   readonly needs?: readonly string[]

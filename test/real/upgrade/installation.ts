@@ -50,7 +50,7 @@ export class Installation extends Place {
     const paths = Object.keys(SETTINGS).filter((path) => rows.get(path)?.from !== 'flag')
     t.strictSame(
       paths.map((path) => [path, rows.get(path)?.value]),
-      paths.map((path) => [path, toWritten(path, SETTINGS[path].read(config))]),
+      paths.map((path) => [path, toWritten(SETTINGS[path], SETTINGS[path].read(config))]),
       `${this.name} has the ${paths.length} settings that it had`,
     )
   }

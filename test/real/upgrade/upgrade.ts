@@ -46,7 +46,7 @@ export async function upgrade(t: Test, options: UpgradeOptions): Promise<void> {
     await start(...hosts)
     const session = await seed(hosts)
     const agents = hosts.map(({ agent }) => agent)
-    const checkAccess = existsSync(join(options.old, 'agent/security/access'))
+    const checkAccess = existsSync(join(options.old, 'agent/cli/commands/access.ts'))
       ? await enableAccess(agents, SHARED)
       : null
     const before = await viewsOf(hosts)

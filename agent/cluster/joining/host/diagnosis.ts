@@ -1,6 +1,5 @@
-import { formatHostPort } from '../../../../discovery/host-port.ts'
+import { formatHostPort, type HostPort } from '../../../../discovery/host-port.ts'
 import { isLoopback } from '../../../config/host-port.ts'
-import type { HostPort } from '../../../config/types.ts'
 import type { Reply } from '../messages.ts'
 import { bridgeOf, type OwnAddress } from './address.ts'
 

@@ -3,7 +3,7 @@ import { hostname } from 'node:os'
 import { dirname, join, resolve } from 'node:path'
 import { type Document, isMap, isScalar, parseDocument, YAMLMap } from 'yaml'
 import { decodeText } from '../../../../runtime/encoding.ts'
-import { type ConfigFlags, loadConfig } from '../../../config/load.ts'
+import { type ConfigFlags, type ConfigSources, loadConfig } from '../../../config/load.ts'
 import { envName, type SettingPath } from '../../../config/schema.ts'
 import type { Config } from '../../../config/types.ts'
 import { makeDirectory } from '../../../process/data-dir.ts'
@@ -28,7 +28,7 @@ export interface Places {
 /** New values of settings. Null takes a setting out of the file. */
 export type Changes = { readonly [Path in SettingPath]?: string | readonly string[] | null }
 
-type Env = Readonly<Record<string, string | undefined>>
+type Surroundings = Pick<ConfigSources, 'env' | 'tables'>
 
 /** The configuration and the key file of this host. Neither has to exist yet. */
 export class Installation {
@@ -36,12 +36,12 @@ export class Installation {
   readonly keyFile: string
   /** As it was when this object was made. */
   readonly config: Config
-  readonly #env: Env
+  readonly #surroundings: Surroundings
   readonly #places: Places
 
   /** @throws ConfigError */
-  constructor(places: Places, env: Env) {
-    this.#env = env
+  constructor(places: Places, { env, tables }: Surroundings) {
+    this.#surroundings = { env, tables }
     this.#places = places
     this.file = resolve(places.config ?? (env.CONSTELLATION_CONFIG || USUAL_FILE))
     const flags: ConfigFlags = {
@@ -51,7 +51,7 @@ export class Installation {
       'cluster.key_file': places.clusterKeyFile,
     }
     const file = existsSync(this.file) ? this.file : null
-    this.config = loadConfig({ file, flags, env, hostname: hostname(), isKeyOptional: true })
+    this.config = loadConfig({ file, flags, env, tables, hostname: hostname(), isKeyOptional: true })
     this.keyFile = this.config.cluster.keyFile ?? join(dirname(this.file), 'cluster.key')
   }
 
@@ -63,12 +63,12 @@ export class Installation {
   /** The name of the node without `--node`. */
   configuredName(): string {
     const { node: _, ...places } = this.#places
-    return new Installation(places, this.#env).config.node.name
+    return new Installation(places, this.#surroundings).config.node.name
   }
 
   /** This installation as its files are now. */
   reread(): Installation {
-    return new Installation(this.#places, this.#env)
+    return new Installation(this.#places, this.#surroundings)
   }
 
   /** @throws JoinError unless this user may write configuration, key and data */
@@ -97,8 +97,8 @@ export class Installation {
     }
     document.contents = asMap(document.contents)
     for (const [setting, value] of Object.entries(all)) {
-      const variable = envName(setting as SettingPath)
-      if (this.#env[variable] && this.#env[variable] !== String(value)) {
+      const variable = envName(setting)
+      if (this.#surroundings.env[variable] && this.#surroundings.env[variable] !== String(value)) {
         throw refusal(`${variable} would override ${setting} in ${this.file}: unset it`)
       }
       const path = setting.split('.')

@@ -17,6 +17,7 @@ const PURPOSES: Readonly<Record<(typeof CLUSTER_KEYS)[number], string>> = {
   'constellation/claim/': 'what nodes ask for leases; `constellation drain` ends that of a node',
   'constellation/cluster-settings': 'the settings of the cluster; `constellation settings` changes them',
   'constellation/cordon/': 'cordons; `constellation cordon` and `constellation uncordon` change them',
+  'constellation/feature-state/': 'the state of features; their commands change it',
   'constellation/lease/': 'leases; `constellation drain` gives those of a node to others',
   'constellation/public-dns/': 'what the cluster wrote into DNS zones; `constellation dns` changes it',
   'constellation/restart/': 'the latest restarts of containers; each is forgotten by itself',

@@ -4,6 +4,8 @@ import {
   AUTHORITY_KEY,
   CATALOG_PREFIX,
   clusterKeyOf,
+  FEATURE_CLAIM_PREFIX,
+  FEATURE_PREFIX,
   INVITATION_PREFIX,
   NOTIFY_PREFIX,
   REBOOT_PREFIX,
@@ -32,6 +34,9 @@ const TELLING: readonly (readonly [prefix: string, rights: readonly Right[]])[] 
   [INVITATION_PREFIX, ['keyring:read']],
   [REVOKED_PREFIX, ['keyring:read']],
   [AUTHORITY_KEY, ['keyring:read']],
+  // A feature may keep any of these.
+  [FEATURE_PREFIX, [...QUOTED_IN_MESSAGES, 'keyring:read']],
+  [FEATURE_CLAIM_PREFIX, [...QUOTED_IN_MESSAGES, 'keyring:read']],
 ]
 
 /**

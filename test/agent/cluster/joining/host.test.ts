@@ -6,6 +6,7 @@ import { Installation } from '../../../../agent/cluster/joining/host/installatio
 import { identityFor, moveIn } from '../../../../agent/cluster/joining/host/move-in.ts'
 import { inspect } from '../../../../agent/cluster/joining/host/own-data.ts'
 import { firstRing } from '../../../../discovery/keyring/ring.ts'
+import { TABLES } from '../../tables.ts'
 
 const SHIPPED = readFileSync(new URL('../../../../systemd/constellation.yaml', import.meta.url), 'utf8')
 const changes = {
@@ -16,7 +17,7 @@ const changes = {
 }
 
 async function joinWith(config: string): Promise<string | null> {
-  const installation = new Installation({ config }, {})
+  const installation = new Installation({ config }, { env: {}, tables: TABLES })
   const identity = await identityFor(installation.config.dataDir, 'tag')
   return await moveIn(installation, { identity, ring: firstRing(new Uint8Array(32)), changes })
 }
@@ -32,7 +33,7 @@ t.test('a configuration of any form is changed and keeps its comments', async (t
     '{"cluster":{"bootstrap_expect":3}}',
   ]) {
     writeFileSync(config, text)
-    const installation = new Installation({ config }, {})
+    const installation = new Installation({ config }, { env: {}, tables: TABLES })
     t.ok(await installation.configure(changes))
     const cluster = { join: [{ host: '10.0.0.1' }], bootstrapExpect: 0 }
     t.has(installation.reread().config, {
@@ -43,7 +44,10 @@ t.test('a configuration of any form is changed and keeps its comments', async (t
     t.same(readFileSync(config, 'utf8').match(/#.*/g), text.match(/#.*/g))
     t.notOk(await installation.reread().configure(changes))
   }
-  const overridden = new Installation({ config }, { CONSTELLATION_MESH_LISTEN: '127.0.0.1:1' })
+  const overridden = new Installation(
+    { config },
+    { env: { CONSTELLATION_MESH_LISTEN: '127.0.0.1:1' }, tables: TABLES },
+  )
   await t.rejects(overridden.edited(changes), /CONSTELLATION_MESH_LISTEN would override/)
 })
 

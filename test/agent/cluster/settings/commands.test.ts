@@ -3,6 +3,7 @@ import t from 'tap'
 import { encodeRecord } from '../../../../agent/cluster/settings/record.ts'
 import { SETTINGS_KEY } from '../../../../consensus/client.ts'
 import { inProcess } from '../../cli/run.ts'
+import { withOptions } from '../../tables.ts'
 import { nodesWith, recordOf } from './nodes.ts'
 
 const DOMAIN = 'providers.traefik.domain'
@@ -10,7 +11,7 @@ const OLD = 'providers: { traefik: { domain: old.example } }'
 
 t.test('the cluster outweighs the file until the value is unset, and says so everywhere', async (t) => {
   const { run, nodes } = await nodesWith(t, OLD, '')
-  const domains = () => nodes.map(({ settings }) => settings.running.providers.traefik.domain)
+  const domains = () => nodes.map(({ settings }) => withOptions(settings.running).providers.traefik.domain)
   t.match((await run('settings list')).out, /traefik.domain +old.example +file +- +- +n2: none\n/)
   t.equal((await run(`settings set ${DOMAIN} Example.COM.`)).out, `set ${DOMAIN} to example.com\n`)
   t.strictSame(domains(), ['example.com', 'example.com'])

@@ -7,12 +7,12 @@ import { encodeRecord, readSeen, seenFile } from '../../../../agent/cluster/sett
 import { RecordFollower } from '../../../../agent/cluster/settings/record-follower.ts'
 import { settingRows } from '../../../../agent/cluster/settings/rows.ts'
 import { valueText } from '../../../../agent/cluster/settings/value-text.ts'
-import { SETTING_PATHS, SETTINGS } from '../../../../agent/config/schema.ts'
 import { fromWritten, toWritten } from '../../../../agent/config/written.ts'
 import { deviationFindings, ownSettingFindings } from '../../../../agent/findings/rules/settings.ts'
 import { SETTINGS_KEY } from '../../../../consensus/client.ts'
 import { until } from '../../../until.ts'
 import { FakeConsensus } from '../../http/fake-consensus.ts'
+import { SCHEMA, SETTING_PATHS, SETTINGS, withOptions } from '../../tables.ts'
 import { configOf, recordOf } from './nodes.ts'
 
 const log = pino({ level: 'silent' })
@@ -36,9 +36,9 @@ providers:
   for (const path of SETTING_PATHS) {
     const value = SETTINGS[path].read(config) ?? null
     if (value === null) continue
-    const written = toWritten(path, value)
+    const written = toWritten(SETTINGS[path], value)
     t.strictSame(
-      [fromWritten(path, written, []), fromWritten(path, valueText(written), [])],
+      [fromWritten(SETTINGS[path], written, []), fromWritten(SETTINGS[path], valueText(written), [])],
       [value, value],
       path,
     )
@@ -82,7 +82,7 @@ t.test('a zone keeps its settings until the restart that takes it away', async (
   settings.follow(recordOf({ ...zone, 'public_dns.ttl': '5s' }))
   t.strictSame(codes(settings), [])
   settings.follow(recordOf({ 'dns.only_passing': true }))
-  t.match(settings.running, {
+  t.match(withOptions(settings.running), {
     dns: { onlyPassing: true },
     publicDns: { names: ['nodes'], ttlSeconds: 5, cloudflare: { tokenFile: '/token' } },
   })
@@ -140,7 +140,7 @@ t.test('gossip alone names the node that differs, and not one that takes no part
     meta: { settings: announce(configOf(folder, yaml)) },
   }))
   members.push({ name: 'old', status: 'alive', meta: {} })
-  const seen = (isAnySet: boolean) => deviationFindings(members, isAnySet).map((each) => each.seen)
+  const seen = (isAnySet: boolean) => deviationFindings(SCHEMA, members, isAnySet).map((each) => each.seen)
   t.strictSame(seen(false), ['n1 has other settings of Traefik than n2 and 1 more'])
   t.equal(seen(true)[0], 'old is too old to follow the settings of the cluster')
 })

@@ -8,12 +8,12 @@ import { ClusterSettings } from '../../../../agent/cluster/settings/cluster-sett
 import { NodeSettings } from '../../../../agent/cluster/settings/node-settings.ts'
 import { readSeen, type SettingsRecord } from '../../../../agent/cluster/settings/record.ts'
 import { RecordFollower } from '../../../../agent/cluster/settings/record-follower.ts'
-import { loadConfig } from '../../../../agent/config/load.ts'
 import type { Config } from '../../../../agent/config/types.ts'
 import { NodeReports } from '../../../../discovery/mesh/reports.ts'
 import { inProcess } from '../../cli/run.ts'
 import { FakeConsensus } from '../../http/fake-consensus.ts'
 import { harness, listen } from '../../http/harness.ts'
+import { loadConfig } from '../../tables.ts'
 
 /** A record with these values. */
 export function recordOf(values: Readonly<Record<string, unknown>>): SettingsRecord {

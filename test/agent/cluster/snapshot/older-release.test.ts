@@ -23,7 +23,7 @@ for (const commit of ['d3eb4e1', 'd44af02d']) {
   t.test(`beside the code of ${commit}`, { skip: lacksCommit(commit) }, async (t) => {
     const source = await folder(t)
     unpack(commit, source, 'ours')
-    const { writeArchive, readArchive } = await import(join(source, 'agent/cluster/snapshot/archive.ts'))
+    const { writeArchive, readArchive } = await import(join(source, 'agent/snapshot/archive.ts'))
     const { StateMachine } = await import(join(source, 'consensus/state/state-machine.ts'))
     const { decodeLogRecord } = await import(join(source, 'consensus/state/codec.ts'))
     const oldMachine = (): Machine => Object.assign(new Machine(), { state: new StateMachine() })

@@ -2,9 +2,10 @@ import { join } from 'node:path'
 import { pino } from 'pino'
 import { Registry } from 'prom-client'
 import t, { type Test } from 'tap'
-import { loadConfig } from '../../../../agent/config/load.ts'
 import { LoadBalancer } from '../../../../agent/features/load-balancer/load-balancer.ts'
+import { systemClock } from '../../../../runtime/clock.ts'
 import { FakeConsensus } from '../../http/fake-consensus.ts'
+import { loadConfig, withOptions } from '../../tables.ts'
 
 const LEASE = { name: 'lb_leader', holder: 'n1', fencingToken: 1, session: 's', heldBySelf: true }
 
@@ -20,20 +21,21 @@ async function verdict(
     checks: new Map([['proxy', { status: 'passing' }]]),
     facts: { public_ipv4: { status: 'passing', addresses } },
   }
-  const self = { fitness: null, announce: () => {} }
-  const balancer = new LoadBalancer(
-    loadConfig({ file, flags: {}, env: {}, hostname: 'n1', onWarning: () => {} }),
-    {
-      self,
-      catalog: { local: { record: () => record } },
-      client: new FakeConsensus(),
-      log: pino({ level: 'silent' }),
-      metrics: new Registry(),
-    } as never,
-  )
+  const meta: Record<string, string | null> = {}
+  const config = loadConfig({ file, flags: {}, env: {}, hostname: 'n1', onWarning: () => {} })
+  const balancer = new LoadBalancer({
+    config: () => config,
+    options: () => withOptions(config).lb,
+    meta: { set: (fields: object) => Object.assign(meta, fields) },
+    catalog: { local: { record: () => record } },
+    client: new FakeConsensus(),
+    clock: systemClock,
+    log: pino({ level: 'silent' }),
+    metrics: new Registry(),
+  } as never)
   await balancer.start()
   await balancer.stop()
-  return [self.fitness, balancer.describe(LEASE).problem]
+  return [meta.lb, balancer.describe(LEASE).problem]
 }
 
 t.test('a node to which DNS cannot lead is no fit load balancer', async (t) => {

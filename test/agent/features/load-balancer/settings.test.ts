@@ -1,8 +1,10 @@
 import t from 'tap'
-import { loadConfig } from '../../../../agent/config/load.ts'
+import { loadConfig, withOptions } from '../../tables.ts'
 
 function load(name: string, value: string) {
-  return loadConfig({ file: null, flags: {}, env: { [`CONSTELLATION_LB_${name}`]: value }, hostname: 'h' }).lb
+  return withOptions(
+    loadConfig({ file: null, flags: {}, env: { [`CONSTELLATION_LB_${name}`]: value }, hostname: 'h' }),
+  ).lb
 }
 
 t.test('addresses keep their order, and checks have three forms', async (t) => {

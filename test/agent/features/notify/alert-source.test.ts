@@ -1,7 +1,8 @@
 import t from 'tap'
 import { lookout } from '../../../../agent/features/notify/alert-source.ts'
 import { diagnose } from '../../../../agent/findings/diagnosis.ts'
-import { type Finding, finding } from '../../../../agent/findings/finding.ts'
+import type { Finding } from '../../../../agent/findings/finding.ts'
+import { finding, TABLES } from '../../tables.ts'
 
 const host = finding('host-failed', { node: 'n2', seen: 'n2 does not answer' })
 const check = finding('check-failing', { node: 'n2', service: 'web', seen: 'web\n\u202eis down' })
@@ -18,7 +19,7 @@ function situationOf(
     {
       findings: {
         subscribe(listener) {
-          listener(diagnose(found))
+          listener(diagnose(TABLES.codes, found))
           return () => {}
         },
       },

@@ -1,5 +1,6 @@
 import t from 'tap'
-import { mayWriteDns } from '../../../../agent/features/public-dns/eligibility.ts'
+import { ClusterLeases } from '../../../../agent/cluster/lease-eligibility/cluster-leases.ts'
+import { writerPolicy } from '../../../../agent/features/public-dns/eligibility.ts'
 import { FakeMembership } from '../../../discovery/catalog/fixtures.ts'
 
 /** Whether the node a may hold the lease. `own` and `other`: what a and b announce. */
@@ -11,10 +12,10 @@ function may(
   const membership = new FakeMembership('a')
   membership.set('a', { meta: own === null ? {} : { dns: own } })
   membership.set('b', { meta: other === null ? {} : { dns: other }, status: b === 'failed' ? b : 'alive' })
-  return mayWriteDns({
-    membership,
-    status: () => ({ cordoned: b === 'alive' ? [] : ['b'], draining: b === 'drained' ? ['b'] : [] }),
-  })
+  const status = () => ({ cordoned: b === 'alive' ? [] : ['b'], draining: b === 'drained' ? ['b'] : [] })
+  const leases = new ClusterLeases({ node: 'a' }, { membership, client: { status } } as never)
+  leases.define('dns_writer', writerPolicy({ membership, status }))
+  return leases.mayHold('dns_writer')
 }
 
 t.test('a node leaves dns_writer to one that can write more zones', async (t) => {

@@ -1,8 +1,11 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import t from 'tap'
-import { loadConfig } from '../../../../agent/config/load.ts'
-import { zonesOf } from '../../../../agent/features/public-dns/part.ts'
+import type { Config } from '../../../../agent/config/types.ts'
+import { zonesOf } from '../../../../agent/features/public-dns/zones.ts'
+import { loadConfig, withOptions } from '../../tables.ts'
+
+const zonesIn = (config: Config) => zonesOf(withOptions(config).publicDns, config.addresses.floating)
 
 function load(folder: string, text: string) {
   const file = join(folder, 'c.yaml')
@@ -20,7 +23,7 @@ t.test('each zone of each service gets a writer; a secret need not exist yet', a
   dns_webhook: { zone: c.test, dry_run: true }`,
   )
   t.strictSame(
-    zonesOf(config).map(({ name, dryRun, secretFile }) => [name, dryRun, secretFile]),
+    zonesIn(config).map(({ name, dryRun, secretFile }) => [name, dryRun, secretFile]),
     [
       ['cloudflare/a.test', false, join(folder, 'token')],
       ['rfc2136/a.test', 'until_confirmed', join(folder, 'key')],
@@ -28,11 +31,11 @@ t.test('each zone of each service gets a writer; a secret need not exist yet', a
       ['c.test', true, null],
     ],
   )
-  t.hasStrict(config.publicDns, {
+  t.hasStrict(withOptions(config).publicDns, {
     cloudflare: { baseUrl: 'http://127.0.0.1:1/v4' },
     rfc2136: { server: { port: 53 } },
   })
-  t.equal(load(folder, 'providers: { cloudflare: {} }').publicDns, null)
+  t.equal(withOptions(load(folder, 'providers: { cloudflare: {} }')).publicDns, null)
 })
 
 t.test('a floating address gets into a zone if it is public, or if the provider names it', async (t) => {
@@ -40,7 +43,7 @@ t.test('a floating address gets into a zone if it is public, or if the provider 
   const providers =
     'providers: { cloudflare: { zone: a.test }, dns_webhook: { zone: a.test, lb_addresses: 10.0.0.250 } }'
   const apexWith = (address: string) =>
-    zonesOf(load(folder, `lb: { address: ${address} }\n${providers}`)).map(({ policy }) => policy.lbAddresses)
+    zonesIn(load(folder, `lb: { address: ${address} }\n${providers}`)).map(({ policy }) => policy.lbAddresses)
   t.strictSame(apexWith('10.0.0.250'), [[], ['10.0.0.250']])
   t.strictSame(apexWith('203.0.113.7'), [['203.0.113.7'], ['10.0.0.250']])
 })

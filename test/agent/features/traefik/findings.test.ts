@@ -1,19 +1,15 @@
 import t from 'tap'
-import { loadConfig } from '../../../../agent/config/load.ts'
-import type { TraefikConfig } from '../../../../agent/config/types.ts'
+import { traefikSources } from '../../../../agent/features/traefik/findings.ts'
 import { traefikOptions } from '../../../../agent/features/traefik/options.ts'
 import { ReloadableTraefik } from '../../../../agent/features/traefik/reloadable-traefik.ts'
-import type { Facts } from '../../../../agent/wiring/facts.ts'
-import { traefikSources } from '../../../../agent/wiring/finding-sources/services.ts'
 import type { Catalog } from '../../../../discovery/catalog/types.ts'
 import { renderTraefik } from '../../../../providers/traefik/render.ts'
 import { systemClock } from '../../../../runtime/clock.ts'
 import { silent } from '../../../consensus/cluster.ts'
 import { FakeCatalog, instance } from '../../../providers/traefik/fixtures.ts'
 import { FakeConsensus } from '../../http/fake-consensus.ts'
+import { TRAEFIK_DEFAULTS as SETTINGS } from '../../tables.ts'
 
-const SETTINGS = loadConfig({ file: null, flags: {}, env: {}, hostname: 'n1' }).providers
-  .traefik as TraefikConfig
 const services = (count: number) =>
   Array.from({ length: count }, (_, i) =>
     instance({ service: `s${i}`, labels: { [`traefik.http.routers.s${i}.rule`]: `Host(\`s${i}\`)` } }),
@@ -34,8 +30,8 @@ function setUp(count: number) {
     clock,
     log: silent,
   })
-  const facts = { catalog: { store: catalog }, membership } as unknown as Facts
-  const source = traefikSources('n1', facts, traefik).find(({ isShared }) => isShared)
+  const host = { node: 'n1', catalog: { store: catalog }, membership } as never
+  const source = traefikSources(host, traefik).find(({ isShared }) => isShared)
   return { catalog, traefik, source }
 }
 

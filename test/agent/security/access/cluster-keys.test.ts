@@ -14,6 +14,8 @@ const NEEDS = (
     ['access/other', ['acl read']],
     ['autopilot', [OPERATOR]],
     ['catalog/other', CATALOG],
+    ['claim/feature-state/x/1', [OPERATOR, ...CATALOG, 'event * read', 'keyring read']],
+    ['feature-state/x/1', [OPERATOR, ...CATALOG, 'event * read', 'keyring read']],
     ['claim/history/1', [OPERATOR]],
     ['claim/invitation/1/charter', [OPERATOR, 'keyring read']],
     ['claim/notify/outbox/1', [OPERATOR, ...CATALOG, 'event * read']],

@@ -1,8 +1,8 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Test } from 'tap'
-import { loadConfig } from '../../../../agent/config/load.ts'
-import { zonesOf } from '../../../../agent/features/public-dns/part.ts'
+import { zonesOf } from '../../../../agent/features/public-dns/zones.ts'
+import { loadConfig, withOptions } from '../../../agent/tables.ts'
 import type { PluginName } from '../servers/plugins.ts'
 import { startWebhook } from '../servers/webhook.ts'
 import { host, World, ZONE } from './world.ts'
@@ -24,7 +24,10 @@ export async function start(t: Test, plugin: PluginName, settings = '', publicDn
     const file = join(folder, 'c.yaml')
     const provider = `zone: ${ZONE}, url: "${fake.options.url}", dry_run: false, markers: ${markers}, ${next}`
     writeFileSync(file, `providers: { dns_webhook: { ${provider} } }\npublic_dns: { ${publicDns} }`)
-    Object.assign(world.options, zonesOf(loadConfig({ file, flags: {}, env: {}, hostname: 'n1' }))[0])
+    Object.assign(
+      world.options,
+      zonesOf(withOptions(loadConfig({ file, flags: {}, env: {}, hostname: 'n1' })).publicDns, [])[0],
+    )
     world.handOver()
   }
   restart()

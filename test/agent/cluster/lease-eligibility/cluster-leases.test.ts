@@ -1,9 +1,11 @@
 import t from 'tap'
-import { loadConfig } from '../../../agent/config/load.ts'
-import { composeLeases } from '../../../agent/wiring/leases.ts'
-import { silent, TestCluster } from '../../consensus/cluster.ts'
-import { FakeMembership } from '../../discovery/catalog/fixtures.ts'
-import { until } from '../../until.ts'
+import { ClusterLeases } from '../../../../agent/cluster/lease-eligibility/cluster-leases.ts'
+import { EntryPlacement } from '../../../../agent/features/load-balancer/placement.ts'
+import { writerPolicy } from '../../../../agent/features/public-dns/eligibility.ts'
+import { systemClock } from '../../../../runtime/clock.ts'
+import { silent, TestCluster } from '../../../consensus/cluster.ts'
+import { FakeMembership } from '../../../discovery/catalog/fixtures.ts'
+import { until } from '../../../until.ts'
 
 t.test('a move that would be undone at once is refused, and the lease stays', async (t) => {
   const cluster = new TestCluster()
@@ -16,8 +18,14 @@ t.test('a move that would be undone at once is refused, and the lease stays', as
   membership.set('d', { meta: { lb: 'up' } })
   await client.cordon('b', 'b')
   await client.drain('d', 'd')
-  const config = loadConfig({ file: null, flags: {}, env: {}, hostname: 'a' })
-  const { leases, moveLease } = composeLeases(config, { membership, client, log: silent })
+  const standing = { membership, status: () => client.status() }
+  const leases = new ClusterLeases({ node: 'a' }, { membership, client, clock: systemClock, log: silent })
+  const placement = new EntryPlacement(
+    { names: ['lb_leader'], minHoldMs: 30_000 },
+    { ...standing, leases: () => leases.list(), now: systemClock.now },
+  )
+  leases.define('lb_leader', { placement })
+  leases.define('dns_writer', writerPolicy(standing))
   t.teardown(async () => {
     await leases.stop()
     await cluster.close()
@@ -32,6 +40,6 @@ t.test('a move that would be undone at once is refused, and the lease stays', as
     ['dns_writer', 'b', 'b is cordoned'],
     ['run-once/db', 'b', 'drain its holder'],
   ] as const)
-    await t.rejects(moveLease(lease, to), { code: 'CST_REFUSED', message })
+    await t.rejects(leases.move(lease, to), { code: 'CST_REFUSED', message })
   t.equal((await leases.history()).length, 2)
 })

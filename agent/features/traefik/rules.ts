@@ -1,10 +1,9 @@
 import { hostOf } from '../../../discovery/catalog/node-view.ts'
 import type { Member } from '../../../discovery/membership/types.ts'
-import type { Answers } from '../../../providers/dns/keeper/reports.ts'
 import type { TraefikProblem } from '../../../providers/traefik/problem.ts'
-import { suggest } from '../../config/suggest.ts'
-import { type Finding, finding } from '../finding.ts'
-import { argument, counted } from '../words.ts'
+import { finding as coreFinding, type Finding } from '../../findings/finding.ts'
+import { argument, counted, withGuess } from '../../findings/words.ts'
+import { finding } from './codes.ts'
 
 const UNPOLLED_MS_MAX = 120_000
 /** Somebody who looks at the document once or twice is no Traefik. */
@@ -22,7 +21,7 @@ export function routeFindings(
     // A refused label takes its object along, which the other labels of the instance then miss.
     if (['link', 'reference', 'unused'].includes(code) && misspelt.has(instanceOf(problem))) return []
     if (seen.includes('the service has no port') && isContainer(problem))
-      return finding('port-not-published', {
+      return coreFinding('port-not-published', {
         node,
         service,
         subject: instance,
@@ -34,17 +33,6 @@ export function routeFindings(
     const remedy = `Correct the label; \`constellation traefik explain ${argument(service, 'SERVICE')}\` shows what became of each.`
     return finding('route-label', { ...about, seen: withGuess(seen), severity, remedy })
   })
-}
-
-/** Puts the field that was probably meant in the place of the list of all. */
-export function withGuess(message: string): string {
-  return message.replace(
-    /no field "(\w+)"; allowed are ([\w, ]+)\./,
-    (whole, field: string, allowed: string) => {
-      const meant = suggest(field, allowed.split(', '))
-      return meant === null ? whole : `no field "${field}"; did you mean "${meant}"?`
-    },
-  )
 }
 
 /** Polls at `node` from the host of another member. A Traefik on a host without an agent has no better choice. */
@@ -75,45 +63,4 @@ export function unpolledFindings(routers: number, unpolledMs: readonly number[])
       seen: `the cluster has ${counted(routers, 'route')}, but nobody has asked for routes for over two minutes`,
     }),
   ]
-}
-
-/** A node as an entrance of the cluster. */
-export interface Entry {
-  /** Why it cannot serve the visitors that it gets; null if it can, or gets none. */
-  readonly problem: string | null
-  readonly addresses: readonly {
-    readonly address: string
-    readonly state: string
-    readonly note: string | null
-    readonly isHeld: boolean
-  }[]
-}
-
-/** What keeps visitors from a node. A host that cannot take an address is no failure while it need not. */
-export function entryFindings(node: string, { problem, addresses }: Entry): readonly Finding[] {
-  const found = addresses.flatMap(({ address: subject, state, note, isHeld }) => {
-    if (state === 'conflict') return finding('address-conflict', { node: null, subject, seen: `${note}` })
-    if (state !== 'unable') return []
-    return finding('address-unable', {
-      node,
-      subject,
-      severity: isHeld ? 'fail' : 'warn',
-      seen: `${node} cannot take ${subject}: ${note}`,
-    })
-  })
-  return problem === null
-    ? found
-    : [...found, finding('entry-down', { node, seen: `visitors are sent to ${node}, but: ${problem}` })]
-}
-
-/** The public zones as their writer sees them. They belong to the cluster, so a finding keeps its id when the lease moves. */
-export function zoneFindings(zones: readonly Answers['status'][]): readonly Finding[] {
-  return zones.flatMap(({ zone, state, detail, problems }) => {
-    const about = { node: null, subject: zone, seen: `zone ${zone}: ${detail}` }
-    if (state === 'failing') return finding('zone-failing', about)
-    const names = problems.map(({ name, message }) =>
-      finding('zone-record', { node: null, subject: `${zone}:${name}`, seen: `${name}: ${message}` }),
-    )
-    return state === 'held' || state === 'unconfirmed' ? [finding('zone-waiting', about), ...names] : names
-  })
 }

@@ -1,0 +1,89 @@
+import { accessCommand } from './commands/access.ts'
+import { agentCommand } from './commands/agent.ts'
+import { auditCommand } from './commands/audit.ts'
+import { completionCommand } from './commands/completion.ts'
+import { configCommand } from './commands/config.ts'
+import { cordonCommand, uncordonCommand } from './commands/cordon.ts'
+import { debugCommand } from './commands/debug.ts'
+import { devCommand } from './commands/dev.ts'
+import { doctorCommand } from './commands/doctor.ts'
+import { drainCommand } from './commands/drain.ts'
+import { engineCommand } from './commands/engine.ts'
+import { eventCommand } from './commands/event.ts'
+import { eventsCommand } from './commands/events.ts'
+import { initCommand } from './commands/init.ts'
+import { inviteCommand } from './commands/invite.ts'
+import { joinCommand } from './commands/join.ts'
+import { keygenCommand } from './commands/keygen.ts'
+import { keyringCommand } from './commands/keyring.ts'
+import { kvCommand } from './commands/kv.ts'
+import { leasesCommand } from './commands/leases.ts'
+import { forceLeaveCommand, leaveCommand } from './commands/leave.ts'
+import { lockCommand } from './commands/lock.ts'
+import { logsCommand } from './commands/logs.ts'
+import { maintCommand } from './commands/maint.ts'
+import { manCommand } from './commands/man.ts'
+import { membersCommand } from './commands/members.ts'
+import { raftCommand } from './commands/raft.ts'
+import { reloadCommand } from './commands/reload.ts'
+import { resolveCommand } from './commands/resolve.ts'
+import { revokeCommand } from './commands/revoke.ts'
+import { rttCommand } from './commands/rtt.ts'
+import { servicesCommand } from './commands/services.ts'
+import { sessionCommand } from './commands/session.ts'
+import { settingsCommand } from './commands/settings.ts'
+import { snapshotCommand } from './commands/snapshot.ts'
+import { statusCommand } from './commands/status.ts'
+import { tlsCommand } from './commands/tls.ts'
+import { txnCommand } from './commands/txn.ts'
+import { validateCommand } from './commands/validate.ts'
+import { versionCommand } from './commands/version.ts'
+import { watchCommand } from './commands/watch.ts'
+import type { CommandEntry } from './overview.ts'
+
+/** The commands of the core, in the order of the help. Those of features follow in each group. */
+export const CORE_COMMANDS: readonly CommandEntry[] = [
+  { group: 'Get started', summary: 'Found a cluster on this host and start its agent', build: initCommand },
+  { group: 'Get started', summary: 'Make this host a member of a cluster', build: joinCommand },
+  { group: 'Get started', summary: 'Show hosts, leader, services and what is wrong', build: statusCommand },
+  { group: 'Get started', summary: 'Print the line with which another host joins', build: inviteCommand },
+  { group: 'Get started', summary: 'Try a cluster of three on this machine', build: devCommand },
+  { group: 'Get started', summary: 'Run the agent of this host', build: agentCommand },
+  { group: 'Inspect', summary: 'Say what is wrong and what to do about it', build: doctorCommand },
+  { group: 'Inspect', summary: 'List the nodes of the cluster', build: membersCommand },
+  { group: 'Inspect', summary: 'Follow the events of nodes, services and leases', build: eventsCommand },
+  { group: 'Inspect', summary: 'Show the latest log lines of an agent', build: logsCommand },
+  { group: 'Inspect', summary: 'Follow a key, a service, nodes, checks or user events', build: watchCommand },
+  { group: 'Inspect', summary: 'Estimate the round trip between two nodes', build: rttCommand },
+  { group: 'Inspect', summary: 'Pack what a bug report needs', build: debugCommand },
+  { group: 'Services', summary: 'List, register and deregister services', build: servicesCommand },
+  { group: 'Services', summary: 'Put a node or a service into maintenance, or back', build: maintCommand },
+  { group: 'Services', summary: 'Ask the DNS interface of an agent', build: resolveCommand },
+  { group: 'Keys and locks', summary: 'Read and write the key-value store', build: kvCommand },
+  { group: 'Keys and locks', summary: 'Run several operations on keys, all or none', build: txnCommand },
+  { group: 'Keys and locks', summary: 'Run a command while holding a lock', build: lockCommand },
+  { group: 'Keys and locks', summary: 'Create, renew and end sessions', build: sessionCommand },
+  { group: 'Keys and locks', summary: 'Send and list user events', build: eventCommand },
+  { group: 'Nodes', summary: 'Keep new traffic and leadership away from a node', build: cordonCommand },
+  { group: 'Nodes', summary: 'Move traffic and leases off a node before it stops', build: drainCommand },
+  { group: 'Nodes', summary: 'End the cordon or drain of a node', build: uncordonCommand },
+  { group: 'Nodes', summary: 'Make an agent leave the cluster and end', build: leaveCommand },
+  { group: 'Nodes', summary: 'Declare that a failed node has left', build: forceLeaveCommand },
+  { group: 'Nodes', summary: 'Make an agent read its configuration again', build: reloadCommand },
+  { group: 'Nodes', summary: 'Show the configuration of this node', build: configCommand },
+  { group: 'Nodes', summary: 'Check a configuration file and its service files', build: validateCommand },
+  { group: 'Cluster', summary: 'Show and change the settings of all nodes', build: settingsCommand },
+  { group: 'Cluster', summary: 'Save, inspect and restore backups', build: snapshotCommand },
+  { group: 'Cluster', summary: 'List and move leases', build: leasesCommand },
+  { group: 'Cluster', summary: 'Inspect and change the consensus group', build: raftCommand },
+  { group: 'Cluster', summary: 'Show or change the consensus backend: Raft or etcd', build: engineCommand },
+  { group: 'Security', summary: 'Manage access control: tokens, policies and roles', build: accessCommand },
+  { group: 'Security', summary: 'Show the audit log', build: auditCommand },
+  { group: 'Security', summary: 'Manage the certificates of the HTTP API', build: tlsCommand },
+  { group: 'Security', summary: 'Rotate the cluster key', build: keyringCommand },
+  { group: 'Security', summary: 'Print a new cluster key', build: keygenCommand },
+  { group: 'Security', summary: 'Put a lost or stolen host out for good', build: revokeCommand },
+  { group: 'Other', summary: 'Print the version', build: versionCommand },
+  { group: 'Other', summary: 'Print the completion script for a shell', build: completionCommand },
+  { group: 'Other', summary: 'Write the man pages into a folder', build: manCommand },
+]

@@ -1,0 +1,67 @@
+import type { Logger } from 'pino'
+import type { Registry } from 'prom-client'
+import type { ConsensusClient } from '../../consensus/client.ts'
+import type { GossipCatalog } from '../../discovery/catalog/gossip-catalog.ts'
+import type { CheckRunner } from '../../discovery/health/runner.ts'
+import type { Membership } from '../../discovery/membership/types.ts'
+import type { NodeReports } from '../../discovery/mesh/reports.ts'
+import type { Mesh } from '../../discovery/mesh/types.ts'
+import type { Clock, Timers } from '../../runtime/clock.ts'
+import type { ClusterLeases } from '../cluster/lease-eligibility/cluster-leases.ts'
+import type { PeerNames } from '../cluster/peer-names/peer-names.ts'
+import type { Config } from '../config/types.ts'
+import type { Findings } from '../findings/findings.ts'
+import type { AgentReadiness } from '../findings/readiness.ts'
+import type { FeatureViews, StatusField } from '../http/collaborators.ts'
+import type { Routes } from '../http/route-table.ts'
+import type { Part } from '../process/parts.ts'
+import type { ClusterEventLog } from '../telemetry/cluster-events/event-log.ts'
+
+/** When a part runs. Without any of these it starts after consensus, and stops before it. */
+export interface Schedule {
+  /** It registers services, so it starts before this node answers requests. Consensus does not run yet. */
+  readonly startsEarly?: boolean
+  /** It stops while the leases are given back, before leadership passes on. Later its `stop` is called once more. */
+  readonly handsOver?: boolean
+  /** It holds leases of its own. So it stops while this node yields to another cluster, and starts again afterwards. */
+  readonly yields?: boolean
+}
+
+/** The agent as a feature sees it. While `setUp` runs, nothing of it has started. */
+export interface Host<Options = unknown> {
+  /** Name of this node. */
+  readonly node: string
+  /** The options of the feature that are in force. */
+  options(): Options
+  /** The whole configuration that is in force. */
+  config(): Config
+  /** Calls `listener` after each reload and each change of the cluster's settings. */
+  onConfig(listener: () => void): void
+
+  readonly log: Logger
+  readonly metrics: Registry
+  readonly clock: Clock & Timers
+  readonly client: ConsensusClient
+  /** Prefixes of the feature's own keys, which users cannot write. Only those below `backedUp` are in snapshots. */
+  readonly keys: { readonly backedUp: string; readonly transient: string }
+  readonly mesh: Mesh
+  readonly membership: Membership
+  readonly peerNames: PeerNames
+  readonly reports: NodeReports
+  readonly catalog: GossipCatalog
+  readonly health: CheckRunner
+  readonly events: ClusterEventLog
+  readonly readiness: AgentReadiness
+
+  /** Has the agent start and stop a part. Parts start in the order of these calls, and stop in reverse. */
+  run(name: string, part: Part, schedule?: Schedule): void
+  readonly routes: Routes
+  readonly findings: Pick<Findings, 'add' | 'subscribe'>
+  readonly leases: ClusterLeases
+  /** Adds a field to /api/v1/status. */
+  readonly status: { add(field: StatusField): void }
+  /** Sets fields that gossip carries about this node, at any time; null removes one. There is room for few bytes. */
+  readonly meta: { set(fields: Readonly<Record<string, string | null>>): void }
+  /** What features show to the core and to each other. Set it in `setUp`, and read it only afterwards. */
+  readonly views: FeatureViews
+}

@@ -1,0 +1,30 @@
+import type { FeatureSettings } from '../config/feature-settings.ts'
+import type { Config } from '../config/types.ts'
+import { type Codes, codesOf, type Kind } from '../findings/catalog.ts'
+import type { Finding } from '../findings/finding.ts'
+
+/** What a feature declares. Commands need it too, so it must load nothing of the running agent. */
+export interface FeatureTables<Options = unknown> {
+  readonly settings?: FeatureSettings<Options>
+  /** What can be wrong with it, by code. */
+  readonly codes?: Readonly<Record<string, Kind>>
+  /** What `doctor` can tell from the configuration and the host, while no agent answers. */
+  examine?(config: Config): readonly Finding[]
+}
+
+/** What all features declare. The core is handed this, and imports no feature. */
+export interface Tables {
+  readonly settings: readonly FeatureSettings[]
+  /** Those of the core too. */
+  readonly codes: Codes
+  examine(config: Config): readonly Finding[]
+}
+
+/** Joins what these features declare. @throws Error if two have the same code */
+export function tablesOf(features: readonly FeatureTables[]): Tables {
+  return {
+    settings: features.flatMap(({ settings }) => settings ?? []),
+    codes: codesOf(features.map(({ codes = {} }) => codes)),
+    examine: (config) => features.flatMap((feature) => feature.examine?.(config) ?? []),
+  }
+}

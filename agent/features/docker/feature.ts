@@ -1,0 +1,17 @@
+import type { Feature } from '../../contract/feature.ts'
+import { DOCKER_CODES } from './codes.ts'
+import { dockerCommand } from './command.ts'
+import { missingEngine } from './findings.ts'
+import { DOCKER_SETTINGS, type DockerConfig } from './settings.ts'
+
+/** Containers as services, with restarts and run-once services. */
+export const DOCKER: Feature<DockerConfig | null> = {
+  name: 'docker',
+  settings: DOCKER_SETTINGS,
+  codes: DOCKER_CODES,
+  examine: missingEngine,
+  commands: [
+    { group: 'Services', summary: 'List the containers of a host and their services', build: dockerCommand },
+  ],
+  load: () => import('./part.ts'),
+}

@@ -1,0 +1,11 @@
+import type { Feature } from '../../contract/feature.ts'
+import { LB_CODES } from './codes.ts'
+import { LB_SETTINGS, type LbConfig } from './settings.ts'
+
+/** The node that takes the visitors, and the floating addresses. */
+export const LOAD_BALANCER: Feature<LbConfig> = {
+  name: 'lb',
+  settings: LB_SETTINGS,
+  codes: LB_CODES,
+  load: () => import('./part.ts'),
+}

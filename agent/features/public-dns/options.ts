@@ -1,0 +1,34 @@
+import type { HostPort } from '../../../discovery/host-port.ts'
+import type { DeletionLimits } from '../../../providers/dns/keeper/brakes.ts'
+import type { ReconcilerOptions } from '../../../providers/dns/keeper/reconciler.ts'
+import type { ZonePolicy } from '../../../providers/dns/plan/desired.ts'
+
+/** What every DNS service has. */
+export interface DnsServiceConfig extends Pick<ReconcilerOptions, 'dryRun'>, Pick<ZonePolicy, 'lbAddresses'> {
+  /** Never empty. */
+  readonly zones: readonly string[]
+}
+
+interface CloudflareConfig extends DnsServiceConfig, Pick<ZonePolicy, 'proxied' | 'proxiedByName'> {
+  readonly zoneId: string | null
+  readonly tokenFile: string
+  readonly baseUrl: string
+}
+
+/** The zones in which the cluster keeps its names. A service without zones is null. */
+export interface PublicDnsConfig
+  extends DeletionLimits,
+    Pick<ZonePolicy, 'names' | 'ttlSeconds' | 'ttlByName'> {
+  /** Whether `public_dns.names` is left to its default. */
+  readonly hasDefaultNames: boolean
+  readonly intervalMs: number
+  readonly cloudflare: CloudflareConfig | null
+  readonly rfc2136: (DnsServiceConfig & { readonly server: HostPort; readonly keyFile: string }) | null
+  readonly dns_webhook:
+    | (DnsServiceConfig & {
+        readonly url: string
+        readonly markers: boolean
+        readonly wildcards: boolean | 'auto'
+      })
+    | null
+}

@@ -1,0 +1,13 @@
+import type { Feature } from '../../contract/feature.ts'
+import { REBOOT_CODES } from './codes.ts'
+import { rebootCommand } from './command.ts'
+
+/** The reboot lock, which lets one host at a time go out of service. */
+export const REBOOT: Feature = {
+  name: 'reboot',
+  codes: REBOOT_CODES,
+  commands: [
+    { group: 'Nodes', summary: 'Reboot this host, one host of the cluster at a time', build: rebootCommand },
+  ],
+  load: () => import('./part.ts'),
+}

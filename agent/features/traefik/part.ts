@@ -1,0 +1,30 @@
+import { Gauge } from 'prom-client'
+import type { Host } from '../../contract/host.ts'
+import { traefikSources } from './findings.ts'
+import { ReloadableTraefik } from './reloadable-traefik.ts'
+import { addTraefikRoutes, traefikStatus } from './routes.ts'
+import type { TraefikConfig } from './settings.ts'
+
+/** Serves the document that Traefik polls. While the provider is off, its routes say so. */
+export function setUp(host: Host<TraefikConfig | null>): void {
+  const options = host.options()
+  const synced = (): boolean => host.readiness.synced()
+  const traefik = options && new ReloadableTraefik(options, { ...host, catalog: host.catalog.store, synced })
+  addTraefikRoutes(host.routes, host.node, traefik)
+  host.status.add(traefikStatus(traefik))
+  for (const source of traefikSources(host, traefik)) host.findings.add(source)
+  new Gauge({
+    name: 'constellation_traefik_document_items',
+    help: 'The routers, services, servers and problems of the document; only on nodes that a Traefik has polled',
+    labelNames: ['kind'],
+    registers: [host.metrics],
+    collect() {
+      this.reset()
+      for (const [kind, count] of Object.entries(traefik?.counts() ?? {})) this.set({ kind }, count)
+    },
+  })
+  if (options === null || traefik === null) return
+  host.views.traefik = traefik
+  host.onConfig(() => traefik.configure(host.options() ?? options))
+  host.run('traefik', traefik.memory)
+}

@@ -1,0 +1,64 @@
+import type { Logger } from 'pino'
+import type { Registry } from 'prom-client'
+import { FEATURE_CLAIM_PREFIX, FEATURE_PREFIX } from '../../consensus/client.ts'
+import { systemClock } from '../../runtime/clock.ts'
+import type { NodeSettings } from '../cluster/settings/node-settings.ts'
+import { optionsOf } from '../config/feature-settings.ts'
+import type { Feature } from '../contract/feature.ts'
+import type { Host, Schedule } from '../contract/host.ts'
+import type { FeatureInterfaces, FeatureViews, StatusField } from '../http/collaborators.ts'
+import type { RouteSpec } from '../http/route-table.ts'
+import type { Part } from '../process/parts.ts'
+import type { Decisions } from './decisions.ts'
+import type { Facts } from './facts.ts'
+import type { Surface } from './surface.ts'
+
+/** What the features have added to the agent. No part is started. */
+export interface Features extends FeatureInterfaces {
+  readonly parts: readonly (Schedule & { readonly name: string; readonly part: Part })[]
+}
+
+interface FeatureCollaborators {
+  readonly settings: NodeSettings
+  readonly logger: (part: string) => Logger
+  readonly metrics: Registry
+  readonly views: FeatureViews
+}
+
+/** Loads each feature and lets it set itself up. */
+export async function setUpFeatures(
+  features: readonly Feature[],
+  { mesh, membership, reports, catalog, health, self }: Facts,
+  { consensus: { client }, leases }: Decisions,
+  { peerNames, readiness, findings, clusterEvents: events }: Surface,
+  { settings, logger, metrics, views }: FeatureCollaborators,
+): Promise<Features> {
+  const routes: RouteSpec[] = []
+  const status: StatusField[] = []
+  const parts: Features['parts'][number][] = []
+  const shared: Omit<Host, 'options' | 'log' | 'keys'> = {
+    ...{ mesh, membership, reports, catalog, health, client, leases },
+    ...{ peerNames, readiness, findings, events, metrics, views },
+    node: settings.running.node.name,
+    config: () => settings.running,
+    onConfig: (listener) => settings.onChange(listener),
+    clock: systemClock,
+    run: (name, part, schedule) => parts.push({ name, part, ...schedule }),
+    routes: { add: (route) => routes.push(route) },
+    status: { add: (field) => status.push(field) },
+    meta: { set: (fields) => self.set(membership, fields) },
+  }
+  for (const feature of features) {
+    const loaded = await feature.load?.()
+    loaded?.setUp({
+      ...shared,
+      options: () => feature.settings && optionsOf(settings.running, feature.settings),
+      log: logger(feature.name),
+      keys: {
+        backedUp: `${FEATURE_PREFIX}${feature.name}/`,
+        transient: `${FEATURE_CLAIM_PREFIX}${feature.name}/`,
+      },
+    })
+  }
+  return { routes, status, views, parts }
+}
