@@ -172,7 +172,7 @@ export function readLabels({ labels: all, ports }: Container, options: LabelOpti
     const read = Object.hasOwn(LABELS, name) ? LABELS[name] : undefined
     if (read === undefined) {
       const near = options.suggest?.(name, Object.keys(LABELS)) ?? null
-      const hint = near === null ? 'see docs/guides/docker.md' : `did you mean ${PREFIX}${near}?`
+      const hint = near === null ? 'see docs/reference/docker.md' : `did you mean ${PREFIX}${near}?`
       problems.push({ code: 'unknown', about: label, message: `${label} is not a label of ours; ${hint}` })
       return
     }

@@ -33,9 +33,8 @@ t.test('every example of a configuration is accepted', (t) => {
   const key = join(folder, 'key')
   writeFileSync(key, `${generateClusterKey()}\n`, { mode: 0o600 })
   let examples = 0
-  for (const path of ['docs/reference/configuration.md', 'docs/start/guide.md']) {
+  for (const path of ['docs/reference/configuration.md', 'docs/start/joining.md']) {
     for (const { language, code } of codeBlocks(page(path))) {
-      // The other YAML of the guide is Traefik's.
       if (language !== 'yaml' || !/^data_dir:/m.test(code)) continue
       const file = join(folder, `${++examples}.yaml`)
       writeFileSync(file, code.replaceAll(KEY_FILE, key))

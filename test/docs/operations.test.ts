@@ -101,8 +101,8 @@ t.test('lines of the log and reasons not to be ready are those of the program', 
   // A message that the formatter broke in two is put together again.
   const program = sources().replace(/[`'] \+\n\s*[`']/g, '')
   const lines = [
-    ...codeInColumn(section(TEXT, '## Log'), 1),
-    ...codeInColumn(section(TEXT, '## Is it well?'), 0),
+    ...codeInColumn(section(TEXT, '## Log messages'), 1),
+    ...codeInColumn(section(TEXT, '## Health and readiness'), 0),
   ].flat()
   t.ok(lines.length > 50, 'the lines were read')
   for (const line of lines) {
@@ -121,7 +121,7 @@ t.test('every reason not to be ready is explained', (t) => {
       /reasons\.set\(\s*'[a-z-]+',\s*(?:'([^']+)'|`([^`$]+))/g,
     ),
   ]
-  const explained = codeInColumn(section(TEXT, '## Is it well?'), 0).flat()
+  const explained = codeInColumn(section(TEXT, '## Health and readiness'), 0).flat()
   t.ok(pushed.length > 7, 'the reasons were read')
   for (const [, whole, beginning = ''] of pushed) {
     const reason = whole ?? beginning

@@ -23,7 +23,7 @@ const START_ROOTLESS = `useradd -m -u 1000 -K SUB_UID_COUNT=0 -K SUB_GID_COUNT=0
   install -d -m 700 -o owner /run/user/1000
   systemd-run --unit rootless --uid owner -E XDG_RUNTIME_DIR=/run/user/1000 podman system service -t 0 unix://${ROOTLESS}`
 const RECIPE =
-  /^OWNER=.*\n([^`]+)/m.exec(readFileSync(join(ROOT, 'docs/guides/docker.md'), 'utf8'))?.[1] ?? 'false'
+  /^OWNER=.*\n([^`]+)/m.exec(readFileSync(join(ROOT, 'docs/reference/docker.md'), 'utf8'))?.[1] ?? 'false'
 
 const skip = hostsUnavailable() ?? unavailable(['podman', 'conmon', 'runc']) ?? false
 

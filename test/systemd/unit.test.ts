@@ -47,7 +47,7 @@ t.test('the exposure is low', { skip }, async (t) => {
 })
 
 t.test('the drop-in for port 53 is valid and keeps the exposure low', { skip }, async (t) => {
-  const [dropIn] = codeBlocks(section(page('docs/guides/dns.md'), '## Port 53')).filter(
+  const [dropIn] = codeBlocks(section(page('docs/reference/dns.md'), '## Port 53')).filter(
     ({ language }) => language === 'ini',
   )
   t.match(dropIn?.code, /^\[Service\]\nPrivateUsers=no\n/)

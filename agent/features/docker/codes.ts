@@ -16,7 +16,7 @@ export const DOCKER_CODES = {
     afterMs: 5000,
     meaning: '`providers.docker` is on, and no engine answers.',
     remedy:
-      'Start the engine. Rootless Docker and Podman use another path: set `providers.docker.socket` as docs/guides/docker.md describes. Without containers, turn `providers.docker` off.',
+      'Start the engine. Rootless Docker and Podman use another path: set `providers.docker.socket` as docs/reference/docker.md describes. Without containers, turn `providers.docker` off.',
   },
   'container-label': {
     check: 'docker',

@@ -374,7 +374,7 @@ t.test('the name is the one Traefik would use', async (t) => {
 })
 
 t.test('every label is documented, and those of other views are known', async (t) => {
-  const page = readFileSync(new URL('../../../docs/guides/docker.md', import.meta.url), 'utf8')
+  const page = readFileSync(new URL('../../../docs/reference/docker.md', import.meta.url), 'utf8')
   const named = (label: string) =>
     page.includes(label) || page.includes(`\`.${label.slice('constellation.'.length)}\``)
   const checks = (label: string) => label.startsWith('constellation.check.')

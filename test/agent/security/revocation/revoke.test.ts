@@ -71,7 +71,7 @@ void t.test('a living leader is revoked', { timeout: 110_000 }, async (t) => {
   await until(() => readFileSync(copy, 'utf8').includes('"n3"'), { why: 'a damaged copy is made again' })
   t.equal(await until(() => out(n1, 'tls ca')), root)
 
-  // The change of the key by hand, as docs/security/security.md gives it.
+  // The change of the key by hand, as docs/security/cluster-key.md gives it.
   await Promise.all([n1.stop(), n2.stop()])
   writeFileSync(oldKey, await out(n1, 'keygen'))
   for (const node of [n1, n2]) {
