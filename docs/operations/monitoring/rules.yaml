@@ -106,7 +106,7 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: Nodes have different catalogues.
+          summary: Nodes have different catalogs.
           description: 'The nodes of {{ $labels.job }} do not agree on what runs where.'
           runbook: docs/operations/monitoring/alerts.md#constellationcatalogdiffers
       - alert: ConstellationServiceDown
@@ -168,7 +168,7 @@ groups:
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: The audit record cannot be written.
+          summary: The audit log cannot be written.
           description: '{{ $labels.node }} refuses writes, or does not record them.'
           runbook: docs/operations/monitoring/alerts.md#constellationauditstopped
       - alert: ConstellationMessagesStuck
@@ -176,7 +176,7 @@ groups:
         for: 15m
         labels: { severity: warning }
         annotations:
-          summary: Messages do not reach a receiver.
+          summary: Notifications do not reach a receiver.
           description: 'The receiver {{ $labels.receiver }} is failing or stopped.'
           runbook: docs/operations/monitoring/alerts.md#constellationmessagesstuck
       - alert: ConstellationClientsRefused
