@@ -1,7 +1,7 @@
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Logger } from 'pino'
-import { KeptFile } from '../kept-file.ts'
+import { KeptFile } from '../../runtime/kept-file.ts'
 import { CatalogError } from './errors.ts'
 import { LIMITS } from './limits.ts'
 import { type Fields, readCheck, readFields, readList, readService } from './shapes.ts'

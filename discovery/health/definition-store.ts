@@ -1,7 +1,7 @@
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Logger } from 'pino'
-import { KeptFile } from '../kept-file.ts'
+import { KeptFile } from '../../runtime/kept-file.ts'
 import { decodeDefinitions, ShapeError } from './definition-codec.ts'
 import { HealthError } from './errors.ts'
 import type { CheckDefinition } from './types.ts'

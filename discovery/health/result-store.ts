@@ -1,7 +1,7 @@
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Logger } from 'pino'
-import { KeptFile } from '../kept-file.ts'
+import { KeptFile } from '../../runtime/kept-file.ts'
 import { OUTPUT_CHARS_MAX, type ProbeResult } from './probes/probe.ts'
 import { expiredText } from './ttl-check.ts'
 

@@ -1,6 +1,6 @@
 import { readFile, stat } from 'node:fs/promises'
 import { join } from 'node:path'
-import { type Ownership, replaceFile } from '../kept-file.ts'
+import { type Ownership, replaceFile } from '../../runtime/kept-file.ts'
 import { KeyringError } from './errors.ts'
 import { type Ring, ringDigest } from './ring.ts'
 import { parseRing, ringJson } from './ring-codec.ts'

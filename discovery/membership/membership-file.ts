@@ -1,7 +1,7 @@
 import { readFile, rename } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Logger } from 'pino'
-import { KeptFile } from '../kept-file.ts'
+import { KeptFile } from '../../runtime/kept-file.ts'
 import { MembershipError } from './errors.ts'
 import { INCARNATION_STEP_MAX } from './plausibility.ts'
 

@@ -7,9 +7,9 @@ import { LIMITS } from '../../discovery/catalog/limits.ts'
 import { holds, readFacts } from '../../discovery/catalog/node-facts.ts'
 import type { NodeFact, NodeFacts } from '../../discovery/catalog/types.ts'
 import { cutOutput, ProbeTimeoutError, plainText, reason } from '../../discovery/health/probes/probe.ts'
-import { KeptFile } from '../../discovery/kept-file.ts'
 import { backoffMs } from '../../runtime/backoff.ts'
 import type { Timer, Timers } from '../../runtime/clock.ts'
+import { KeptFile } from '../../runtime/kept-file.ts'
 import { broken, type FactSource, LOOK_MS_MAX } from './source.ts'
 
 /** So many failed looks in a row break a fact. A daemon that restarts is back sooner. */

@@ -38,7 +38,7 @@ export function debugCommand(io: CliIo): Command {
 }
 
 async function pack(io: CliIo, options: DebugOptions, signal: AbortSignal): Promise<void> {
-  const { exists, writeDurably } = await import('../../cluster/snapshot/durable-file.ts')
+  const { exists, writeDurably } = await import('../../../runtime/atomic-file.ts')
   const { DebugArchive } = await import('../debug/archive.ts')
   const { Collector } = await import('../debug/collector.ts')
   const file =

@@ -3,8 +3,8 @@ import { join } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
 import type { Logger } from 'pino'
 import type { ConsensusClient } from '../../../consensus/client.ts'
-import { KeptFile } from '../../../discovery/kept-file.ts'
 import type { Member, Membership } from '../../../discovery/membership/types.ts'
+import { KeptFile } from '../../../runtime/kept-file.ts'
 
 /** What this node last knew about another. */
 export interface NamedPeer {

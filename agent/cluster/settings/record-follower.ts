@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from 'node:util'
 import type { Logger } from 'pino'
 import { type ConsensusClient, SETTINGS_KEY, type StateView } from '../../../consensus/client.ts'
 import { isConsensusError } from '../../../consensus/errors.ts'
-import { KeptFile } from '../../../discovery/kept-file.ts'
+import { KeptFile } from '../../../runtime/kept-file.ts'
 import type { NodeSettings } from './node-settings.ts'
 import { type SeenRecord, seenFile, seenIn } from './record.ts'
 

@@ -7,8 +7,8 @@ import {
   REVOKED_PREFIX,
   type StateView,
 } from '../../../consensus/client.ts'
-import { KeptFile } from '../../../discovery/kept-file.ts'
 import type { Libp2pMesh } from '../../../discovery/mesh/libp2p-mesh.ts'
+import { KeptFile } from '../../../runtime/kept-file.ts'
 import { isLike } from '../access/state/records.ts'
 
 /** A host whose identity is out for good. */

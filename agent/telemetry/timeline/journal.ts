@@ -1,8 +1,8 @@
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Logger } from 'pino'
-import { KeptFile } from '../../../discovery/kept-file.ts'
 import type { Clock } from '../../../runtime/clock.ts'
+import { KeptFile } from '../../../runtime/kept-file.ts'
 import type { ClusterEventLog } from '../cluster-events/event-log.ts'
 import { readSightings, type Sighting, sightingOf } from './observation.ts'
 

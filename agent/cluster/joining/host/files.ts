@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs'
 import { access, constants, readFile, realpath, stat } from 'node:fs/promises'
 import { dirname } from 'node:path'
-import { type Ownership, replaceFile } from '../../../../discovery/kept-file.ts'
+import { type Ownership, replaceFile } from '../../../../runtime/kept-file.ts'
 import { fileReason } from '../../../config/errors.ts'
 import { refusal } from '../errors.ts'
 

@@ -8,7 +8,7 @@ import {
   type StateView,
 } from '../../../../consensus/client.ts'
 import { isConsensusError } from '../../../../consensus/errors.ts'
-import { KeptFile, type Ownership, replaceFile } from '../../../../discovery/kept-file.ts'
+import { KeptFile, type Ownership, replaceFile } from '../../../../runtime/kept-file.ts'
 import { Directory } from './directory.ts'
 import { type Entry, isLike } from './records.ts'
 

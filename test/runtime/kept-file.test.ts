@@ -1,10 +1,10 @@
 import { mkdir, readFile, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import t, { type Test } from 'tap'
-import { KeptFile } from '../../discovery/kept-file.ts'
+import { KeptFile } from '../../runtime/kept-file.ts'
+import { capturedLog } from '../discovery/mesh/cluster.ts'
+import { tempDir } from '../discovery/temp-dir.ts'
 import { until } from '../until.ts'
-import { capturedLog } from './mesh/cluster.ts'
-import { tempDir } from './temp-dir.ts'
 
 /** A file in a folder that cannot be written until `free` is called: a file has its place. */
 async function blocked(t: Test, throttleMs: number) {
