@@ -1,8 +1,57 @@
-import { lstat, open, rename, rm } from 'node:fs/promises'
-import { dirname } from 'node:path'
+import { randomBytes } from 'node:crypto'
+import { lstat, mkdir, open, readdir, rename, rm, writeFile } from 'node:fs/promises'
+import { basename, dirname, join, resolve } from 'node:path'
 
-/** Suffix of a file while it is being written. */
-export const UNFINISHED_SUFFIX = '.tmp'
+/** Owner, group and mode of a file. Only root can give a file away; for other users only the mode counts. */
+export interface Ownership {
+  readonly uid: number
+  readonly gid: number
+  readonly mode: number
+}
+
+interface ReplaceOptions {
+  /** Default: this user, with mode 600. */
+  readonly ownership?: Ownership | undefined
+  /** Creates the folder if it is missing. */
+  readonly makeFolder?: boolean
+  /** Gets the path of the complete temporary file, and may refuse it by throwing. */
+  readonly check?: (temporary: string) => Promise<void>
+}
+
+type Content = string | Uint8Array | AsyncIterable<Uint8Array>
+
+/** `NAME.PID-RANDOM.tmp`. The random part keeps two containers apart, whose processes may have the same id. */
+const TEMPORARY = /^(.+)\.(\d+)-[0-9a-f]{12}\.tmp$/s
+
+/** The last write that this process has begun, by path, until it has ended. */
+const lastWrites = new Map<string, Promise<unknown>>()
+
+/**
+ * Creates or replaces a file atomically: temporary file, fsync, rename, fsync of the folder. After a crash at any point the file
+ * holds either the old content or the new one, and the next write removes the temporary file. Writes of one process to one path
+ * take effect in the order of their calls; between processes the last rename wins. Resolves with the size in bytes.
+ * @throws what the content, `check` or the file system throws, and leaves no temporary file
+ */
+export function replaceFile(path: string, content: Content, options: ReplaceOptions = {}): Promise<number> {
+  const key = resolve(path)
+  const run = (): Promise<number> => replace(path, content, options)
+  const write: Promise<number> = (lastWrites.get(key)?.then(run, run) ?? run()).finally(() => {
+    if (lastWrites.get(key) === write) lastWrites.delete(key)
+  })
+  lastWrites.set(key, write)
+  return write
+}
+
+/** The name of the file that a temporary file was to become; null for any other name. */
+export function targetOf(name: string): string | null {
+  return TEMPORARY.exec(name)?.[1] ?? null
+}
+
+/** Makes the content of a file durable, or the names in a folder. */
+export async function syncPath(path: string): Promise<void> {
+  const handle = await open(path, 'r')
+  await handle.sync().finally(() => handle.close())
+}
 
 /** True if there is anything at this path. */
 export async function exists(path: string): Promise<boolean> {
@@ -15,48 +64,56 @@ export async function exists(path: string): Promise<boolean> {
   }
 }
 
-/**
- * Writes a file so that either all of it is on the disk or nothing: it writes `<path>.tmp`, syncs it and renames it. Only the
- * owner can read it. Resolves with its size in bytes. `check` gets the unfinished file before it is renamed.
- * @throws what the source, `check` or the file system throws, and leaves nothing
- */
-export async function writeDurably(
-  path: string,
-  source: AsyncIterable<Uint8Array>,
-  check?: (unfinished: string) => Promise<void>,
-): Promise<number> {
-  const unfinished = `${path}${UNFINISHED_SUFFIX}`
-  await rm(unfinished, { force: true })
-  let bytes = 0
+async function replace(path: string, content: Content, options: ReplaceOptions): Promise<number> {
+  if (options.makeFolder) await mkdir(dirname(path), { recursive: true })
+  await removeLeftovers(path)
+  const temporary = `${path}.${process.pid}-${randomBytes(6).toString('hex')}.tmp`
   try {
-    const file = await open(unfinished, 'wx', 0o600)
-    try {
-      for await (const chunk of source) {
-        await file.appendFile(chunk)
-        bytes += chunk.length
-      }
-      await file.sync()
-    } finally {
-      await file.close()
-    }
-    await check?.(unfinished)
-    await rename(unfinished, path)
+    const bytes = await create(temporary, content, options.ownership)
+    await options.check?.(temporary)
+    await rename(temporary, path)
+    await syncPath(dirname(path))
+    return bytes
   } catch (error) {
-    await rm(unfinished, { force: true }).catch(() => {
-      // The first error is the one to report.
-    })
+    await discard(temporary)
     throw error
   }
-  await syncDirectory(dirname(path))
-  return bytes
 }
 
-/** Makes the new name durable. */
-async function syncDirectory(path: string): Promise<void> {
-  const directory = await open(path, 'r')
+async function create(path: string, content: Content, ownership: Ownership | undefined): Promise<number> {
+  // `wx` follows no link that lies in wait for root in the folder of another user.
+  const file = await open(path, 'wx', 0o600)
   try {
-    await directory.sync()
+    if (ownership !== undefined) {
+      if (process.getuid?.() === 0) await file.chown(ownership.uid, ownership.gid)
+      await file.chmod(ownership.mode)
+    }
+    await writeFile(file, content)
+    await file.sync()
+    return (await file.stat()).size
   } finally {
-    await directory.close()
+    await file.close()
   }
+}
+
+/** Removes what killed writers of this path have left. A file with our own id is from an earlier process, since our writes queue. */
+async function removeLeftovers(path: string): Promise<void> {
+  for (const name of await readdir(dirname(path)).catch(() => [])) {
+    const [, target, pid] = TEMPORARY.exec(name) ?? []
+    if (target === basename(path) && (Number(pid) === process.pid || !isRunning(Number(pid))))
+      await discard(join(dirname(path), name))
+  }
+}
+
+function isRunning(pid: number): boolean {
+  try {
+    return process.kill(pid, 0)
+  } catch (error) {
+    return (error as NodeJS.ErrnoException).code === 'EPERM'
+  }
+}
+
+/** A file that cannot be removed must neither fail a write nor hide why one has failed. */
+function discard(path: string): Promise<void> {
+  return rm(path, { force: true }).catch(() => {})
 }

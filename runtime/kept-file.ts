@@ -1,46 +1,5 @@
-import { mkdir, open, rename, rm } from 'node:fs/promises'
-import { dirname } from 'node:path'
 import type { Logger } from 'pino'
-
-/** Owner, group and mode of a file. Only root can give a file away; for other users only the mode counts. */
-export interface Ownership {
-  readonly uid: number
-  readonly gid: number
-  readonly mode: number
-}
-
-/**
- * Replaces a file atomically: temporary file, fsync, rename, fsync of the directory. After a crash at any point the file
- * holds either the old text or the new one. @throws the error of the file system
- */
-export async function replaceFile(
-  path: string,
-  text: string | Uint8Array,
-  ownership?: Ownership,
-): Promise<void> {
-  await mkdir(dirname(path), { recursive: true })
-  const temporary = `${path}.tmp`
-  // In a folder of another user, root must not follow a link that lies in wait.
-  if (ownership !== undefined) await rm(temporary, { force: true })
-  const file = await open(temporary, ownership === undefined ? 'w' : 'wx', 0o600)
-  try {
-    if (ownership !== undefined) {
-      if (process.getuid?.() === 0) await file.chown(ownership.uid, ownership.gid)
-      await file.chmod(ownership.mode)
-    }
-    await file.writeFile(text)
-    await file.sync()
-  } finally {
-    await file.close()
-  }
-  await rename(temporary, path)
-  const directory = await open(dirname(path), 'r')
-  try {
-    await directory.sync()
-  } finally {
-    await directory.close()
-  }
-}
+import { replaceFile } from './atomic-file.ts'
 
 /** Settings of a {@link KeptFile}. */
 interface KeptFileOptions {
@@ -103,7 +62,7 @@ export class KeptFile {
     if (!render) return
     this.#render = null
     try {
-      await replaceFile(this.path, render())
+      await replaceFile(this.path, render(), { makeFolder: true })
     } catch (error) {
       this.#render ??= render
       throw error

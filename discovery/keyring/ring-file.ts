@@ -1,6 +1,6 @@
 import { readFile, stat } from 'node:fs/promises'
 import { join } from 'node:path'
-import { type Ownership, replaceFile } from '../../runtime/kept-file.ts'
+import { type Ownership, replaceFile } from '../../runtime/atomic-file.ts'
 import { KeyringError } from './errors.ts'
 import { type Ring, ringDigest } from './ring.ts'
 import { parseRing, ringJson } from './ring-codec.ts'
@@ -46,7 +46,7 @@ export class RingFile {
   async save(ring: Ring, ownership?: Ownership): Promise<void> {
     const text = JSON.stringify({ format: FORMAT, digest: ringDigest(ring), ...ringJson(ring) }, null, 2)
     try {
-      await replaceFile(this.path, `${text}\n`, ownership)
+      await replaceFile(this.path, `${text}\n`, { ownership, makeFolder: true })
     } catch (cause) {
       throw this.#error(`cannot be written: ${(cause as Error).message}`, cause)
     }

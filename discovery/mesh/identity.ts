@@ -1,4 +1,4 @@
-import { mkdir, open, readFile, rename, rm } from 'node:fs/promises'
+import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import {
   generateKeyPair,
@@ -7,6 +7,7 @@ import {
   privateKeyToProtobuf,
 } from '@libp2p/crypto/keys'
 import type { Ed25519PrivateKey } from '@libp2p/interface'
+import { replaceFile } from '../../runtime/atomic-file.ts'
 import { MeshError } from './errors.ts'
 
 /** Name of the file in the data directory that holds the private key of the node. */
@@ -28,7 +29,7 @@ export async function loadIdentity(dataDir: string): Promise<Ed25519PrivateKey> 
   try {
     text = await readFile(path, 'utf8')
   } catch (cause) {
-    if ((cause as NodeJS.ErrnoException).code === 'ENOENT') return await createIdentity(dataDir, path)
+    if ((cause as NodeJS.ErrnoException).code === 'ENOENT') return await createIdentity(path)
     throw new MeshError('MSH_IDENTITY', `cannot read the node identity ${path}: ${messageOf(cause)}`, {
       cause,
     })
@@ -65,26 +66,10 @@ export async function parseIdentity(text: string, path: string): Promise<Ed25519
   return key
 }
 
-async function createIdentity(dataDir: string, path: string): Promise<Ed25519PrivateKey> {
+async function createIdentity(path: string): Promise<Ed25519PrivateKey> {
   const key = await generateKeyPair('Ed25519')
-  const temporary = `${path}.tmp`
   try {
-    await mkdir(dataDir, { recursive: true })
-    await rm(temporary, { force: true })
-    const file = await open(temporary, 'wx', 0o600)
-    try {
-      await file.writeFile(formatIdentity(key))
-      await file.sync()
-    } finally {
-      await file.close()
-    }
-    await rename(temporary, path)
-    const directory = await open(dataDir, 'r')
-    try {
-      await directory.sync()
-    } finally {
-      await directory.close()
-    }
+    await replaceFile(path, formatIdentity(key), { makeFolder: true })
   } catch (cause) {
     throw new MeshError('MSH_IDENTITY', `cannot write the node identity ${path}: ${messageOf(cause)}`, {
       cause,

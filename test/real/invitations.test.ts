@@ -1,6 +1,7 @@
 // @long: run by `npm run test:long`
 
-import { cpSync, existsSync, mkdirSync, mkdtempSync, rmSync, statSync, writeFileSync } from 'node:fs'
+import { cpSync, existsSync, mkdtempSync, promises, rmSync, statSync, writeFileSync } from 'node:fs'
+import { syncBuiltinESMExports } from 'node:module'
 import { join } from 'node:path'
 import t, { type Test } from 'tap'
 import { Installation } from '../../agent/cluster/joining/host/installation.ts'
@@ -205,15 +206,26 @@ t.test('of two hosts that ask two members for the last use, one gets it', async 
   t.equal(rivals.filter((host) => host.footprint().includes('cluster.key')).length, 1)
 })
 
+/** Makes the rename to `path` fail in this process. A temporary file has no name at which an obstacle could wait. */
+async function whileUnwritable<T>(path: string, task: () => Promise<T>): Promise<T> {
+  const { rename } = promises
+  promises.rename = (from, to) => rename(from, to === path ? join(path, 'missing', 'file') : to)
+  syncBuiltinESMExports()
+  try {
+    return await task()
+  } finally {
+    promises.rename = rename
+    syncBuiltinESMExports()
+  }
+}
+
 t.test('a join that fails at each of its writes goes on with the same single use', async (t) => {
   const host = await newHost('c')
   const token = await n1.invite('--name', 'invited')
   const pending = `data/joining-${parseToken(token).cluster}.key`
   for (const file of [pending, 'constellation.yaml', 'data/identity.key', 'cluster.key']) {
-    const obstacle = join(host.folder, `${file}.tmp`)
-    mkdirSync(obstacle, { recursive: true })
-    t.match(await host.run('join', token), { code: 1, err: obstacle })
-    rmSync(obstacle, { recursive: true })
+    const path = join(host.folder, file)
+    t.match(await whileUnwritable(path, () => host.run('join', token)), { code: 1, err: path })
   }
   t.match(await host.run('join', token), { code: 0, out: /admits it as invited/ })
   t.equal(host.read('cluster.key'), n1.read('cluster.key'))

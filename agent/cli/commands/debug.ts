@@ -38,7 +38,7 @@ export function debugCommand(io: CliIo): Command {
 }
 
 async function pack(io: CliIo, options: DebugOptions, signal: AbortSignal): Promise<void> {
-  const { exists, writeDurably } = await import('../../../runtime/atomic-file.ts')
+  const { exists, replaceFile } = await import('../../../runtime/atomic-file.ts')
   const { DebugArchive } = await import('../debug/archive.ts')
   const { Collector } = await import('../debug/collector.ts')
   const file =
@@ -58,6 +58,6 @@ async function pack(io: CliIo, options: DebugOptions, signal: AbortSignal): Prom
   ])
   archive.add('contents.txt', `${contents.map(visible).join('\n')}\n`)
   io.print(contents)
-  const bytes = await writeDurably(file, archive.bytes()).catch(refuse)
+  const bytes = await replaceFile(file, archive.bytes()).catch(refuse)
   io.print(`wrote ${file} (${bytes} bytes)`)
 }

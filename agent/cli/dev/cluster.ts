@@ -47,7 +47,7 @@ export async function runDev(options: DevOptions, collaborators: DevCollaborator
   if (options.nodes !== null) planNodes(options.nodes, options.httpPort)
   if (options.dataDir === null)
     await requirePorts(planNodes(options.nodes ?? 3, options.httpPort), 0, collaborators)
-  const folder = openFolder(options.dataDir, options.nodes)
+  const folder = await openFolder(options.dataDir, options.nodes)
   const started: NodeProcess[] = []
   try {
     const plans = planNodes(folder.nodes, options.httpPort)

@@ -1,7 +1,8 @@
-import { existsSync, mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { generateClusterKey } from '../../../discovery/mesh/handshake/cluster-key.ts'
+import { replaceFile } from '../../../runtime/atomic-file.ts'
 import { CliError } from '../errors.ts'
 
 /** The folder with the state of the development cluster. */
@@ -28,7 +29,7 @@ interface Recorded {
  * @throws CliError if there would be fewer nodes than before (the missing ones may be needed for a quorum), or if the folder
  *   contains something else
  */
-export function openFolder(path: string | null, nodes: number | null): DevFolder {
+export async function openFolder(path: string | null, nodes: number | null): Promise<DevFolder> {
   const folder = path === null ? mkdtempSync(join(tmpdir(), 'constellation-dev-')) : resolve(path)
   mkdirSync(folder, { recursive: true, mode: 0o700 })
   const recorded = readRecord(join(folder, 'dev.json'))
@@ -40,9 +41,9 @@ export function openFolder(path: string | null, nodes: number | null): DevFolder
     )
   }
   const keyFile = join(folder, 'cluster.key')
-  if (!existsSync(keyFile)) writeAside(keyFile, `${generateClusterKey()}\n`)
+  if (!existsSync(keyFile)) await replaceFile(keyFile, `${generateClusterKey()}\n`)
   const firstNodes = recorded?.firstNodes ?? count
-  writeAside(join(folder, 'dev.json'), `${JSON.stringify({ firstNodes, nodes: count })}\n`)
+  await replaceFile(join(folder, 'dev.json'), `${JSON.stringify({ firstNodes, nodes: count })}\n`)
   return {
     path: folder,
     reused: recorded !== null,
@@ -73,9 +74,4 @@ function readRecord(file: string): Recorded | null {
 
 function isCount(value: unknown): value is number {
   return Number.isInteger(value) && Number(value) >= 1
-}
-
-function writeAside(file: string, content: string): void {
-  writeFileSync(`${file}.tmp`, content, { mode: 0o600 })
-  renameSync(`${file}.tmp`, file)
 }

@@ -3,7 +3,7 @@ import { type FileHandle, open } from 'node:fs/promises'
 import type { IncomingMessage } from 'node:http'
 import { tmpdir } from 'node:os'
 import { readClusterKey } from '../../../discovery/mesh/handshake/cluster-key.ts'
-import { exists, writeDurably } from '../../../runtime/atomic-file.ts'
+import { exists, replaceFile } from '../../../runtime/atomic-file.ts'
 import { type Archive, readArchive } from '../../cluster/snapshot/archive.ts'
 import { type Part, partOf } from '../../cluster/snapshot/contents.ts'
 import { type Choices, OLD_KEY_HEADER } from '../../cluster/snapshot/decision.ts'
@@ -51,9 +51,11 @@ export async function saveFile(
     const request = { timeoutMs: SILENCE_MS, signal: ended.signal }
     const { status, body } = await api.stream(`/v1/snapshot${stale === true ? '?stale' : ''}`, request)
     if (status !== 200) throw api.refusal({ status, body: await readAll(body, REFUSAL_BYTES_MAX) })
-    await writeDurably(path, download(api, body), async (unfinished) => {
-      checked.resolve(await check(createReadStream(unfinished)))
-      await refuseToReplace()
+    await replaceFile(path, download(api, body), {
+      async check(temporary) {
+        checked.resolve(await check(createReadStream(temporary)))
+        await refuseToReplace()
+      },
     })
     return await checked.promise
   } catch (error) {

@@ -7,10 +7,11 @@
  */
 
 import { randomBytes } from 'node:crypto'
-import { cp, open, readdir, readFile, rename, rm, stat } from 'node:fs/promises'
+import { cp, readdir, readFile, rename, rm, stat } from 'node:fs/promises'
 import { connect } from 'node:net'
 import { join, resolve } from 'node:path'
 import { ConsensusError } from '../../../consensus/errors.ts'
+import { syncPath } from '../../../runtime/atomic-file.ts'
 import { parseHostPort } from '../../config/host-port.ts'
 import { readStoredCluster, recoverStoredCluster, type StoredCluster } from '../stored-log.ts'
 import { BACKUP_FOLDER } from './recovery-backup.ts'
@@ -99,11 +100,8 @@ async function copyAside(from: string, to: string): Promise<void> {
   const temporary = `${to}.tmp`
   await rm(temporary, { recursive: true, force: true })
   await cp(from, temporary, { recursive: true, filter: (path) => !path.endsWith('/LOCK') })
-  for (const name of [...(await readdir(temporary)).map((file) => join(temporary, file)), temporary]) {
-    const file = await open(name, 'r')
-    await file.sync()
-    await file.close()
-  }
+  for (const name of await readdir(temporary)) await syncPath(join(temporary, name))
+  await syncPath(temporary)
   await rename(temporary, to)
 }
 

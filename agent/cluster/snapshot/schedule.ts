@@ -5,7 +5,7 @@ import { addAbortSignal } from 'node:stream'
 import type { Logger } from 'pino'
 import { isOwnOrOrigin } from '../../../consensus/client.ts'
 import { isConsensusError } from '../../../consensus/errors.ts'
-import { UNFINISHED_SUFFIX, writeDurably } from '../../../runtime/atomic-file.ts'
+import { replaceFile, targetOf } from '../../../runtime/atomic-file.ts'
 import type { Clock } from '../../../runtime/clock.ts'
 import { fixedRateLoop } from '../../../runtime/loop.ts'
 import { makeDirectory } from '../../process/data-dir.ts'
@@ -127,8 +127,9 @@ export class SnapshotSchedule {
     const { directory, node } = this.#options
     await makeDirectory(directory)
     for (const name of await readdir(directory)) {
-      if (!name.endsWith(UNFINISHED_SUFFIX)) continue
-      const finished = name.slice(0, -UNFINISHED_SUFFIX.length)
+      if (!name.endsWith('.tmp')) continue
+      // Earlier releases only appended the suffix.
+      const finished = targetOf(name) ?? name.slice(0, -'.tmp'.length)
       if (parseSnapshotFileName(node, finished) !== null) await rm(join(directory, name), { force: true })
     }
   }
@@ -157,7 +158,7 @@ export class SnapshotSchedule {
     }
     const name = snapshotFileName(node, Date.parse(saved.meta.created), saved.meta.index)
     const path = join(directory, name)
-    const bytes = await writeDurably(path, addAbortSignal(this.#abort.signal, saved.open()))
+    const bytes = await replaceFile(path, addAbortSignal(this.#abort.signal, saved.open()))
     this.#newest = { name, meta: saved.meta }
     const ms = clock.now() - started
     this.#tookMs = ms

@@ -13,6 +13,7 @@ import { warningText } from '../../../agent/cli/dev/log-tail.ts'
 import { nodeEnvironment } from '../../../agent/cli/dev/node-process.ts'
 import { planNodes, portsOf } from '../../../agent/cli/dev/plan.ts'
 import { findBusyPort } from '../../../agent/cli/dev/ports.ts'
+import { leftoverOf } from '../../runtime/leftover.ts'
 import { until } from '../../until.ts'
 import { constellation } from './run.ts'
 
@@ -245,23 +246,26 @@ t.test('dev killed with -9: its nodes end, the folder opens again and may grow',
     join: [`127.0.0.1:${meshPort}`, `127.0.0.1:${meshPort + 10}`],
   })
 
-  t.throws(() => openFolder(dataDir, 2), {
+  await t.rejects(openFolder(dataDir, 2), {
     code: 'CLI_USAGE',
     message: `${dataDir} holds a cluster of 3 nodes; --nodes may grow, but not shrink to 2`,
   })
-  t.match(openFolder(dataDir, null), { nodes: 3, firstNodes: 1, reused: true })
+  t.match(await openFolder(dataDir, null), { nodes: 3, firstNodes: 1, reused: true })
 })
 
-t.test('a folder of something else is refused', (t) => {
+t.test('a folder of something else is refused', async (t) => {
   const folder = t.testdir({ 'dev.json': '{"nodes":"x"}' })
-  t.throws(() => openFolder(folder, 3), {
+  await t.rejects(openFolder(folder, 3), {
     code: 'CLI_FAILED',
     message: /dev\.json was not written by constellation dev/,
   })
   rmSync(join(folder, 'dev.json'))
-  writeFileSync(join(folder, 'dev.json.tmp'), '{"no')
-  t.match(openFolder(folder, null), { nodes: 3, firstNodes: 3, reused: false }, 'a torn write is nothing')
-  t.end()
+  writeFileSync(join(folder, leftoverOf('dev.json')), '{"no')
+  t.match(
+    await openFolder(folder, null),
+    { nodes: 3, firstNodes: 3, reused: false },
+    'a torn write is nothing',
+  )
 })
 
 t.test('what of a log reaches the terminal', (t) => {

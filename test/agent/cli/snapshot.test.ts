@@ -2,6 +2,7 @@ import { execFileSync } from 'node:child_process'
 import { chmod, readdir, readFile, stat, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import t from 'tap'
+import { leftoverOf } from '../../runtime/leftover.ts'
 import { archiveOf, folder, recordsOf } from '../cluster/snapshot/fixtures.ts'
 import { inProcess, stubAgent } from './run.ts'
 
@@ -31,8 +32,8 @@ t.test('save writes a file that only its owner can read, and replaces none unask
   t.match(await save(), { code: 1, err: /keys\.tgz exists; --force replaces it/ })
   t.equal(String(await readFile(file)), 'mine')
   t.equal(agent.seen.length, 1, 'nobody was asked')
-  await writeFile(`${file}.tmp`, 'left by a crash')
-  await chmod(`${file}.tmp`, 0o644)
+  await writeFile(leftoverOf(file), 'left by a crash')
+  await chmod(leftoverOf(file), 0o644)
   t.match(await save('--force', '--stale', '--json'), {
     code: 0,
     out: /^\{"index":45,.*"checksum":"ok"\}\n$/,

@@ -2,6 +2,7 @@ import { readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import t from 'tap'
 import { IDENTITY_FILE, loadIdentity } from '../../../discovery/mesh/identity.ts'
+import { leftoverOf } from '../../runtime/leftover.ts'
 
 t.test('an identity is made once and kept', async (t) => {
   const dir = join(t.testdir(), 'data')
@@ -13,7 +14,7 @@ t.test('an identity is made once and kept', async (t) => {
 })
 
 t.test('a temporary file left by a crash is no obstacle', async (t) => {
-  const dir = t.testdir({ 'identity.key.tmp': 'half' })
+  const dir = t.testdir({ [leftoverOf(IDENTITY_FILE)]: 'half' })
   await loadIdentity(dir)
   t.same(readdirSync(dir), [IDENTITY_FILE])
 })

@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs'
 import { access, constants, readFile, realpath, stat } from 'node:fs/promises'
 import { dirname } from 'node:path'
-import { type Ownership, replaceFile } from '../../../../runtime/kept-file.ts'
+import { type Ownership, replaceFile } from '../../../../runtime/atomic-file.ts'
 import { fileReason } from '../../../config/errors.ts'
 import { refusal } from '../errors.ts'
 
@@ -37,7 +37,8 @@ export async function ownershipIn(folder: string): Promise<Ownership> {
 
 /** Writes a file of the operator, whole or not at all. One that exists keeps its owner, the bits of `modeMask`, and links to it. */
 export async function rewrite(path: string, text: string, modeMask: number): Promise<void> {
-  if (!existsSync(path)) return await replaceFile(path, text, await ownershipIn(dirname(path)))
-  const { uid, gid, mode } = await stat(path)
-  await replaceFile(await realpath(path), text, { uid, gid, mode: mode & modeMask })
+  if (existsSync(path)) {
+    const { uid, gid, mode } = await stat(path)
+    await replaceFile(await realpath(path), text, { ownership: { uid, gid, mode: mode & modeMask } })
+  } else await replaceFile(path, text, { ownership: await ownershipIn(dirname(path)) })
 }

@@ -7,7 +7,7 @@ import { installed, isUntouched, type Ring } from '../../../../discovery/keyring
 import { RingFile } from '../../../../discovery/keyring/ring-file.ts'
 import { base64 } from '../../../../discovery/mesh/guests/visit.ts'
 import { formatIdentity, IDENTITY_FILE, parseIdentity } from '../../../../discovery/mesh/identity.ts'
-import { replaceFile } from '../../../../runtime/kept-file.ts'
+import { replaceFile } from '../../../../runtime/atomic-file.ts'
 import { makeDirectory } from '../../../process/data-dir.ts'
 import { awaitRules } from '../../../security/access/state/own-copy.ts'
 import { type SeenRecord, seenFile } from '../../settings/record.ts'
@@ -32,11 +32,8 @@ export async function keepIdentity(
   identity: Ed25519PrivateKey,
 ): Promise<void> {
   await makeDirectory(dataDir)
-  await replaceFile(
-    join(dataDir, pendingIdentityFile(cluster)),
-    formatIdentity(identity),
-    await ownershipIn(dataDir),
-  )
+  const ownership = await ownershipIn(dataDir)
+  await replaceFile(join(dataDir, pendingIdentityFile(cluster)), formatIdentity(identity), { ownership })
 }
 
 interface Belongings {
@@ -67,9 +64,9 @@ export async function moveIn(
   await installation.configure(changes)
   if (aside !== null) for (const name of former) await rename(join(dataDir, name), join(aside, name))
   const ownership = await ownershipIn(dataDir)
-  await replaceFile(identityFile, formatIdentity(identity), ownership)
+  await replaceFile(identityFile, formatIdentity(identity), { ownership })
   if (!isUntouched(ring)) await new RingFile({ dataDir }).save(ring, ownership)
-  if (settings) await replaceFile(seenFile(dataDir), JSON.stringify(settings), ownership)
+  if (settings) await replaceFile(seenFile(dataDir), JSON.stringify(settings), { ownership })
   if (hasAccessControl) await awaitRules(dataDir, ownership)
   await installation.writeKey(base64(primary.key))
   return aside
@@ -100,7 +97,7 @@ async function makeAside({ config, file, keyFile }: Installation): Promise<strin
   await mkdir(aside, { mode: 0o700 })
   for (const [name, path] of Object.entries({ 'constellation.yaml': file, 'cluster.key': keyFile })) {
     const content = await readIfThere(path)
-    if (content !== null) await replaceFile(join(aside, name), content, ownership)
+    if (content !== null) await replaceFile(join(aside, name), content, { ownership })
   }
   if (process.getuid?.() === 0) await lchown(aside, ownership.uid, ownership.gid)
   return aside

@@ -8,7 +8,8 @@ import {
   type StateView,
 } from '../../../../consensus/client.ts'
 import { isConsensusError } from '../../../../consensus/errors.ts'
-import { KeptFile, type Ownership, replaceFile } from '../../../../runtime/kept-file.ts'
+import { type Ownership, replaceFile } from '../../../../runtime/atomic-file.ts'
+import { KeptFile } from '../../../../runtime/kept-file.ts'
 import { Directory } from './directory.ts'
 import { type Entry, isLike } from './records.ts'
 
@@ -24,8 +25,8 @@ interface CopyCollaborators {
 }
 
 /** Tells a node before its first start that there are rules, so that it refuses requests until a leader has sent them. */
-export function awaitRules(dataDir: string, ownership: Ownership): Promise<void> {
-  return replaceFile(join(dataDir, FILE), AWAITED, ownership)
+export async function awaitRules(dataDir: string, ownership: Ownership): Promise<void> {
+  await replaceFile(join(dataDir, FILE), AWAITED, { ownership })
 }
 
 /**

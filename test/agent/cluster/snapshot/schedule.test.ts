@@ -11,6 +11,7 @@ import { BackupMetrics } from '../../../../agent/cluster/snapshot/metrics.ts'
 import { SnapshotSchedule } from '../../../../agent/cluster/snapshot/schedule.ts'
 import { backupFindings } from '../../../../agent/findings/rules/backups.ts'
 import { noLeader } from '../../../../consensus/errors.ts'
+import { leftoverOf } from '../../../runtime/leftover.ts'
 import { folder, META, recordsOf } from './fixtures.ts'
 
 const HOUR_MS = 3_600_000
@@ -149,12 +150,14 @@ t.test('removes only what it made', async (t) => {
     'constellation-n2-20201121T000000Z-1.tgz',
     'keys.tgz',
     'keys.tgz.tmp',
+    leftoverOf('keys.tgz'),
     'my-constellation-n1-20201121T000000Z-1.tgz',
   ]
   for (const name of others) await writeFile(join(directory, name), '')
   await mkdir(join(directory, 'constellation-n1-20201121T000000Z-2.tgz'))
   await writeFile(join(directory, 'constellation-n1-20201121T000000Z-1.tgz'), 'damaged')
   await writeFile(join(directory, 'constellation-n1-20201121T000000Z-3.tgz.tmp'), 'of a crash')
+  await writeFile(join(directory, leftoverOf('constellation-n1-20201121T000000Z-4.tgz')), 'of a crash')
   await schedule.check()
   t.notMatch(lines.join(''), /could not be saved/)
   const expected = [...others, 'constellation-n1-20201121T000000Z-2.tgz']
