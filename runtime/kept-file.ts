@@ -1,3 +1,4 @@
+import { readFile } from 'node:fs/promises'
 import type { Logger } from 'pino'
 import { replaceFile } from './atomic-file.ts'
 
@@ -25,6 +26,21 @@ export class KeptFile {
     this.#throttleMs = options.throttleMs
     this.#retryMs = options.retryMs ?? 5000
     this.#log = collaborators.log
+  }
+
+  /**
+   * Hands the text of the last run to `take`, if there is a file. If it cannot be read or `take` throws, this answers false and
+   * logs a warning that ends with `consequence`.
+   */
+  async load(take: (text: string) => void, consequence: string): Promise<boolean> {
+    try {
+      take(await readFile(this.path, 'utf8'))
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code === 'ENOENT') return true
+      this.#log.warn({ err: error }, `cannot use ${this.path}: ${consequence}`)
+      return false
+    }
+    return true
   }
 
   /** Schedules a write. `render` is called when the write begins. A failure is logged and tried again. */

@@ -79,9 +79,10 @@ export class Loop {
   #pause(ms: number): Promise<void> {
     return new Promise((resolve) => {
       // Timers count whole milliseconds and may fire early, which would cost a step in which nothing is due yet.
-      const timer = (this.#with.timers ?? systemClock).after(Math.ceil(ms) + 1, resolve)
+      const timer =
+        ms === Infinity ? null : (this.#with.timers ?? systemClock).after(Math.ceil(ms) + 1, resolve)
       this.#endPause = () => {
-        timer.cancel()
+        timer?.cancel()
         resolve()
       }
     })

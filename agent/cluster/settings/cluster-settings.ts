@@ -1,5 +1,6 @@
 import { type CallOptions, type ConsensusClient, SETTINGS_KEY } from '../../../consensus/client.ts'
 import { isConsensusError } from '../../../consensus/errors.ts'
+import { ReplicatedRecord, type Versioned } from '../../../consensus/records/record.ts'
 import { announcementOf, schemaHash } from './announcement.ts'
 import { type Change, edit, type Wishes } from './edit.ts'
 import { SettingsError } from './errors.ts'
@@ -24,9 +25,6 @@ interface Order {
   readonly dryRun?: boolean
 }
 
-/** How often an order starts again because another one came between its read and its write. */
-const ATTEMPTS = 10
-
 /**
  * What operators do with the settings of the cluster. These are one record (`record.ts`) in one key. `RecordFollower` takes it
  * to the `NodeSettings` of each node, which lay it over the node's file (`effective.ts`).
@@ -34,51 +32,49 @@ const ATTEMPTS = 10
 export class ClusterSettings {
   readonly node: NodeSettings
   readonly #with: SettingsCollaborators
+  readonly #record: ReplicatedRecord<SettingsRecord>
   readonly #survey: Survey
 
   constructor(collaborators: SettingsCollaborators) {
     this.node = collaborators.settings
     this.#with = collaborators
+    this.#record = new ReplicatedRecord(
+      { key: SETTINGS_KEY, decode: ({ value }) => decodeRecord(value), encode: encodeRecord },
+      collaborators,
+    )
     this.#survey = new Survey(collaborators)
   }
 
   /** Without a leader it lists the record that this node saw last. */
   async list(options: CallOptions): Promise<Listing> {
-    const latest = await this.#read(options).catch((error: unknown) => {
+    const latest = await this.#record.read('consistent', options).catch((error: unknown) => {
       if (isConsensusError(error)) return null
       throw error
     })
-    const { record, index } = latest ?? { record: this.node.record, index: 0 }
+    const record = latest === null ? this.node.record : this.#settingsOf(latest)
+    const index = latest?.index ?? 0
     return { index, stale: latest === null, ...compare(this.node.own, record, await this.#survey.ask({})) }
   }
 
   /** Changes all these settings or none. @throws SettingsError, ConsensusError as `ConsensusClient.propose` */
   async change({ wishes, setBy, cas, dryRun }: Order, options: CallOptions): Promise<readonly Change[]> {
-    const { client, wall } = this.#with
-    for (let attempt = 0; attempt < ATTEMPTS; attempt++) {
-      const { record: old, index } = await this.#read(options)
-      if (cas !== undefined && cas !== index) break
-      const setAt = new Date(wall()).toISOString().replace(/\.\d+/, '')
-      const { record, changes } = edit(old, wishes, { own: this.node.own, setBy, setAt })
+    let made: readonly Change[] = []
+    const isDone = await this.#record.update(async (old) => {
+      if (cas !== undefined && cas !== old.index) throw changedMeanwhile()
+      const setAt = new Date(this.#with.wall()).toISOString().replace(/\.\d+/, '')
+      const { record, changes } = edit(this.#settingsOf(old), wishes, { own: this.node.own, setBy, setAt })
       const names = changes.filter(({ value }) => value !== null).map(({ name }) => name)
       if (names.length > 0) await this.#requireConsent(record, names)
-      if (changes.length === 0 || dryRun) return changes
-      const value = encodeRecord(record)
-      const { ok } = await client.propose(
-        { type: 'kv.set', key: SETTINGS_KEY, value, flags: 0n, cas: index },
-        options,
-      )
-      if (ok) return changes
-    }
-    throw new SettingsError(
-      'SET_CHANGED',
-      'somebody else has changed the settings meanwhile; list them and try again',
-    )
+      made = changes
+      return changes.length === 0 || dryRun ? undefined : record
+    }, options)
+    if (!isDone) throw changedMeanwhile()
+    return made
   }
 
-  async #read(options: CallOptions): Promise<{ readonly record: SettingsRecord; readonly index: number }> {
-    const entry = (await this.#with.client.read('consistent', options)).view.kvGet(SETTINGS_KEY)
-    return { record: decodeRecord(entry?.value) ?? this.node.record, index: entry?.modifyIndex ?? 0 }
+  /** While the key holds something else, the settings that this node saw last count. */
+  #settingsOf({ value, index }: Versioned<SettingsRecord>): SettingsRecord {
+    return index === 0 ? {} : (value ?? this.node.record)
   }
 
   /** Each voter must know the new names, because it may lead tomorrow, and no node that knows a value may object to it. */
@@ -104,4 +100,11 @@ export class ClusterSettings {
       if (objection !== undefined) throw refusal(`${member.name} could not apply this: ${objection.text}`)
     }
   }
+}
+
+function changedMeanwhile(): SettingsError {
+  return new SettingsError(
+    'SET_CHANGED',
+    'somebody else has changed the settings meanwhile; list them and try again',
+  )
 }

@@ -1,12 +1,6 @@
 import type { Logger } from 'pino'
-import {
-  type ByteKey,
-  type ConsensusClient,
-  type KvEntry,
-  keyToText,
-  ROUTES_PREFIX,
-  textToKey,
-} from '../../../consensus/client.ts'
+import { type ConsensusClient, type KvEntry, ROUTES_PREFIX, textToKey } from '../../../consensus/client.ts'
+import { RecordMap } from '../../../consensus/records/record-map.ts'
 import { type Remembered, readRemembered } from '../../../providers/traefik/remembered.ts'
 
 interface RouteMemoryOptions {
@@ -35,8 +29,6 @@ type MemoryStep =
   | { readonly type: 'set'; readonly service: string; readonly text: string; readonly ttlMs?: number }
   | { readonly type: 'forget'; readonly service: string }
 
-/** Each remembered service has one key below this, its name percent-encoded. */
-const PREFIX = textToKey(ROUTES_PREFIX)
 const EVERY_MS = 2_000
 const STEPS_MAX = 50
 /** Services beyond this are not remembered. */
@@ -76,13 +68,15 @@ export function planMemory(
 export class RouteMemory {
   readonly #with: RouteMemoryCollaborators
   readonly #everyMs: number
+  /** Each remembered service has one key, its name percent-encoded. */
+  readonly #records: RecordMap<Remembered>
   #graceMs: number
   #remembered: ReadonlyMap<string, Remembered> = new Map()
   #version = 0
   #steps = ''
   /** The input of the last round, if that had nothing to do. The same input needs no new round. */
   #done: { readonly texts: ReadonlyMap<string, string>; readonly version: number } | null = null
-  #stopWatching: (() => void) | null = null
+  #isRunning = false
   #timer: NodeJS.Timeout | null = null
   #work: Promise<void> = Promise.resolve()
   #stopped = new AbortController()
@@ -91,6 +85,10 @@ export class RouteMemory {
     this.#graceMs = graceMs
     this.#everyMs = everyMs
     this.#with = collaborators
+    this.#records = new RecordMap(
+      { prefix: ROUTES_PREFIX, decode: (entry, name) => this.#decode(entry, decodeURIComponent(name)) },
+      { ...collaborators, onChange: () => this.#take() },
+    )
   }
 
   configure({ graceMs }: Pick<RouteMemoryOptions, 'graceMs'>): void {
@@ -109,20 +107,19 @@ export class RouteMemory {
   }
 
   async start(): Promise<void> {
-    if (this.#stopWatching !== null) return
+    if (this.#isRunning) return
+    this.#isRunning = true
     this.#stopped = new AbortController()
-    this.#stopWatching = this.#with.client.watch({ kind: 'prefix', prefix: PREFIX }, () => void this.#load())
-    await this.#load()
+    await this.#records.start()
     this.#schedule()
   }
 
   async stop(): Promise<void> {
-    this.#stopWatching?.()
-    this.#stopWatching = null
+    this.#isRunning = false
     this.#stopped.abort()
     if (this.#timer !== null) clearTimeout(this.#timer)
     this.#timer = null
-    await this.#work
+    await Promise.all([this.#records.stop(), this.#work])
   }
 
   /** One round of the writer. After `start` it runs every `everyMs`. */
@@ -156,28 +153,27 @@ export class RouteMemory {
   #schedule(): void {
     this.#timer = setTimeout(() => {
       this.#work = this.round().then(() => {
-        if (this.#stopWatching !== null) this.#schedule()
+        if (this.#isRunning) this.#schedule()
       })
     }, this.#everyMs)
     this.#timer.unref()
   }
 
-  async #load(): Promise<void> {
-    const { view } = await this.#with.client.read('stale')
-    const entries = view.kvList(PREFIX).slice(0, SERVICES_MAX)
-    this.#remembered = new Map(entries.flatMap((entry) => this.#read(entry)))
+  /** Sorted, so that every node renders the same bytes. */
+  #take(): void {
+    const sorted = [...this.#records.values].sort(([a], [b]) => (a < b ? -1 : 1)).slice(0, SERVICES_MAX)
+    this.#remembered = new Map(sorted.map(([, service]) => [service.name, service]))
     this.#version += 1
   }
 
-  #read({ key, value, ttl }: KvEntry): [string, Remembered][] {
-    const name = nameOf(key)
+  #decode({ value, ttl }: KvEntry, name: string): Remembered | null {
     const text = Buffer.from(value).toString('utf8')
     const leaving = ttl !== undefined
-    const before = name === null ? undefined : this.#remembered.get(name)
+    const before = this.#remembered.get(name)
     // An unchanged service keeps its object, because the renderer compares by identity.
-    if (name !== null && before?.text === text && before.leaving === leaving) return [[name, before]]
-    const service = name === null ? null : readRemembered(name, text)
-    return service === null ? [] : [[service.name, { ...service, text, leaving }]]
+    if (before?.text === text && before.leaving === leaving) return before
+    const service = readRemembered(name, text)
+    return service && { ...service, text, leaving }
   }
 }
 
@@ -187,12 +183,4 @@ function commandOf(step: MemoryStep): Parameters<ConsensusClient['propose']>[0] 
   const { ttlMs } = step
   const value = Buffer.from(step.text)
   return { type: 'kv.set', key, value, flags: 0n, ...(ttlMs === undefined ? {} : { ttlMs }) }
-}
-
-function nameOf(key: ByteKey): string | null {
-  try {
-    return decodeURIComponent(keyToText(key).slice(ROUTES_PREFIX.length))
-  } catch {
-    return null
-  }
 }

@@ -1,15 +1,10 @@
-import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Logger } from 'pino'
-import {
-  type CallOptions,
-  type ConsensusClient,
-  REVOKED_PREFIX,
-  type StateView,
-} from '../../../consensus/client.ts'
+import { type CallOptions, type ConsensusClient, REVOKED_PREFIX } from '../../../consensus/client.ts'
+import { parseLike } from '../../../consensus/records/json.ts'
+import { RecordMap } from '../../../consensus/records/record-map.ts'
 import type { Libp2pMesh } from '../../../discovery/mesh/libp2p-mesh.ts'
 import { KeptFile } from '../../../runtime/kept-file.ts'
-import { isLike } from '../access/state/records.ts'
 
 /** A host whose identity is out for good. */
 export interface RevokedHost {
@@ -37,23 +32,26 @@ export class RevokedList {
   readonly #with: ListCollaborators
   readonly #file: KeptFile
   readonly #hosts = new Map<string, RevokedHost>()
-  #unwatch = (): void => {}
+  readonly #records: RecordMap<RevokedHost>
 
   constructor(dataDir: string, collaborators: ListCollaborators) {
     this.#with = collaborators
     this.#file = new KeptFile({ path: join(dataDir, 'revoked.json'), throttleMs: 0 }, collaborators)
+    this.#records = new RecordMap(
+      { prefix: REVOKED_PREFIX, decode: ({ value }) => parseLike(EXAMPLE, value) },
+      { ...collaborators, onChange: () => this.#take() },
+    )
   }
 
+  /** @throws what the first read throws, so that the mesh does not listen without the list */
   async start(): Promise<void> {
-    const { client } = this.#with
-    await this.#load()
-    const follow = async (): Promise<void> => this.#take((await client.read('stale')).view)
-    this.#unwatch = client.watch({ kind: 'prefix', prefix: REVOKED_PREFIX }, follow)
-    await follow()
+    await this.#file.load((text) => this.#load(text), 'the revoked hosts are read from the log again')
+    await this.#records.refresh('stale')
+    await this.#records.start()
   }
 
   async stop(): Promise<void> {
-    this.#unwatch()
+    await this.#records.stop()
     await this.#file.flush()
   }
 
@@ -64,21 +62,19 @@ export class RevokedList {
 
   /** Makes the decision, unless it was made before. @throws ConsensusError as `propose` */
   async add(host: RevokedHost, call: CallOptions): Promise<void> {
-    const entry = { key: REVOKED_PREFIX + host.id, value: Buffer.from(JSON.stringify(host)), flags: 0n }
-    await this.#with.client.propose({ type: 'kv.set', ...entry, cas: 0 }, call)
+    await this.#records.at(host.id).write(host, call, 0)
   }
 
   /** Whether this node refuses the identity, also after a restart. @throws ConsensusError as `read`, errors of the disk */
   async confirms(id: string, call: CallOptions): Promise<boolean> {
-    if (!this.#hosts.has(id)) this.#take((await this.#with.client.read('default', call)).view)
+    if (!this.#hosts.has(id)) await this.#records.refresh('default', call)
     await this.#file.flush()
     return this.#hosts.has(id)
   }
 
-  #take(view: StateView): void {
-    for (const { value } of view.kvList(REVOKED_PREFIX)) {
-      const host = parsed(EXAMPLE, value)
-      if (host === null || this.#hosts.has(host.id)) continue
+  #take(): void {
+    for (const host of this.#records.values.values()) {
+      if (this.#hosts.has(host.id)) continue
       this.#enforce(host)
       this.#with.log.warn({ peer: host.id }, `${host.name} is revoked`)
       this.#file.save(() => JSON.stringify([...this.#hosts.values()]))
@@ -90,24 +86,9 @@ export class RevokedList {
     if (host.id !== this.#with.mesh.id) this.#with.mesh.revoked.add(host.id)
   }
 
-  async #load(): Promise<void> {
-    const { path } = this.#file
-    try {
-      const hosts = parsed([EXAMPLE], await readFile(path))
-      if (hosts === null) throw new Error('it holds no list of hosts')
-      for (const host of hosts) this.#enforce(host)
-    } catch (error) {
-      if ((error as NodeJS.ErrnoException).code === 'ENOENT') return
-      this.#with.log.warn({ err: error }, `cannot use ${path}: the revoked hosts are read from the log again`)
-    }
-  }
-}
-
-function parsed<T>(example: T, bytes: Uint8Array): T | null {
-  try {
-    const value: T = JSON.parse(Buffer.from(bytes).toString())
-    return isLike(example, value) ? value : null
-  } catch {
-    return null
+  #load(text: string): void {
+    const hosts = parseLike([EXAMPLE], text)
+    if (hosts === null) throw new Error('it holds no list of hosts')
+    for (const host of hosts) this.#enforce(host)
   }
 }

@@ -1,4 +1,3 @@
-import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Logger } from 'pino'
 import {
@@ -8,10 +7,12 @@ import {
   type StateView,
 } from '../../../../consensus/client.ts'
 import { isConsensusError } from '../../../../consensus/errors.ts'
+import { Follower } from '../../../../consensus/records/follower.ts'
+import { parseLike } from '../../../../consensus/records/json.ts'
 import { type Ownership, replaceFile } from '../../../../runtime/atomic-file.ts'
 import { KeptFile } from '../../../../runtime/kept-file.ts'
 import { Directory } from './directory.ts'
-import { type Entry, isLike } from './records.ts'
+import type { Entry } from './records.ts'
 
 const FILE = 'access.json'
 const AWAITED = '"awaited"'
@@ -41,32 +42,36 @@ export class OwnCopy {
   seenIndex = 0
   readonly #with: CopyCollaborators
   readonly #file: KeptFile
+  readonly #follower: Follower
   readonly #stopped = new AbortController()
 
   constructor(dataDir: string, collaborators: CopyCollaborators) {
     this.#with = collaborators
     this.#file = new KeptFile({ path: join(dataDir, FILE), throttleMs: SAVE_THROTTLE_MS }, collaborators)
+    this.#follower = new Follower(
+      { selector: { kind: 'prefix', prefix: ACCESS_PREFIX } },
+      { ...collaborators, take: (view, isCurrent) => this.#take(view, isCurrent) },
+    )
   }
 
+  /** @throws what the first read throws, so that a node does not take rules that it could not read for none */
   async start(): Promise<void> {
-    const { client } = this.#with
-    await this.#load()
-    const follow = async (): Promise<void> => this.#take((await client.read('stale')).view, false)
-    const unwatch = client.watch({ kind: 'prefix', prefix: ACCESS_PREFIX }, follow)
-    this.#stopped.signal.addEventListener('abort', unwatch)
-    await follow()
+    const consequence = 'requests are refused until a leader is reached'
+    if (!(await this.#file.load((text) => this.#load(text), consequence))) this.basis = 'unusable'
+    await this.#follower.refresh('stale')
+    await this.#follower.start()
     void this.#confirm(this.#stopped.signal)
   }
 
   async stop(): Promise<void> {
     this.#stopped.abort()
+    await this.#follower.stop()
     await this.#file.flush()
   }
 
   /** The directory with every change that was acknowledged before this call. @throws ConsensusError as `read` */
   async current(call: CallOptions): Promise<Directory> {
-    const { view } = await this.#with.client.read('default', call)
-    this.#take(view, true)
+    await this.#follower.refresh('default', call)
     return this.directory
   }
 
@@ -84,15 +89,19 @@ export class OwnCopy {
   #take(view: StateView, isCurrent: boolean): void {
     const { directory: before, basis } = this
     if (!isCurrent && view.appliedIndex < before.index) return
-    this.seenIndex = view.appliedIndex
-    if (basis === 'leader' && isUnchanged(view, before)) return
-    if (isCurrent) this.basis = 'leader'
+    if (basis === 'leader' && isUnchanged(view, before)) {
+      this.seenIndex = view.appliedIndex
+      return
+    }
     const entries = view.kvList(ACCESS_PREFIX).map(({ key, value, createIndex, modifyIndex }): Entry => {
       const known = basis === 'leader' ? before.entries.get(key) : undefined
       if (known?.modifyIndex === modifyIndex) return known
       return { key, text: Buffer.from(value).toString(), createIndex, modifyIndex }
     })
     this.directory = new Directory(entries, before)
+    // Only now: after a failure above, old rules must not pass for new ones.
+    this.seenIndex = view.appliedIndex
+    if (isCurrent) this.basis = 'leader'
     const isUsed = entries.length + before.entries.size > 0 || basis === 'unusable'
     if (isUsed && (this.basis === 'leader' || this.basis === 'file')) this.#save(entries, before)
     this.#with.onChange()
@@ -107,28 +116,14 @@ export class OwnCopy {
     })
   }
 
-  async #load(): Promise<void> {
-    const { path } = this.#file
-    try {
-      const text = await readFile(path, 'utf8')
-      if (text === AWAITED) {
-        this.basis = 'unusable'
-        return
-      }
-      const kept = JSON.parse(text) as typeof FILE_EXAMPLE
-      if (!isLike(FILE_EXAMPLE, kept)) throw new Error('it holds no list of keys')
-      if (kept.clusterId !== this.#with.client.status().clusterId)
-        throw new Error('it is from another cluster')
-      this.directory = new Directory(kept.entries)
-      this.basis = 'file'
-    } catch (error) {
-      if ((error as NodeJS.ErrnoException).code === 'ENOENT') return
-      this.basis = 'unusable'
-      this.#with.log.warn(
-        { err: error },
-        `cannot use ${path}: requests are refused until a leader is reached`,
-      )
-    }
+  #load(text: string): void {
+    this.basis = 'unusable'
+    if (text === AWAITED) return
+    const kept = parseLike(FILE_EXAMPLE, text)
+    if (kept === null) throw new Error('it holds no list of keys')
+    if (kept.clusterId !== this.#with.client.status().clusterId) throw new Error('it is from another cluster')
+    this.directory = new Directory(kept.entries)
+    this.basis = 'file'
   }
 }
 

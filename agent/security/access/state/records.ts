@@ -1,5 +1,6 @@
 import { hash } from 'node:crypto'
 import { ACCESS_PREFIX, type KvOperation } from '../../../../consensus/client.ts'
+import { isLike } from '../../../../consensus/records/json.ts'
 
 /** Named rules. */
 export interface Policy {
@@ -122,12 +123,4 @@ export function decode<K extends keyof Records>(kind: K, entry: Entry): (Records
   } catch {
     return null
   }
-}
-
-/** Whether a value has the fields of the example, with the same types. */
-export function isLike(example: unknown, value: unknown): boolean {
-  if (Array.isArray(example)) return Array.isArray(value) && value.every((item) => isLike(example[0], item))
-  if (typeof value !== typeof example || value === null) return false
-  if (typeof value !== 'object') return true
-  return Object.entries(example as object).every(([name, field]) => isLike(field, Reflect.get(value, name)))
 }
