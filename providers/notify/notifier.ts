@@ -10,18 +10,18 @@ import {
 import type { Membership } from '../../discovery/membership/types.ts'
 import type { NodeReports } from '../../discovery/mesh/reports.ts'
 import type { Loop } from '../../runtime/loop.ts'
-import { type Desk, IDLE_MS } from './desk.ts'
+import { type Desk, IDLE_MS } from './context.ts'
 import type { Lookout } from './incidents/situation.ts'
 import { testMessage } from './incidents/wording.ts'
 import { NotifyMetrics } from './metrics.ts'
 import { RECEIVERS } from './options.ts'
-import { MemoryLedger, NOTIFIER_LEASE, StoreLedger } from './outbox/ledger.ts'
 import { type QueueReport, queueOf, retryOf, type Selection } from './outbox/queue.ts'
 import type { Told } from './outbox/records.ts'
+import { MemoryLedger, NOTIFIER_LEASE, StoreLedger } from './outbox/store.ts'
 import { deliverWithPeers, receiversOf, senders } from './peers.ts'
 import { type Deliver, deliver } from './receivers/deliver.ts'
 import { Relay } from './relay.ts'
-import { startRounds, startShift } from './shift.ts'
+import { startRounds, startShift } from './workers.ts'
 
 interface NotifierCollaborators extends Pick<Desk, 'options' | 'clock' | 'log'> {
   readonly client: ConsensusClient

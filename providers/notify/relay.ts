@@ -1,10 +1,10 @@
 import { randomUUID } from 'node:crypto'
-import { type Desk, IDLE_MS } from './desk.ts'
+import { type Desk, IDLE_MS } from './context.ts'
 import { cut, idOf, type RelayedEvent } from './message.ts'
 import { matches } from './options.ts'
-import { WAITING_MAX } from './outbox/courier.ts'
-import type { Ledger } from './outbox/ledger.ts'
 import { entriesOf, fresh, isWaiting, put, type Records } from './outbox/records.ts'
+import { WAITING_MAX } from './outbox/sender.ts'
+import type { Ledger } from './outbox/store.ts'
 
 const BUFFERED_MAX = 10_000
 const FULL_LOOK_MS = 10_000

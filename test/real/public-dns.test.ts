@@ -2,7 +2,7 @@
 
 import { join } from 'node:path'
 import t from 'tap'
-import type { PlanReport, Report } from '../../providers/dns/keeper/reports.ts'
+import type { PlanReport, Report } from '../../providers/dns/keeper/requests.ts'
 import { BIND_MISSING, startBind } from '../providers/dns/servers/bind.ts'
 import { startCloudflare } from '../providers/dns/servers/cloudflare.ts'
 import { safety } from '../safety.ts'

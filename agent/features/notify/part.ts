@@ -1,6 +1,6 @@
 import { Notifier } from '../../../providers/notify/notifier.ts'
 import type { NotifyOptions } from '../../../providers/notify/options.ts'
-import { NOTIFIER_LEASE } from '../../../providers/notify/outbox/ledger.ts'
+import { NOTIFIER_LEASE } from '../../../providers/notify/outbox/store.ts'
 import { receiversMeta, senders } from '../../../providers/notify/peers.ts'
 import type { Host } from '../../contract/host.ts'
 import type { ClusterEvent } from '../../telemetry/cluster-events/event-log.ts'

@@ -1,5 +1,5 @@
 import { Command } from 'commander'
-import type { Answers, PlanReport, Report } from '../../../providers/dns/keeper/reports.ts'
+import type { Answers, PlanReport, Report } from '../../../providers/dns/keeper/requests.ts'
 import {
   type ClientOptions,
   clientCommand,

@@ -1,5 +1,5 @@
 import type { PublicDns } from '../../../providers/dns/keeper/public-dns.ts'
-import type { Answers } from '../../../providers/dns/keeper/reports.ts'
+import type { Answers } from '../../../providers/dns/keeper/requests.ts'
 import { type Finding, ok, skipped } from '../../findings/finding.ts'
 import type { FindingSource } from '../../findings/source.ts'
 import { listed } from '../../findings/words.ts'

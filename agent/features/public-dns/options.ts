@@ -1,6 +1,6 @@
 import type { HostPort } from '../../../discovery/host-port.ts'
-import type { DeletionLimits } from '../../../providers/dns/keeper/brakes.ts'
 import type { ReconcilerOptions } from '../../../providers/dns/keeper/reconciler.ts'
+import type { DeletionLimits } from '../../../providers/dns/keeper/safety-limits.ts'
 import type { ZonePolicy } from '../../../providers/dns/plan/desired.ts'
 
 /** What every DNS service has. */

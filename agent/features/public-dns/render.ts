@@ -1,4 +1,4 @@
-import type { Answers, PlanReport, Report } from '../../../providers/dns/keeper/reports.ts'
+import type { Answers, PlanReport, Report } from '../../../providers/dns/keeper/requests.ts'
 import { cell, paragraphs, renderTable } from '../../cli/table.ts'
 
 type Lines = readonly string[]

@@ -1,6 +1,5 @@
 import type { FastifyRequest } from 'fastify'
 import { type TSchema, Type } from 'typebox'
-import type { DnsOrders } from '../../../providers/dns/keeper/orders.ts'
 import {
   CheckSchema,
   DnsOrderError,
@@ -9,7 +8,8 @@ import {
   PlanSchema,
   type Report,
   StatusSchema,
-} from '../../../providers/dns/keeper/reports.ts'
+} from '../../../providers/dns/keeper/requests.ts'
+import type { DnsOrders } from '../../../providers/dns/keeper/rpc.ts'
 import { recordName } from '../../../providers/dns/plan/labels.ts'
 import { FAILURES, Failure } from '../../http/api/failures.ts'
 import { hasBody } from '../../http/base/body.ts'

@@ -1,5 +1,5 @@
 /* The comment of a record is its marker: `constellation:CLUSTER;t=TOKEN`, and beside it whatever a person wrote. */
-import type { Stamp } from '../writing/mandate.ts'
+import type { Stamp } from '../writing/fencing.ts'
 
 const STAMP = /(?:^|\s)constellation:([^\s;]+);t=(\d{1,16})\b/
 /** The limit of the free plan. */

@@ -11,7 +11,7 @@ import type {
 } from '../writer.ts'
 import { applyInBatches } from '../writing/batches.ts'
 import { Denial, runCheck } from '../writing/check-steps.ts'
-import { assertNotOvertaken } from '../writing/mandate.ts'
+import { assertNotOvertaken } from '../writing/fencing.ts'
 import { withOwners } from '../writing/markers.ts'
 import { EDITED, isWritableName, obstacleTo, wasEdited } from '../writing/obstacles.ts'
 import { indexSets } from '../writing/records.ts'

@@ -3,7 +3,7 @@ import { zoneOf } from '../plan/names.ts'
 import { WRITER_LEASE } from './memory.ts'
 import { DnsMetrics } from './metrics.ts'
 import type { ReconcilerCollaborators } from './reconciler.ts'
-import { type Answers, DnsOrderError, type Order, type Report } from './reports.ts'
+import { type Answers, DnsOrderError, type Order, type Report } from './requests.ts'
 import { ZoneKeeper, type ZoneOptions } from './zone-keeper.ts'
 
 interface PublicDnsCollaborators extends ReconcilerCollaborators {

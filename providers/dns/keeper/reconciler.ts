@@ -10,7 +10,6 @@ import { planZone } from '../plan/planner.ts'
 import { raisedTtlNote, raisedTtls, withRaisedTtls } from '../plan/raised-ttls.ts'
 import { riskyWildcards, wildcardUse, withAllowedWildcards } from '../plan/wildcards.ts'
 import type { AddressSet, DnsWriter, Mandate, Refusal, ZoneReading } from '../writer.ts'
-import { Brakes, type DeletionLimits, keyOf, type TimedStep } from './brakes.ts'
 import { Journal } from './journal.ts'
 import {
   type GuardedCall,
@@ -20,7 +19,8 @@ import {
   WRITER_LEASE,
   ZoneMemory,
 } from './memory.ts'
-import { DnsOrderError, type Order, type PlanReport } from './reports.ts'
+import { DnsOrderError, type Order, type PlanReport } from './requests.ts'
+import { Brakes, type DeletionLimits, keyOf, type TimedStep } from './safety-limits.ts'
 
 /** How one zone is reconciled. */
 export interface ReconcilerOptions extends DeletionLimits {

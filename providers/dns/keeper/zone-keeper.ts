@@ -12,7 +12,7 @@ import {
   type ReconcilerCollaborators,
   type ReconcilerOptions,
 } from './reconciler.ts'
-import { type Answers, DnsOrderError, type Order, type PlanReport } from './reports.ts'
+import { type Answers, DnsOrderError, type Order, type PlanReport } from './requests.ts'
 
 /** One zone at one DNS service. */
 export interface ZoneOptions extends ReconcilerOptions {

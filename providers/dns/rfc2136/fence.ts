@@ -5,7 +5,7 @@
  */
 import { DnsWriterError } from '../errors.ts'
 import type { Mandate } from '../writer.ts'
-import { assertNotOvertaken, type Stamp } from '../writing/mandate.ts'
+import { assertNotOvertaken, type Stamp } from '../writing/fencing.ts'
 import { bookkeepingName } from '../writing/markers.ts'
 import type { Connection } from './connection.ts'
 import { BOOKKEEPING_TTL_SECONDS, isOutdated, standsAs, updateDenial } from './updates.ts'

@@ -1,6 +1,6 @@
 import type { AddressSet, Change, Mandate, Refusal, StandingRecord, ZoneReading } from '../writer.ts'
 import { applyInBatches } from '../writing/batches.ts'
-import { assertHolds } from '../writing/mandate.ts'
+import { assertHolds } from '../writing/fencing.ts'
 import {
   bookkeepingName,
   cutMarkers,

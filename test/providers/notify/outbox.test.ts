@@ -2,9 +2,9 @@ import t from 'tap'
 import { LEASE_PREFIX, NOTIFY_PREFIX } from '../../../consensus/client.ts'
 import { noLeader } from '../../../consensus/errors.ts'
 import { DeliveryError } from '../../../providers/notify/errors.ts'
-import { StoreLedger } from '../../../providers/notify/outbox/ledger.ts'
 import { queueOf, retryOf, type Selection } from '../../../providers/notify/outbox/queue.ts'
 import { fresh, put, type Records, remove } from '../../../providers/notify/outbox/records.ts'
+import { StoreLedger } from '../../../providers/notify/outbox/store.ts'
 import { Bench, cause, messageOf } from './fixtures.ts'
 
 const down = () => new DeliveryError('NTF_FAILED', 'down')

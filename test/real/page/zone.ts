@@ -1,4 +1,4 @@
-import type { Order, Report } from '../../../providers/dns/keeper/reports.ts'
+import type { Order, Report } from '../../../providers/dns/keeper/requests.ts'
 
 /** A writer of DNS with one zone, whose plan `p1` waits to be applied. */
 export function unconfirmedZone(): { ask(order: Order): Promise<Report> } {

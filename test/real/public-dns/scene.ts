@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util'
 import type { Test } from 'tap'
-import type { Answers, Report } from '../../../providers/dns/keeper/reports.ts'
+import type { Answers, Report } from '../../../providers/dns/keeper/requests.ts'
 import type { Bind } from '../../providers/dns/servers/bind.ts'
 import { addressesAt, type TestZone } from '../../providers/dns/servers/test-zone.ts'
 import { until } from '../../until.ts'

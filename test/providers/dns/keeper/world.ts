@@ -4,7 +4,7 @@ import { LEASE_PREFIX, type LeaseInfo } from '../../../../consensus/client.ts'
 import type { CatalogInstance } from '../../../../discovery/catalog/types.ts'
 import type { DnsWriterError } from '../../../../providers/dns/errors.ts'
 import { DnsMetrics } from '../../../../providers/dns/keeper/metrics.ts'
-import type { Order, PlanReport } from '../../../../providers/dns/keeper/reports.ts'
+import type { Order, PlanReport } from '../../../../providers/dns/keeper/requests.ts'
 import { ZoneKeeper, type ZoneOptions } from '../../../../providers/dns/keeper/zone-keeper.ts'
 import type { ZonePolicy } from '../../../../providers/dns/plan/desired.ts'
 import type {

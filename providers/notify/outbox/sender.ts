@@ -1,4 +1,4 @@
-import { type Desk, IDLE_MS } from '../desk.ts'
+import { type Desk, IDLE_MS } from '../context.ts'
 import type { DeliveryError } from '../errors.ts'
 import { isQuiet } from '../incidents/local-time.ts'
 import { summaryOf } from '../incidents/wording.ts'

@@ -1,7 +1,7 @@
 import t from 'tap'
 import type { Mesh } from '../../../../discovery/mesh/types.ts'
-import { DnsOrders } from '../../../../providers/dns/keeper/orders.ts'
-import type { Order } from '../../../../providers/dns/keeper/reports.ts'
+import type { Order } from '../../../../providers/dns/keeper/requests.ts'
+import { DnsOrders } from '../../../../providers/dns/keeper/rpc.ts'
 import { FakeMembership } from '../../../discovery/catalog/fixtures.ts'
 
 /** Who answers an order given to `through`. The node a has no DNS settings; b and c have, and so has d, which is silent. */

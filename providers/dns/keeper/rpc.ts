@@ -1,7 +1,7 @@
 import type { Member, Membership } from '../../../discovery/membership/types.ts'
 import type { Mesh } from '../../../discovery/mesh/types.ts'
 import { ORDER_MS_MAX, type PublicDns } from './public-dns.ts'
-import { DnsOrderError, type Order, type Report } from './reports.ts'
+import { DnsOrderError, type Order, type Report } from './requests.ts'
 
 interface OrdersCollaborators {
   readonly dns: Pick<PublicDns, 'answer' | 'writer'>

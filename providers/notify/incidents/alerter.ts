@@ -1,4 +1,4 @@
-import { type Desk, IDLE_MS } from '../desk.ts'
+import { type Desk, IDLE_MS } from '../context.ts'
 import type { Message, Notice } from '../message.ts'
 import type { ReceiverOptions } from '../options.ts'
 import { fresh, isWaiting, put, remove } from '../outbox/records.ts'

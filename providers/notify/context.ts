@@ -2,7 +2,7 @@ import type { Logger } from 'pino'
 import type { Clock } from '../../runtime/clock.ts'
 import type { NotifyMetrics } from './metrics.ts'
 import type { NotifyOptions } from './options.ts'
-import type { Ledger } from './outbox/ledger.ts'
+import type { Ledger } from './outbox/store.ts'
 import type { Deliver } from './receivers/deliver.ts'
 
 /** The wait of a round that has nothing to do until something changes. */

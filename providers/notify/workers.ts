@@ -1,11 +1,11 @@
 import { Loop } from '../../runtime/loop.ts'
-import type { Desk } from './desk.ts'
+import type { Desk } from './context.ts'
+import { Teller, takesNotices } from './incidents/alerter.ts'
 import type { Lookout } from './incidents/situation.ts'
-import { Teller, takesNotices } from './incidents/teller.ts'
 import { testMessage } from './incidents/wording.ts'
 import type { ReceiverOptions } from './options.ts'
 import { afterAttempt } from './outbox/breaker.ts'
-import { Courier } from './outbox/courier.ts'
+import { Courier } from './outbox/sender.ts'
 
 const RETRY_MS = 1000
 
