@@ -41,7 +41,7 @@ export type Change =
   | { readonly before: AddressSet; readonly after: null }
 
 /** The right to write. */
-export interface Mandate {
+export interface FencingContext {
   /** Id of the cluster, for the markers. */
   readonly cluster: string
   readonly fencingToken: number
@@ -97,15 +97,15 @@ export interface DnsWriter {
   apply(
     changes: readonly Change[],
     reading: ZoneReading,
-    mandate: Mandate,
+    fencing: FencingContext,
     signal: AbortSignal,
   ): Promise<readonly Refusal[]>
   /**
-   * Adds foreign addresses that a write has deleted, without markers. Only a writer that calls `Mandate.protect` has this.
+   * Adds foreign addresses that a write has deleted, without markers. Only a writer that calls `FencingContext.protect` has this.
    * Answers whether they stand again, beside all that stood.
    * @throws DnsWriterError
    */
-  restore?(lost: AddressSet, mandate: Mandate, signal: AbortSignal): Promise<boolean>
+  restore?(lost: AddressSet, fencing: FencingContext, signal: AbortSignal): Promise<boolean>
   /** Tries each right by itself and leaves the zone as it was. `names` are those to be written. Never rejects. */
   check(signal: AbortSignal, names?: readonly string[]): Promise<readonly CheckStep[]>
 }

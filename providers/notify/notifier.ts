@@ -10,27 +10,27 @@ import {
 import type { Membership } from '../../discovery/membership/types.ts'
 import type { NodeReports } from '../../discovery/mesh/reports.ts'
 import type { Loop } from '../../runtime/loop.ts'
-import { type Desk, IDLE_MS } from './context.ts'
-import type { Lookout } from './incidents/situation.ts'
+import { IDLE_MS, type NotifyContext } from './context.ts'
+import type { AlertSource } from './incidents/situation.ts'
 import { testMessage } from './incidents/wording.ts'
 import { NotifyMetrics } from './metrics.ts'
 import { RECEIVERS } from './options.ts'
 import { type QueueReport, queueOf, retryOf, type Selection } from './outbox/queue.ts'
 import type { Told } from './outbox/records.ts'
-import { MemoryLedger, NOTIFIER_LEASE, StoreLedger } from './outbox/store.ts'
+import { MemoryOutboxStore, NOTIFIER_LEASE, ReplicatedOutboxStore } from './outbox/store.ts'
 import { deliverWithPeers, receiversOf, senders } from './peers.ts'
 import { type Deliver, deliver } from './receivers/deliver.ts'
 import { Relay } from './relay.ts'
-import { startRounds, startShift } from './workers.ts'
+import { startLoop, startWorkers } from './workers.ts'
 
-interface NotifierCollaborators extends Pick<Desk, 'options' | 'clock' | 'log'> {
+interface NotifierCollaborators extends Pick<NotifyContext, 'options' | 'clock' | 'log'> {
   readonly client: ConsensusClient
   readonly leases: Leases
   readonly membership: Pick<Membership, 'members' | 'local' | 'onChange'>
   readonly reports: Pick<NodeReports, 'ask' | 'offer'>
   readonly metrics: Registry
   /** A sender without a quorum passes what the cluster had told before. */
-  readonly lookout: (toldBefore: readonly Told[] | null) => Lookout
+  readonly alertSource: (toldBefore: readonly Told[] | null) => AlertSource
   readonly onEvent: (listener: Relay['add']) => () => void
 }
 
@@ -40,20 +40,20 @@ interface NotifierCollaborators extends Pick<Desk, 'options' | 'clock' | 'log'> 
  */
 export class Notifier {
   readonly #with: NotifierCollaborators
-  readonly #store: StoreLedger
-  readonly #desk: Desk
+  readonly #store: ReplicatedOutboxStore
+  readonly #context: NotifyContext
   #own: Loop[] = []
-  #shift: readonly Loop[] = []
+  #workers: readonly Loop[] = []
   #whileHeld: { stop(): Promise<void> } | null = null
   #isDirect = false
-  #held: StoreLedger | null = null
-  #memory: MemoryLedger | null = null
+  #held: ReplicatedOutboxStore | null = null
+  #memory: MemoryOutboxStore | null = null
   #cutOffAt: number | null = null
 
-  constructor(names: Pick<Desk, 'node' | 'cluster'>, collaborators: NotifierCollaborators) {
+  constructor(names: Pick<NotifyContext, 'node' | 'cluster'>, collaborators: NotifierCollaborators) {
     const { client, options, clock, log } = collaborators
     this.#with = collaborators
-    this.#store = new StoreLedger(client)
+    this.#store = new ReplicatedOutboxStore(client)
     const metrics = new NotifyMetrics(collaborators.metrics, async () => (await this.queue()).receivers)
     const attempt = deliverWithPeers(options().receivers, collaborators)
     const counted: Deliver = async (to, message, signal) => {
@@ -64,13 +64,13 @@ export class Notifier {
       else if (!signal.aborted) log.warn({ ...about, reason: error.message }, 'a message could not be sent')
       return error
     }
-    this.#desk = {
+    this.#context = {
       ...names,
       options,
       clock,
       log,
       metrics,
-      ledger: this.#store,
+      store: this.#store,
       deliver: counted,
       maySend: () => false,
     }
@@ -80,26 +80,26 @@ export class Notifier {
     const { options, client, membership, onEvent } = this.#with
     const { receivers } = options()
     if (receivers.length === 0) return
-    const watches: Lookout['watch'][] = [(ask) => client.onStatus(ask), (ask) => membership.onChange(ask)]
-    this.#own = [startRounds(this.#desk, () => this.#step(), watches)]
+    const watches: AlertSource['watch'][] = [(ask) => client.onStatus(ask), (ask) => membership.onChange(ask)]
+    this.#own = [startLoop(this.#context, () => this.#step(), watches)]
     if (!receivers.some(({ name }) => name === 'relay')) return
-    const relay = new Relay(this.#desk)
+    const relay = new Relay(this.#context)
     const collect = (ask: () => void) =>
       onEvent((event) => {
         relay.add(event)
         ask()
       })
-    this.#own.push(startRounds(this.#desk, () => relay.step(this.#held), [collect]))
+    this.#own.push(startLoop(this.#context, () => relay.step(this.#held), [collect]))
   }
 
   async stop(): Promise<void> {
-    await Promise.all(this.#own.splice(0).map((rounds) => rounds.stop()))
+    await Promise.all(this.#own.splice(0).map((loop) => loop.stop()))
     await this.#stopSending()
   }
 
   /** Call it when the settings have changed. */
   reconsider(): void {
-    for (const rounds of [...this.#own, ...this.#shift]) rounds.wake()
+    for (const loop of [...this.#own, ...this.#workers]) loop.wake()
   }
 
   /** The outbox as this node has it, with what it has sent directly. Needs no leader. */
@@ -113,7 +113,7 @@ export class Notifier {
     const lease = this.#with.leases.list().find(({ name }) => name === NOTIFIER_LEASE)
     const holder = this.#isCutOff() ? null : (lease?.holder ?? null)
     return {
-      sender: this.#isDirect ? this.#desk.node : holder,
+      sender: this.#isDirect ? this.#context.node : holder,
       ...queueOf(
         records,
         RECEIVERS.filter((name) => used.has(name)),
@@ -127,7 +127,7 @@ export class Notifier {
     signal: AbortSignal,
   ): Promise<readonly { readonly receiver: string; readonly error: string | null }[]> {
     const { options, clock } = this.#with
-    const message = testMessage(this.#desk, clock.wall())
+    const message = testMessage(this.#context, clock.wall())
     const chosen = options().receivers.filter(({ name }) => only === undefined || name === only)
     return Promise.all(
       chosen.map(async (receiver) => {
@@ -166,19 +166,19 @@ export class Notifier {
   }
 
   async #send({ guard, holds }: HeldLease, signal: AbortSignal): Promise<void> {
-    this.#held = new StoreLedger(this.#with.client, guard)
-    this.#shift = startShift(
+    this.#held = new ReplicatedOutboxStore(this.#with.client, guard)
+    this.#workers = startWorkers(
       false,
-      { ...this.#desk, ledger: this.#held, maySend: holds },
-      this.#with.lookout(null),
+      { ...this.#context, store: this.#held, maySend: holds },
+      this.#with.alertSource(null),
     )
-    for (const rounds of this.#own) rounds.wake()
+    for (const loop of this.#own) loop.wake()
     await once(signal, 'abort')
-    await this.#endShift()
+    await this.#stopWorkers()
   }
 
   async #fallBack(): Promise<number> {
-    const { client, clock, options, membership, lookout, log } = this.#with
+    const { client, clock, options, membership, alertSource, log } = this.#with
     if (this.#isDirect) return IDLE_MS
     this.#cutOffAt ??= clock.now()
     const waitMs = this.#cutOffAt + options().policy.afterMs - clock.now()
@@ -191,11 +191,11 @@ export class Notifier {
     const told = [...incidents.values()].flatMap(({ findings }) => findings)
     log.info('the store cannot be written, so this node sends messages directly')
     this.#isDirect = true
-    this.#memory ??= new MemoryLedger()
-    this.#shift = startShift(
+    this.#memory ??= new MemoryOutboxStore()
+    this.#workers = startWorkers(
       true,
-      { ...this.#desk, ledger: this.#memory, maySend: () => true },
-      lookout(told),
+      { ...this.#context, store: this.#memory, maySend: () => true },
+      alertSource(told),
     )
     return IDLE_MS
   }
@@ -203,14 +203,14 @@ export class Notifier {
   async #stopSending(): Promise<void> {
     await this.#whileHeld?.stop()
     this.#whileHeld = null
-    await this.#endShift()
+    await this.#stopWorkers()
   }
 
-  async #endShift(): Promise<void> {
+  async #stopWorkers(): Promise<void> {
     this.#isDirect = false
     this.#held = null
-    await Promise.all(this.#shift.map((rounds) => rounds.stop()))
-    this.#shift = []
+    await Promise.all(this.#workers.map((loop) => loop.stop()))
+    this.#workers = []
   }
 
   /** The only voter keeps leading with a full disk, but writes nothing. */

@@ -1,10 +1,10 @@
 import { randomUUID } from 'node:crypto'
-import { type Desk, IDLE_MS } from './context.ts'
+import { IDLE_MS, type NotifyContext } from './context.ts'
 import { cut, idOf, type RelayedEvent } from './message.ts'
 import { matches } from './options.ts'
 import { entriesOf, fresh, isWaiting, put, type Records } from './outbox/records.ts'
 import { WAITING_MAX } from './outbox/sender.ts'
-import type { Ledger } from './outbox/store.ts'
+import type { OutboxStore } from './outbox/store.ts'
 
 const BUFFERED_MAX = 10_000
 const FULL_LOOK_MS = 10_000
@@ -20,19 +20,19 @@ const OWN_EVENT = /^(container|run-once)-/
  * while, so that the next holder can add what happened while there was none, such as the death of the last one.
  */
 export class Relay {
-  readonly #desk: Desk
+  readonly #context: NotifyContext
   #buffer: RelayedEvent[] = []
   #flushAt: number | null = null
-  /** The ledger of the last flush as the holder. Another one means that the lease has moved. */
-  #held: Ledger | null = null
+  /** The store of the last flush as the holder. Another one means that the lease has moved. */
+  #held: OutboxStore | null = null
 
-  constructor(desk: Desk) {
-    this.#desk = desk
+  constructor(context: NotifyContext) {
+    this.#context = context
   }
 
   /** Takes an event if the filter allows it. */
   add({ type, time, data }: Pick<RelayedEvent, 'type' | 'time' | 'data'>): void {
-    const { options, node, clock, metrics } = this.#desk
+    const { options, node, clock, metrics } = this.#context
     const { events, nodes, services, batchWaitMs } = options().relay
     const allows = (patterns: readonly string[], name: unknown): boolean =>
       patterns.length === 0 || typeof name !== 'string' || patterns.some((pattern) => matches(pattern, name))
@@ -46,9 +46,9 @@ export class Relay {
     this.#flushAt ??= clock.now() + batchWaitMs
   }
 
-  /** One round. Answers after how many milliseconds the next is due. @param held the fenced ledger, while this node holds the lease */
-  async step(held: Ledger | null): Promise<number> {
-    const { ledger, clock, cluster, node, options } = this.#desk
+  /** One round. Answers after how many milliseconds the next is due. @param held the fenced store, while this node holds the lease */
+  async step(held: OutboxStore | null): Promise<number> {
+    const { store, clock, cluster, node, options } = this.#context
     const waitMs = (this.#flushAt ?? 0) - clock.now()
     if (waitMs > 0) return waitMs
     this.#flushAt = null
@@ -56,7 +56,7 @@ export class Relay {
     const writes = held !== null || this.#buffer.some(isOwn)
     // A node that only keeps events need not ask the leader for each of them.
     if (!writes && this.#buffer.length < BUFFERED_MAX / 10) return IDLE_MS
-    const records = await ledger.read()
+    const records = await store.read()
     const stored = storedEvents(records)
     // A write with an unknown outcome may have stored some.
     this.#forget(stored)
@@ -78,7 +78,7 @@ export class Relay {
         cluster,
         body: { type: 'events' as const, events },
       }
-      await (held ?? ledger).write([put(fresh('relay', message, now))])
+      await (held ?? store).write([put(fresh('relay', message, now))])
       this.#forget(events)
     }
     return IDLE_MS
@@ -100,7 +100,7 @@ export class Relay {
 
   #forgetBefore(stored: readonly RelayedEvent[], marginMs: number): void {
     const newest = stored.reduce((latest, { time }) => Math.max(latest, Date.parse(time)), 0)
-    const from = Math.min(newest, this.#desk.clock.wall()) - marginMs
+    const from = Math.min(newest, this.#context.clock.wall()) - marginMs
     this.#buffer = this.#buffer.filter((event) => isOwn(event) || Date.parse(event.time) >= from)
   }
 

@@ -1,21 +1,21 @@
 import { Loop } from '../../runtime/loop.ts'
-import type { Desk } from './context.ts'
-import { Teller, takesNotices } from './incidents/alerter.ts'
-import type { Lookout } from './incidents/situation.ts'
+import type { NotifyContext } from './context.ts'
+import { Alerter, takesNotices } from './incidents/alerter.ts'
+import type { AlertSource } from './incidents/situation.ts'
 import { testMessage } from './incidents/wording.ts'
 import type { ReceiverOptions } from './options.ts'
 import { afterAttempt } from './outbox/breaker.ts'
-import { Courier } from './outbox/sender.ts'
+import { Sender } from './outbox/sender.ts'
 
 const RETRY_MS = 1000
 
-/** Starts rounds of `step`. Each of `watches` asks for the next one at once. */
-export function startRounds(
-  { log }: Desk,
+/** Starts a loop of `step`. Each of `watches` asks for the next one at once. */
+export function startLoop(
+  { log }: NotifyContext,
   step: (signal: AbortSignal) => Promise<number>,
-  watches: readonly Lookout['watch'][],
+  watches: readonly AlertSource['watch'][],
 ): Loop {
-  const rounds = new Loop(
+  const loop = new Loop(
     { retryMs: RETRY_MS },
     {
       step,
@@ -23,38 +23,42 @@ export function startRounds(
       failed: (error) => log.debug({ err: error }, 'the outbox could not be used; trying again'),
     },
   )
-  rounds.start()
-  return rounds
+  loop.start()
+  return loop
 }
 
-/** Starts the work of the node that sends. Each receiver has its own rounds, so one that hangs delays no other. */
-export function startShift(isDirect: boolean, desk: Desk, lookout: Lookout): readonly Loop[] {
-  const { receivers } = desk.options()
-  const onRecords = (ask: () => void) => desk.ledger.watch(ask)
-  const rounds = receivers
+/** Starts the work of the node that sends. Each receiver has its own loop, so one that hangs delays no other. */
+export function startWorkers(
+  isDirect: boolean,
+  context: NotifyContext,
+  alertSource: AlertSource,
+): readonly Loop[] {
+  const { receivers } = context.options()
+  const onRecords = (ask: () => void) => context.store.watch(ask)
+  const loops = receivers
     .filter((receiver) => !isDirect || takesNotices(receiver))
     .map((receiver) => {
       if (receiver.name === 'heartbeat')
-        return startRounds(desk, (signal) => beat(receiver, desk, signal), [])
-      const courier = new Courier(receiver, desk)
-      return startRounds(desk, (signal) => courier.step(signal), [onRecords])
+        return startLoop(context, (signal) => beat(receiver, context, signal), [])
+      const sender = new Sender(receiver, context)
+      return startLoop(context, (signal) => sender.step(signal), [onRecords])
     })
-  if (!receivers.some(takesNotices)) return rounds
-  const teller = new Teller({ isDirect }, desk, lookout)
-  return [...rounds, startRounds(desk, () => teller.step(), [onRecords, lookout.watch])]
+  if (!receivers.some(takesNotices)) return loops
+  const alerter = new Alerter({ isDirect }, context, alertSource)
+  return [...loops, startLoop(context, () => alerter.step(), [onRecords, alertSource.watch])]
 }
 
 /** A heartbeat says that the cluster has a quorum at this moment, so it is never queued. */
-async function beat(receiver: ReceiverOptions, desk: Desk, signal: AbortSignal): Promise<number> {
-  const { ledger, clock, deliver, maySend, options } = desk
-  const before = (await ledger.read()).breakers.get(receiver.name)
+async function beat(receiver: ReceiverOptions, context: NotifyContext, signal: AbortSignal): Promise<number> {
+  const { store, clock, deliver, maySend, options } = context
+  const before = (await store.read()).breakers.get(receiver.name)
   if (!maySend()) return RETRY_MS
   const after = afterAttempt(
     before,
-    await deliver(receiver, testMessage(desk, clock.wall()), signal),
+    await deliver(receiver, testMessage(context, clock.wall()), signal),
     clock.wall(),
   )
   const hasChanged = before?.isFailing !== after?.isFailing || before?.error !== after?.error
-  if (hasChanged && !signal.aborted) await ledger.write([['breakers', receiver.name, after]])
+  if (hasChanged && !signal.aborted) await store.write([['breakers', receiver.name, after]])
   return Math.min(options().heartbeatMs, after === null ? Number.POSITIVE_INFINITY : 30_000)
 }

@@ -2,7 +2,7 @@
 
 import { join } from 'node:path'
 import t from 'tap'
-import type { PlanReport, Report } from '../../providers/dns/keeper/requests.ts'
+import type { DnsResponse, PlanReport } from '../../providers/dns/keeper/requests.ts'
 import { BIND_MISSING, startBind } from '../providers/dns/servers/bind.ts'
 import { startCloudflare } from '../providers/dns/servers/cloudflare.ts'
 import { safety } from '../safety.ts'
@@ -43,7 +43,7 @@ t.test('three agents keep one zone in BIND and one at Cloudflare', options, asyn
       ...(node === 'n1' ? { CONSTELLATION_PROVIDERS_RFC2136_KEY_FILE: join(folder, LATE_KEY) } : {}),
     }),
   })
-  const plans = () => scene.cluster.agent('n1').json<Report<PlanReport>>('/api/v1/dns/plan')
+  const plans = () => scene.cluster.agent('n1').json<DnsResponse<PlanReport>>('/api/v1/dns/plan')
   for (const [sentence, scenario] of Object.entries(SCENARIOS)) {
     await t.test(sentence, options, async (t) => {
       await scenario(t, scene)

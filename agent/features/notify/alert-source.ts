@@ -2,8 +2,8 @@ import type { Catalog } from '../../../discovery/catalog/types.ts'
 import { NODE_MAINTENANCE, serviceMaintenanceId } from '../../../discovery/health/maintenance.ts'
 import type { Membership } from '../../../discovery/membership/types.ts'
 import {
+  type AlertSource,
   type Cause,
-  type Lookout,
   newsAfter,
   type Situation,
 } from '../../../providers/notify/incidents/situation.ts'
@@ -28,7 +28,7 @@ interface Cluster {
 }
 
 /** The findings as a sender of messages needs them. @param toldBefore set without a quorum: what the cluster had told */
-export function lookout(cluster: Cluster, toldBefore: readonly Told[] | null): Lookout {
+export function alertSource(cluster: Cluster, toldBefore: readonly Told[] | null): AlertSource {
   const isNews = newsAfter(toldBefore ?? [])
   let latest: Diagnosis | null = null
   return {

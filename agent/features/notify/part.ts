@@ -4,7 +4,7 @@ import { NOTIFIER_LEASE } from '../../../providers/notify/outbox/store.ts'
 import { receiversMeta, senders } from '../../../providers/notify/peers.ts'
 import type { Host } from '../../contract/host.ts'
 import type { ClusterEvent } from '../../telemetry/cluster-events/event-log.ts'
-import { lookout } from './alert-source.ts'
+import { alertSource } from './alert-source.ts'
 import { receiverSources } from './findings.ts'
 import { addNotifyRoutes } from './routes.ts'
 
@@ -19,7 +19,7 @@ export function setUp(host: Host<NotifyOptions>): void {
     { node: host.node, cluster: host.config().cluster.name },
     {
       ...host,
-      lookout: (toldBefore) => lookout({ findings, catalog, membership }, toldBefore),
+      alertSource: (toldBefore) => alertSource({ findings, catalog, membership }, toldBefore),
       onEvent: (listener) => events.onEvent(() => events.latest(1).filter(isNews).forEach(listener)),
     },
   )

@@ -1,5 +1,5 @@
 import { Command } from 'commander'
-import type { Answers, PlanReport, Report } from '../../../providers/dns/keeper/requests.ts'
+import type { Answers, DnsResponse, PlanReport } from '../../../providers/dns/keeper/requests.ts'
 import {
   type ClientOptions,
   clientCommand,
@@ -132,8 +132,8 @@ async function call<Answer>(
   method: 'GET' | 'PUT',
   path: string,
   parameters: Readonly<Record<string, string | undefined>>,
-  text: (report: Report<Answer>) => readonly string[],
-): Promise<Report<Answer>> {
+  text: (report: DnsResponse<Answer>) => readonly string[],
+): Promise<DnsResponse<Answer>> {
   const api = await connect(options, io)
   const given = Object.entries(parameters).filter(
     (entry): entry is [string, string] => entry[1] !== undefined,
@@ -144,7 +144,7 @@ async function call<Answer>(
   })
   const body = response.status === 200 || response.status === 409 ? api.parse(response.body) : null
   if (!Array.isArray(record(body).zones)) throw api.refusal(response)
-  const report = body as Report<Answer>
+  const report = body as DnsResponse<Answer>
   if (options.json === true) printBody(io, response.body)
   else io.print(text(report))
   if (response.status !== 200) throw new CliError('CLI_FAILED', 'not everything was applied')

@@ -3,7 +3,7 @@ import type { ConsensusClient } from '../../../consensus/client.ts'
 import { AGENT_SESSION_NAME } from '../../../consensus/leases/session-names.ts'
 import type { Membership } from '../../../discovery/membership/types.ts'
 import { PublicDns } from '../../../providers/dns/keeper/public-dns.ts'
-import { DnsOrders } from '../../../providers/dns/keeper/rpc.ts'
+import { DnsRpc } from '../../../providers/dns/keeper/rpc.ts'
 import type { Host } from '../../contract/host.ts'
 import { writerPolicy } from './eligibility.ts'
 import { zoneSource } from './findings.ts'
@@ -38,7 +38,7 @@ export function setUp(host: Host<PublicDnsConfig | null>): void {
     ...writerPolicy({ membership, status: () => client.status() }),
     ...(inForce !== null && { ttlMs: LEASE_TTL_MS }),
   })
-  addDnsRoutes(host.routes, new DnsOrders({ dns: zones, mesh: host.mesh, membership }))
+  addDnsRoutes(host.routes, new DnsRpc({ dns: zones, mesh: host.mesh, membership }))
   host.findings.add(zoneSource(node, zones))
   host.run('public DNS', zones)
 }

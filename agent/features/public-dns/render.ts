@@ -1,10 +1,10 @@
-import type { Answers, PlanReport, Report } from '../../../providers/dns/keeper/requests.ts'
+import type { Answers, DnsResponse, PlanReport } from '../../../providers/dns/keeper/requests.ts'
 import { cell, paragraphs, renderTable } from '../../cli/table.ts'
 
 type Lines = readonly string[]
 
 /** The state of each zone, and what is wrong with single names. */
-export function statusText({ writer, zones }: Report<Answers['status']>): Lines {
+export function statusText({ writer, zones }: DnsResponse<Answers['status']>): Lines {
   const rows = zones.map(({ zone, provider, state, pending, detail }) => [
     zone,
     provider,
@@ -24,7 +24,7 @@ export function statusText({ writer, zones }: Report<Answers['status']>): Lines 
 }
 
 /** The changes of each zone. `advises`: with the command that carries out what waits for an operator. */
-export function planText({ zones }: Report<PlanReport>, advises: boolean): Lines {
+export function planText({ zones }: DnsResponse<PlanReport>, advises: boolean): Lines {
   return paragraphs(
     zones.flatMap((plan) => {
       const title = `${plan.zone} (${plan.provider})`
@@ -48,7 +48,7 @@ export function planText({ zones }: Report<PlanReport>, advises: boolean): Lines
 }
 
 /** The records in the format of a zone file (RFC 1035 §5). */
-export function exportText({ zones }: Report<Answers['export']>): Lines {
+export function exportText({ zones }: DnsResponse<Answers['export']>): Lines {
   return paragraphs(
     zones.map(({ zone, provider, records }) => [
       `; ${zone} (${provider})`,
@@ -62,7 +62,7 @@ export function exportText({ zones }: Report<Answers['export']>): Lines {
 }
 
 /** Each step of the check of each zone. */
-export function checkText({ node, zones }: Report<Answers['check']>): Lines {
+export function checkText({ node, zones }: DnsResponse<Answers['check']>): Lines {
   return paragraphs(
     zones.map(({ zone, provider, steps }) => [
       `${zone} (${provider}), tried from ${node}`,

@@ -2,14 +2,14 @@ import type { FastifyRequest } from 'fastify'
 import { type TSchema, Type } from 'typebox'
 import {
   CheckSchema,
-  DnsOrderError,
+  type DnsRequest,
+  DnsRequestError,
+  type DnsResponse,
   ExportSchema,
-  type Order,
   PlanSchema,
-  type Report,
   StatusSchema,
 } from '../../../providers/dns/keeper/requests.ts'
-import type { DnsOrders } from '../../../providers/dns/keeper/rpc.ts'
+import type { DnsRpc } from '../../../providers/dns/keeper/rpc.ts'
 import { recordName } from '../../../providers/dns/plan/labels.ts'
 import { FAILURES, Failure } from '../../http/api/failures.ts'
 import { hasBody } from '../../http/base/body.ts'
@@ -20,7 +20,7 @@ import { nullable, query } from '../../http/base/schemas.ts'
 import type { Routes } from '../../http/route-table.ts'
 
 interface DnsRoute {
-  readonly action: Order['action']
+  readonly action: DnsRequest['action']
   readonly method: 'GET' | 'PUT'
   readonly summary: string
   /** Parameters besides `zone`. */
@@ -61,14 +61,14 @@ const ROUTES: readonly DnsRoute[] = [
   },
 ]
 
-const DNS_STATUS: Readonly<Record<DnsOrderError['code'], number>> = {
+const DNS_STATUS: Readonly<Record<DnsRequestError['code'], number>> = {
   DNS_NOT_FOUND: 404,
   DNS_REFUSED: 409,
   DNS_NO_ANSWER: 503,
 }
 
 /** The records of the cluster in outside zones: /api/v1/dns. */
-export function addDnsRoutes(routes: Routes, publicDns: Pick<DnsOrders, 'ask'>): void {
+export function addDnsRoutes(routes: Routes, publicDns: Pick<DnsRpc, 'ask'>): void {
   for (const route of ROUTES) {
     const { action, method, summary, parameters, zone } = route
     const json = Type.Object({
@@ -105,11 +105,11 @@ export function addDnsRoutes(routes: Routes, publicDns: Pick<DnsOrders, 'ask'>):
 }
 
 function refuse(error: unknown): never {
-  if (!(error instanceof DnsOrderError)) throw error
-  throw new HttpError<DnsOrderError['code']>(error.code, DNS_STATUS[error.code], error.message)
+  if (!(error instanceof DnsRequestError)) throw error
+  throw new HttpError<DnsRequestError['code']>(error.code, DNS_STATUS[error.code], error.message)
 }
 
-function orderOf(request: FastifyRequest, { action, parameters = {} }: DnsRoute): Order {
+function orderOf(request: FastifyRequest, { action, parameters = {} }: DnsRoute): DnsRequest {
   // A misspelt or misplaced `zone` would confirm every zone.
   const allowed = ['zone', ...Object.keys(parameters), 'pretty']
   if (hasBody(request) || Object.keys(request.query as object).some((key) => !allowed.includes(key)))
@@ -127,7 +127,7 @@ function orderOf(request: FastifyRequest, { action, parameters = {} }: DnsRoute)
   return { action, names, zone: zone && (recordName(zone) ?? zone), plan: firstParam(request.query, 'plan') }
 }
 
-function failuresOf({ zones }: Report): readonly string[] {
+function failuresOf({ zones }: DnsResponse): readonly string[] {
   return zones.flatMap((each) => {
     if (!('changes' in each)) return []
     const why = each.error ?? each.changes.find(({ result }) => result === 'refused')?.why

@@ -2,7 +2,7 @@ import { setTimeout as delay } from 'node:timers/promises'
 import type { HttpResponse } from '../../../runtime/http-request.ts'
 import { fieldsOf } from '../../../runtime/json.ts'
 import { DnsWriterError } from '../errors.ts'
-import type { Mandate } from '../writer.ts'
+import type { FencingContext } from '../writer.ts'
 import { Denial } from '../writing/check-steps.ts'
 import { assertHolds } from '../writing/fencing.ts'
 import { HttpService, unusable } from '../writing/http.ts'
@@ -74,10 +74,10 @@ export class CloudflareApi {
     }
   }
 
-  /** Sends one write, once. Only one that changes nothing goes without a mandate. */
-  async write(write: Write, mandate: Mandate | null, signal: AbortSignal): Promise<Envelope> {
+  /** Sends one write, once. Only one that changes nothing goes without a fencing context. */
+  async write(write: Write, fencing: FencingContext | null, signal: AbortSignal): Promise<Envelope> {
     const zoneId = await this.#zoneId(signal)
-    const answer = await this.#call((sdk) => write(sdk.dns.records, zoneId), mandate, signal)
+    const answer = await this.#call((sdk) => write(sdk.dns.records, zoneId), fencing, signal)
     if (answer.status === 403) throw this.#lacksRight('write', answer)
     return answer
   }
@@ -139,7 +139,7 @@ export class CloudflareApi {
   }
 
   /** The package makes the request. The answer is judged here, because the package neither bounds nor validates it. */
-  async #call(call: Call, mandate: Mandate | null, signal: AbortSignal): Promise<Envelope> {
+  async #call(call: Call, fencing: FencingContext | null, signal: AbortSignal): Promise<Envelope> {
     const { tokenFile, baseUrl } = this.#options
     const token = await readSecretFile(tokenFile)
     if (!/^[\w.~+/-]+=*$/.test(token))
@@ -147,7 +147,7 @@ export class CloudflareApi {
     const { createSdk } = await import('./sdk.ts')
     await pause(this.#budget.book(performance.now()), signal)
     const send = async (url: string, { method, headers, body }: RequestInit): Promise<HttpResponse> => {
-      if (mandate !== null) assertHolds(mandate)
+      if (fencing !== null) assertHolds(fencing)
       const init = { method, headers: Object.fromEntries(new Headers(headers)), body: body?.toString() }
       return this.#service.request(url, init, signal)
     }

@@ -1,4 +1,4 @@
-import type { Change, Mandate } from '../writer.ts'
+import type { Change, FencingContext } from '../writer.ts'
 import { type Obstacle, subjectOf } from '../writing/obstacles.ts'
 import type { SetLookup } from '../writing/records.ts'
 import type { CloudflareRecord, Envelope } from './answers.ts'
@@ -35,7 +35,7 @@ interface Operations {
 export function operationsFor(
   changes: readonly Change[],
   standing: SetLookup<CloudflareRecord>,
-  mandate: Mandate,
+  fencing: FencingContext,
 ): Operations {
   const operations: Operations = { posts: [], patches: [], deletes: [] }
   for (const change of changes) {
@@ -45,7 +45,7 @@ export function operationsFor(
     const spare = old.filter(({ value }) => !wanted.includes(value))
     for (const content of wanted) {
       const record = old.find(({ value }) => value === content) ?? spare.pop()
-      const fields = { name, type, content, ttl, proxied, comment: stamped(record?.comment ?? '', mandate) }
+      const fields = { name, type, content, ttl, proxied, comment: stamped(record?.comment ?? '', fencing) }
       if (record === undefined) operations.posts.push(fields)
       else if (differs(record, fields)) operations.patches.push({ ...fields, id: record.id })
     }

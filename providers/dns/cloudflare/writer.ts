@@ -4,7 +4,7 @@ import type {
   Change,
   CheckStep,
   DnsWriter,
-  Mandate,
+  FencingContext,
   Refusal,
   StandingRecord,
   ZoneReading,
@@ -62,7 +62,7 @@ export class CloudflareWriter implements DnsWriter {
   async apply(
     changes: readonly Change[],
     reading: ZoneReading,
-    mandate: Mandate,
+    fencing: FencingContext,
     signal: AbortSignal,
   ): Promise<readonly Refusal[]> {
     if (changes.length === 0) return []
@@ -70,11 +70,11 @@ export class CloudflareWriter implements DnsWriter {
     const records = await this.#api.list(signal)
     for (const { name, comment } of records) {
       const stamp = stampIn(comment)
-      if (stamp !== null) assertNotOvertaken(mandate, stamp, name)
+      if (stamp !== null) assertNotOvertaken(fencing, stamp, name)
     }
     const standing = indexSets(records)
     const [planned, now] = [indexSets(reading.records), indexSets(this.#withOwners(records))]
-    const send = (write: Write): Promise<Envelope> => this.#api.write(write, mandate, signal)
+    const send = (write: Write): Promise<Envelope> => this.#api.write(write, fencing, signal)
     // A failover goes before new names, which a full zone refuses.
     const urgency = (change: Change): number => (growthOf(change) <= 0 ? 0 : change.before === null ? 2 : 1)
     /** The zone has no room for this many more records. */
@@ -86,7 +86,7 @@ export class CloudflareWriter implements DnsWriter {
         obstacle: (change) =>
           wasEdited(change, planned, now) ? EDITED : obstacleTo(change, standing, this.zone),
         send: async (batch) => {
-          const operations = operationsFor(batch, standing, mandate)
+          const operations = operationsFor(batch, standing, fencing)
           const added = operations.posts.length
           let obstacle = added >= tooMany ? ZONE_FULL : await sendBatch(operations, send)
           if (obstacle?.kind === 'denied' && batch.length === 1) {

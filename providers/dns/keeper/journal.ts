@@ -60,7 +60,7 @@ export class Journal {
     this.#since = new Map(this.#entries.map(keyOf).map((key) => [key, this.#since.get(key) ?? this.#now()]))
   }
 
-  /** As `Mandate.protect`. */
+  /** As `FencingContext.protect`. */
   async protect(set: AddressSet, call: GuardedCall): Promise<() => Promise<void>> {
     const key = keyOf(set)
     const put = (values: readonly string[]) =>

@@ -3,7 +3,7 @@ import { zoneOf } from '../plan/names.ts'
 import { WRITER_LEASE } from './memory.ts'
 import { DnsMetrics } from './metrics.ts'
 import type { ReconcilerCollaborators } from './reconciler.ts'
-import { type Answers, DnsOrderError, type Order, type Report } from './requests.ts'
+import { type Answers, type DnsRequest, DnsRequestError, type DnsResponse } from './requests.ts'
 import { ZoneKeeper, type ZoneOptions } from './zone-keeper.ts'
 
 interface PublicDnsCollaborators extends ReconcilerCollaborators {
@@ -15,8 +15,8 @@ interface PublicDnsCollaborators extends ReconcilerCollaborators {
 /** How often the zones look whether a round is due. Changes within this time share a round. */
 const TICK_MS = 100
 const SECRETS_MS = 2000
-/** Longest time for an order. */
-export const ORDER_MS_MAX = 50_000
+/** Longest time for a request. */
+export const REQUEST_MS_MAX = 50_000
 
 /** Keeps the records of the cluster in all zones of the settings while this node holds `dns_writer`. Each zone fails by itself. */
 export class PublicDns {
@@ -75,18 +75,18 @@ export class PublicDns {
     await Promise.all(this.#zones.map((zone) => zone.idle))
   }
 
-  /** Carries out an order on this node. The failure of one zone is part of the report. @throws DnsOrderError */
-  async answer(order: Order): Promise<Report> {
-    const signal = AbortSignal.any([this.#stopped.signal, AbortSignal.timeout(ORDER_MS_MAX)])
-    const answers = this.#chosen(order).map((zone) =>
-      zone.answer({ ...order, names: order.names?.filter((name) => holds(zone, name)) }, signal),
+  /** Carries out a request on this node. The failure of one zone is part of the response. @throws DnsRequestError */
+  async answer(request: DnsRequest): Promise<DnsResponse> {
+    const signal = AbortSignal.any([this.#stopped.signal, AbortSignal.timeout(REQUEST_MS_MAX)])
+    const answers = this.#chosen(request).map((zone) =>
+      zone.answer({ ...request, names: request.names?.filter((name) => holds(zone, name)) }, signal),
     )
     return { node: this.#node, writer: this.writer, zones: await Promise.all(answers) }
   }
 
-  #chosen({ action, zone, plan, names = [] }: Order): readonly ZoneKeeper[] {
+  #chosen({ action, zone, plan, names = [] }: DnsRequest): readonly ZoneKeeper[] {
     if (this.#zones.length === 0 && action !== 'status')
-      throw new DnsOrderError(
+      throw new DnsRequestError(
         'DNS_NOT_FOUND',
         `${this.#node} has no DNS zone; set providers.cloudflare, providers.rfc2136 or providers.dns_webhook`,
       )
@@ -95,12 +95,12 @@ export class PublicDns {
     )
     const list = (some: readonly ZoneKeeper[]) => some.map(({ options }) => options.name).join(', ') || 'none'
     if (zone !== undefined && zones.length === 0)
-      throw new DnsOrderError('DNS_NOT_FOUND', `${zone} is not among the zones: ${list(this.#zones)}`)
+      throw new DnsRequestError('DNS_NOT_FOUND', `${zone} is not among the zones: ${list(this.#zones)}`)
     if (plan !== undefined && zones.length > 1)
-      throw new DnsOrderError('DNS_REFUSED', `a plan is about one zone; name one of ${list(zones)}`)
+      throw new DnsRequestError('DNS_REFUSED', `a plan is about one zone; name one of ${list(zones)}`)
     const outside = names.find((name) => !zones.some((each) => holds(each, name)))
     if (outside !== undefined)
-      throw new DnsOrderError('DNS_NOT_FOUND', `${outside} is not a full name in ${list(zones)}`)
+      throw new DnsRequestError('DNS_NOT_FOUND', `${outside} is not a full name in ${list(zones)}`)
     return zones.filter((each) => names.length === 0 || names.some((name) => holds(each, name)))
   }
 

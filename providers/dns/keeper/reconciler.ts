@@ -9,7 +9,7 @@ import { byName } from '../plan/names.ts'
 import { planZone } from '../plan/planner.ts'
 import { raisedTtlNote, raisedTtls, withRaisedTtls } from '../plan/raised-ttls.ts'
 import { riskyWildcards, wildcardUse, withAllowedWildcards } from '../plan/wildcards.ts'
-import type { AddressSet, DnsWriter, Mandate, Refusal, ZoneReading } from '../writer.ts'
+import type { AddressSet, DnsWriter, FencingContext, Refusal, ZoneReading } from '../writer.ts'
 import { Journal } from './journal.ts'
 import {
   type GuardedCall,
@@ -19,8 +19,8 @@ import {
   WRITER_LEASE,
   ZoneMemory,
 } from './memory.ts'
-import { DnsOrderError, type Order, type PlanReport } from './requests.ts'
-import { Brakes, type DeletionLimits, keyOf, type TimedStep } from './safety-limits.ts'
+import { type DnsRequest, DnsRequestError, type PlanReport } from './requests.ts'
+import { type DeletionLimits, keyOf, SafetyLimits, type TimedStep } from './safety-limits.ts'
 
 /** How one zone is reconciled. */
 export interface ReconcilerOptions extends DeletionLimits {
@@ -66,7 +66,7 @@ export class Reconciler {
   readonly #options: ReconcilerOptions
   readonly #with: ReconcilerCollaborators
   readonly #memory: ZoneMemory
-  #brakes: Brakes
+  #safetyLimits: SafetyLimits
   #journal: Journal
   /** The sets that the last round wrote. */
   #written: readonly AddressSet[] = []
@@ -78,7 +78,7 @@ export class Reconciler {
     this.#options = options
     this.#with = collaborators
     this.#memory = new ZoneMemory(options.writer, collaborators)
-    this.#brakes = new Brakes(options)
+    this.#safetyLimits = new SafetyLimits(options)
     this.#journal = new Journal(options.writer, collaborators)
   }
 
@@ -89,12 +89,12 @@ export class Reconciler {
 
   /** Whether the deletions of the last plan wait for an operator. */
   get needsConsent(): boolean {
-    return this.#brakes.needsConsent
+    return this.#safetyLimits.needsConsent
   }
 
-  /** As `Brakes.writeFailure`. */
+  /** As `SafetyLimits.writeFailure`. */
   get writeFailure(): string | null {
-    return this.#brakes.writeFailure
+    return this.#safetyLimits.writeFailure
   }
 
   /** What an operator should know about the last plan, though nothing is wrong. */
@@ -102,42 +102,42 @@ export class Reconciler {
     return this.#note
   }
 
-  /** What the cluster wants now, as far as this node knows. @throws DnsOrderError while the catalogue is incomplete */
+  /** What the cluster wants now, as far as this node knows. @throws DnsRequestError while the catalogue is incomplete */
   async desired(signal: AbortSignal): Promise<Desired> {
     const remembered = await this.#memory.load('stale', signal)
     return withAllowedWildcards(await this.#desired(remembered), this.#options.policy, remembered.wildcards)
   }
 
   /**
-   * One round. Without an order it applies what is due, if the zone is confirmed.
-   * @throws DnsWriterError, ConsensusError without a quorum, DnsOrderError
+   * One round. Without a request it applies what is due, if the zone is confirmed.
+   * @throws DnsWriterError, ConsensusError without a quorum, DnsRequestError
    */
-  async round(order: Order | null, signal: AbortSignal): Promise<Outcome> {
+  async round(request: DnsRequest | null, signal: AbortSignal): Promise<Outcome> {
     const { dryRun } = this.#options
     // The lease is taken before the zone is read: a plan is never applied under a later token than it was made with.
     const { lease } = this
     const token = lease?.fencingToken ?? null
     if (token !== this.#token) {
-      this.#brakes = new Brakes(this.#options)
+      this.#safetyLimits = new SafetyLimits(this.#options)
       this.#journal = new Journal(this.#options.writer, this.#with)
       this.#written = []
     }
     this.#token = token
-    let survey = await this.#survey(new Set(order?.names), signal)
-    const mayRecover = dryRun !== true && order === null && this.#journal.names.size > 0
+    let survey = await this.#survey(new Set(request?.names), signal)
+    const mayRecover = dryRun !== true && request === null && this.#journal.names.size > 0
     if (mayRecover && (await this.#recover(survey, lease, signal)))
       survey = await this.#survey(survey.adopt, signal)
     const id = createHash('sha256').update(survey.steps.map(keyOf).join('\n')).digest('hex').slice(0, 12)
-    const isLive = dryRun === false || survey.isConfirmed || order?.action === 'apply'
+    const isLive = dryRun === false || survey.isConfirmed || request?.action === 'apply'
     const mode = dryRun === true ? 'dry-run' : isLive ? 'live' : 'unconfirmed'
     const problems = survey.problems.toSorted(byName).slice(0, PROBLEMS_MAX)
-    if (order?.action === 'plan' || (order === null && mode !== 'live'))
+    if (request?.action === 'plan' || (request === null && mode !== 'live'))
       return { id, mode, problems, changes: changesOf(survey.steps, null) }
-    if (mode !== 'live') throw new DnsOrderError('DNS_REFUSED', NOT_LIVE[mode])
-    if (order?.plan !== undefined && order.plan !== id)
-      throw new DnsOrderError('DNS_REFUSED', 'this is not the current plan; see `constellation dns plan`')
+    if (mode !== 'live') throw new DnsRequestError('DNS_REFUSED', NOT_LIVE[mode])
+    if (request?.plan !== undefined && request.plan !== id)
+      throw new DnsRequestError('DNS_REFUSED', 'this is not the current plan; see `constellation dns plan`')
     const isReleased = (step: TimedStep) =>
-      order !== null && (step.after !== null || order.plan !== undefined)
+      request !== null && (step.after !== null || request.plan !== undefined)
     const steps = survey.steps.map((step) => (isReleased(step) ? { ...step, waits: null } : step))
     const refusals = await this.#apply(
       survey,
@@ -191,9 +191,9 @@ export class Reconciler {
       const why = wishes.some((wish) => wish.name === name)
         ? planned.find((problem) => problem.name === name)?.message
         : 'no node or service asks for this name'
-      if (why !== undefined) throw new DnsOrderError('DNS_REFUSED', `${name} cannot be adopted: ${why}`)
+      if (why !== undefined) throw new DnsRequestError('DNS_REFUSED', `${name} cannot be adopted: ${why}`)
     }
-    const { steps, problems } = this.#brakes.judge(plan, this.#unheard(false), this.#with.now())
+    const { steps, problems } = this.#safetyLimits.judge(plan, this.#unheard(false), this.#with.now())
     const hidden = reading.isWhole ? hiddenNames(wishes, reading.records) : []
     // The restore of an old backup takes the confirmation out of the memory. Our markers still prove it.
     const isConfirmed =
@@ -237,7 +237,7 @@ export class Reconciler {
     signal: AbortSignal,
   ): Promise<boolean> {
     const { writer } = this.#options
-    const { mandate, call } = this.#rights(remembered, lease, signal)
+    const { fencing, call } = this.#rights(remembered, lease, signal)
     const ownership = this.#memory.ownership(remembered)
     const restore = async (lost: AddressSet): Promise<boolean> => {
       const { name, type } = lost
@@ -245,8 +245,8 @@ export class Reconciler {
       const foreign = records.filter(
         (record) => record.name === name && record.type === type && ownership(record) === 'foreign',
       )
-      await mandate.protect({ ...lost, values: foreign.map(({ value }) => value) })
-      if (!(await writer.restore?.(lost, mandate, signal))) return false
+      await fencing.protect({ ...lost, values: foreign.map(({ value }) => value) })
+      if (!(await writer.restore?.(lost, fencing, signal))) return false
       this.#with.log.warn(
         { zone: writer.zone, record: `${name} ${type}`, after: lost.values },
         'a foreign DNS record was put back',
@@ -263,34 +263,34 @@ export class Reconciler {
     signal: AbortSignal,
   ): Promise<readonly Refusal[]> {
     const { records } = reading
-    const { mandate, call } = this.#rights(remembered, lease, signal)
+    const { fencing, call } = this.#rights(remembered, lease, signal)
     // A step that waits may have been applied already, if the service lists it late.
     await this.#memory.save(remembered, { wishes, records, steps: planned, observed }, call)
     await this.#journal.prune(records, planned, adopt, call)
     this.#written = []
     // Without steps the writer still raises its fence.
-    const refusals = await this.#options.writer.apply(steps, reading, mandate, signal)
-    this.#brakes.tried(steps, refusals, this.#with.now())
+    const refusals = await this.#options.writer.apply(steps, reading, fencing, signal)
+    this.#safetyLimits.tried(steps, refusals, this.#with.now())
     const refused = new Set(refusals.map(({ change }) => keyOf(change)))
     this.#written = steps.filter((step) => !refused.has(keyOf(step))).flatMap(({ after }) => after ?? [])
     return refusals
   }
 
-  /** @throws DnsOrderError unless this node still holds `lease` */
+  /** @throws DnsRequestError unless this node still holds `lease` */
   #rights(
     { cluster }: Remembered,
     lease: HeldLease | null,
     signal: AbortSignal,
-  ): { readonly mandate: Required<Mandate>; readonly call: GuardedCall } {
+  ): { readonly fencing: Required<FencingContext>; readonly call: GuardedCall } {
     if (!lease?.holds())
-      throw new DnsOrderError(
+      throw new DnsRequestError(
         'DNS_NO_ANSWER',
         `no node with DNS settings holds the lease ${WRITER_LEASE}; try again`,
       )
     const { fencingToken, holds, guard } = lease
     const call = { guard, signal }
     const protect = (foreign: AddressSet) => this.#journal.protect(foreign, call)
-    return { mandate: { cluster, fencingToken, holds, protect }, call }
+    return { fencing: { cluster, fencingToken, holds, protect }, call }
   }
 
   async #desired(remembered: Remembered): Promise<Desired> {
@@ -298,7 +298,7 @@ export class Reconciler {
     const { catalog, leases, isComplete } = this.#with
     const [unheard] = this.#unheard(true)
     if (unheard !== undefined || !isComplete())
-      throw new DnsOrderError(
+      throw new DnsRequestError(
         'DNS_NO_ANSWER',
         `the catalogue is incomplete: it lacks the services of ${unheard ?? 'the other nodes'}`,
       )

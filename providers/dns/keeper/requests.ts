@@ -3,7 +3,7 @@
 import { type Static, Type } from 'typebox'
 
 /** A question or an instruction of an operator. */
-export interface Order {
+export interface DnsRequest {
   readonly action: keyof Answers
   /** Only this zone; default: all. */
   readonly zone?: string | undefined
@@ -13,7 +13,7 @@ export interface Order {
   readonly names?: readonly string[] | undefined
 }
 
-/** What each order answers about one zone. */
+/** What each request answers about one zone. */
 export interface Answers {
   readonly status: Static<typeof StatusSchema>
   readonly plan: PlanReport
@@ -23,8 +23,8 @@ export interface Answers {
   readonly check: Static<typeof CheckSchema>
 }
 
-/** The answer to an order. */
-export interface Report<Zone = Answers[keyof Answers]> {
+/** The answer to a request. */
+export interface DnsResponse<Zone = Answers[keyof Answers]> {
   /** The node that made the answer. */
   readonly node: string
   /** The holder of the lease; null while it is free. */
@@ -35,13 +35,13 @@ export interface Report<Zone = Answers[keyof Answers]> {
 /** The plan for one zone, or what became of it. */
 export type PlanReport = Static<typeof PlanSchema>
 
-/** An order that is not carried out. Its message is a sentence for the operator. */
-export class DnsOrderError extends Error {
+/** A request that is not carried out. Its message is a sentence for the operator. */
+export class DnsRequestError extends Error {
   readonly code: 'DNS_NOT_FOUND' | 'DNS_REFUSED' | 'DNS_NO_ANSWER'
 
-  constructor(code: DnsOrderError['code'], message: string) {
+  constructor(code: DnsRequestError['code'], message: string) {
     super(message)
-    this.name = 'DnsOrderError'
+    this.name = 'DnsRequestError'
     this.code = code
   }
 }

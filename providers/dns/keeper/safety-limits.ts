@@ -22,7 +22,7 @@ const ATTEMPTS_QUIET = 3
  * Holds back two kinds of steps: deletions of names, and changes that were tried in vain. It lives in the memory of the holder
  * of the lease, so a new holder waits anew. Times are milliseconds of a monotonic clock.
  */
-export class Brakes {
+export class SafetyLimits {
   readonly #limits: DeletionLimits
   #unwantedSince: ReadonlyMap<string, number> = new Map()
   readonly #tried = new Map<

@@ -12,7 +12,7 @@ import {
   type ReconcilerCollaborators,
   type ReconcilerOptions,
 } from './reconciler.ts'
-import { type Answers, DnsOrderError, type Order, type PlanReport } from './requests.ts'
+import { type Answers, type DnsRequest, DnsRequestError, type PlanReport } from './requests.ts'
 
 /** One zone at one DNS service. */
 export interface ZoneOptions extends ReconcilerOptions {
@@ -30,10 +30,10 @@ interface ZoneCollaborators extends ReconcilerCollaborators {
 
 /** After a change the zone is read again this soon, and then after twice the time, up to the interval. */
 const AGAIN_MS = 500
-/** Most orders that wait for their turn. */
+/** Most requests that wait for their turn. */
 const WAITING_MAX = 8
 
-/** Decides when a zone is reconciled, runs the orders of operators between the rounds, and tells how the zone is. */
+/** Decides when a zone is reconciled, runs the requests of operators between the rounds, and tells how the zone is. */
 export class ZoneKeeper {
   options: ZoneOptions
   readonly #with: ZoneCollaborators
@@ -66,7 +66,7 @@ export class ZoneKeeper {
     return this.#secret.problem === null && !this.#breaker.isOpen(now) && !this.#writeBreaker.isOpen(now)
   }
 
-  /** Resolves when the rounds and orders so far have ended. */
+  /** Resolves when the rounds and requests so far have ended. */
   get idle(): Promise<unknown> {
     return this.#turn
   }
@@ -113,12 +113,12 @@ export class ZoneKeeper {
     })
   }
 
-  /** @throws DnsOrderError if too many orders wait, or for `export` while the catalogue is incomplete */
-  async answer(order: Order, signal: AbortSignal): Promise<Answers[keyof Answers]> {
+  /** @throws DnsRequestError if too many requests wait, or for `export` while the catalogue is incomplete */
+  async answer(request: DnsRequest, signal: AbortSignal): Promise<Answers[keyof Answers]> {
     const { name: zone, writer } = this.options
     const about = { zone, provider: writer.kind }
-    if (order.action === 'status') return this.status()
-    if (order.action === 'export') {
+    if (request.action === 'status') return this.status()
+    if (request.action === 'export') {
       const { wishes } = await this.#reconciler.desired(signal)
       return {
         ...about,
@@ -126,11 +126,11 @@ export class ZoneKeeper {
       }
     }
     if (this.#waiting > WAITING_MAX)
-      throw new DnsOrderError('DNS_NO_ANSWER', `too many requests wait for ${zone}; try again`)
+      throw new DnsRequestError('DNS_NO_ANSWER', `too many requests wait for ${zone}; try again`)
     return this.#inTurn(async () =>
-      order.action === 'check'
+      request.action === 'check'
         ? { ...about, steps: await this.#check(signal) }
-        : { ...about, ...(await this.#obey(order, signal)) },
+        : { ...about, ...(await this.#execute(request, signal)) },
     )
   }
 
@@ -178,7 +178,7 @@ export class ZoneKeeper {
     ]
   }
 
-  async #obey(order: Order, signal: AbortSignal): Promise<Omit<PlanReport, 'zone' | 'provider'>> {
+  async #execute(request: DnsRequest, signal: AbortSignal): Promise<Omit<PlanReport, 'zone' | 'provider'>> {
     const nothing = { id: null, mode: null, changes: [], problems: [] }
     const { error, retryAt } = this.#breaker
     // An operator may cut our own pause short, but not the one that the service asked for.
@@ -186,9 +186,9 @@ export class ZoneKeeper {
       return { ...nothing, error: error.message }
     try {
       signal.throwIfAborted()
-      const outcome = await (order.action === 'plan'
-        ? this.#reconciler.round(order, signal)
-        : this.#round(order, signal))
+      const outcome = await (request.action === 'plan'
+        ? this.#reconciler.round(request, signal)
+        : this.#round(request, signal))
       return { ...outcome, error: null }
     } catch (error) {
       return {
@@ -198,11 +198,11 @@ export class ZoneKeeper {
     }
   }
 
-  async #round(order: Order | null, signal: AbortSignal): Promise<Outcome> {
+  async #round(request: DnsRequest | null, signal: AbortSignal): Promise<Outcome> {
     const { log, metrics, now } = this.#with
     const { name: zone, intervalMs } = this.options
     const fencingToken = this.#reconciler.lease?.fencingToken
-    const outcome = await this.#reconciler.round(order, signal)
+    const outcome = await this.#reconciler.round(request, signal)
     if (this.#breaker.error !== null) log.info({ zone }, 'the DNS service answers again')
     this.#breaker.close()
     const { writeFailure } = this.#reconciler
@@ -262,7 +262,7 @@ export class ZoneKeeper {
   #failed(error: unknown): string {
     const { log, metrics, now } = this.#with
     const zone = this.options.name
-    if (error instanceof DnsOrderError) return error.message
+    if (error instanceof DnsRequestError) return error.message
     if (error instanceof ConsensusError) return `no plan is made without a quorum: ${error.message}`
     if (!(error instanceof DnsWriterError))
       log.error({ err: error, zone }, 'a round of a DNS zone failed unexpectedly')

@@ -1,4 +1,4 @@
-import type { Change, Mandate, Refusal } from '../writer.ts'
+import type { Change, FencingContext, Refusal } from '../writer.ts'
 import { applyInBatches } from '../writing/batches.ts'
 import { leftOverMarkers, markedBy, withOwners } from '../writing/markers.ts'
 import {
@@ -24,24 +24,24 @@ export async function applyChanges(
   connection: Connection,
   changes: readonly Change[],
   records: readonly WireRecord[],
-  mandate: Mandate,
+  fencing: FencingContext,
 ): Promise<readonly Refusal[]> {
   const { zone } = connection
-  const { cluster } = mandate
+  const { cluster } = fencing
   const standing = indexSets(records)
   const owned = indexSets(withOwners(records, zone, markedBy(records, zone)))
-  const fence = await raiseFence(connection, mandate)
+  const fence = await raiseFence(connection, fencing)
   const send = async (updates: readonly Update[]): Promise<Obstacle | null> => {
     const prerequisites = [fence, ...updates.flatMap((update) => update.prerequisites)]
     const edits = updates.flatMap((update) => update.edits)
     const bytes = [...prerequisites, ...edits].reduce((sum, record) => sum + record.length, 0)
     if (bytes > UPDATE_BYTES_MAX)
       return { kind: 'denied', why: 'the name has more addresses than fit into one update' }
-    const rcode = await connection.update({ prerequisites, edits }, mandate)
+    const rcode = await connection.update({ prerequisites, edits }, fencing)
     if (rcode === 'NOERROR') return null
     if (!isOutdated(rcode)) return { kind: 'denied', why: updateDenial(rcode, 'this name and type').message }
     // The answer does not say which prerequisite failed. This throws if a later holder has raised the fence.
-    await raiseFence(connection, mandate)
+    await raiseFence(connection, fencing)
     return EDITED
   }
   const refusals = await applyInBatches(changes, {

@@ -3,7 +3,7 @@ import { connect, type Socket } from 'node:net'
 import { WireError } from '../../../discovery/dns/reader.ts'
 import { formatHostPort } from '../../../discovery/host-port.ts'
 import { DnsWriterError } from '../errors.ts'
-import type { Mandate } from '../writer.ts'
+import type { FencingContext } from '../writer.ts'
 import { Denial } from '../writing/check-steps.ts'
 import { assertHolds } from '../writing/fencing.ts'
 import { isWithin } from '../writing/records.ts'
@@ -76,9 +76,9 @@ export class Connection {
     )
   }
 
-  /** Sends an update and answers its RCODE. Only an update that changes nothing goes without a mandate. */
-  async update(update: Update, mandate: Mandate | null): Promise<string> {
-    return (await this.#exchange(encodeUpdate(this.apex, update), mandate, () => true).catch(asRefusal)).rcode
+  /** Sends an update and answers its RCODE. Only an update that changes nothing goes without a fencing context. */
+  async update(update: Update, fencing: FencingContext | null): Promise<string> {
+    return (await this.#exchange(encodeUpdate(this.apex, update), fencing, () => true).catch(asRefusal)).rcode
   }
 
   /** All records of the domain (RFC 5936); null if the server refuses the transfer. */
@@ -105,7 +105,7 @@ export class Connection {
 
   async #exchange(
     message: Buffer,
-    mandate: Mandate | null,
+    fencing: FencingContext | null,
     isLast: (answer: Answer) => boolean,
   ): Promise<Answer> {
     const { key, timeoutMs } = this.#options
@@ -118,7 +118,7 @@ export class Connection {
       this.#open ??= dial(this.#options.server)
       const { socket, messages } = this.#open
       if (socket.connecting) await once(socket, 'connect')
-      if (mandate !== null) assertHolds(mandate)
+      if (fencing !== null) assertHolds(fencing)
       const signed = key === null ? null : new SignedExchange(message, key, Date.now())
       const request = signed?.request ?? message
       socket.write(Buffer.concat([uint(request.length), request]))

@@ -4,7 +4,7 @@
  * tokens of two clusters cannot be compared.
  */
 import { DnsWriterError } from '../errors.ts'
-import type { Mandate } from '../writer.ts'
+import type { FencingContext } from '../writer.ts'
 import { assertNotOvertaken, type Stamp } from '../writing/fencing.ts'
 import { bookkeepingName } from '../writing/markers.ts'
 import type { Connection } from './connection.ts'
@@ -14,13 +14,13 @@ import { encodeRecord, encodeText } from './wire.ts'
 const ATTEMPTS_MAX = 3
 
 /**
- * Makes the fence hold the token of the mandate, and answers the prerequisite that it still does.
+ * Makes the fence hold the token of the fencing context, and answers the prerequisite that it still does.
  * @throws DnsWriterError, `DNS_FENCED` if the fence is higher
  */
-export async function raiseFence(connection: Connection, mandate: Mandate): Promise<Buffer> {
+export async function raiseFence(connection: Connection, fencing: FencingContext): Promise<Buffer> {
   // A recovered cluster keeps the fence of its origin, whose id stands before the plus sign.
-  const name = bookkeepingName(connection.zone, 'fence', mandate.cluster.replace(/\+.*/, ''))
-  const data = encodeText(`cluster=${mandate.cluster},token=${mandate.fencingToken}`)
+  const name = bookkeepingName(connection.zone, 'fence', fencing.cluster.replace(/\+.*/, ''))
+  const data = encodeText(`cluster=${fencing.cluster},token=${fencing.fencingToken}`)
   const prerequisite = encodeRecord(name, 'TXT', 'IN', data)
   const edits = [
     encodeRecord(name, 'TXT', 'ANY'),
@@ -30,10 +30,10 @@ export async function raiseFence(connection: Connection, mandate: Mandate): Prom
     const texts = await connection.lookUp(name, 'TXT')
     if (texts.length === 1 && texts[0]?.data.equals(data)) return prerequisite
     const stamps = texts.flatMap(({ value }) => stampOf(value) ?? [])
-    for (const stamp of stamps) assertNotOvertaken(mandate, stamp, name)
+    for (const stamp of stamps) assertNotOvertaken(fencing, stamp, name)
     // A text without a token most likely comes from a wildcard, which prerequisites do not see.
     const expected = stamps.length === 0 && attempt === 0 ? [] : texts
-    const rcode = await connection.update({ prerequisites: standsAs(name, 'TXT', expected), edits }, mandate)
+    const rcode = await connection.update({ prerequisites: standsAs(name, 'TXT', expected), edits }, fencing)
     if (rcode === 'NOERROR') return prerequisite
     if (!isOutdated(rcode)) throw updateDenial(rcode, `TXT records below _constellation.${connection.zone}`)
   }

@@ -1,5 +1,13 @@
 import { formatHostPort } from '../../../discovery/host-port.ts'
-import type { AddressSet, Change, CheckStep, DnsWriter, Mandate, Refusal, ZoneReading } from '../writer.ts'
+import type {
+  AddressSet,
+  Change,
+  CheckStep,
+  DnsWriter,
+  FencingContext,
+  Refusal,
+  ZoneReading,
+} from '../writer.ts'
 import { runCheck } from '../writing/check-steps.ts'
 import { bookkeepingName, markedBy, withOwners } from '../writing/markers.ts'
 import { isWritableName } from '../writing/obstacles.ts'
@@ -68,13 +76,13 @@ export class Rfc2136Writer implements DnsWriter {
   async apply(
     changes: readonly Change[],
     reading: ZoneReading,
-    mandate: Mandate,
+    fencing: FencingContext,
     signal: AbortSignal,
   ): Promise<readonly Refusal[]> {
     const records = this.#readings.get(reading)
     if (records === undefined && changes.length > 0)
       throw new TypeError('the reading is no answer of this writer')
-    return this.#connected(signal, (connection) => applyChanges(connection, changes, records ?? [], mandate))
+    return this.#connected(signal, (connection) => applyChanges(connection, changes, records ?? [], fencing))
   }
 
   check(signal: AbortSignal, names: readonly string[] = [this.zone]): Promise<readonly CheckStep[]> {

@@ -1,4 +1,4 @@
-import type { AddressSet, Change, Mandate, Refusal, StandingRecord, ZoneReading } from '../writer.ts'
+import type { AddressSet, Change, FencingContext, Refusal, StandingRecord, ZoneReading } from '../writer.ts'
 import { applyInBatches } from '../writing/batches.ts'
 import { assertHolds } from '../writing/fencing.ts'
 import {
@@ -43,7 +43,7 @@ export function ownedRecords(
 export class Round {
   readonly #plugin: Plugin
   readonly #marks: boolean
-  readonly #mandate: Mandate
+  readonly #fencing: FencingContext
   readonly #signal: AbortSignal
   #records: readonly PluginRecord[] = []
   #standing: SetLookup<PluginRecord> = () => []
@@ -51,10 +51,10 @@ export class Round {
   /** Set once the plugin has taken markers and lists none at all. Smaller batches would fare no better. */
   #withoutTexts: Obstacle | null = null
 
-  constructor(plugin: Plugin, marks: boolean, mandate: Mandate, signal: AbortSignal) {
+  constructor(plugin: Plugin, marks: boolean, fencing: FencingContext, signal: AbortSignal) {
     this.#plugin = plugin
     this.#marks = marks
-    this.#mandate = mandate
+    this.#fencing = fencing
     this.#signal = signal
   }
 
@@ -65,7 +65,7 @@ export class Round {
     failures: Failures,
   ): Promise<readonly Refusal[]> {
     const { zone } = this.#plugin
-    const { cluster } = this.#mandate
+    const { cluster } = this.#fencing
     await this.#list()
     const first = this.#standing
     const [planned, owned] = [
@@ -112,7 +112,7 @@ export class Round {
   async #mark(batch: readonly Change[]): Promise<Obstacle | null> {
     if (!this.#marks) return null
     const { zone } = this.#plugin
-    const { cluster } = this.#mandate
+    const { cluster } = this.#fencing
     const markers = batch
       .flatMap(({ after }) => after ?? [])
       .flatMap(({ name, type, values }) =>
@@ -220,7 +220,7 @@ export class Round {
     const release =
       foreign.length === 0
         ? undefined
-        : await this.#mandate.protect?.({
+        : await this.#fencing.protect?.({
             name,
             type,
             values: foreign,
@@ -272,7 +272,7 @@ export class Round {
   }
 
   #write(edits: Partial<Edits>): Promise<Obstacle | null> {
-    assertHolds(this.#mandate)
+    assertHolds(this.#fencing)
     return this.#plugin.write(edits, this.#signal)
   }
 

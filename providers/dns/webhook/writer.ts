@@ -1,4 +1,12 @@
-import type { AddressSet, Change, CheckStep, DnsWriter, Mandate, Refusal, ZoneReading } from '../writer.ts'
+import type {
+  AddressSet,
+  Change,
+  CheckStep,
+  DnsWriter,
+  FencingContext,
+  Refusal,
+  ZoneReading,
+} from '../writer.ts'
 import { Denial, runCheck } from '../writing/check-steps.ts'
 import { leftOverMarkers } from '../writing/markers.ts'
 import { isWritableName } from '../writing/obstacles.ts'
@@ -67,16 +75,16 @@ export class WebhookWriter implements DnsWriter {
   async apply(
     changes: readonly Change[],
     reading: ZoneReading,
-    mandate: Mandate,
+    fencing: FencingContext,
     signal: AbortSignal,
   ): Promise<readonly Refusal[]> {
-    if (changes.length === 0 && leftOverMarkers(this.#lastRead, this.zone, mandate.cluster).length === 0)
+    if (changes.length === 0 && leftOverMarkers(this.#lastRead, this.zone, fencing.cluster).length === 0)
       return []
-    return new Round(this.#plugin, this.marks, mandate, signal).apply(changes, reading, this.#failures)
+    return new Round(this.#plugin, this.marks, fencing, signal).apply(changes, reading, this.#failures)
   }
 
-  restore(lost: AddressSet, mandate: Mandate, signal: AbortSignal): Promise<boolean> {
-    return new Round(this.#plugin, this.marks, mandate, signal).restore(lost)
+  restore(lost: AddressSet, fencing: FencingContext, signal: AbortSignal): Promise<boolean> {
+    return new Round(this.#plugin, this.marks, fencing, signal).restore(lost)
   }
 
   check(signal: AbortSignal): Promise<readonly CheckStep[]> {

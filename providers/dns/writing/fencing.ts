@@ -1,31 +1,31 @@
 import { supersedes } from '../../../consensus/client.ts'
 import { DnsWriterError } from '../errors.ts'
-import type { Mandate } from '../writer.ts'
+import type { FencingContext } from '../writer.ts'
 
 /** Who wrote a record. */
-export type Stamp = Pick<Mandate, 'cluster' | 'fencingToken'>
+export type Stamp = Pick<FencingContext, 'cluster' | 'fencingToken'>
 
 /** @throws DnsWriterError `DNS_FENCED` if this node has lost the lease */
-export function assertHolds(mandate: Mandate): void {
-  if (!mandate.holds())
+export function assertHolds(fencing: FencingContext): void {
+  if (!fencing.holds())
     throw new DnsWriterError('DNS_FENCED', 'this node no longer holds the lease dns_writer')
 }
 
 /**
- * Compares a mandate with the stamp on the record `name`. A recovered cluster comes after its origin, whatever their tokens.
+ * Compares a fencing context with the stamp on the record `name`. A recovered cluster comes after its origin, whatever their tokens.
  * @throws DnsWriterError `DNS_FENCED` if a later holder of the lease wrote the record
  */
-export function assertNotOvertaken(mandate: Mandate, stamp: Stamp, name: string): void {
-  if (supersedes(stamp.cluster, mandate.cluster)) {
+export function assertNotOvertaken(fencing: FencingContext, stamp: Stamp, name: string): void {
+  if (supersedes(stamp.cluster, fencing.cluster)) {
     throw new DnsWriterError(
       'DNS_FENCED',
       `the cluster ${stamp.cluster}, which was recovered from this one, has written ${name}`,
     )
   }
-  if (stamp.cluster === mandate.cluster && stamp.fencingToken > mandate.fencingToken) {
+  if (stamp.cluster === fencing.cluster && stamp.fencingToken > fencing.fencingToken) {
     throw new DnsWriterError(
       'DNS_FENCED',
-      `a later holder of the lease has written ${name} with the token ${stamp.fencingToken}; this node has ${mandate.fencingToken}`,
+      `a later holder of the lease has written ${name} with the token ${stamp.fencingToken}; this node has ${fencing.fencingToken}`,
     )
   }
 }

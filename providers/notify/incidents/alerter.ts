@@ -1,9 +1,9 @@
-import { type Desk, IDLE_MS } from '../context.ts'
+import { IDLE_MS, type NotifyContext } from '../context.ts'
 import type { Message, Notice } from '../message.ts'
 import type { ReceiverOptions } from '../options.ts'
 import { fresh, isWaiting, put, remove } from '../outbox/records.ts'
 import { isQuiet } from './local-time.ts'
-import type { Lookout } from './situation.ts'
+import type { AlertSource } from './situation.ts'
 import { Tracker } from './tracker.ts'
 import { asDirect } from './wording.ts'
 
@@ -13,23 +13,27 @@ export function takesNotices({ name }: ReceiverOptions): boolean {
 }
 
 /** Puts news into the outbox. The same transaction notes it as told, so the death of a sender neither loses nor doubles it. */
-export class Teller {
+export class Alerter {
   readonly #tracker = new Tracker()
   readonly #isDirect: boolean
-  readonly #desk: Desk
-  readonly #lookout: Pick<Lookout, 'situation'>
+  readonly #context: NotifyContext
+  readonly #alertSource: Pick<AlertSource, 'situation'>
 
-  constructor({ isDirect }: { readonly isDirect: boolean }, desk: Desk, lookout: Pick<Lookout, 'situation'>) {
+  constructor(
+    { isDirect }: { readonly isDirect: boolean },
+    context: NotifyContext,
+    alertSource: Pick<AlertSource, 'situation'>,
+  ) {
     this.#isDirect = isDirect
-    this.#desk = desk
-    this.#lookout = lookout
+    this.#context = context
+    this.#alertSource = alertSource
   }
 
   /** One round. Answers after how many milliseconds the next is due. */
   async step(): Promise<number> {
-    const { ledger, clock, options, node, cluster } = this.#desk
-    const { incidents, outbox } = await ledger.read()
-    const situation = this.#lookout.situation()
+    const { store, clock, options, node, cluster } = this.#context
+    const { incidents, outbox } = await store.read()
+    const situation = this.#alertSource.situation()
     if (situation === null) return IDLE_MS
     const { policy, receivers } = options()
     const wall = clock.wall()
@@ -51,7 +55,7 @@ export class Teller {
         put({ ...fresh(name, message, wall), state: isHeld && name !== 'webhook' ? 'held' : 'due' }),
       )
     const outdated = [...outbox.values()].filter((entry) => isWaiting(entry) && replaces(body, entry.message))
-    await ledger.write([...news.changes, ...outdated.map(remove), ...entries])
+    await store.write([...news.changes, ...outdated.map(remove), ...entries])
     return 0
   }
 }

@@ -32,7 +32,7 @@ export function newsAfter(told: readonly Told[]): (finding: Told) => boolean {
 }
 
 /** Follows the findings for one sender. */
-export interface Lookout {
+export interface AlertSource {
   /** Null until the first look is done. */
   situation(): Situation | null
   /** Begins to look, and returns the way to stop. */

@@ -1,4 +1,4 @@
-import { type Desk, IDLE_MS } from '../context.ts'
+import { IDLE_MS, type NotifyContext } from '../context.ts'
 import type { DeliveryError } from '../errors.ts'
 import { isQuiet } from '../incidents/local-time.ts'
 import { summaryOf } from '../incidents/wording.ts'
@@ -17,24 +17,24 @@ const CHANGES_MAX = 16
 const GAPS_MS: Readonly<Record<string, number>> = { slack: 1000, discord: 1000, telegram: 3000 }
 
 /** Takes the messages of one receiver out of the outbox, one at a time and in order, and notes what became of each. */
-export class Courier {
+export class Sender {
   readonly #receiver: ReceiverOptions
-  readonly #desk: Desk
+  readonly #context: NotifyContext
   /** An attempt that is not noted yet. If the store fails, the note is repeated and not the message. */
   #attempt: { readonly entry: Entry; readonly error: DeliveryError | null } | null = null
   #nextAt = 0
 
-  constructor(receiver: ReceiverOptions, desk: Desk) {
+  constructor(receiver: ReceiverOptions, context: NotifyContext) {
     this.#receiver = receiver
-    this.#desk = desk
+    this.#context = context
   }
 
   /** One round. Answers after how many milliseconds the next is due. */
   async step(signal: AbortSignal): Promise<number> {
-    const { ledger, clock, deliver, maySend } = this.#desk
+    const { store, clock, deliver, maySend } = this.#context
     const { name } = this.#receiver
     await this.#note()
-    const records = await ledger.read()
+    const records = await store.read()
     const entries = entriesOf(records, name)
     if ((await this.#release(entries)) || (await this.#tidy(entries))) return 0
     const due = entries.filter(({ state }) => state === 'due')
@@ -58,10 +58,10 @@ export class Courier {
 
   async #note(): Promise<void> {
     if (this.#attempt === null) return
-    const { ledger, clock, metrics } = this.#desk
+    const { store, clock, metrics } = this.#context
     const { entry, error } = this.#attempt
     const { receiver } = entry
-    const { breakers, outbox } = await ledger.read()
+    const { breakers, outbox } = await store.read()
     const now = clock.wall()
     const after = attempted(entry, error, now)
     const { state, partly } = after
@@ -69,27 +69,27 @@ export class Courier {
     const changes: Change[] = [['breakers', receiver, breaker]]
     // Its end may have taken its place during the attempt.
     if (state !== 'due' || outbox.has(keyOf(entry))) changes.push(put(after))
-    await ledger.write(changes)
+    await store.write(changes)
     if (state === 'failed') metrics.dropped.inc({ receiver })
     this.#attempt = null
   }
 
   /** After the quiet hours, what has waited becomes one message. Answers whether it changed something. */
   async #release(entries: readonly Entry[]): Promise<boolean> {
-    const { ledger, clock, options } = this.#desk
+    const { store, clock, options } = this.#context
     const now = clock.wall()
     const held = entries.filter(({ state }) => state === 'held')
     const [first] = held
     if (first === undefined || isQuiet(options().policy, now)) return false
     const body = summaryOf(held.map(({ message }) => message))
     const message = held.length === 1 ? first.message : { ...first.message, id: body.thread, body }
-    await ledger.write([...held.map(remove), put(fresh(first.receiver, message, now))])
+    await store.write([...held.map(remove), put(fresh(first.receiver, message, now))])
     return true
   }
 
   /** Gives up what is too old or too much, and forgets the oldest. Answers whether it changed something. */
   async #tidy(entries: readonly Entry[]): Promise<boolean> {
-    const { ledger, clock, metrics, log } = this.#desk
+    const { store, clock, metrics, log } = this.#context
     const now = clock.wall()
     const receiver = this.#receiver.name
     const givenUp = entries
@@ -105,7 +105,7 @@ export class Courier {
     const forgotten = ['sent', 'failed'].flatMap((done) =>
       entries.filter(({ state }) => state === done).slice(0, -KEPT_MAX),
     )
-    await ledger.write([...givenUp, ...forgotten.map(remove)])
+    await store.write([...givenUp, ...forgotten.map(remove)])
     metrics.dropped.inc({ receiver }, givenUp.length)
     if (givenUp.length > 0) log.warn({ receiver, count: givenUp.length }, 'messages were given up')
     return givenUp.length + forgotten.length > 0

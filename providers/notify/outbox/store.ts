@@ -13,7 +13,7 @@ import { StoredTable } from './stored-table.ts'
 export const NOTIFIER_LEASE = 'notifier'
 
 /** Where a sender keeps its records. */
-export interface Ledger {
+export interface OutboxStore {
   read(): Promise<Records>
   /** Makes all changes or none. */
   write(changes: readonly Change[]): Promise<void>
@@ -22,7 +22,7 @@ export interface Ledger {
 }
 
 /** The records in the store. Its methods throw `ConsensusError`. */
-export class StoreLedger implements Ledger {
+export class ReplicatedOutboxStore implements OutboxStore {
   readonly #client: ConsensusClient
   readonly #fence: readonly KvOperation[]
   readonly #outbox = new StoredTable<Entry>('outbox')
@@ -65,7 +65,7 @@ export class StoreLedger implements Ledger {
 }
 
 /** The records of a node that sends without a quorum. */
-export class MemoryLedger implements Ledger {
+export class MemoryOutboxStore implements OutboxStore {
   readonly #tables = { outbox: new Map(), breakers: new Map(), incidents: new Map() }
   readonly #listeners = new Set<() => void>()
 
@@ -88,7 +88,7 @@ export class MemoryLedger implements Ledger {
   }
 
   /** Moves the messages and the open incidents, so that the holder of the lease sends what is left and tells the ends. */
-  async moveTo(store: Ledger): Promise<void> {
+  async moveTo(store: OutboxStore): Promise<void> {
     for (const table of ['outbox', 'incidents'] as const) {
       for (const [name, record] of this.#tables[table]) {
         await store.write([[table, name, record]])

@@ -1,14 +1,14 @@
 import { pino } from 'pino'
 import { Registry } from 'prom-client'
-import type { Desk } from '../../../providers/notify/context.ts'
+import type { NotifyContext } from '../../../providers/notify/context.ts'
 import type { DeliveryError } from '../../../providers/notify/errors.ts'
-import { Teller } from '../../../providers/notify/incidents/alerter.ts'
+import { Alerter } from '../../../providers/notify/incidents/alerter.ts'
 import type { Cause, Situation } from '../../../providers/notify/incidents/situation.ts'
 import type { Message, Notice } from '../../../providers/notify/message.ts'
 import { NotifyMetrics } from '../../../providers/notify/metrics.ts'
 import type { NotifyOptions } from '../../../providers/notify/options.ts'
-import { Courier } from '../../../providers/notify/outbox/sender.ts'
-import { StoreLedger } from '../../../providers/notify/outbox/store.ts'
+import { Sender } from '../../../providers/notify/outbox/sender.ts'
+import { ReplicatedOutboxStore } from '../../../providers/notify/outbox/store.ts'
 import { FakeConsensus } from '../../agent/http/fake-consensus.ts'
 import { loadConfig, withOptions } from '../../agent/tables.ts'
 
@@ -61,22 +61,22 @@ export function cause(id: string, more: Partial<Cause> = {}): Cause {
 /** A sender on the real state machine, in virtual time from 12:00 UTC. Nothing leaves the process. */
 export class Bench {
   readonly client = new FakeConsensus()
-  readonly desk: Desk
+  readonly context: NotifyContext
   readonly attempts: { to: string; second: number; id: string; body: Notice }[] = []
   causes: Cause[] = []
   hidden: string[] = []
   standing: ReturnType<Situation['standing']> = 'watched'
   answer: (receiver: string) => DeliveryError | null = () => null
   nowMs = 0
-  #parts: (Teller | Courier)[] = []
+  #parts: (Alerter | Sender)[] = []
 
   constructor(section: object = {}) {
     const options = optionsOf({ ntfy: { url_file: '/unread' }, time_zone: 'UTC', ...section })
-    this.desk = {
+    this.context = {
       node: 'n1',
       cluster: 'home',
       options: () => options,
-      ledger: new StoreLedger(this.client),
+      store: new ReplicatedOutboxStore(this.client),
       maySend: () => true,
       deliver: async ({ name }, { id, body }) => {
         this.attempts.push({ to: name, second: this.nowMs / 1000, id, body: body as Notice })
@@ -90,16 +90,16 @@ export class Bench {
   }
 
   /** Forgets all that is not in the store. */
-  replaceSender(more: Partial<Desk> = {}): void {
-    const desk = { ...this.desk, ...more }
+  replaceSender(more: Partial<NotifyContext> = {}): void {
+    const context = { ...this.context, ...more }
     const situation = () => ({
       causes: this.causes,
       present: new Set([...this.causes.map(({ id }) => id), ...this.hidden]),
       standing: () => this.standing,
     })
     this.#parts = [
-      new Teller({ isDirect: false }, desk, { situation }),
-      ...desk.options().receivers.map((each) => new Courier(each, desk)),
+      new Alerter({ isDirect: false }, context, { situation }),
+      ...context.options().receivers.map((each) => new Sender(each, context)),
     ]
   }
 

@@ -16,7 +16,7 @@ t.test('what lasts is told once, and its end in the same thread, whoever sends',
     thread: bench.attempts[0]?.id,
     text: '12:00 UTC until 2026-07-01 12:10 UTC',
   })
-  t.equal((await bench.desk.ledger.read()).incidents.size, 0)
+  t.equal((await bench.context.store.read()).incidents.size, 0)
 })
 
 t.test('a short failure, a quick reboot and a muted code are not told', async (t) => {

@@ -4,23 +4,23 @@ import { noLeader } from '../../../consensus/errors.ts'
 import { DeliveryError } from '../../../providers/notify/errors.ts'
 import { queueOf, retryOf, type Selection } from '../../../providers/notify/outbox/queue.ts'
 import { fresh, put, type Records, remove } from '../../../providers/notify/outbox/records.ts'
-import { StoreLedger } from '../../../providers/notify/outbox/store.ts'
+import { ReplicatedOutboxStore } from '../../../providers/notify/outbox/store.ts'
 import { Bench, cause, messageOf } from './fixtures.ts'
 
 const down = () => new DeliveryError('NTF_FAILED', 'down')
-const queue = async ({ desk }: Bench) => queueOf(await desk.ledger.read(), ['ntfy'])
+const queue = async ({ context }: Bench) => queueOf(await context.store.read(), ['ntfy'])
 const tried = (bench: Bench) =>
   bench.attempts
     .splice(0)
     .map(({ second, id }) => `${id}@${second}`)
     .join(' ')
-const retry = async ({ desk: { ledger, clock } }: Bench, selection: Selection = {}) =>
-  ledger.write(retryOf(await ledger.read(), selection, clock.wall()).changes)
+const retry = async ({ context: { store, clock } }: Bench, selection: Selection = {}) =>
+  store.write(retryOf(await store.read(), selection, clock.wall()).changes)
 
 async function benchWith(...ids: readonly string[]): Promise<Bench> {
   const bench = new Bench()
   for (const id of ids)
-    await bench.desk.ledger.write([put(fresh('ntfy', messageOf(id), bench.desk.clock.wall()))])
+    await bench.context.store.write([put(fresh('ntfy', messageOf(id), bench.context.clock.wall()))])
   return bench
 }
 
@@ -86,7 +86,7 @@ t.test('without the lease a node neither sends nor writes', async (t) => {
   const bench = await benchWith('a')
   bench.replaceSender({
     maySend: () => false,
-    ledger: new StoreLedger(bench.client, {
+    store: new ReplicatedOutboxStore(bench.client, {
       verb: 'check-session',
       key: `${LEASE_PREFIX}notifier`,
       session: 'ended',
@@ -108,28 +108,28 @@ t.test('the outbox is bounded, and passes over keys that are no records', async 
   bench.answer = down
   await bench.run(1)
   t.same([tried(bench), (await queue(bench)).messages.length], ['m150@0', 600])
-  t.equal((await bench.desk.metrics.dropped.get()).values[0]?.value, 150)
+  t.equal((await bench.context.metrics.dropped.get()).values[0]?.value, 150)
 })
 
 t.test('a read follows the changes, and lists the keys again only if it has missed some', async (t) => {
   const {
     client,
-    desk: { ledger },
+    context: { store },
   } = await benchWith('c', 'b', 'a')
   const entry = (id: string) => fresh('ntfy', messageOf(id), 1)
   const ids = ({ outbox }: Records) => [...outbox.values()].map(({ message }) => message.id).join('')
-  const first = await ledger.read()
+  const first = await store.read()
   const { view } = await client.read('stale')
   const listings = t.capture(view, 'kvList', view.kvList)
-  t.ok((await ledger.read()).outbox === first.outbox, 'nothing is copied without a change')
-  await ledger.write([put(entry('d')), remove(entry('a')), put(entry('b'))])
-  await ledger.write([remove(entry('c')), put(entry('c'))])
-  const later = await ledger.read()
+  t.ok((await store.read()).outbox === first.outbox, 'nothing is copied without a change')
+  await store.write([put(entry('d')), remove(entry('a')), put(entry('b'))])
+  await store.write([remove(entry('c')), put(entry('c'))])
+  const later = await store.read()
   t.strictSame([ids(first), ids(later), listings().length], ['cba', 'bdc', 0])
-  t.strictSame([...later.outbox], [...(await new StoreLedger(client).read()).outbox])
-  await ledger.write([remove(entry('b'))])
+  t.strictSame([...later.outbox], [...(await new ReplicatedOutboxStore(client).read()).outbox])
+  await store.write([remove(entry('b'))])
   t.capture(view, 'kvChanges', () => null)
-  t.equal(ids(await ledger.read()), 'dc')
+  t.equal(ids(await store.read()), 'dc')
 })
 
 t.test('a mail that all recipients put off keeps its place, and a replay goes to all', async (t) => {
@@ -138,5 +138,5 @@ t.test('a mail that all recipients put off keeps its place, and a replay goes to
   bench.answer = () => answers.shift() ?? null
   await bench.run(100)
   t.equal(tried(bench), 'a@0 a@5 b@5 a@35')
-  t.equal((await bench.desk.ledger.read()).outbox.get('ntfy/a')?.partly, undefined)
+  t.equal((await bench.context.store.read()).outbox.get('ntfy/a')?.partly, undefined)
 })

@@ -124,13 +124,13 @@ t.test(
       const bench = new Bench(
         via('smtp+plain', plain, { to: 'A@X.test,grey@x.test,full@x.test,nobody@x.test' }),
       )
-      const { ledger, clock } = bench.desk
+      const { store, clock } = bench.context
       bench.replaceSender({ deliver })
-      for (const id of ['q1', 'q2']) await ledger.write([put(fresh('email', messageOf(id), clock.wall()))])
+      for (const id of ['q1', 'q2']) await store.write([put(fresh('email', messageOf(id), clock.wall()))])
       await bench.run(1)
       bench.replaceSender({ deliver })
       await bench.run(9)
-      await ledger.write(retryOf(await ledger.read(), { id: 'q2' }, clock.wall()).changes)
+      await store.write(retryOf(await store.read(), { id: 'q2' }, clock.wall()).changes)
       await bench.run(1)
       await sendPlain('last@x.test')
       await until(() => out().includes('last@x.test'))
@@ -144,7 +144,7 @@ t.test(
           '<q1@example.com> grey@x.test',
         ],
       )
-      const { messages, receivers } = queueOf(await ledger.read(), ['email'])
+      const { messages, receivers } = queueOf(await store.read(), ['email'])
       t.strictSame(
         messages.map(({ state, attempts }) => `${state} ${attempts}`),
         ['due 2', 'due 3'],

@@ -5,20 +5,20 @@ import { Bench } from './fixtures.ts'
 
 function relays(settings: object = {}) {
   const bench = new Bench({ relay: settings })
-  const { desk } = bench
-  const [n1, n2] = [new Relay(desk), new Relay({ ...desk, node: 'n2' })]
+  const { context } = bench
+  const [n1, n2] = [new Relay(context), new Relay({ ...context, node: 'n2' })]
   return {
     n1,
     n2,
-    ledger: desk.ledger,
+    store: context.store,
     happen(type: string, data = {}, on = [n1, n2]): void {
-      for (const relay of on) relay.add({ type, data, time: new Date(desk.clock.wall()).toISOString() })
+      for (const relay of on) relay.add({ type, data, time: new Date(context.clock.wall()).toISOString() })
     },
     /** All batches, a second later. */
-    async flush(relay: Relay, held: Parameters<Relay['step']>[0] = desk.ledger) {
+    async flush(relay: Relay, held: Parameters<Relay['step']>[0] = context.store) {
       bench.nowMs += 1000
       await relay.step(held)
-      const { outbox } = await desk.ledger.read()
+      const { outbox } = await context.store.read()
       return [...outbox.values()].map(({ message: { body } }) =>
         body.type === 'events' ? body.events.map(({ type }) => type) : [],
       )
@@ -27,7 +27,7 @@ function relays(settings: object = {}) {
 }
 
 t.test('events are filtered, wait for each other and keep their order', async (t) => {
-  const { n1, ledger, happen, flush } = relays({
+  const { n1, store, happen, flush } = relays({
     events: 'service-*,node-failed',
     services: 'web*',
     nodes: 'n1',
@@ -37,7 +37,7 @@ t.test('events are filtered, wait for each other and keep their order', async (t
   happen('service-down', { service: 'db', node: 'n1' })
   happen('service-down', { service: 'web', node: 'n10' })
   happen('node-left', { node: 'n1' })
-  t.equal(await n1.step(ledger), 1000)
+  t.equal(await n1.step(store), 1000)
   happen('node-failed', { node: 'n1' })
   happen('service-up', { service: 'web', node: 'n1' })
   t.same(await flush(n1), [['service-down', 'node-failed'], ['service-up']])
@@ -69,12 +69,12 @@ t.test('the next holder adds what the last one missed, and nothing else', async 
 })
 
 t.test('a write with an unknown outcome doubles no event', async (t) => {
-  const { n1, ledger, happen, flush } = relays()
+  const { n1, store, happen, flush } = relays()
   happen('node-failed')
   await t.rejects(
     flush(n1, {
-      ...ledger,
-      write: (changes) => ledger.write(changes).then(() => Promise.reject(new Error('late'))),
+      ...store,
+      write: (changes) => store.write(changes).then(() => Promise.reject(new Error('late'))),
     }),
     { message: 'late' },
   )
@@ -83,9 +83,9 @@ t.test('a write with an unknown outcome doubles no event', async (t) => {
 })
 
 t.test('while nobody empties the outbox, events about containers wait in memory', async (t) => {
-  const { n1, ledger, happen, flush } = relays({ batch_max: 1 })
+  const { n1, store, happen, flush } = relays({ batch_max: 1 })
   for (let i = 0; i < 510; i++) happen('container-restarted')
   t.equal((await flush(n1, null)).length, 500)
-  await ledger.write([...(await ledger.read()).outbox.values()].map(remove))
+  await store.write([...(await store.read()).outbox.values()].map(remove))
   t.equal((await flush(n1, null)).length, 10)
 })

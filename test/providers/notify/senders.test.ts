@@ -1,6 +1,6 @@
 import { Registry } from 'prom-client'
 import t, { type Test } from 'tap'
-import { lookout } from '../../../agent/features/notify/alert-source.ts'
+import { alertSource } from '../../../agent/features/notify/alert-source.ts'
 import { type Finding, finding } from '../../../agent/findings/finding.ts'
 import { Notifier } from '../../../providers/notify/notifier.ts'
 import type { QueueReport } from '../../../providers/notify/outbox/queue.ts'
@@ -18,7 +18,7 @@ const noQuorum = finding('no-quorum', { node: null, seen: 'too few' })
 /** Starts the notifier of `node`, which hears the nodes of `side`. Answers how to read the titles in its queue. */
 async function startOn(
   t: Test,
-  { client, desk }: Bench,
+  { client, context }: Bench,
   node: string,
   side: readonly string[],
   found: Finding,
@@ -33,15 +33,15 @@ async function startOn(
   const notifier = new Notifier(
     { node, cluster: 'home' },
     {
-      options: () => ({ ...desk.options(), policy: { ...desk.options().policy, afterMs: 0 } }),
+      options: () => ({ ...context.options(), policy: { ...context.options().policy, afterMs: 0 } }),
       client,
       membership,
       clock: systemClock,
-      log: desk.log,
+      log: context.log,
       metrics: new Registry(),
       leases: { list: () => [], onChange: () => () => {} },
       reports: { offer() {}, ask: async () => true },
-      lookout: (told) => lookout({ findings: { subscribe }, catalog, membership }, told),
+      alertSource: (told) => alertSource({ findings: { subscribe }, catalog, membership }, told),
       onEvent: () => () => {},
     },
   )
@@ -66,7 +66,7 @@ t.test('each side of a partition has one sender, which hands over its incident a
   await until(async () => (await counts()).join() === '1,0,1,0')
   bench.client.leader = 'peer-2'
   for (const { notifier } of all) notifier.reconsider()
-  await until(async () => (await bench.desk.ledger.read()).incidents.size > 0)
+  await until(async () => (await bench.context.store.read()).incidents.size > 0)
   await bench.run(100, [])
   t.match(bench.heard().at(-1), 'Resolved: no quorum')
 })

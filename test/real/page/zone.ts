@@ -1,7 +1,7 @@
-import type { Order, Report } from '../../../providers/dns/keeper/requests.ts'
+import type { DnsRequest, DnsResponse } from '../../../providers/dns/keeper/requests.ts'
 
 /** A writer of DNS with one zone, whose plan `p1` waits to be applied. */
-export function unconfirmedZone(): { ask(order: Order): Promise<Report> } {
+export function unconfirmedZone(): { ask(order: DnsRequest): Promise<DnsResponse> } {
   let isApplied = false
   const set = (address: string) => ({ values: [address], ttlSeconds: 60, proxied: false })
   const record = { name: 'blog.example.com', type: 'A' }

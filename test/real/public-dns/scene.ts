@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util'
 import type { Test } from 'tap'
-import type { Answers, Report } from '../../../providers/dns/keeper/requests.ts'
+import type { Answers, DnsResponse } from '../../../providers/dns/keeper/requests.ts'
 import type { Bind } from '../../providers/dns/servers/bind.ts'
 import { addressesAt, type TestZone } from '../../providers/dns/servers/test-zone.ts'
 import { until } from '../../until.ts'
@@ -99,7 +99,7 @@ export class Scene {
 
   /** Waits until the writer, asked through `agent`, reports this state for every zone. */
   async reports(state: Answers['status']['state'], agent: AgentProcess): Promise<void> {
-    const ask = () => agent.json<Report<Answers['status']>>('/api/v1/dns')
+    const ask = () => agent.json<DnsResponse<Answers['status']>>('/api/v1/dns')
     await until(
       async () => (await ask()).zones.filter((zone) => zone.state === state).length === this.zones.length,
       { why: () => [state, ask().catch(String)] },

@@ -1,6 +1,6 @@
 import { useComputed } from '@preact/signals'
 import type { VNode } from 'preact'
-import type { Answers, PlanReport, Report } from '../../../../providers/dns/keeper/requests.ts'
+import type { Answers, DnsResponse, PlanReport } from '../../../../providers/dns/keeper/requests.ts'
 import { type Api, url } from '../data/api.ts'
 import { type Question, useApp } from '../data/app.ts'
 import { useLoad } from '../data/load.ts'
@@ -16,7 +16,7 @@ const NO_ZONE =
 
 export function DnsScreen(): VNode {
   const { live, actions } = useApp()
-  const loaded = useLoad<Report<Status>>('api/v1/dns', { on: live.beats, restMs: 3000 })
+  const loaded = useLoad<DnsResponse<Status>>('api/v1/dns', { on: live.beats, restMs: 3000 })
   const { zones = [], writer } = loaded.data ?? {}
   return (
     <>
@@ -52,8 +52,11 @@ export function DnsScreen(): VNode {
 function Zone({ status: { zone, provider, state, detail } }: { readonly status: Status }): VNode {
   const { live } = useApp()
   const on = useComputed(() => [live.services.value, live.storeIndex.value])
-  const plan = useLoad<Report<PlanReport>>(url`api/v1/dns/plan?zone=${zone}`)
-  const wanted = useLoad<Report<Answers['export']>>(url`api/v1/dns/export?zone=${zone}`, { on, restMs: 3000 })
+  const plan = useLoad<DnsResponse<PlanReport>>(url`api/v1/dns/plan?zone=${zone}`)
+  const wanted = useLoad<DnsResponse<Answers['export']>>(url`api/v1/dns/export?zone=${zone}`, {
+    on,
+    restMs: 3000,
+  })
   const standing: Standing = {
     tone: state === 'in-sync' ? 'good' : state === 'failing' ? 'bad' : 'warn',
     word: state.replace('-', ' '),

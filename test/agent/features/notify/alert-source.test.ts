@@ -1,5 +1,5 @@
 import t from 'tap'
-import { lookout } from '../../../../agent/features/notify/alert-source.ts'
+import { alertSource } from '../../../../agent/features/notify/alert-source.ts'
 import { diagnose } from '../../../../agent/findings/diagnosis.ts'
 import type { Finding } from '../../../../agent/findings/finding.ts'
 import { finding, TABLES } from '../../tables.ts'
@@ -15,7 +15,7 @@ function situationOf(
   toldBefore: readonly Finding[] | null = null,
 ) {
   const node = { cordoned, record: { name: 'n2', checks: new Set(checks), services: new Map() } }
-  const looking = lookout(
+  const looking = alertSource(
     {
       findings: {
         subscribe(listener) {

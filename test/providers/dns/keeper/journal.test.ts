@@ -59,7 +59,7 @@ for (const plugin of ['Pi-hole', 'UniFi'] as const) {
 t.test("a late write of the earlier holder does not lose a person's address", async (t) => {
   const { fake, world, restart } = await shared(t, 'Pi-hole')
   const held = fake.faults.hold('write')
-  const late = world.order({ action: 'apply' })
+  const late = world.request({ action: 'apply' })
   await held.arrived
   restart()
   await world.pass(2)
@@ -77,7 +77,7 @@ t.test('after a lost answer, an adoption or time ends the watch over an address'
     const { fake, world } = await shared(t, 'Pi-hole')
     fake.faults.next('write', 'lose-answer')
     await world.pass(adopts ? 1 : 340)
-    await (adopts ? world.order({ action: 'adopt', names: [ZONE] }) : fake.remove(ZONE, 'A', THEIRS))
+    await (adopts ? world.request({ action: 'adopt', names: [ZONE] }) : fake.remove(ZONE, 'A', THEIRS))
     await world.pass(31)
     t.strictSame(await fake.addresses(ZONE), [N1])
   }
@@ -87,7 +87,7 @@ t.test('a refused adoption leaves the record', async (t) => {
   const { fake, world } = await start(t, 'UniFi', '', 'names: [apex]')
   await fake.add(ZONE, 'A', THEIRS)
   fake.quirks.failsToAdd = (target) => target === N2
-  await world.order({ action: 'adopt', names: [ZONE] })
+  await world.request({ action: 'adopt', names: [ZONE] })
   t.strictSame(await fake.addresses(ZONE), [THEIRS])
 })
 

@@ -16,7 +16,7 @@ t.test('by default Unbound goes on, and AdGuard gives each name its own address'
       [true, [N1], 'in-sync', ''],
       plugin,
     )
-    t.notMatch(JSON.stringify(await world.order({ action: 'export' })), '*')
+    t.notMatch(JSON.stringify(await world.request({ action: 'export' })), '*')
   }
 })
 
@@ -35,7 +35,7 @@ t.test('a zone that has wildcards keeps them, with a warning, until the setting 
   await world.pass(1)
   t.strictSame([await fake.addresses(STAR), unboundStarts(await fake.records())], [[N1], true])
   restart('wildcards: false')
-  await world.order({ action: 'apply', plan: (await world.order({ action: 'plan' })).id ?? '' })
+  await world.request({ action: 'apply', plan: (await world.request({ action: 'plan' })).id ?? '' })
   restart('')
   await world.pass(1)
   t.strictSame([await wildcards(), told()], [[], ''])

@@ -4,7 +4,7 @@ import { LEASE_PREFIX, type LeaseInfo } from '../../../../consensus/client.ts'
 import type { CatalogInstance } from '../../../../discovery/catalog/types.ts'
 import type { DnsWriterError } from '../../../../providers/dns/errors.ts'
 import { DnsMetrics } from '../../../../providers/dns/keeper/metrics.ts'
-import type { Order, PlanReport } from '../../../../providers/dns/keeper/requests.ts'
+import type { DnsRequest, PlanReport } from '../../../../providers/dns/keeper/requests.ts'
 import { ZoneKeeper, type ZoneOptions } from '../../../../providers/dns/keeper/zone-keeper.ts'
 import type { ZonePolicy } from '../../../../providers/dns/plan/desired.ts'
 import type {
@@ -12,7 +12,7 @@ import type {
   Change,
   CheckStep,
   DnsWriter,
-  Mandate,
+  FencingContext,
   Refusal,
   StandingRecord,
   ZoneReading,
@@ -108,7 +108,7 @@ export class MemoryWriter implements DnsWriter {
   async apply(
     changes: readonly Change[],
     _reading: unknown,
-    { cluster }: Pick<Mandate, 'cluster'>,
+    { cluster }: Pick<FencingContext, 'cluster'>,
   ): Promise<readonly Refusal[]> {
     this.changes.push(...changes)
     for (const { before, after } of changes.filter((change) => !this.refuses(change))) {
@@ -204,8 +204,8 @@ export class World {
       await this.keeper.tick(NEVER)
   }
 
-  async order(order: Order): Promise<PlanReport> {
-    return (await this.keeper.answer(order, NEVER)) as PlanReport
+  async request(request: DnsRequest): Promise<PlanReport> {
+    return (await this.keeper.answer(request, NEVER)) as PlanReport
   }
 
   #leases(): readonly LeaseInfo[] {

@@ -35,20 +35,20 @@ t.test(
 
 t.test('the first plan waits for an operator, and the confirmation outlives the holder', async (t) => {
   const world = await settled(APP, { dryRun: 'until_confirmed' })
-  t.match(await world.order({ action: 'apply', plan: 'other' }), { error: /not the current plan/ })
-  t.match(await world.order({ action: 'adopt', names: [ZONE] }), { error: /confirms the first plan/ })
+  t.match(await world.request({ action: 'apply', plan: 'other' }), { error: /not the current plan/ })
+  t.match(await world.request({ action: 'adopt', names: [ZONE] }), { error: /confirms the first plan/ })
   await world.pass(60)
   t.strictSame(
     [world.writer.records, world.keeper.status().state, world.warnings.length],
     [[], 'unconfirmed', 1],
   )
-  await world.order({ action: 'apply' })
+  await world.request({ action: 'apply' })
   world.handOver()
   world.lb = 1
   await world.pass(1)
   t.strictSame(world.writer.at(ZONE), ['192.0.2.1'])
   const dry = await settled(APP, { dryRun: true })
-  t.match(await dry.order({ action: 'apply' }), { error: /dry_run is true/ })
+  t.match(await dry.request({ action: 'apply' }), { error: /dry_run is true/ })
   t.strictSame(dry.writer.records, [])
 })
 
@@ -83,7 +83,7 @@ t.test('nothing is written', async (t) => {
     world.lb = 1
     world.writer.duringRead = () => void obstruct(world)
     await world.pass(5)
-    t.ok((await world.order({ action: 'apply' })).error)
+    t.ok((await world.request({ action: 'apply' })).error)
     t.strictSame([world.writer.changes, world.keeper.status().state], [[], 'waiting'], when)
   }
 })
@@ -115,14 +115,14 @@ t.test('too many deletions wait for consent to that very plan, and the rest goes
   world.catalog.set([host(1), host(2)])
   world.lb = 1
   await world.pass(300)
-  await world.order({ action: 'apply' })
+  await world.request({ action: 'apply' })
   t.strictSame(
     [world.writer.at(APP), world.writer.at(ZONE), world.keeper.status().state],
     [['192.0.2.1'], ['192.0.2.1'], 'held'],
   )
-  const { id, changes } = await world.order({ action: 'plan' })
+  const { id, changes } = await world.request({ action: 'plan' })
   t.match(changes[0], { result: 'waiting', why: '3 names are to go, and public_dns.deletions_max is 2' })
-  await world.order({ action: 'apply', plan: id ?? '' })
+  await world.request({ action: 'apply', plan: id ?? '' })
   await world.pass(1)
   t.strictSame([world.writer.at(APP), world.keeper.status().state], [[], 'in-sync'])
 })
@@ -150,7 +150,7 @@ t.test(
     world.lb = 1
     await world.pass(2)
     t.strictSame([world.writer.at(ZONE), world.writer.at('*.z.test')], [['192.0.2.1'], ['192.0.2.2']])
-    await world.order({ action: 'adopt', names: ['*.z.test'] })
+    await world.request({ action: 'adopt', names: ['*.z.test'] })
     await world.pass(2)
     t.strictSame([world.writer.at('*.z.test'), world.keeper.status().problems], [['192.0.2.1'], []])
   },
@@ -158,7 +158,7 @@ t.test(
 
 t.test('a recovered cluster inherits the zone; another cluster with the same backup does not', async (t) => {
   const world = await settled(APP, { dryRun: 'until_confirmed' })
-  await world.order({ action: 'apply' })
+  await world.request({ action: 'apply' })
   const ownersUnder = async (clusterId: string) => {
     world.client.extra = { clusterId }
     world.handOver()
@@ -190,7 +190,7 @@ t.test('nobody cuts the pause of a rate limit short', async (t) => {
   world.writer.failure = new DnsWriterError('DNS_RATE_LIMITED', 'too many', 120_000)
   world.lb = 1
   await world.pass(119)
-  t.match(await world.order({ action: 'plan' }), { error: 'too many' })
+  t.match(await world.request({ action: 'plan' }), { error: 'too many' })
   t.equal(world.writer.reads, 1)
   await world.pass(600)
   t.ok(world.keeper.isAble)
@@ -261,7 +261,7 @@ t.test('without markers, an address that the service lists late stays ours', asy
 
 t.test('a zone stays confirmed when a backup from before its confirmation is restored', async (t) => {
   const world = await settled(APP, { dryRun: 'until_confirmed' })
-  await world.order({ action: 'apply' })
+  await world.request({ action: 'apply' })
   await world.client.propose({ type: 'kv.delete', key: `${DNS_PREFIX}webhook/${ZONE}` })
   world.lb = 1
   await world.pass(2)
@@ -272,7 +272,7 @@ t.test('the first plan warns of a name that a longer one would hide from the wil
   const dns = '*.app.z.test,v1.api.z.test,a.shop.z.test,shop.z.test,a.mine.z.test'
   const world = await settled(dns, { dryRun: 'until_confirmed' })
   world.writer.records.push(standing('mine.z.test', 'A', '192.0.2.9'))
-  const { problems } = await world.order({ action: 'plan' })
+  const { problems } = await world.request({ action: 'plan' })
   t.strictSame(
     problems.map(({ name }) => name),
     ['api.z.test', APP],

@@ -13,8 +13,8 @@ import {
   create,
   drop,
   failures,
+  fencing,
   kinds,
-  mandate,
   move,
   ONE,
   SIX,
@@ -106,13 +106,13 @@ for (const hasBatches of [true, false]) {
 t.test('an earlier holder stops at a higher token, but a request on its way lands', async (t) => {
   const fake = await start(t)
   const [earlier, later] = [fake.writer(), fake.writer()]
-  await write(earlier, [create(APP, ONE)], mandate(9))
+  await write(earlier, [create(APP, ONE)], fencing(9))
   const reading = await earlier.read([], signal)
   const held = fake.faults.hold('write')
-  const late = write(earlier, [move(APP, ONE, TWO)], mandate(9))
+  const late = write(earlier, [move(APP, ONE, TWO)], fencing(9))
   await held.arrived
   await write(later, [move(APP, ONE, THREE)])
-  await t.rejects(earlier.apply([create(at('new'), ONE)], reading, mandate(9), signal), {
+  await t.rejects(earlier.apply([create(at('new'), ONE)], reading, fencing(9), signal), {
     code: 'DNS_FENCED',
   })
   t.strictSame(broken(fake), [])
@@ -207,7 +207,7 @@ t.test("a person's comment stays, and never stops a move", async (t) => {
     [...fake.store.records.values()].map(({ comment }) => comment),
     [`constellation:home;t=10 ${fits}`, long],
   )
-  t.strictSame(await write(fake.writer(), [move(APP, ONE, TWO)], mandate(1000)), [])
+  t.strictSame(await write(fake.writer(), [move(APP, ONE, TWO)], fencing(1000)), [])
 })
 
 t.test('a private address is not proxied', async (t) => {

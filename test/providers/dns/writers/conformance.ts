@@ -6,8 +6,8 @@ import {
   create,
   drop,
   failures,
+  fencing,
   kinds,
-  mandate,
   move,
   ONE,
   owners,
@@ -132,7 +132,7 @@ const CASES: Readonly<Record<string, (t: Test, scene: Scene) => Promise<void>>> 
     await server.add(alias, 'CNAME', 'other.example')
     await server.add(taken, 'A', THREE)
     const changes = [move(name, ONE, TWO), create(alias, TWO), create(free, TWO), create(taken, TWO)]
-    t.strictSame(kinds(await writer.apply(changes, reading, mandate(), signal)), [
+    t.strictSame(kinds(await writer.apply(changes, reading, fencing(), signal)), [
       'conflict',
       'conflict',
       'conflict',
@@ -175,7 +175,7 @@ const CASES: Readonly<Record<string, (t: Test, scene: Scene) => Promise<void>>> 
     await server.add(name, 'A', ONE)
     t.strictSame(await owners(writer, name), { [ONE]: null, [TWO]: ours })
     await server.remove(name, 'A', TWO)
-    await writer.apply([], await writer.read([name], signal), mandate(), signal)
+    await writer.apply([], await writer.read([name], signal), fencing(), signal)
     await server.add(name, 'A', TWO)
     t.strictSame(await owners(writer, name), { [ONE]: null, [TWO]: null })
   },
@@ -191,9 +191,9 @@ const CASES: Readonly<Record<string, (t: Test, scene: Scene) => Promise<void>>> 
 
   async 'two clusters share a zone and a name, whatever their tokens'(t, { server, writer, name, ours }) {
     const theirs = ours && 'office'
-    await write(server.writer(), [create(name, ONE)], mandate(9000, 'office'))
+    await write(server.writer(), [create(name, ONE)], fencing(9000, 'office'))
     t.strictSame(await write(writer, [create(name, TWO)]), [])
-    t.strictSame(await write(server.writer(), [move(name, ONE, THREE)], mandate(9000, 'office')), [])
+    t.strictSame(await write(server.writer(), [move(name, ONE, THREE)], fencing(9000, 'office')), [])
     t.strictSame(await owners(writer, name), { [TWO]: ours, [THREE]: theirs })
     await write(writer, [move(name, THREE, THREE)])
     t.strictSame(await owners(writer, name), { [TWO]: ours, [THREE]: ours }, 'one adopts from the other')
@@ -202,7 +202,7 @@ const CASES: Readonly<Record<string, (t: Test, scene: Scene) => Promise<void>>> 
   async 'writes nothing once the lease is lost'(t, { server, writer, name }) {
     const reading = await writer.read([name], signal)
     const { read, write: writes } = server.faults.requests
-    const lostMeanwhile = { ...mandate(), holds: () => server.faults.requests.read === read }
+    const lostMeanwhile = { ...fencing(), holds: () => server.faults.requests.read === read }
     await t.rejects(writer.apply([create(name, ONE)], reading, lostMeanwhile, signal), { code: 'DNS_FENCED' })
     t.equal(server.faults.requests.write, writes)
   },
@@ -265,7 +265,7 @@ const CASES: Readonly<Record<string, (t: Test, scene: Scene) => Promise<void>>> 
   async 'applies more changes than one request holds'(t, { server, writer, name }) {
     const changes = Array.from({ length: 260 }, (_, i) => create(`host-${i}.${name}`, ONE))
     const writes = server.faults.requests.write
-    t.strictSame(await writer.apply(changes, await writer.read([], signal), mandate(), signal), [])
+    t.strictSame(await writer.apply(changes, await writer.read([], signal), fencing(), signal), [])
     t.equal((await server.records()).filter((record) => record.name.endsWith(name)).length, 260)
     t.ok(server.faults.requests.write - writes <= 4, 'in few requests')
   },

@@ -8,8 +8,8 @@ import {
   at,
   create,
   failures,
+  fencing,
   kinds,
-  mandate,
   move,
   ONE,
   owners,
@@ -38,15 +38,15 @@ t.test('BIND without transfers', needsBind, async (t) =>
 
 t.test('the server refuses the late messages of an earlier holder', needsBind, async (t) => {
   const bind = await start(t)
-  await write(bind.writer(), [create(ZONE, ONE)], mandate(9))
+  await write(bind.writer(), [create(ZONE, ONE)], fencing(9))
   // The first held message is the change itself, the second one raises the fence.
   for (const token of [9, 20]) {
     const held = bind.faults.hold('write')
-    const late = t.rejects(write(bind.writer(), [move(ZONE, ONE, TWO)], mandate(token)), {
+    const late = t.rejects(write(bind.writer(), [move(ZONE, ONE, TWO)], fencing(token)), {
       code: 'DNS_FENCED',
     })
     await held.arrived
-    await write(bind.writer(), [], mandate(token + 1))
+    await write(bind.writer(), [], fencing(token + 1))
     const before = await bind.records()
     await held.release()
     await late
@@ -56,13 +56,13 @@ t.test('the server refuses the late messages of an earlier holder', needsBind, a
   await bind.remove(fence?.name ?? '', 'TXT', 'cluster=home,token=21')
   await bind.add(fence?.name ?? '', 'TXT', 'what is this?')
   t.strictSame(
-    await write(bind.writer(), [move(ZONE, ONE, THREE)], mandate(21)),
+    await write(bind.writer(), [move(ZONE, ONE, THREE)], fencing(21)),
     [],
     'a spoiled fence is mended',
   )
-  await t.rejects(write(bind.writer(), [], mandate(20)), { code: 'DNS_FENCED' })
-  t.strictSame(await write(bind.writer(), [move(ZONE, THREE, ONE)], mandate(2, 'home+1-0123abcd')), [])
-  await t.rejects(write(bind.writer(), [], mandate(99)), { code: 'DNS_FENCED', message: /recovered/ })
+  await t.rejects(write(bind.writer(), [], fencing(20)), { code: 'DNS_FENCED' })
+  t.strictSame(await write(bind.writer(), [move(ZONE, THREE, ONE)], fencing(2, 'home+1-0123abcd')), [])
+  await t.rejects(write(bind.writer(), [], fencing(99)), { code: 'DNS_FENCED', message: /recovered/ })
 })
 
 for (const lines of [[`* A ${ONE}`, '* TXT "v=spf1 -all"'], ['* CNAME ns']]) {

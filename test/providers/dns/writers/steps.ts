@@ -1,4 +1,10 @@
-import type { AddressSet, Change, DnsWriter, Mandate, Refusal } from '../../../../providers/dns/writer.ts'
+import type {
+  AddressSet,
+  Change,
+  DnsWriter,
+  FencingContext,
+  Refusal,
+} from '../../../../providers/dns/writer.ts'
 import { ZONE } from '../servers/test-zone.ts'
 
 export const signal: AbortSignal = new AbortController().signal
@@ -30,7 +36,7 @@ export const move = (name: string, from: string, to: string): Change => ({
   after: set(name, to),
 })
 
-export function mandate(fencingToken = 10, cluster = 'home'): Mandate {
+export function fencing(fencingToken = 10, cluster = 'home'): FencingContext {
   return { cluster, fencingToken, holds: () => true }
 }
 
@@ -38,7 +44,7 @@ export function mandate(fencingToken = 10, cluster = 'home'): Mandate {
 export async function write(
   writer: DnsWriter,
   changes: readonly Change[],
-  right = mandate(),
+  right = fencing(),
 ): Promise<readonly Refusal[]> {
   const names = changes.map(({ before, after }) => (after ?? before)?.name ?? '')
   return writer.apply(changes, await writer.read(names, signal), right, signal)

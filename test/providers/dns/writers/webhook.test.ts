@@ -9,8 +9,8 @@ import {
   create,
   drop,
   failures,
+  fencing,
   kinds,
-  mandate,
   move,
   ONE,
   owners,
@@ -83,7 +83,7 @@ t.test('between marker and address, an edit and the end of the lease are noticed
     t.strictSame(kinds(await writing), ['conflict'])
   }
   const writes = fake.faults.requests.write
-  const ending = { ...mandate(), holds: () => fake.faults.requests.write === writes }
+  const ending = { ...fencing(), holds: () => fake.faults.requests.write === writes }
   await t.rejects(write(fake.writer(), [move(APP, ONE, TWO)], ending), { code: 'DNS_FENCED' })
   t.strictSame(await fake.addresses(APP), [ONE])
 })
