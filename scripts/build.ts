@@ -221,15 +221,26 @@ function embedCommit(): Plugin {
   }
 }
 
-/** The library for gRPC imports this package only for diagnostics that this program never asks for. */
-const LEFT_OUT = /^@grpc\/proto-loader$/
+/** Packages that a library imports for features that this program never uses, by the name of that library. */
+const LEFT_OUT: Readonly<Record<string, readonly string[]>> = {
+  // Diagnostics.
+  '@grpc/grpc-js': ['@grpc/proto-loader'],
+  // Builds with BuildKit.
+  dockerode: ['@grpc/grpc-js', '@grpc/proto-loader', 'protobufjs'],
+  // DOCKER_CERT_PATH. The package also lacks a licence text.
+  'docker-modem': ['split-ca'],
+}
 
-/** Replaces an unused package by an empty module. */
+/** Replaces those imports by an empty module. Other importers still get the package. */
 function leaveOut(): Plugin {
   return {
     name: 'leave-out',
     setup(context) {
-      context.onResolve({ filter: LEFT_OUT }, ({ path }) => ({ path, namespace: 'left-out' }))
+      for (const [library, packages] of Object.entries(LEFT_OUT)) {
+        context.onResolve({ filter: new RegExp(`^(?:${packages.join('|')})$`) }, ({ path, importer }) =>
+          importer.includes(`/node_modules/${library}/`) ? { path, namespace: 'left-out' } : null,
+        )
+      }
       context.onLoad({ filter: /.*/, namespace: 'left-out' }, () => ({ contents: 'module.exports = {}' }))
     },
   }

@@ -1,5 +1,7 @@
 import { statSync } from 'node:fs'
-import { DockerClient, DockerRefusal } from '../../discovery/health/probes/docker-client.ts'
+import type Docker from 'dockerode'
+import { dockerClient } from '../../discovery/health/probes/docker-client.ts'
+import { DockerRefusal } from '../../discovery/health/probes/docker-refusal.ts'
 import { reason } from '../../discovery/health/probes/probe.ts'
 import { type Container, readContainer } from './container.ts'
 import { DockerError } from './errors.ts'
@@ -12,6 +14,11 @@ interface DockerEngineOptions {
   readonly address: EngineAddress
   /** How long one answer may take. Default 10,000. */
   readonly timeoutMs?: number
+}
+
+/** The types of dockerode lack the options of this call. */
+interface VersionClient {
+  version(options: { readonly abortSignal: AbortSignal }): Promise<unknown>
 }
 
 /** The range of API versions that this client knows. Newer and older engines speak one of them too. */
@@ -32,7 +39,7 @@ const GROUP_ADD = 'start the container with --group-add $(stat -c %g /var/run/do
 export class DockerEngine implements Engine {
   readonly #address: EngineAddress
   readonly #timeoutMs: number
-  #client: DockerClient | null = null
+  #client: Docker | null = null
 
   constructor(options: DockerEngineOptions) {
     this.#address = options.address
@@ -40,8 +47,10 @@ export class DockerEngine implements Engine {
   }
 
   async connect(signal: AbortSignal): Promise<EngineInfo> {
-    const info = await this.#call(signal, (abortSignal) => this.#negotiate(abortSignal))
-    this.#client = this.#open(info.apiVersion)
+    // The first client loads dockerode, which must not count as time that the engine took.
+    const clients = await Promise.all(VERSIONS_TO_ASK.map((version) => dockerClient(this.#address, version)))
+    const info = await this.#call(signal, (abortSignal) => negotiate(clients, abortSignal))
+    this.#client = await dockerClient(this.#address, info.apiVersion)
     return info
   }
 
@@ -53,11 +62,12 @@ export class DockerEngine implements Engine {
     opened.addEventListener('abort', giveUp, { once: true })
     const stream = await this.#call(
       signal,
-      async () => {
-        // Labels and actions are filtered here, because Podman filters before it translates its actions into Docker's.
-        const query = new URLSearchParams({ filters: JSON.stringify({ type: ['container', 'network'] }) })
-        return client.open('GET', `/events?${query}`, AbortSignal.any([signal, closing.signal]))
-      },
+      () =>
+        client.getEvents({
+          // Labels and actions are filtered here, because Podman filters before it translates its actions into Docker's.
+          filters: { type: ['container', 'network'] },
+          abortSignal: AbortSignal.any([signal, closing.signal]),
+        }),
       Number.POSITIVE_INFINITY,
     ).finally(() => opened.removeEventListener('abort', giveUp))
     const splitter = new LineSplitter()
@@ -81,17 +91,17 @@ export class DockerEngine implements Engine {
   async list(signal: AbortSignal): Promise<readonly string[]> {
     const client = await this.#connected(signal)
     const answer = await this.#call(signal, (abortSignal) =>
-      client.ask('GET', '/containers/json?all=true', abortSignal),
+      client.listContainers({ all: true, abortSignal }),
     )
     if (!Array.isArray(answer)) throw this.#garbled('the list of containers')
     return answer.map((container) => container?.Id).filter((id) => typeof id === 'string' && id !== '')
   }
 
   async inspect(id: string, signal: AbortSignal): Promise<Container | null> {
-    const client = await this.#connected(signal)
+    const container = await this.#container(id, signal)
     return this.#call(signal, async (abortSignal) => {
       try {
-        return readContainer(await client.ask('GET', `${pathOf(id)}/json`, abortSignal))
+        return readContainer(await container.inspect({ abortSignal }))
       } catch (error) {
         if (statusOf(error) === 404) return null
         throw error
@@ -100,29 +110,25 @@ export class DockerEngine implements Engine {
   }
 
   async restart(id: string, signal: AbortSignal, stopMs = 0): Promise<void> {
-    const client = await this.#connected(signal)
+    const container = await this.#container(id, signal)
     await this.#call(
       signal,
-      (abortSignal) => client.ask('POST', `${pathOf(id)}/restart`, abortSignal),
+      (abortSignal) => container.restart({ abortSignal }),
       STOP_TIMEOUTS * this.#timeoutMs + stopMs,
     )
   }
 
   async start(id: string, signal: AbortSignal): Promise<void> {
-    const client = await this.#connected(signal)
-    await this.#call(
-      signal,
-      (abortSignal) => unlessDone(client.ask('POST', `${pathOf(id)}/start`, abortSignal)),
-      START_TIMEOUT_MS,
-    )
+    const container = await this.#container(id, signal)
+    await this.#call(signal, (abortSignal) => unlessDone(container.start({ abortSignal })), START_TIMEOUT_MS)
   }
 
   async stop(id: string, graceSeconds: number | null, signal: AbortSignal, stopMs = 0): Promise<void> {
-    const client = await this.#connected(signal)
-    const grace = graceSeconds === null ? '' : `?t=${graceSeconds}`
+    const container = await this.#container(id, signal)
+    const grace = graceSeconds === null ? {} : { t: graceSeconds }
     await this.#call(
       signal,
-      (abortSignal) => unlessDone(client.ask('POST', `${pathOf(id)}/stop${grace}`, abortSignal)),
+      (abortSignal) => unlessDone(container.stop({ ...grace, abortSignal })),
       STOP_TIMEOUTS * this.#timeoutMs + stopMs,
     )
   }
@@ -131,30 +137,15 @@ export class DockerEngine implements Engine {
     return engineName(this.#address)
   }
 
-  async #negotiate(signal: AbortSignal): Promise<EngineInfo> {
-    for (const version of VERSIONS_TO_ASK) {
-      try {
-        return agree(await this.#open(version).ask('GET', '/version', signal))
-      } catch (error) {
-        const status = statusOf(error)
-        if (status === undefined || (version === '' && status !== 403)) throw error
-      }
-    }
-    // The proxy lets no such request through. The paths then get no version.
-    return { product: 'docker', version: '', apiVersion: '' }
-  }
-
-  async #connected(signal: AbortSignal): Promise<DockerClient> {
+  async #connected(signal: AbortSignal): Promise<Docker> {
     if (this.#client === null) await this.connect(signal)
     if (this.#client === null) throw this.#garbled('its version')
     return this.#client
   }
 
-  #open(version: string): DockerClient {
-    const address = this.#address
-    const where =
-      address.kind === 'unix' ? { socketPath: address.path } : { host: address.host, port: address.port }
-    return new DockerClient(where, version)
+  async #container(id: string, signal: AbortSignal): Promise<Docker.Container> {
+    // dockerode puts the id into the path as it is.
+    return (await this.#connected(signal)).getContainer(encodeURIComponent(id))
   }
 
   async #call<T>(
@@ -206,6 +197,20 @@ export class DockerEngine implements Engine {
 /** The name of an engine in messages. */
 export function engineName(address: EngineAddress): string {
   return `the engine at ${address.kind === 'unix' ? address.path : `tcp://${address.host}:${address.port}`}`
+}
+
+/** @param clients one for each of `VERSIONS_TO_ASK` */
+async function negotiate(clients: readonly VersionClient[], abortSignal: AbortSignal): Promise<EngineInfo> {
+  for (const client of clients) {
+    try {
+      return agree(await client.version({ abortSignal }))
+    } catch (error) {
+      const status = statusOf(error)
+      if (status === undefined || (client === clients[0] && status !== 403)) throw error
+    }
+  }
+  // The proxy lets no such request through. The paths then get no version.
+  return { product: 'docker', version: '', apiVersion: '' }
 }
 
 /** The newest version of the API that both sides speak. @throws DockerError `DKR_VERSION` if there is none */
@@ -260,8 +265,4 @@ function isInClosedFolder(path: string): boolean {
 
 function statusOf(error: unknown): number | undefined {
   return error instanceof DockerRefusal ? error.status : undefined
-}
-
-function pathOf(id: string): string {
-  return `/containers/${encodeURIComponent(id)}`
 }

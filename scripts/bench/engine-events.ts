@@ -1,3 +1,4 @@
+import { dockerClient } from '../../discovery/health/probes/docker-client.ts'
 import type { RealEngine } from '../../test/real/docker/engine.ts'
 import { until } from '../../test/until.ts'
 
@@ -6,9 +7,9 @@ export class EngineEvents {
   readonly #times = new Map<string, number>()
 
   /** Listens until the engine ends. */
-  async follow({ client }: RealEngine): Promise<void> {
-    const query = new URLSearchParams({ filters: '{"type":["container"]}' })
-    const stream = await client.open('GET', `/events?${query}`, new AbortController().signal)
+  async follow({ socket }: RealEngine): Promise<void> {
+    const docker = await dockerClient({ path: socket })
+    const stream = await docker.getEvents({ filters: { type: ['container'] } })
     stream.on('error', () => {})
     let rest = ''
     stream.on('data', (chunk: Buffer) => {

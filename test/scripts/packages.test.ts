@@ -5,7 +5,7 @@ import t from 'tap'
 const ROOT = join(import.meta.dirname, '../..')
 const read = (name: string) => JSON.parse(readFileSync(join(ROOT, name), 'utf8'))
 
-// protobufjs 7, which the library for gRPC asks for, has such a program, so package.json overrides it.
+// protobufjs 7 and ssh2 have such a program, so package.json replaces them: docs/internals/adr/0013-dockerode.md.
 t.test('only packages that need it run a program when they are installed', async (t) => {
   const packages = read('package-lock.json').packages as Record<string, { hasInstallScript?: boolean }>
   const withScript = Object.entries(packages).filter(([, { hasInstallScript }]) => hasInstallScript === true)

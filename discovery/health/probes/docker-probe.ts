@@ -1,17 +1,12 @@
 import { formatGoDuration } from '../../../runtime/duration.ts'
 import type { CheckKind } from '../types.ts'
-import { DockerClient, programOutput } from './docker-client.ts'
+import { dockerClient } from './docker-client.ts'
+import { programOutput } from './docker-output.ts'
 import { OutputTail } from './output-tail.ts'
 import { exitStatus, type ProbeLimits, type ProbeResult, ProbeTimeoutError, reason } from './probe.ts'
 
 /** A check that runs a program in a container. */
 type DockerKind = Extract<CheckKind, { type: 'docker' }>
-
-/** The answer about a program in a container. */
-interface ExecState {
-  readonly ExitCode: number | null
-  readonly Running: boolean
-}
 
 /** Socket errors that mean that no engine is running. */
 const NO_ENGINE: ReadonlySet<unknown> = new Set(['ENOENT', 'ECONNREFUSED'])
@@ -41,19 +36,16 @@ async function execute(
   kind: DockerKind,
   socketPath: string,
   output: OutputTail,
-  signal: AbortSignal,
+  abortSignal: AbortSignal,
 ): Promise<number | null> {
-  const docker = new DockerClient({ socketPath })
+  const docker = await dockerClient({ path: socketPath })
   const command = kind.shell === '' ? [...kind.args] : [kind.shell, '-c', kind.args.join(' ')]
-  const created = await docker.ask('POST', `/containers/${encodeURIComponent(kind.container)}/exec`, signal, {
-    Cmd: command,
-    AttachStdout: true,
-    AttachStderr: true,
-  })
-  const path = `/exec/${encodeURIComponent(String((created as { Id?: unknown }).Id))}`
-  const stream = await docker.open('POST', `${path}/start`, signal, { Detach: false, Tty: false })
+  const exec = await docker
+    .getContainer(encodeURIComponent(kind.container))
+    .exec({ Cmd: command, AttachStdout: true, AttachStderr: true, abortSignal })
+  const stream = await exec.start({ Detach: false, Tty: false, abortSignal })
   for await (const chunk of programOutput(stream)) output.write(chunk)
-  const { ExitCode, Running } = (await docker.ask('GET', `${path}/json`, signal)) as ExecState
+  const { ExitCode, Running } = await exec.inspect({ abortSignal })
   if (Running) throw new Error('the engine closed the output of the check before it had ended')
   return ExitCode
 }

@@ -1,5 +1,8 @@
+import { once } from 'node:events'
 import { mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { createServer, type RequestListener } from 'node:http'
+import type { AddressInfo } from 'node:net'
+import { networkInterfaces, tmpdir } from 'node:os'
 import { join } from 'node:path'
 import t, { type Test } from 'tap'
 import { dockerFindings } from '../../../agent/features/docker/findings.ts'
@@ -22,6 +25,21 @@ async function pair(t: Test, dialect: Dialect) {
     await rm(folder, { recursive: true })
   })
   return { server, path, engine: new DockerEngine({ address: { kind: 'unix', path } }) }
+}
+
+/** An engine on a port of loopback. `answer` gets each request but the one for the version. */
+async function overTcp(t: Test, answer: RequestListener, { host = '127.0.0.1', timeoutMs = 10_000 } = {}) {
+  const server = createServer((request, response) => {
+    if (request.url === '/version') response.end('{"ApiVersion":"1.44"}')
+    else answer(request, response)
+  })
+  await once(server.listen(0, host), 'listening')
+  t.teardown(() => {
+    server.closeAllConnections()
+    server.close()
+  })
+  const { port } = server.address() as AddressInfo
+  return { port, engine: new DockerEngine({ address: { kind: 'tcp', host, port }, timeoutMs }) }
 }
 
 for (const [dialect, { api: newest, version, product }] of Object.entries(DIALECTS)) {
@@ -162,6 +180,7 @@ t.test('failures say what to do', async (t) => {
   const aborted = AbortSignal.abort(new Error('stop'))
   await t.rejects(engine.list(aborted), { message: 'stop' })
   const nobody = new DockerEngine({ address: { kind: 'unix', path: `${path}.no` } })
+  await t.rejects(nobody.connect(aborted), { message: 'stop' })
   await t.rejects(nobody.connect(never), {
     code: 'DKR_UNREACHABLE',
     message: /engine\.sock\.no does not answer/,
@@ -181,4 +200,64 @@ t.test('a stop and a restart wait for the time of their container', async (t) =>
   await t.rejects(engine.stop('c1', null, never), { code: 'DKR_TIMEOUT' })
   abort.abort('still waiting')
   t.same(await patient, Array(2).fill({ status: 'rejected', reason: 'still waiting' }))
+})
+
+const hasIpv6 = Object.values(networkInterfaces()).some((all) =>
+  all?.some(({ address }) => address === '::1'),
+)
+
+for (const [host, name, skip] of [
+  ['127.0.0.1', '127.0.0.1', false],
+  ['::1', '[::1]', !hasIpv6 && 'needs IPv6 on loopback'],
+] as const) {
+  t.test(`a proxy at ${name} gets each request on a connection of its own`, { skip }, async (t) => {
+    const seen: string[] = []
+    const answer: RequestListener = ({ url, headers }, response) => {
+      seen.push(`${headers.host} ${headers.connection} ${url}`)
+      response.writeHead(204).end()
+    }
+    const { port, engine } = await overTcp(t, answer, { host })
+    await engine.stop('a/b?c', 0, never)
+    t.strictSame(seen, [`${name}:${port} close /v1.44/containers/a%2Fb%3Fc/stop?t=0`])
+  })
+}
+
+t.test('a redirect is a refusal, and is not followed', async (t) => {
+  const seen: unknown[] = []
+  const { engine } = await overTcp(t, ({ url, headers }, response) => {
+    seen.push(url)
+    response.writeHead(301, { location: `http://${headers.host}/elsewhere` }).end()
+  })
+  const refused = { code: 'DKR_REFUSED', message: /refused a request: status 301$/ }
+  await t.rejects(engine.inspect('a', never), refused)
+  await t.rejects(engine.start('a', never), refused)
+  t.strictSame(seen, ['/v1.44/containers/a/json', '/v1.44/containers/a/start'])
+})
+
+t.test('an answer without an end is given up at its bound, whatever its status', async (t) => {
+  const megabyte = Buffer.alloc(1024 * 1024, ' ')
+  const { engine } = await overTcp(t, ({ url }, response) => {
+    response.writeHead(url?.includes('/events') ? 500 : 200)
+    response.on('drain', () => response.write(megabyte)).write(megabyte)
+  })
+  const tooLong = { code: 'DKR_UNREACHABLE', message: /its answer has more than 67108864 bytes$/ }
+  await t.rejects(engine.list(never), tooLong)
+  await t.rejects(
+    engine.events(() => {}, never),
+    tooLong,
+  )
+})
+
+t.test('an answer that stalls runs into the time limit, and one that breaks off fails', async (t) => {
+  const stalls = await overTcp(t, (_, response) => response.write('['), { timeoutMs: 200 })
+  await t.rejects(stalls.engine.list(never), { code: 'DKR_TIMEOUT' })
+  const breaks = await overTcp(t, ({ socket }, response) => response.write('[', () => socket.destroy()))
+  await t.rejects(breaks.engine.list(never), { code: 'DKR_UNREACHABLE' })
+})
+
+t.test('the time limit also holds for the question about the version', async (t) => {
+  const { server, path } = await pair(t, 'docker 29')
+  server.silent.add('/version')
+  const engine = new DockerEngine({ address: { kind: 'unix', path }, timeoutMs: 200 })
+  await t.rejects(engine.connect(never), { code: 'DKR_TIMEOUT' })
 })

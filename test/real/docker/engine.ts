@@ -9,12 +9,11 @@ import {
   rmSync,
   writeFileSync,
 } from 'node:fs'
-import { type IncomingMessage, request } from 'node:http'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
-import { pipeline } from 'node:stream/promises'
-import { DockerClient } from '../../../discovery/health/probes/docker-client.ts'
+import { promisify } from 'node:util'
+import { dockerClient } from '../../../discovery/health/probes/docker-client.ts'
 import { until } from '../../until.ts'
 import { writeImage } from './image.ts'
 
@@ -42,7 +41,6 @@ interface RunOptions {
 export class RealEngine {
   readonly folder: string
   readonly socket: string
-  readonly client: DockerClient
   readonly product: 'docker' | 'podman'
   readonly #logFile: string
   #child: ChildProcess | null = null
@@ -53,7 +51,6 @@ export class RealEngine {
     this.folder = mkdtempSync(join(tmpdir(), 'cst-engine-'))
     this.socket = join(this.folder, 'e.sock')
     this.#logFile = join(this.folder, 'log')
-    this.client = new DockerClient({ socketPath: this.socket })
   }
 
   /** @throws Error with the end of the engine's log if it does not start */
@@ -70,7 +67,7 @@ export class RealEngine {
     child.once('error', () => {
       ended = true
     })
-    await until(async () => ended || (await this.ask('GET /_ping')) === 'OK', {
+    await until(async () => ended || String(await this.ask('GET /_ping')) === 'OK', {
       within: 30_000,
       why: () => [`${this.product} answers`, this.#logTail()],
     })
@@ -101,9 +98,19 @@ export class RealEngine {
   }
 
   /** Sends a request, such as `POST /containers/web/stop?t=1`, and answers what it got. */
-  ask(request: string, body?: object): Promise<unknown> {
+  async ask(request: string, body?: object): Promise<unknown> {
     const [method = '', path = ''] = request.split(' ')
-    return this.client.ask(method, path, AbortSignal.timeout(REQUEST_MS), body)
+    const { modem } = await dockerClient({ path: this.socket })
+    // The path has its query already.
+    const options = { _query: {}, _body: body ?? {} }
+    const abortSignal = AbortSignal.timeout(REQUEST_MS)
+    return promisify(modem.dial).call(modem, {
+      method,
+      path,
+      options,
+      allowEmpty: body !== undefined,
+      abortSignal,
+    })
   }
 
   /** The state of a container. */
@@ -119,13 +126,9 @@ export class RealEngine {
     // Podman 4.3 names what comes in over its socket otherwise.
     if (this.product === 'podman') return this.podman('import', file, IMAGE)
     const [repo, tag] = IMAGE.split(':')
-    const query = new URLSearchParams({ fromSrc: '-', repo: repo ?? '', tag: tag ?? '' })
-    const upload = request({ socketPath: this.socket, method: 'POST', path: `/images/create?${query}` })
-    const answered = once(upload, 'response') as Promise<[IncomingMessage]>
-    await pipeline(createReadStream(file), upload)
-    const [answer] = await answered
-    const said = await text(answer)
-    if (answer.statusCode !== 200 || said.includes('"error"')) throw new Error(`no image: ${said}`)
+    const docker = await dockerClient({ path: this.socket })
+    const said = await text(await docker.importImage(createReadStream(file), { repo, tag }))
+    if (said.includes('"error"')) throw new Error(`no image: ${said}`)
   }
 
   /** Makes a container and starts it. */
