@@ -1,5 +1,5 @@
 import type { Logger } from 'pino'
-import type { ConsensusClient } from '../../../consensus/client.ts'
+import type { ConsensusClient, Leases } from '../../../consensus/client.ts'
 import type { Catalog } from '../../../discovery/catalog/types.ts'
 import type { Membership } from '../../../discovery/membership/types.ts'
 import { explainEmpty, explainService } from '../../../providers/traefik/explain.ts'
@@ -10,14 +10,11 @@ import { prioritiesOf, traefikOptions } from './options.ts'
 import { RouteMemory } from './route-memory.ts'
 import type { TraefikConfig } from './settings.ts'
 
-/** The holder of this lease of the load balancer writes the memory of routes. */
-const WRITER_LEASE = 'lb_leader'
-
 interface TraefikCollaborators {
   readonly catalog: Catalog
   readonly membership: Pick<Membership, 'members'>
   readonly client: Pick<ConsensusClient, 'read' | 'watch' | 'propose'>
-  readonly leases: { holds(name: string): boolean }
+  readonly leases: Leases
   /** Whether this node knows enough to replace the routes of a running Traefik. */
   readonly synced: () => boolean
   readonly clock: Clock
@@ -48,7 +45,7 @@ export class ReloadableTraefik {
       client,
       wanted: () => (this.reason() === null ? this.#view.toRemember() : null),
       isPresent: (service) => catalog.services().has(service),
-      mayWrite: () => leases.holds(WRITER_LEASE),
+      leases,
       log,
     })
     const priorities = () => prioritiesOf(membership.members())

@@ -1,5 +1,14 @@
+import { setTimeout as delay } from 'node:timers/promises'
 import type { Logger } from 'pino'
-import { type ConsensusClient, type KvEntry, ROUTES_PREFIX, textToKey } from '../../../consensus/client.ts'
+import {
+  type ConsensusClient,
+  type HeldLease,
+  type KvEntry,
+  type Leases,
+  ROUTES_PREFIX,
+  textToKey,
+  whileHeld,
+} from '../../../consensus/client.ts'
 import { RecordMap } from '../../../consensus/records/record-map.ts'
 import { type Remembered, readRemembered } from '../../../providers/traefik/remembered.ts'
 
@@ -19,8 +28,7 @@ interface RouteMemoryCollaborators {
   readonly wanted: () => ReadonlyMap<string, string> | null
   /** Whether the catalogue has an instance of the service. */
   readonly isPresent: (service: string) => boolean
-  /** True on the one node that writes. It is called again before each write. */
-  readonly mayWrite: () => boolean
+  readonly leases: Leases
   readonly log: Logger
 }
 
@@ -29,6 +37,8 @@ type MemoryStep =
   | { readonly type: 'set'; readonly service: string; readonly text: string; readonly ttlMs?: number }
   | { readonly type: 'forget'; readonly service: string }
 
+/** The holder of this lease writes. */
+const WRITER_LEASE = 'lb_leader'
 const EVERY_MS = 2_000
 const STEPS_MAX = 50
 /** Services beyond this are not remembered. */
@@ -76,10 +86,7 @@ export class RouteMemory {
   #steps = ''
   /** The input of the last round, if that had nothing to do. The same input needs no new round. */
   #done: { readonly texts: ReadonlyMap<string, string>; readonly version: number } | null = null
-  #isRunning = false
-  #timer: NodeJS.Timeout | null = null
-  #work: Promise<void> = Promise.resolve()
-  #stopped = new AbortController()
+  #writer: { stop(): Promise<void> } | null = null
 
   constructor({ graceMs, everyMs = EVERY_MS }: RouteMemoryOptions, collaborators: RouteMemoryCollaborators) {
     this.#graceMs = graceMs
@@ -107,25 +114,20 @@ export class RouteMemory {
   }
 
   async start(): Promise<void> {
-    if (this.#isRunning) return
-    this.#isRunning = true
-    this.#stopped = new AbortController()
     await this.#records.start()
-    this.#schedule()
+    const { leases, log } = this.#with
+    this.#writer ??= whileHeld(leases, WRITER_LEASE, (lease, signal) => this.#write(lease, signal), { log })
   }
 
   async stop(): Promise<void> {
-    this.#isRunning = false
-    this.#stopped.abort()
-    if (this.#timer !== null) clearTimeout(this.#timer)
-    this.#timer = null
-    await Promise.all([this.#records.stop(), this.#work])
+    await Promise.all([this.#records.stop(), this.#writer?.stop()])
+    this.#writer = null
   }
 
-  /** One round of the writer. After `start` it runs every `everyMs`. */
-  async round(): Promise<void> {
-    const { wanted, isPresent, mayWrite, client, log } = this.#with
-    const texts = mayWrite() ? wanted() : null
+  /** One round of the writer. It runs every `everyMs` while this node holds the lease. */
+  async round({ holds }: Pick<HeldLease, 'holds'>, signal: AbortSignal): Promise<void> {
+    const { wanted, isPresent, client, log } = this.#with
+    const texts = wanted()
     if (texts === null) {
       this.#steps = ''
       this.#done = null
@@ -142,21 +144,21 @@ export class RouteMemory {
     if (!settled) return
     try {
       for (const step of steps) {
-        if (!mayWrite()) return
-        await client.propose(commandOf(step), { signal: this.#stopped.signal })
+        if (!holds()) return
+        await client.propose(commandOf(step), { signal })
       }
     } catch (error) {
       log.debug({ err: error }, 'what Traefik is to remember could not be written; trying again')
     }
   }
 
-  #schedule(): void {
-    this.#timer = setTimeout(() => {
-      this.#work = this.round().then(() => {
-        if (this.#isRunning) this.#schedule()
-      })
-    }, this.#everyMs)
-    this.#timer.unref()
+  async #write(lease: HeldLease, signal: AbortSignal): Promise<void> {
+    this.#steps = ''
+    this.#done = null
+    while (!signal.aborted) {
+      await delay(this.#everyMs, null, { signal, ref: false })
+      await this.round(lease, signal)
+    }
   }
 
   /** Sorted, so that every node renders the same bytes. */

@@ -38,7 +38,7 @@ export function scene(hosts: number, overrides: Partial<HttpCollaborators> = {})
     catalog,
     membership,
     client: consensus,
-    leases: { holds: () => false },
+    leases: { list: () => [], onChange: () => () => {} },
     synced: () => true,
     clock: systemClock,
     log,

@@ -25,7 +25,7 @@ function setUp(count: number) {
     catalog: catalog as unknown as Catalog,
     membership,
     client: new FakeConsensus(),
-    leases: { holds: () => false },
+    leases: { list: () => [], onChange: () => () => {} },
     synced: () => true,
     clock,
     log: silent,

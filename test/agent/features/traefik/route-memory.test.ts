@@ -1,3 +1,4 @@
+import { setTimeout as delay } from 'node:timers/promises'
 import t from 'tap'
 import { planMemory, RouteMemory } from '../../../../agent/features/traefik/route-memory.ts'
 import { type Remembered, readRemembered } from '../../../../providers/traefik/remembered.ts'
@@ -45,6 +46,8 @@ t.test('what there is to write', (t) => {
   t.end()
 })
 
+const NO_LEASES = { list: () => [], onChange: () => () => {} }
+
 t.test('the one node that writes remembers services, and lets them go when their time is over', async (t) => {
   const client = new FakeConsensus()
   let wanted: ReadonlyMap<string, string> | null = new Map([['a/ü', textOf('x')]])
@@ -56,7 +59,7 @@ t.test('the one node that writes remembers services, and lets them go when their
         client,
         wanted: () => wanted,
         isPresent: (name) => wanted?.has(name) === true,
-        mayWrite: () => mayWrite,
+        leases: NO_LEASES,
         log: memoryLog().log,
       },
     )
@@ -64,13 +67,17 @@ t.test('the one node that writes remembers services, and lets them go when their
   await memory.start()
   t.teardown(() => memory.stop())
   const rounds = async (count = 2) => {
-    for (let i = 0; i < count; i += 1) await memory.round()
+    for (let i = 0; i < count; i += 1)
+      await memory.round({ holds: () => mayWrite }, new AbortController().signal)
   }
   const writes = () => client.proposals.length
 
   await rounds()
   t.equal(writes(), 0, 'not this node')
   mayWrite = true
+  wanted = new Map([['a/ü', textOf('other')]])
+  await rounds(1)
+  wanted = new Map([['a/ü', textOf('x')]])
   await rounds(1)
   t.equal(writes(), 0, 'once is not settled')
   await rounds(1)
@@ -123,9 +130,44 @@ t.test('a value nobody here wrote is skipped', async (t) => {
   }
   const memory = new RouteMemory(
     { graceMs: 1000 },
-    { client, wanted: () => null, isPresent: () => false, mayWrite: () => false, log: memoryLog().log },
+    { client, wanted: () => null, isPresent: () => false, leases: NO_LEASES, log: memoryLog().log },
   )
   await memory.start()
   t.same([...memory.remembered.keys()], ['d'])
   await memory.stop()
+})
+
+t.test('the rounds run only while this node holds the lease', async (t) => {
+  const client = new FakeConsensus()
+  const lease = { name: 'lb_leader', holder: 'n1', session: 's', fencingToken: 1, heldBySelf: false }
+  const listeners = new Set<() => void>()
+  const onChange = (listener: () => void) => {
+    listeners.add(listener)
+    return () => void listeners.delete(listener)
+  }
+  let roundsWithout = 0
+  const wanted = () => {
+    if (!lease.heldBySelf) roundsWithout++
+    return new Map([['a', textOf('x')]])
+  }
+  const memory = new RouteMemory(
+    { graceMs: 1000, everyMs: 1 },
+    {
+      client,
+      wanted,
+      isPresent: () => true,
+      leases: { list: () => [lease], onChange },
+      log: memoryLog().log,
+    },
+  )
+  await memory.start()
+  t.teardown(() => memory.stop())
+  for (const isHeld of [true, false]) {
+    lease.heldBySelf = isHeld
+    for (const listener of listeners) listener()
+    await until(() => memory.remembered.has('a'))
+  }
+  // Timers fire in order, so a round that was still armed has run by then.
+  await delay(5)
+  t.equal(roundsWithout, 0)
 })
