@@ -4,7 +4,7 @@ import { pipeline } from 'node:stream/promises'
 import { formatHostPort } from '../../discovery/host-port.ts'
 import { parseHostPort } from '../config/host-port.ts'
 import { type ClientTls, tlsAdvice } from './client-tls.ts'
-import { CliError } from './errors.ts'
+import { CliError, NotAnAgentError } from './errors.ts'
 
 const BODY_BYTES_MAX = 64 * 1024 * 1024
 const FILTERED_HEADER = 'x-consul-results-filtered-by-acls'
@@ -95,7 +95,7 @@ export class ApiClient {
       if (FILTERED_HEADER in incoming.headers || (isAnonymous && isEmpty)) this.onFiltered?.()
       return { status, body, deniesByDefault, index: Number.isSafeInteger(index) ? index : 0, indexText }
     } catch (error) {
-      throw this.#explain(error as Error, timeoutMs, signal)
+      throw this.#explain(error as Error, timeoutMs, options)
     }
   }
 
@@ -111,7 +111,7 @@ export class ApiClient {
       const incoming = await this.#open(path, options, AbortSignal.any([ended.signal, signal]))
       return { status: incoming.statusCode ?? 0, body: incoming }
     } catch (error) {
-      throw this.#explain(error as Error, timeoutMs, signal)
+      throw this.#explain(error as Error, timeoutMs, options)
     } finally {
       clearTimeout(timer)
     }
@@ -169,13 +169,14 @@ export class ApiClient {
     try {
       return JSON.parse(body.toString('utf8'))
     } catch {
-      throw new CliError('CLI_FAILED', `what answers at ${this.address} is no Constellation agent: not JSON`)
+      throw new NotAnAgentError(this.address, 'not JSON')
     }
   }
 
-  #explain(error: Error, timeoutMs: number, signal: AbortSignal | undefined): CliError {
+  #explain(error: Error, timeoutMs: number, { method = 'GET', signal }: ApiRequest): CliError {
     const { code, name, message } = error as NodeJS.ErrnoException
     const options = { cause: error }
+    const doubt = method === 'GET' ? '' : '; a write may still have been done'
     if (signal?.aborted === true) return new CliError('CLI_ABORTED', 'stopped', options)
     if (code === 'EACCES' && this.address.startsWith('unix:')) {
       return new CliError(
@@ -197,14 +198,13 @@ export class ApiClient {
     if (name === 'TimeoutError' || code === 'ABORT_ERR') {
       return new CliError(
         'CLI_FAILED',
-        `the agent at ${this.address} did not answer within ${timeoutMs / 1000} s; a write may still have been done`,
+        `the agent at ${this.address} did not answer within ${timeoutMs / 1000} s${doubt}`,
         options,
       )
     }
-    const doubt = message === 'socket hang up' ? '; a write may still have been done' : ''
     return new CliError(
       'CLI_FAILED',
-      `talking to the agent at ${this.address} failed: ${tlsAdvice(code) ?? message}${doubt}`,
+      `talking to the agent at ${this.address} failed: ${tlsAdvice(code) ?? message}${message === 'socket hang up' ? doubt : ''}`,
       options,
     )
   }

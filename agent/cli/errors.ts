@@ -36,3 +36,10 @@ export class CliError extends Error {
     this.exitCode = EXIT_CODES[code]
   }
 }
+
+/** Another program answers at the address of the agent. */
+export class NotAnAgentError extends CliError {
+  constructor(address: string, why?: string) {
+    super('CLI_FAILED', `what answers at ${address} is no Constellation agent${why ? `: ${why}` : ''}`)
+  }
+}

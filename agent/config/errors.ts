@@ -22,6 +22,8 @@ export class ConfigError extends Error {
   /** EX_CONFIG of sysexits(3). systemd's RestartPreventExitStatus=78 keeps a bad configuration from looping. */
   readonly exitCode = 78
   readonly problems: readonly string[]
+  /** The same problems, with their fields. */
+  readonly details: readonly ConfigProblem[]
 
   constructor(code: ConfigErrorCode, problems: readonly ConfigProblem[]) {
     const lines = problems.map(formatProblem)
@@ -29,6 +31,7 @@ export class ConfigError extends Error {
     this.name = 'ConfigError'
     this.code = code
     this.problems = lines
+    this.details = problems
   }
 }
 

@@ -2,13 +2,13 @@ import { finding, isFinding, ok } from '../../findings/finding.ts'
 import type { Examination } from '../../findings/findings.ts'
 import type { ApiClient } from '../api-client.ts'
 import { record, records } from '../client-command.ts'
-import { CliError } from '../errors.ts'
+import { NotAnAgentError } from '../errors.ts'
 
 /** Has the agent examine the cluster. @throws CliError if no agent answers */
 export async function askAgent(client: ApiClient): Promise<Examination> {
   // An agent that hangs shows here, long before the time for its probes is over.
   const ready = await client.send('/readyz', { timeoutMs: 5000 })
-  const stranger = new CliError('CLI_FAILED', `what answers at ${client.address} is no Constellation agent`)
+  const stranger = new NotAnAgentError(client.address)
   if (![200, 503].includes(ready.status)) throw ready.status === 404 ? stranger : client.refusal(ready)
   const answer = await client.send('/api/v1/findings?probe', { timeoutMs: 30_000 })
   if (answer.status !== 200) {

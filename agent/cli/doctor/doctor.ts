@@ -9,7 +9,7 @@ import { dialable } from '../../findings/probes/addresses.ts'
 import { VERSION } from '../../version.ts'
 import type { ApiClient } from '../api-client.ts'
 import { type ClientOptions, connect, DEFAULT_ADDRESS, namesAgent } from '../client-command.ts'
-import { CliError } from '../errors.ts'
+import { CliError, NotAnAgentError } from '../errors.ts'
 import type { CliIo } from '../io.ts'
 import { askAgent, isAbsent } from './ask-agent.ts'
 import { type Installation, readInstallation } from './installation.ts'
@@ -76,7 +76,7 @@ async function withoutAgent(
   const what = isAbsent(error)
     ? { seen: `no agent answers at ${client.address}` }
     : {
-        seen: error.message.replace(/; a write .*/, ''),
+        seen: error.message,
         remedy:
           'Check the address, or run this with sudo. If the agent hangs: `systemctl restart constellation`.',
       }
@@ -86,7 +86,7 @@ async function withoutAgent(
   ]
   if (!host?.config) return down
   const { examineHost } = await import('./without-agent.ts')
-  const mayRun = !isAbsent(error) && !error.message.includes('no Constellation agent')
+  const mayRun = !isAbsent(error) && !(error instanceof NotAnAgentError)
   return [...down, ...(await examineHost(host.config, mayRun)), ...tables.examine(host.config)]
 }
 

@@ -5,7 +5,7 @@ import type { HostPort } from '../../../discovery/host-port.ts'
 import { checkFolder } from '../../../providers/files/content.ts'
 import { effectiveConfig } from '../../cluster/settings/effective.ts'
 import { readSeen } from '../../cluster/settings/record.ts'
-import { ConfigError } from '../../config/errors.ts'
+import { ConfigError, type ConfigProblem, formatProblem } from '../../config/errors.ts'
 import { loadConfig, readText } from '../../config/load.ts'
 import { schemaOf } from '../../config/schema.ts'
 import type { Config, Schema } from '../../config/types.ts'
@@ -81,7 +81,7 @@ export async function readInstallation(
     return { node: config.node.name, config, http: config.http.listen, results }
   } catch (error) {
     if (!(error instanceof ConfigError)) throw error
-    return { ...unread, results: error.problems.map((line) => refusal(unread.node, line)) }
+    return { ...unread, results: error.details.map((problem) => refusal(unread.node, problem)) }
   }
 }
 
@@ -108,9 +108,14 @@ function isForbidden(file: string): boolean {
   }
 }
 
-function refusal(node: string, line: string): Finding {
-  const [, ofKey] = /cluster\.key_file: (".*?)(?:; allowed: .*)?$/.exec(line) ?? []
-  if (ofKey !== undefined) return finding('bad-key-file', { node, seen: ofKey })
+function refusal(node: string, problem: ConfigProblem): Finding {
+  // A problem of the file begins with its quoted path. The others are about the setting, such as that it is missing.
+  if (problem.key === 'cluster.key_file' && problem.what.startsWith('"'))
+    return finding('bad-key-file', {
+      node,
+      seen: formatProblem({ ...problem, where: null, key: null, allowed: null }),
+    })
+  const line = formatProblem(problem)
   return finding('bad-config', { node, subject: line.split(': ', 2).join(':'), seen: line })
 }
 
