@@ -17,6 +17,9 @@ export interface Finding {
   readonly affects: readonly string[]
   /** What was seen, without a full stop. */
   readonly seen: string
+  /** `seen` in two parts, for a headline and the text below it. Absent if it is one statement, or an older node found it. */
+  readonly summary?: string
+  readonly detail?: string
   /** What to do, in whole sentences. */
   readonly remedy: string
   /** Set if another node found it: the one that "this node" means in its texts. */
@@ -24,7 +27,7 @@ export interface Finding {
 }
 
 interface Details
-  extends Pick<Finding, 'node' | 'seen'>,
+  extends Pick<Finding, 'node' | 'seen' | 'summary' | 'detail'>,
     Partial<Pick<Finding, 'service' | 'affects' | 'remedy' | 'severity' | 'check'>> {
   /** Tells apart findings with the same code and node, such as the name of a setting. It holds no figure that changes. */
   readonly subject?: string
@@ -34,14 +37,22 @@ interface Details
 export function findingsOf<Code extends string>(
   codes: Readonly<Record<Code, Kind>>,
 ): (code: Code, details: Details) => Finding {
-  return (code, { subject, seen, ...details }) => {
+  return (code, { subject, ...details }) => {
     const { check, severity, remedy } = codes[code]
     const id = [code, details.node ?? '', ...(subject === undefined ? [] : [subject])]
       .join(':')
       .replace(/:$/, '')
-    const cut = seen.length > SEEN_CHARS_MAX ? `${seen.slice(0, SEEN_CHARS_MAX)}…` : seen
-    return { id, code, check, severity, service: null, affects: [], seen: cut, remedy, ...details }
+    for (const field of ['seen', 'summary', 'detail'] as const) {
+      const text = details[field] ?? ''
+      if (text.length > SEEN_CHARS_MAX) details[field] = `${text.slice(0, SEEN_CHARS_MAX)}…`
+    }
+    return { id, code, check, severity, service: null, affects: [], remedy, ...details }
   }
+}
+
+/** The texts of a finding that has a short statement and then a cause, such as an error or the output of a check. */
+export function explained(summary: string, detail: string): Pick<Finding, 'seen' | 'summary' | 'detail'> {
+  return { seen: `${summary}: ${detail}`, summary, detail }
 }
 
 /** Makes a finding about the core. */
@@ -49,11 +60,11 @@ export const finding = findingsOf(CORE_CODES)
 
 /** Whether a value that came over the network is a finding. */
 export function isFinding(value: unknown): value is Finding {
-  const { id, code, check, severity, node, service, affects, seen, remedy } = Object(value)
+  const { id, code, check, severity, node, service, affects, seen, summary, detail, remedy } = Object(value)
   return (
     ['warn', 'fail'].includes(severity) &&
     Array.isArray(affects) &&
-    [id, code, check, node ?? '', service ?? '', seen, remedy, ...affects].every(
+    [id, code, check, node ?? '', service ?? '', seen, summary ?? '', detail ?? '', remedy, ...affects].every(
       (each) => typeof each === 'string',
     )
   )

@@ -2,7 +2,7 @@ import type { Logger } from 'pino'
 import type { Timers } from '../../runtime/clock.ts'
 import type { Codes } from './catalog.ts'
 import { type Diagnosis, diagnose } from './diagnosis.ts'
-import { type Finding, finding, type Summary } from './finding.ts'
+import { explained, type Finding, finding, type Summary } from './finding.ts'
 import type { FindingSource } from './source.ts'
 import { Subscriptions } from './subscriptions.ts'
 import type { PeerViews, Views } from './views.ts'
@@ -119,7 +119,10 @@ export class Findings {
     return this.#within(ms, look).catch((error: Error) => {
       this.#with.log.debug({ err: error }, 'a source of findings failed')
       return [
-        finding('not-examined', { node: this.#node, seen: `a check could not be made: ${error.message}` }),
+        finding('not-examined', {
+          node: this.#node,
+          ...explained('a check could not be made', error.message),
+        }),
       ]
     })
   }

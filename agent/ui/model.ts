@@ -91,6 +91,8 @@ export interface Trouble {
   readonly node: string | null
   readonly service: string | null
   readonly seen: string
+  readonly summary?: string
+  readonly detail?: string
   readonly remedy: string
   readonly toldBy?: string
 }

@@ -4,7 +4,7 @@ import type { DockerProblem } from '../../../providers/docker/problem.ts'
 import type { DockerSource } from '../../../providers/docker/source.ts'
 import { optionsOf } from '../../config/feature-settings.ts'
 import type { Config } from '../../config/types.ts'
-import { type Finding, ok } from '../../findings/finding.ts'
+import { explained, type Finding, ok } from '../../findings/finding.ts'
 import type { FindingSource } from '../../findings/source.ts'
 import { counted } from '../../findings/words.ts'
 import { finding } from './codes.ts'
@@ -37,7 +37,7 @@ export function dockerFindings(node: string, { error, containers }: Engine): rea
           node,
           service,
           subject: `${name}:${about}`,
-          seen: `container "${name}": ${message}`,
+          ...explained(`container "${name}"`, message),
         }),
       ),
   )

@@ -1,4 +1,4 @@
-import { type Finding, ok, type Summary, skipped } from '../../findings/finding.ts'
+import { explained, type Finding, ok, type Summary, skipped } from '../../findings/finding.ts'
 import { listed } from '../../findings/words.ts'
 import { finding } from './codes.ts'
 
@@ -23,12 +23,18 @@ export function ingressFindings(node: string, { problem, addresses }: Ingress): 
       node,
       subject,
       severity: isHeld ? 'fail' : 'warn',
-      seen: `${node} cannot take ${subject}: ${note}`,
+      ...explained(`${node} cannot take ${subject}`, `${note}`),
     })
   })
   return problem === null
     ? found
-    : [...found, finding('entry-down', { node, seen: `visitors are sent to ${node}, but: ${problem}` })]
+    : [
+        ...found,
+        finding('entry-down', {
+          node,
+          ...explained(`${node} cannot serve the traffic that is sent to it`, problem),
+        }),
+      ]
 }
 
 /** The line of `doctor` while nothing is wrong. */

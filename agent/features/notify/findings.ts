@@ -3,7 +3,7 @@ import type { Notifier } from '../../../providers/notify/notifier.ts'
 import type { NotifyOptions } from '../../../providers/notify/options.ts'
 import { whyUnusable } from '../../../providers/notify/receivers/deliver.ts'
 import type { Host } from '../../contract/host.ts'
-import { type Finding, ok } from '../../findings/finding.ts'
+import { explained, type Finding, ok } from '../../findings/finding.ts'
 import type { FindingSource } from '../../findings/source.ts'
 import { listed } from '../../findings/words.ts'
 import { finding } from './codes.ts'
@@ -23,7 +23,7 @@ export function receiverSources(
           finding('receiver-failing', {
             node: null,
             subject: name,
-            seen: `messages do not reach ${name}: ${error}`,
+            ...explained(`messages do not reach ${name}`, `${error}`),
           }),
         ),
     async summaries() {
@@ -40,9 +40,9 @@ export function receiverSources(
       for (const { name: subject } of (await notifier.queue()).receivers) {
         const receiver = notify.receivers.find(({ name }) => name === subject)
         const why = receiver ? await whyUnusable(receiver) : 'only other nodes have this receiver'
-        const seen = `${node} cannot send to ${subject}: ${why}`
-        if (why !== null)
-          found.push(finding(receiver ? 'receiver-unusable' : 'receivers-differ', { node, subject, seen }))
+        if (why === null) continue
+        const texts = explained(`${node} cannot send to ${subject}`, why)
+        found.push(finding(receiver ? 'receiver-unusable' : 'receivers-differ', { node, subject, ...texts }))
       }
       return found
     },

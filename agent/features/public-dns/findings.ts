@@ -1,6 +1,6 @@
 import type { PublicDns } from '../../../providers/dns/keeper/public-dns.ts'
 import type { Answers } from '../../../providers/dns/keeper/requests.ts'
-import { type Finding, ok, skipped } from '../../findings/finding.ts'
+import { explained, type Finding, ok, skipped } from '../../findings/finding.ts'
 import type { FindingSource } from '../../findings/source.ts'
 import { listed } from '../../findings/words.ts'
 import { finding } from './codes.ts'
@@ -20,10 +20,10 @@ export function zoneSource(node: string, zones: PublicDns): FindingSource {
 /** The public zones as their writer sees them. They belong to the cluster, so a finding keeps its id when the lease moves. */
 export function zoneFindings(zones: readonly Answers['status'][]): readonly Finding[] {
   return zones.flatMap(({ zone, state, detail, problems }) => {
-    const about = { node: null, subject: zone, seen: `zone ${zone}: ${detail}` }
+    const about = { node: null, subject: zone, ...explained(`zone ${zone}`, `${detail}`) }
     if (state === 'failing') return finding('zone-failing', about)
     const names = problems.map(({ name, message }) =>
-      finding('zone-record', { node: null, subject: `${zone}:${name}`, seen: `${name}: ${message}` }),
+      finding('zone-record', { node: null, subject: `${zone}:${name}`, ...explained(name, message) }),
     )
     return state === 'held' || state === 'unconfirmed' ? [finding('zone-waiting', about), ...names] : names
   })

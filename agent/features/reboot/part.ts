@@ -1,5 +1,6 @@
 import { optionsOf } from '../../config/feature-settings.ts'
 import type { Host } from '../../contract/host.ts'
+import { explained } from '../../findings/finding.ts'
 import { PUBLIC_DNS_SETTINGS } from '../public-dns/settings.ts'
 import { bootIdOf } from './boot-id.ts'
 import { finding } from './codes.ts'
@@ -30,8 +31,8 @@ export function setUp(host: Host): void {
   host.findings.add({
     async find() {
       const reasons = await turns.overdue()
-      const seen = `${node} stays drained after its turn to reboot: ${reasons.join('; ')}`
-      return reasons.length === 0 ? [] : [finding('reboot-unfinished', { node, seen })]
+      const texts = explained(`${node} stays drained after its turn to reboot`, reasons.join('; '))
+      return reasons.length === 0 ? [] : [finding('reboot-unfinished', { node, ...texts })]
     },
   })
   host.run('the reboot lock', turns)

@@ -1,5 +1,6 @@
 import { hostOf } from '../../../discovery/catalog/node-view.ts'
 import type { Member } from '../../../discovery/membership/types.ts'
+import { sentence } from '../../../providers/traefik/explain.ts'
 import type { TraefikProblem } from '../../../providers/traefik/problem.ts'
 import { finding as coreFinding, type Finding } from '../../findings/finding.ts'
 import { argument, counted, withGuess } from '../../findings/words.ts'
@@ -28,10 +29,16 @@ export function routeFindings(
         seen: `"${service}" on ${node} publishes no port`,
       })
     const about = { node, service, subject: `${instance}:${label}`, seen }
-    if (code === 'conflict') return finding('route-conflict', about)
+    const detail = `${label} ${withGuess(sentence(problem))}`
+    if (code === 'conflict')
+      return finding('route-conflict', {
+        ...about,
+        summary: `the labels of ${service} on ${node} conflict with others`,
+        detail,
+      })
     const severity = ['unused', 'doubt', 'version'].includes(code) ? 'warn' : 'fail'
     const remedy = `Correct the label; \`constellation traefik explain ${argument(service, 'SERVICE')}\` shows what became of each.`
-    return finding('route-label', { ...about, seen: withGuess(seen), severity, remedy })
+    return finding('route-label', { ...about, seen: withGuess(seen), detail, severity, remedy })
   })
 }
 

@@ -1,5 +1,5 @@
 import type { ScheduleState } from '../../cluster/snapshot/schedule.ts'
-import { type Finding, finding } from '../finding.ts'
+import { explained, type Finding, finding } from '../finding.ts'
 
 const LATE_MS_MAX = 300_000
 
@@ -7,7 +7,10 @@ const LATE_MS_MAX = 300_000
 export function backupFindings(node: string, { failure, lateMs, tookMs }: ScheduleState): readonly Finding[] {
   if (failure !== null)
     return [
-      finding('backup-failed', { node, seen: `${node} could not save its scheduled snapshot: ${failure}` }),
+      finding('backup-failed', {
+        node,
+        ...explained(`${node} could not save its scheduled snapshot`, failure),
+      }),
     ]
   if (lateMs <= LATE_MS_MAX + 2 * tookMs) return []
   const seen = `the scheduled snapshot of ${node} has been due for ${Math.floor(lateMs / 60_000)} minutes`

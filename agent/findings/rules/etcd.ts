@@ -1,5 +1,5 @@
 import type { EtcdStatus } from '../../../consensus/client.ts'
-import { type Finding, finding, ok } from '../finding.ts'
+import { explained, type Finding, finding, ok } from '../finding.ts'
 
 const FILLING_SHARE = 0.75
 
@@ -7,7 +7,7 @@ const FILLING_SHARE = 0.75
 export function etcdFindings(node: string, etcd: EtcdStatus | undefined): readonly Finding[] {
   return (etcd?.endpoints ?? []).flatMap(({ url: subject, problem, bytes, bytesMax, isQuotaAssumed }) => {
     if (problem !== null)
-      return finding('etcd-member-silent', { node, subject, seen: `${subject}: ${problem}` })
+      return finding('etcd-member-silent', { node, subject, ...explained(subject, problem) })
     if (bytesMax === 0 || bytes < FILLING_SHARE * bytesMax) return []
     // A store beyond the assumed quota has a larger one.
     if (isQuotaAssumed && bytes > bytesMax) return []

@@ -1,5 +1,5 @@
 import { formatHostPort, type HostPort } from '../../../discovery/host-port.ts'
-import { type Finding, finding, ok, type Summary } from '../finding.ts'
+import { explained, type Finding, finding, ok, type Summary } from '../finding.ts'
 import { lasting, listed, sized } from '../words.ts'
 
 const FREE_BYTES_MIN = 256 * 2 ** 20
@@ -27,11 +27,11 @@ export function diskFindings(node: string, { path, freeBytes, medium, isTrial }:
     )
   }
   if (medium !== 'disk' && !isTrial) {
-    const risk =
+    const texts =
       medium === 'memory'
-        ? 'in memory: a reboot loses the identity and the log of this node'
-        : 'on a network file system: its locks and synced writes cannot be trusted'
-    found.push(finding('unsafe-data-dir', { node, seen: `${path} is ${risk}` }))
+        ? explained(`${path} is in memory`, 'a reboot loses the identity and the log of this node')
+        : explained(`${path} is on a network file system`, 'its locks and synced writes cannot be trusted')
+    found.push(finding('unsafe-data-dir', { node, ...texts }))
   }
   return found
 }

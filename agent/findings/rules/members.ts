@@ -1,5 +1,5 @@
 import type { Member } from '../../../discovery/membership/types.ts'
-import { type Finding, finding } from '../finding.ts'
+import { explained, type Finding, finding } from '../finding.ts'
 import { argument, listed } from '../words.ts'
 
 /** Members that do not answer, and a cluster that is too small to lose one. `raftPeers`: how many nodes Raft has, stopped ones too. */
@@ -16,6 +16,9 @@ export function memberFindings(
   })
   const hosts = members.filter(({ status }) => status !== 'left').map(({ name }) => name)
   if (hosts.length !== 2 || raftPeers > 2) return found
-  const seen = `${listed(hosts)} are the only hosts, so neither may die: one of two is no majority and cannot take over writes and leases`
-  return [...found, finding('two-hosts', { node: null, seen })]
+  const texts = explained(
+    `${listed(hosts)} are the only hosts, so neither may die`,
+    'one of two is no majority and cannot take over writes and leases',
+  )
+  return [...found, finding('two-hosts', { node: null, ...texts })]
 }

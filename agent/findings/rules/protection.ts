@@ -1,6 +1,6 @@
 import type { AuditConfig } from '../../config/types.ts'
 import type { HttpsReport } from '../../security/tls/https.ts'
-import { type Finding, finding } from '../finding.ts'
+import { explained, type Finding, finding } from '../finding.ts'
 
 const WARNING_MS = 14 * 24 * 3_600_000
 
@@ -12,7 +12,9 @@ export function certificateFindings(
 ): readonly Finding[] {
   if (source === 'off') return []
   if (certificate === null)
-    return [finding('certificate-missing', { node, seen: `${node} has no certificate: ${problem}` })]
+    return [
+      finding('certificate-missing', { node, ...explained(`${node} has no certificate`, `${problem}`) }),
+    ]
   const found =
     problem === null ? [] : [finding('certificate-unreadable', { node, seen: `on ${node}, ${problem}` })]
   const { notBefore, notAfter } = certificate
@@ -43,7 +45,7 @@ export function auditFindings(
   return [
     finding('audit-stopped', {
       node,
-      seen: `${node} ${effect}, because ${file} cannot be written: ${problem}`,
+      ...explained(`${node} ${effect}, because ${file} cannot be written`, problem),
     }),
   ]
 }

@@ -7,7 +7,7 @@ import {
 } from '../../../discovery/health/maintenance.ts'
 import { formatHostPort, type HostPort } from '../../../discovery/host-port.ts'
 import { isLoopback } from '../../config/host-port.ts'
-import { type Finding, finding } from '../finding.ts'
+import { explained, type Finding, finding } from '../finding.ts'
 
 const OUTPUT_CHARS_MAX = 200
 
@@ -32,7 +32,6 @@ export function checkFindings(catalog: Pick<Catalog, 'checksIn' | 'instances'>):
       const service = record.services.get(check.serviceId)?.name ?? null
       const isLast = service !== null && check.status === 'critical' && isDown(service)
       const what = `${service === null ? '' : `"${service}" on `}${record.name} is ${check.status}${isLast ? ', and no other instance is usable' : ''}`
-      const seen = `${what}: ${outputOf(check)}`
       return (
         closedPort(failing) ??
         finding('check-failing', {
@@ -40,7 +39,7 @@ export function checkFindings(catalog: Pick<Catalog, 'checksIn' | 'instances'>):
           service,
           subject: check.id,
           severity: isLast ? 'fail' : 'warn',
-          seen,
+          ...explained(what, outputOf(check)),
         })
       )
     })
@@ -68,7 +67,7 @@ function closedPort({ node: { record }, check }: NodeCheck): Finding | undefined
   if (at === undefined)
     return finding('port-not-published', {
       ...about,
-      seen: `${who}: ${check.output.replace(/: publish it.*/, '')}`,
+      ...explained(who, check.output.replace(/: publish it.*/, '')),
     })
   const ports = `${port}:${main.containerPort}`
   const remedy = `Publish it as \`${formatHostPort({ host: record.address, port: Number(port) })}:${main.containerPort}\` or \`${ports}\`.`

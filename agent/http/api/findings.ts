@@ -20,6 +20,10 @@ const FINDING = {
   service: nullable(Type.String()),
   affects: Type.Array(Type.String({ description: 'Further nodes whose findings it may explain' })),
   seen: Type.String(),
+  summary: Type.Optional(
+    Type.String({ description: 'The short statement of `seen`, if that has two parts' }),
+  ),
+  detail: Type.Optional(Type.String({ description: 'What supports the summary' })),
   remedy: Type.String(),
   toldBy: Type.Optional(Type.String({ description: 'The node that found it, if it is another' })),
 }

@@ -6,7 +6,7 @@ import { badRequest } from '../base/errors.ts'
 import { knownCaller } from '../base/permissions.ts'
 import { firstParam } from '../base/query.ts'
 import { clientSignal, sendJson } from '../base/replies.ts'
-import { query } from '../base/schemas.ts'
+import { nullable, query } from '../base/schemas.ts'
 import type { HttpContext } from '../collaborators.ts'
 import { markFiltered } from '../reads/readable.ts'
 import type { RouteTable } from '../route-table.ts'
@@ -15,10 +15,18 @@ import { FAILURES } from './failures.ts'
 
 const LIMIT_MAX = 5000
 
-const Name = Type.Union([Type.String(), Type.Null()])
+const Name = nullable(Type.String())
 const TimelineSchema = Type.Object({
   entries: Type.Array(
-    Type.Object({ at: Type.String(), kind: Type.String(), text: Type.String(), node: Name, service: Name }),
+    Type.Object({
+      at: Type.String(),
+      kind: Type.String(),
+      text: Type.String(),
+      node: Name,
+      service: Name,
+      unconfirmed: Type.Boolean({ description: 'Only one other node saw it, which may have been cut off' }),
+      seenBy: nullable(Type.String({ description: 'That node, if the caller may read it' })),
+    }),
   ),
   missing: Type.Array(Type.String(), { description: 'The nodes that gave no answer' }),
 })
@@ -71,7 +79,9 @@ function maySee(caller: Caller, { kind, node, service }: Happening): boolean {
 }
 
 function entryJson(caller: Caller, { atMs, kind, text, node, service, onlyWitness }: Happening): object {
-  const witness = onlyWitness && (caller.may('node:read', onlyWitness) ? onlyWitness : 'one node')
+  const unconfirmed = onlyWitness !== undefined
+  const seenBy = unconfirmed && caller.may('node:read', onlyWitness) ? onlyWitness : null
+  const note = unconfirmed ? ` (seen by ${seenBy ?? 'one node'} only)` : ''
   const at = new Date(atMs).toISOString()
-  return { at, kind, text: witness ? `${text} (seen by ${witness} only)` : text, node, service }
+  return { at, kind, text: text + note, node, service, unconfirmed, seenBy }
 }

@@ -1,4 +1,5 @@
 import t from 'tap'
+import { checkFindings } from '../../../agent/findings/rules/services.ts'
 import { serviceRows } from '../../../agent/ui/overview/rows.ts'
 import { judgeHosts } from '../../../agent/ui/page/data/hosts.ts'
 import { judgeServices } from '../../../agent/ui/page/data/services.ts'
@@ -58,6 +59,27 @@ t.test('the headline names a dead host before a check, and what went down with i
   t.equal(verdictOf({ findings, raft }, [], rows()).headline, 'n2 does not answer.\ndb is down with it.')
   t.equal(verdictOf({ findings: [], raft }, [], rows()).headline, 'db and web need a look.')
   t.equal(verdictOf({ findings: null, raft }, [], []).headline, 'Asking the hosts…')
+})
+
+t.test('the headline is the summary of a finding, whatever its sentence holds', async (t) => {
+  const about = (found) => verdictOf({ findings: [found], raft }, [], [])
+  run('n1', [routed('web')], [failing('web', 'refused: port 80')])
+  t.has(about(checkFindings(catalog).find(({ node }) => node === 'n1')), {
+    headline: 'web on n1 is critical, and no other instance is usable.',
+    detail: 'HTTP check: refused: port 80',
+  })
+  const disk = (seen: string) => about(finding('disk-full', { node: 'n1', seen }))
+  t.equal(disk('the disk of /mnt/a: b has 1 MB left').headline, 'The disk of /mnt/a: b has 1 MB left.')
+  const long = `the disk of ${'/a'.repeat(100)} has 1 MB left`
+  t.strictSame([disk(long).headline, disk(long).detail], ['n1 needs a look.', long])
+})
+
+t.test('why there is no leader is said once, also below a headline about something else', async (t) => {
+  const leaderless = { leader: null, problem: 'an election is under way' }
+  const about = (...findings) => verdictOf({ findings, raft: leaderless }, [], []).raftProblem
+  t.equal(about(), leaderless.problem)
+  t.equal(about(finding('no-quorum', { node: null, seen: '1 of 3 voters answer' })), undefined)
+  t.equal(about(finding('disk-full', { node: 'n1', seen: '/no leader is full' })), leaderless.problem)
 })
 
 t.test('hosts that disagree are named, and one without a view is on neither side', async (t) => {

@@ -1,5 +1,8 @@
 const ANSWER_MS_MAX = 30_000
 
+/** What 403 from `api/v1/access/whoami` means, because that route needs no permission. */
+export const UNKNOWN_TOKEN = 'This token is unknown, revoked or expired.'
+
 /** A refusal of the agent, or with the status 0 its silence. */
 export class ApiError extends Error {
   readonly status: number

@@ -1,6 +1,6 @@
 import { batch, signal } from '@preact/signals'
 import { BEAT_MS, type Overview, type Service, type Update } from '../../model.ts'
-import { type Api, ApiError } from './api.ts'
+import { type Api, ApiError, UNKNOWN_TOKEN } from './api.ts'
 
 const SILENCE_MS = 2.5 * BEAT_MS
 const RETRY_MS = 1000
@@ -52,7 +52,7 @@ export class Live {
         if (stop.aborted) return
         const { status, message } = error instanceof ApiError ? error : { status: 0, message: '' }
         if (status === 403) {
-          this.#deny(message, who !== '')
+          this.#deny(who === '' ? UNKNOWN_TOKEN : message, who !== '')
           deniedTo = who
           if (who === '') return
         } else this.lost.value = { since: this.#heardAt, why: status === 0 ? '' : message }

@@ -10,6 +10,9 @@ export interface Moment {
   readonly text: string
   readonly node: string | null
   readonly service: string | null
+  /** Only one other node saw it: `seenBy`, which is null if the token may not read that node. */
+  readonly unconfirmed: boolean
+  readonly seenBy: string | null
 }
 
 /** A time in which a host was not well, in Unix milliseconds. `to` is null if no end is known. */
@@ -34,12 +37,11 @@ export function outagesOf(moments: readonly Moment[]): readonly Outage[] {
   const outages: Outage[] = []
   let isReturnConfirmed = false
   let to: number | null = null
-  for (const { at, kind, text } of moments) {
+  for (const { at, kind, unconfirmed } of moments) {
     const standing = HOST_KINDS[kind]
-    const isLone = text.endsWith(' only)')
     // A node that is cut off sees all others fail and return. So its word counts only if others confirm the return.
-    if (standing === null) isReturnConfirmed = !isLone
-    if (standing === undefined || (isLone && !isReturnConfirmed)) continue
+    if (standing === null) isReturnConfirmed = !unconfirmed
+    if (standing === undefined || (unconfirmed && !isReturnConfirmed)) continue
     const from = Date.parse(at)
     if (standing !== null) outages.push({ ...standing, from, to })
     to = from
@@ -52,7 +54,7 @@ export function folded(moments: readonly Moment[]): readonly Moment[] {
   const bursts: [Moment, ...Moment[]][] = []
   const open = new Map<string, (typeof bursts)[number]>()
   for (const moment of moments) {
-    const key = `${moment.kind} ${moment.node} ${moment.text.endsWith(' only)')}`
+    const key = `${moment.kind} ${moment.node} ${moment.unconfirmed}`
     const burst = open.get(key)
     if (burst !== undefined && Date.parse(burst[0].at) - Date.parse(moment.at) < BURST_MS) burst.push(moment)
     else {
@@ -68,7 +70,7 @@ function summaryOf(burst: readonly [Moment, ...Moment[]]): readonly Moment[] {
   const [last] = burst
   const services = new Set(burst.flatMap(({ service }) => service ?? []))
   if (services.size < BURST_MIN) return burst
-  const witness = / \(seen by [^()]+ only\)$/.exec(last.text) ?? ''
+  const witness = last.unconfirmed ? ` (seen by ${last.seenBy ?? 'one node'} only)` : ''
   return [
     {
       ...last,

@@ -3,12 +3,17 @@ import type { HostRow } from './hosts.ts'
 import { isUsable, type ServiceRow } from './services.ts'
 import { counted, joined, listed, needsLook } from './words.ts'
 
+const HEADLINE_CHARS_MAX = 100
+const LEADERLESS = /^no-(quorum|leader)$/
+
 /** The answer to "is all well?". */
 interface Verdict {
   readonly headline: string
   readonly detail?: string
   /** Commands stand between backticks. */
   readonly remedy?: string
+  /** Why there is no leader, unless the finding in the headline is about that. */
+  readonly raftProblem?: string | undefined
   /** The findings that neither the headline nor the row of a service is about. */
   readonly others: readonly Trouble[]
 }
@@ -22,22 +27,20 @@ export function verdictOf(
   const [first, ...rest] = (findings ?? []).toSorted((a, b) => weight(b) - weight(a))
   const explained = new Set(services.filter(needsLook).map(({ name }) => name))
   const others = rest.filter(({ service }) => service === null || !explained.has(service))
+  const raftProblem =
+    (raft.leader === null && !LEADERLESS.test(first?.code ?? '') && raft.problem) || undefined
   if (first !== undefined) {
     const [headline, detail] = wordsFor(first, hosts, services)
     return {
       headline,
       detail: joined([detail, first.toldBy && `Seen by ${first.toldBy}.`], ' '),
       remedy: first.remedy,
+      raftProblem,
       others,
     }
   }
   // A finding is told only when it has lasted. Until then the headline must not contradict the rows below it.
-  if (raft.leader === null)
-    return {
-      headline: 'The cluster has no leader.',
-      detail: raft.problem?.replace(/^no leader: /, '') ?? '',
-      others,
-    }
+  if (raft.leader === null) return { headline: 'The cluster has no leader.', raftProblem, others }
   const ill = [...hosts, ...services].filter(needsLook).map(({ name }) => name)
   if (ill.length > 0)
     return { headline: `${listed(ill)} ${ill.length === 1 ? 'needs' : 'need'} a look.`, others }
@@ -54,7 +57,7 @@ export function verdictOf(
 
 /** Failures before warnings. Within each, a missing leader comes before a missing host, and that before the rest. */
 function weight({ severity, code, service }: Trouble): number {
-  const reach = /^no-(quorum|leader)$/.test(code)
+  const reach = LEADERLESS.test(code)
     ? 3
     : /^host-(failed|suspect)$/.test(code)
       ? 2
@@ -63,23 +66,28 @@ function weight({ severity, code, service }: Trouble): number {
 }
 
 function wordsFor(
-  { code, node, service, seen }: Trouble,
+  { code, node, service, seen, summary = seen, detail }: Trouble,
   hosts: readonly HostRow[],
   services: readonly ServiceRow[],
 ): readonly [headline: string, detail: string] {
-  const [, start = seen, rest = ''] = /^((?:"[^"]*"|[^"])+?): (.+)$/s.exec(seen) ?? []
   if (code === 'no-quorum') return ['The cluster has no leader: too few voters answer.', `${seen}.`]
   if (code === 'host-failed')
     return [joined([`${node} does not answer.`, fateOfServices(node, services)], '\n'), '']
   if (code === 'route-label' || code === 'container-label')
     return [
       `A label of ${service ?? 'a container'} on ${node} has a mistake.`,
-      service === null ? seen : rest,
+      service === null ? seen : (detail ?? seen),
     ]
-  const [word = ''] = start.split(/,? /)
+  if (summary.length > HEADLINE_CHARS_MAX) return [`${service ?? node ?? 'The cluster'} needs a look.`, seen]
+  return [asHeadline(summary, service, hosts), detail ?? '']
+}
+
+/** Typography only: a capital letter unless a name comes first, a full stop, and no quotes around the service. */
+function asHeadline(text: string, service: string | null, hosts: readonly HostRow[]): string {
+  const [word = ''] = text.split(/,? /)
   const isName = !/^[a-z]+$/.test(word) || hosts.some(({ name }) => name === word)
-  const plain = service === null ? start : start.replace(`"${service}"`, () => service)
-  return [`${isName ? plain : plain.charAt(0).toUpperCase() + plain.slice(1)}.`, rest]
+  const plain = service === null ? text : text.replace(`"${service}"`, () => service)
+  return `${isName ? plain : plain.charAt(0).toUpperCase() + plain.slice(1)}.`
 }
 
 function fateOfServices(host: string | null, services: readonly ServiceRow[]): string {

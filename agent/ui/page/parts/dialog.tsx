@@ -62,6 +62,7 @@ export function Dialog({ asked }: { readonly asked: Question }): VNode {
         dialog.current?.close()
       } else question.value = outcome
     } catch (failure) {
+      // Consul's API marks a denial only by this fixed text: in a transaction its status is 409.
       const advice =
         failure instanceof ApiError && failure.message.startsWith('Permission denied')
           ? '. Sign in with a token that has it.'

@@ -18,7 +18,7 @@ export function OverviewScreen({ cluster }: { readonly cluster: Cluster }): VNod
   const { rows, live } = useApp()
   const outages = useOutages()
   const hosts = judgeHosts(cluster)
-  const { headline, detail, remedy, others } = verdictOf(cluster, hosts, rows.value)
+  const { headline, detail, remedy, raftProblem, others } = verdictOf(cluster, hosts, rows.value)
   const voters = hosts.filter(({ role }) => role === 'leader' || role === 'voter')
   const votes = `${voters.filter(({ status }) => status === 'alive').length} of ${voters.length} voters answer`
   const { plain = [], notable = [] } = Object.groupBy(hosts, ({ tone, duties }) =>
@@ -34,7 +34,7 @@ export function OverviewScreen({ cluster }: { readonly cluster: Cluster }): VNod
             <Prose text={remedy} />
           </p>
         )}
-        {cluster.raft.leader === null && !headline.includes('no leader') && <p>{cluster.raft.problem}</p>}
+        {raftProblem && <p>{raftProblem}</p>}
       </div>
       <Section
         title="Hosts"

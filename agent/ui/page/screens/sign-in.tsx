@@ -1,5 +1,6 @@
 import type { VNode } from 'preact'
 import { useState } from 'preact/hooks'
+import { type ApiError, UNKNOWN_TOKEN } from '../data/api.ts'
 import { useApp } from '../data/app.ts'
 import { Field } from '../parts/dialog.tsx'
 import { Head } from '../parts/layout.tsx'
@@ -10,7 +11,9 @@ export function SignInScreen(): VNode {
   const submit = (event: Event): void => {
     event.preventDefault()
     const secret = String(new FormData(event.target as HTMLFormElement).get('secret')).trim()
-    signIn(secret).catch(({ message }: Error) => setError(message))
+    signIn(secret).catch(({ status, message }: ApiError) =>
+      setError(status === 403 ? UNKNOWN_TOKEN : message),
+    )
   }
   const isPartial = hasToken && live.identity.value !== null && live.denial.value !== null
   const problem = error || (hasToken ? live.denial.value : null)
@@ -33,7 +36,7 @@ export function SignInScreen(): VNode {
         )}
         {problem && (
           <p class="bad" role="alert">
-            {problem === 'ACL not found' ? 'This token is unknown, revoked or expired.' : problem}
+            {problem}
           </p>
         )}
         <div class="actions">

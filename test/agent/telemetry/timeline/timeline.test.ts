@@ -97,7 +97,13 @@ t.test('a token sees its own nodes and services, and the limit counts these', as
   const web = await grant(rules('node n1 read, service web read'))
   const shown = (await web('GET /api/v1/timeline?limit=1')).json()
   t.same([textsOf(shown.entries), shown.missing], [['web is up on n1 (seen by one node only)'], []])
-  t.equal((await operator('GET /api/v1/timeline?limit=&node=')).json().entries.length, 5)
+  t.has(shown.entries, [{ unconfirmed: true, seenBy: null }], 'the name of a hidden witness stays hidden')
+  t.strictSame(
+    (await operator('GET /api/v1/timeline?limit=&node='))
+      .json()
+      .entries.map((each) => [each.unconfirmed, each.seenBy]),
+    [...Array(4).fill([false, null]), [true, 'n2']],
+  )
   t.equal((await anonymous('GET /api/v1/timeline')).statusCode, 403)
   for (const bad of ['limit=0', 'limit=x', 'kind=x'])
     t.equal((await operator(`GET /api/v1/timeline?${bad}`)).statusCode, 400)
