@@ -225,7 +225,7 @@ export class Agent {
     await parts.start('events', facts.events)
     await parts.start('the timeline', surface.journal)
     await parts.start('cluster events', surface.eventSource)
-    parts.add('the audit record', () => record.close())
+    parts.add('the audit log', () => record.close())
     const closeHttp = () => http.close()
     parts.add('http', closeHttp)
     facts.self.http = await http.open()
@@ -249,7 +249,7 @@ export class Agent {
     const showCordons = () => store.setCordoned(new Set(client.status().cordoned))
     parts.add('cordons', client.watch(CORDONS, showCordons))
     showCordons()
-    await parts.start('declared nodes', surface.declared)
+    await parts.start('external nodes', surface.declared)
     const outlived = { client, catalog: store, now: systemClock.now, log: this.#logger('catalog') }
     await parts.start('hosts whose agent left', new OutlivedHosts(outlived))
     await parts.start('ids of this agent', new OwnIds({ ...outlived, local: facts.catalog.local }))

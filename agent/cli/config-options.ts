@@ -30,10 +30,13 @@ export function addConfigOptions(command: Command): Command {
     .option('--dns <host:port>', 'address of the DNS interface (default: 127.0.0.1:8600)')
     .option(
       '--join <host:port>',
-      'mesh address of a member to join by; may be repeated',
+      'mesh address of a member to join; may be repeated',
       (value: string, previous: readonly string[] = []) => [...previous, value],
     )
-    .option('--bootstrap-expect <n>', 'how many nodes found the cluster (default: 1, with --join 0)')
+    .option(
+      '--bootstrap-expect <n>',
+      'number of nodes that bootstrap the cluster (default: 1, with --join 0)',
+    )
     .option('--cluster-key-file <file>', 'file with the cluster key (see constellation keygen)')
     .option('--log-level <level>', 'fatal, error, warn, info, debug or trace (default: info)')
     .option('--log-format <format>', 'auto, json or pretty (default: auto)')

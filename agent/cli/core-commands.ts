@@ -43,7 +43,7 @@ import type { CommandEntry } from './overview.ts'
 
 /** The commands of the core, in the order of the help. Those of features follow in each group. */
 export const CORE_COMMANDS: readonly CommandEntry[] = [
-  { group: 'Get started', summary: 'Found a cluster on this host and start its agent', build: initCommand },
+  { group: 'Get started', summary: 'Create a cluster on this host and start its agent', build: initCommand },
   { group: 'Get started', summary: 'Make this host a member of a cluster', build: joinCommand },
   { group: 'Get started', summary: 'Show hosts, leader, services and what is wrong', build: statusCommand },
   { group: 'Get started', summary: 'Print the line with which another host joins', build: inviteCommand },

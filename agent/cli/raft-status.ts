@@ -3,7 +3,8 @@ import { cell, paragraphs, renderTable } from './table.ts'
 
 type Fields = Readonly<Record<string, unknown>>
 
-const ON_ETCD = 'etcd decides; the leader only keeps time, and any one voter can take its place'
+const ON_ETCD =
+  'etcd is the consensus backend; the leader only keeps time, and any one voter can take its place'
 const HEADERS = ['PEER', 'ROLE', 'ANSWERS', 'MATCH', 'LAG', 'STATE', 'HEARD', 'NOTES', 'ID']
 
 /** The answer of `/api/v1/raft` as lines. On other nodes, "-" stands for values that only the leader knows. */

@@ -6,7 +6,7 @@ import type { RouteTable } from './route-table.ts'
 
 const INDEX_PAGE = `Constellation agent
 
-/ui                the page, for a browser
+/ui                the web UI
 /api/v1/status     this node at a glance
 /api/v1/findings   what is wrong, and what to do
 /api/v1/nodes      nodes of the cluster

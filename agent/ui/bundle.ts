@@ -42,7 +42,7 @@ export async function buildPage(): Promise<BuiltPage> {
 <style>${style}</style>
 <script type="module">${script}</script>
 <div id="page"></div>
-<noscript>This page needs JavaScript. On a host, "constellation status" tells the same.</noscript>
+<noscript>The web UI needs JavaScript. On a host, "constellation status" tells the same.</noscript>
 </html>
 `
   const policy = [

@@ -19,7 +19,10 @@ export function addPageRoutes(routes: RouteTable, context: HttpContext): void {
       permission: 'public',
       tag: 'ui',
       summary: 'The web UI. It holds no data of the cluster.',
-      responses: { 200: { description: 'The page', media: 'text/html' }, 304: { description: 'Unchanged' } },
+      responses: {
+        200: { description: 'The web UI', media: 'text/html' },
+        304: { description: 'Unchanged' },
+      },
       handler: async (request, reply) => {
         page ??= import('./bundle.ts').then(({ buildPage }) => buildPage())
         return sendPage(request, reply, await page)

@@ -8,7 +8,9 @@ import type { EtcdReplica } from './etcd-replica.ts'
 import { Proposer, RETRY_MS } from './proposer.ts'
 
 function refuseVoter(): Promise<never> {
-  return Promise.reject(refused('this cluster decides in etcd, whose own members vote: see "etcdctl member"'))
+  return Promise.reject(
+    refused('this cluster keeps its state in etcd, whose own members vote: see "etcdctl member"'),
+  )
 }
 
 /** The door on etcd. Reads and most writes go straight to etcd; what depends on time goes to the leader, as with Raft. */

@@ -321,6 +321,6 @@ function guarded<T>(read: () => T): T {
   } catch (cause) {
     if (cause instanceof CatalogError && cause.code === 'CAT_TOO_LARGE') throw cause
     const reason = cause instanceof CatalogError ? cause.message : 'not JSON'
-    throw new CatalogError('CAT_BAD_MESSAGE', `a catalogue message could not be read: ${reason}`, { cause })
+    throw new CatalogError('CAT_BAD_MESSAGE', `a catalog message could not be read: ${reason}`, { cause })
   }
 }

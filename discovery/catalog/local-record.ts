@@ -114,7 +114,7 @@ export class LocalRecord implements LocalCatalog {
   }
 
   #registered(): NodeRecord {
-    if (!this.#record) throw new CatalogError('CAT_NOT_STARTED', 'the catalogue has not started')
+    if (!this.#record) throw new CatalogError('CAT_NOT_STARTED', 'the catalog has not started')
     return this.#record
   }
 

@@ -57,7 +57,7 @@ export class Subscriptions {
       try {
         listener()
       } catch (error) {
-        this.#log.error({ err: error }, 'a listener of catalogue changes failed')
+        this.#log.error({ err: error }, 'a listener of catalog changes failed')
       }
     }
   }

@@ -247,7 +247,7 @@ export class CatalogSync {
 
   async #answer(from: PeerId, payload: Uint8Array): Promise<Uint8Array> {
     const signal = this.#running?.signal
-    if (!signal) return encodeMessage({ type: 'error', message: 'the catalogue has not started' })
+    if (!signal) return encodeMessage({ type: 'error', message: 'the catalog has not started' })
     const message = this.#read(from, (): CatalogMessage => decodeMessage(payload))
     switch (message?.type) {
       case 'compare': {
@@ -316,7 +316,7 @@ export class CatalogSync {
       if (signal.aborted) return undefined
       return this.#read(peer, () => decodeMessage(bytes))
     } catch (error) {
-      if (!signal.aborted) this.#with.log.debug({ peer, err: error }, 'a catalogue request failed')
+      if (!signal.aborted) this.#with.log.debug({ peer, err: error }, 'a catalog request failed')
       return undefined
     }
   }
@@ -375,7 +375,7 @@ export class CatalogSync {
   }
 
   #background(work: Promise<unknown>): void {
-    work.catch((error: unknown) => this.#with.log.warn({ err: error }, 'exchanging the catalogue failed'))
+    work.catch((error: unknown) => this.#with.log.warn({ err: error }, 'exchanging the catalog failed'))
   }
 }
 

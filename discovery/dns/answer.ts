@@ -248,7 +248,7 @@ export class DnsView {
   #noSuchName(parsed: ParsedName, scope: RecordScope): DnsAnswer {
     const rcode = this.#missing()
     if (rcode === 'SERVFAIL') {
-      const text = 'this node has not exchanged its catalogue with another yet'
+      const text = 'this node has not exchanged its catalog with another yet'
       return empty(rcode, { code: EXTENDED.notReady, text })
     }
     return because(this.#unhealthy(parsed), this.#negative(rcode, scope))

@@ -113,7 +113,7 @@ export class CheckState {
     } catch (error) {
       this.#shared.log.error(
         { err: error, check: this.definition.id },
-        'the result of a check is not in the catalogue',
+        'the result of a check is not in the catalog',
       )
     }
   }

@@ -56,7 +56,7 @@ export function stackFindings(service: ComposeService): readonly Finding[] {
   }
   for (const { published, publishedLast, target, where } of service.ports) {
     if (published === null) {
-      say('note', where, `Docker chooses the port for ${target} at each start; the catalogue follows it`)
+      say('note', where, `Docker chooses the port for ${target} at each start; the catalog follows it`)
     } else if (published !== publishedLast) {
       say(
         'note',

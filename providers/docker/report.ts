@@ -83,7 +83,7 @@ export function dockerReport(
         instance,
         status: instance === null ? null : stopping ? STOPPING.status : status,
         output: instance === null ? null : stopping ? STOPPING.output : output,
-        reason: service !== null && instance === null ? 'the catalogue does not take it' : reason,
+        reason: service !== null && instance === null ? 'the catalog does not take it' : reason,
         runOnce: runOnce === null ? null : { service: runOnce, ...runOnceStatus(runOnce) },
         problems,
       }

@@ -142,7 +142,7 @@ export class DockerRestarter {
     const { brake, source, timers } = this.#with
     const { container, service } = fate.translation
     const refusal = await brake.ask(service?.name ?? '', signal).catch((error: unknown) => {
-      return `the cluster cannot decide now: ${error instanceof Error ? error.message : String(error)}`
+      return `the cluster cannot commit now: ${error instanceof Error ? error.message : String(error)}`
     })
     if (signal.aborted) return
     if (refusal !== null) {

@@ -141,7 +141,7 @@ export class DockerSource {
       if (this.#watcher.standing.connected) this.#apply()
       else this.#engineAway()
     } catch (error) {
-      this.#with.log.error({ err: error }, 'the containers could not be brought into the catalogue')
+      this.#with.log.error({ err: error }, 'the containers could not be brought into the catalog')
     }
     for (const listener of [...this.#listeners]) listener()
   }
@@ -204,7 +204,7 @@ export class DockerSource {
       const refused: DockerProblem = {
         code: 'refused',
         about: container.name,
-        message: `the catalogue does not take it: ${error.message}`,
+        message: `the catalog does not take it: ${error.message}`,
       }
       return { translation, instance: null, problems: [...problems, refused], stopping }
     }

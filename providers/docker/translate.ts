@@ -91,7 +91,7 @@ export function translate(container: Container, options: TranslateOptions): Tran
       },
     },
     isComplete: isRunning,
-    reason: 'it is in the catalogue',
+    reason: 'it is in the catalog',
     status,
     output,
     place: main === null ? null : placeFromHere(main, container, wishes, options),

@@ -60,8 +60,9 @@ export class Notifier {
       const error = await attempt(to, message, signal)
       const about = { receiver: to.name, id: message.id }
       metrics.attempts.inc({ receiver: to.name, result: error === null ? 'sent' : 'failed' })
-      if (error === null) log.debug(about, 'a message was sent')
-      else if (!signal.aborted) log.warn({ ...about, reason: error.message }, 'a message could not be sent')
+      if (error === null) log.debug(about, 'a notification was sent')
+      else if (!signal.aborted)
+        log.warn({ ...about, reason: error.message }, 'a notification could not be sent')
       return error
     }
     this.#context = {
@@ -189,7 +190,7 @@ export class Notifier {
     if (leader !== id && senders(membership)[0]?.id !== membership.local().id) return IDLE_MS
     const { incidents } = await this.#store.read('stale')
     const told = [...incidents.values()].flatMap(({ findings }) => findings)
-    log.info('the store cannot be written, so this node sends messages directly')
+    log.info('the store cannot be written, so this node sends notifications directly')
     this.#isDirect = true
     this.#memory ??= new MemoryOutboxStore()
     this.#workers = startWorkers(

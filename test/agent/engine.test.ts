@@ -39,7 +39,7 @@ void t.test(
       (await fetch(`http://${address}${path}`)).text()
     await n1.put('/v1/kv/kept')
     const kept = await fetchText(n1, '/v1/kv/kept')
-    t.match(await says(n1, 'engine migrate --to raft'), /already decides in raft/)
+    t.match(await says(n1, 'engine migrate --to raft'), /consensus backend is already raft/)
     t.match(await says(n1, 'engine migrate --to etcd --dry-run'), /can move to etcd/)
     t.match(await says(n1, 'engine status'), /^engine: raft/)
 
@@ -62,8 +62,8 @@ void t.test(
     await n3.start()
     await until(async () => (await fetchText(n3, '/v1/kv/kept')) === kept)
     t.match(await says(n3, 'engine status'), /^engine: etcd\n\nENDPOINT.*\nhttp.* ok/)
-    t.match(await says(n2, 'doctor'), /decisions are made in etcd 3/)
-    t.match(await says(n2, 'raft status'), /etcd decides/)
+    t.match(await says(n2, 'doctor'), /the consensus backend is etcd 3/)
+    t.match(await says(n2, 'raft status'), /etcd is the consensus backend/)
     t.match(await fetchText(n2, '/metrics'), /raft_applied_index\S* 1\d{6}\n/)
     t.match(await says(n2, 'raft add n3'), /etcd, whose own members vote/)
 

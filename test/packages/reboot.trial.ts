@@ -51,9 +51,9 @@ t.test('hosts reboot one at a time', { skip: hostsUnavailable() ?? false }, asyn
         await host.must('touch /run/reboot-required; systemctl enable --now constellation-reboot.timer')
         await isBack(host, boot)
         return [
-          ...(await timesOf(host, 'drained: visitors')),
+          ...(await timesOf(host, 'drained: clients')),
           ...(await host.must('cat /root/times')).split('\n').map(Number),
-          ...(await timesOf(host, 'has finished its turn')),
+          ...(await timesOf(host, 'has finished its reboot')),
         ]
       }),
     )

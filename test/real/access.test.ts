@@ -83,7 +83,7 @@ clusterTest('access control in a running cluster', { nodes: 3, timeoutMs: 115_00
     await until(async () => !(await resolves(n3, 'db')))
     t.same([await resolves(n3, 'web'), await resolves(n1, 'db')], [true, true])
     await access(`assign n2 agent ${app.accessor}`)
-    await t.rejects(access('restrict on'), /catalogue: db on n2\./)
+    await t.rejects(access('restrict on'), /catalog: db on n2\./)
     await access('restrict on --force')
     t.same(Object.keys(await n1.json('/v1/catalog/services', bearer(operator))), ['consul', 'web'])
     await until(async () =>

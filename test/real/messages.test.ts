@@ -62,7 +62,7 @@ async function failingReceiver(t: Test, stage: Stage): Promise<void> {
   // The sender loses its own way to ntfy, so the news has to leave through another node.
   fake.file(sender.name, `http://127.0.0.1:${await cluster.freePort()}/${SECRET}`)
   await register(other, 'new', 'passing')
-  await first(stage, /messages do not reach relay/)
+  await first(stage, /notifications do not reach relay/)
   fake.file(sender.name, `${fake.base}/ntfy/${SECRET}`)
   t.match((await other.ask('/api/v1/findings')).text, 'receiver-failing::relay')
   t.match((await other.ask('/metrics')).text, /constellation_notify_failing\{receiver="relay".*\} 1/)
@@ -72,9 +72,12 @@ async function failingReceiver(t: Test, stage: Stage): Promise<void> {
   await until(async () =>
     (await queue(other)).receivers.every(({ state, waiting }) => state === 'ok' && waiting === 0),
   )
-  t.match(await runCli(other, ['notify', 'retry', '--id', 'x']), { code: 1, err: 'no message has this id' })
+  t.match(await runCli(other, ['notify', 'retry', '--id', 'x']), {
+    code: 1,
+    err: 'no notification has this id',
+  })
   t.match(await runCli(other, ['notify', 'test', 'slack']), { code: 1, err: 'no slack below notify' })
-  await first(stage, /Resolved: messages do not reach relay/)
+  await first(stage, /Resolved: notifications do not reach relay/)
 }
 
 async function deadSender(t: Test, stage: Stage): Promise<void> {
@@ -126,8 +129,8 @@ async function secrets(t: Test, { cluster, other }: Stage): Promise<void> {
   const places = {
     'notify.ntfy.url_file': (await runCli(other, ['config', 'show'])).out,
     constellation_notify_waiting: gunzipSync(readFileSync(archive)).toString(),
-    'messages do not reach relay': JSON.stringify(await queue(other)),
-    'a message could not be sent': files
+    'notifications do not reach relay': JSON.stringify(await queue(other)),
+    'a notification could not be sent': files
       .map(({ parentPath, name }) => readFileSync(join(parentPath, name), 'latin1'))
       .join(),
   }

@@ -15,7 +15,7 @@ import { runsMs } from '../held-up.ts'
 import type { AgentProcess } from './agent-process.ts'
 import { type Cluster, clusterTest, ms } from './cluster.ts'
 
-const BELIEVED = new RegExp(`${SAID_BY_A_STRANGER}|runs elsewhere too|stands back`)
+const BELIEVED = new RegExp(`${SAID_BY_A_STRANGER}|runs elsewhere too|so it yields`)
 
 /** It goes on for at least this long, and always restarts every node once alone and once with the others. */
 const MS_MIN = Number(process.env.CONSTELLATION_TEST_STRANGER_S ?? 0) * 1_000

@@ -125,7 +125,7 @@ async function fullDisk(t: Test, cluster: Cluster, disk: SmallDisk): Promise<voi
   const findings = async (agent: AgentProcess) => (await curl(agent, '/api/v1/findings')).text
   disk.fill()
   await until(
-    async () => (await write(n1)) === 200 && /n1 takes writes without a record/.test(await findings(n1)),
+    async () => (await write(n1)) === 200 && /n1 takes writes without logging them/.test(await findings(n1)),
   )
   t.equal(await write(n1), 200)
   await until(async () => (await write(n2)) === 503)

@@ -6,7 +6,7 @@ import type { CliIo } from '../io.ts'
 /** A command below `access`. Each example is what follows `constellation access`. */
 export function accessSubcommand(name: string, description: string, ...examples: readonly string[]): Command {
   const lines = examples.map((example) => `constellation access ${example}`)
-  return clientCommand(name, description, lines).option('--json', 'print the answer of the API')
+  return clientCommand(name, description, lines).option('--json', 'print the API response as JSON')
 }
 
 /** The answer to a GET, or with a body to a PUT. @throws CliError */

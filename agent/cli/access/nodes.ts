@@ -35,7 +35,7 @@ export function nodeCommands(io: CliIo): readonly Command[] {
       'restrict on',
     )
       .addArgument(new Argument('<state>', 'whether services are restricted').choices(['on', 'off']))
-      .option('--force', 'do it even if services would leave the catalogue')
+      .option('--force', 'do it even if services would leave the catalog')
       .action((state: string, options: ClientOptions & { readonly force?: boolean }) =>
         ask(io, options, '/restrict', { services: state === 'on', force: options.force }),
       ),

@@ -15,7 +15,7 @@ interface CheckOptions extends ClientOptions {
 export function whoamiCommand(io: CliIo): Command {
   return accessSubcommand(
     'whoami',
-    'Show who the agent takes you for.',
+    'Show the identity and rights that the agent gives this caller.',
     'whoami',
     'whoami --token-file web.token',
   ).action(async (options: ClientOptions) => {
@@ -41,7 +41,7 @@ export function whoamiCommand(io: CliIo): Command {
 export function checkCommand(io: CliIo): Command {
   return accessSubcommand(
     'check',
-    'Say whether you may read and write a key or another resource, and which rule decides. Ends with 1 if reading is denied.',
+    'Say whether you may read and write a key or another resource, and which rule decides. Exits with 1 if reading is denied.',
     'check app/config',
     'check web --kind service --write',
   )
@@ -51,8 +51,8 @@ export function checkCommand(io: CliIo): Command {
         .choices([...NAMED_KINDS, ...SINGLE_KINDS])
         .default('key'),
     )
-    .option('--prefix', 'ask about everything that begins so, as a recursive delete does')
-    .option('--write', 'end with 1 if writing is denied')
+    .option('--prefix', 'ask about everything with this prefix, as a recursive delete does')
+    .option('--write', 'exit with 1 if writing is denied')
     .option('--accessor <id>', 'ask about this token instead, also before access control is on')
     .action(async (name: string | undefined, options: CheckOptions) => {
       const query = new URLSearchParams({ kind: options.kind, name: name ?? '' })

@@ -115,7 +115,7 @@ function withEditOptions(command: Command, kind: Kind): Command {
     .option('--policy <name>', 'a policy that it has; may be repeated', repeated)
     .option(
       '--service <service>',
-      'it may register this service and read the catalogue; may be repeated',
+      'it may register this service and read the catalog; may be repeated',
       repeated,
     )
     .option('--node <node>', 'it may write this node and read services; may be repeated', repeated)

@@ -9,7 +9,7 @@ import type { CliIo } from '../io.ts'
 /** `constellation access`: who may do what. */
 export function accessCommand(io: CliIo): Command {
   const command = new Command('access')
-    .description('Decide who may do what: tokens, policies and roles.')
+    .description('Manage access control: tokens, policies and roles.')
     .addHelpText(
       'after',
       examplesText([

@@ -16,7 +16,7 @@ import { cell, renderTable } from '../table.ts'
 
 const FILTERS = ['since', 'until', 'node', 'who', 'match', 'kind', 'outcome', 'limit'] as const
 const NAMES_SHOWN = 3
-const NOTHING = 'no lines; a node keeps a record while access control is on, or with audit.to'
+const NOTHING = 'no lines; a node keeps an audit log while access control is on, or with audit.to'
 
 type AuditOptions = ClientOptions & Partial<Record<(typeof FILTERS)[number], string>>
 
@@ -29,12 +29,12 @@ export function auditCommand(io: CliIo): Command {
     .option('--since <time>', 'from this time on: 30m or 7d ago, or 2026-01-31T12:00:00Z', time)
     .option('--until <time>', 'up to this time', time)
     .option('--node <node>', 'only what this node answered', nonEmpty)
-    .option('--who <caller>', 'the beginning of an accessor or of cert:NAME, or an address', nonEmpty)
+    .option('--who <caller>', 'a prefix of an accessor or of cert:NAME, or an address', nonEmpty)
     .option('--match <text>', 'a part of the path, or of the name of a key or a service', nonEmpty)
     .addOption(new Option('--kind <kind>', 'only requests of this kind').choices(KINDS))
-    .addOption(new Option('--outcome <outcome>', 'only requests that ended so').choices(OUTCOMES))
-    .option('--limit <lines>', 'most lines (default 100)', lines)
-    .option('--json', 'print the answer of the API')
+    .addOption(new Option('--outcome <outcome>', 'only requests with this outcome').choices(OUTCOMES))
+    .option('--limit <lines>', 'maximum number of lines (default 100)', lines)
+    .option('--json', 'print the API response as JSON')
     .action((options: AuditOptions) => show(io, options))
 }
 

@@ -15,7 +15,7 @@ export function cordonCommand(io: CliIo): Command {
     ['constellation cordon n2', 'constellation cordon n2 --json'],
   )
     .argument('<node>', 'name or id of the node')
-    .option('--json', 'print the answer of the API')
+    .option('--json', 'print the API response as JSON')
     .action((node: string, options: ClientOptions) => decide(io, options, node, 'cordon'))
 }
 
@@ -27,7 +27,7 @@ export function uncordonCommand(io: CliIo): Command {
     ['constellation uncordon n2', 'constellation uncordon n2 && constellation raft add n2'],
   )
     .argument('<node>', 'name or id of the node')
-    .option('--json', 'print the answer of the API')
+    .option('--json', 'print the API response as JSON')
     .action((node: string, options: ClientOptions) => decide(io, options, node, 'uncordon'))
 }
 

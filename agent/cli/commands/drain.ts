@@ -19,7 +19,7 @@ export function drainCommand(io: CliIo): Command {
   )
     .argument('<node>', 'name or id of the node')
     .option('--timeout <seconds>', 'how long to wait', Number, WAIT_SECONDS)
-    .option('--json', 'print the answer of the API at the end')
+    .option('--json', 'print the API response as JSON at the end')
     .action((node: string, options: ClientOptions & { readonly timeout: number }) => drain(io, node, options))
 }
 

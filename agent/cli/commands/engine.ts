@@ -13,22 +13,22 @@ type MigrateOptions = ClientOptions & { readonly to: string; readonly dryRun?: b
 export function engineCommand(io: CliIo): Command {
   const status = clientCommand(
     'status',
-    'Show the engine, and the endpoints of etcd as this node sees them.',
+    'Show the consensus backend, and the endpoints of etcd as this node sees them.',
     ['constellation engine status'],
   )
-    .option('--json', 'print the answer of the API')
+    .option('--json', 'print the API response as JSON')
     .action((options: ClientOptions) => showEngine(io, options))
   const migrate = clientCommand(
     'migrate',
-    'Move the running cluster with its keys, sessions and indexes. Writes pause for some seconds.',
+    'Migrate the running cluster to the other consensus backend, with its keys, sessions and indexes. Writes pause for some seconds.',
     ['constellation engine migrate --to etcd --dry-run', 'constellation engine migrate --to raft'],
   )
     .addOption(new Option('--to <engine>', 'where to').choices(['etcd', 'raft']).makeOptionMandatory())
     .option('--dry-run', 'only check that every node could move')
-    .option('--json', 'print the answer of the API')
+    .option('--json', 'print the API response as JSON')
     .action((options: MigrateOptions) => move(io, options))
   return new Command('engine')
-    .description('Show or change where the cluster decides: in its own Raft or in etcd.')
+    .description('Show or change the consensus backend: the built-in Raft or etcd.')
     .addCommand(status)
     .addCommand(migrate)
     .addHelpText(
@@ -66,7 +66,7 @@ async function move(io: CliIo, options: MigrateOptions): Promise<void> {
   if (options.json === true) return printBody(io, body)
   const { outcome, pauseMs, absent } = api.parse(body) as Migrated
   const sentences = {
-    already: `the cluster already decides in ${to}`,
+    already: `the consensus backend is already ${to}`,
     possible: `the cluster can move to ${to}; nothing was changed`,
     moved: `moved to ${to}; writes paused for ${(pauseMs / 1000).toFixed(1)} s`,
   }

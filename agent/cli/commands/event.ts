@@ -22,7 +22,7 @@ const HEADERS = ['ID', 'NAME', 'LTIME', 'FOR', 'PAYLOAD']
 export function eventCommand(io: CliIo): Command {
   return new Command('event')
     .description(
-      'Send an event to every agent, or those whose node or services match, and list those that came. What listens is ' +
+      'Send an event to every agent, or those whose node or services match, and list those received. Subscribe with ' +
         '`constellation watch --type event`. Events reach the agents that are there now; nothing keeps them for others.',
     )
     .usage('[options] NAME [PAYLOAD] | list')
@@ -56,7 +56,7 @@ function fireCommand(io: CliIo): Command {
     .option('--node <regex>', 'only agents whose node name matches (RE2, anywhere in the name)', nonEmpty)
     .option('--service <regex>', 'only agents with a service whose name matches', nonEmpty)
     .option('--tag <regex>', 'with --service: only if the service has a matching tag', nonEmpty)
-    .option('--json', 'print the answer of the API')
+    .option('--json', 'print the API response as JSON')
     .action(async (name: string, payload: string | undefined, options: FireOptions) => {
       const { node, service, tag } = options
       const api = await connect(options, io)
@@ -81,7 +81,7 @@ function listCommand(io: CliIo): Command {
     "constellation event list --name deploy --json | jq -r '.[-1].Payload | @base64d'",
   ])
     .option('--name <name>', 'only events with this name', nonEmpty)
-    .option('--json', 'print the answer of the API')
+    .option('--json', 'print the API response as JSON')
     .action(async (options: ClientOptions & { readonly name?: string }) => {
       const { name } = options
       const api = await connect(options, io)

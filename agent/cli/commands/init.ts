@@ -12,7 +12,7 @@ const USES = 10
 /** `constellation init`: the first host of a cluster. */
 export function initCommand(io: CliIo): Command {
   const command = new Command('init').description(
-    'Found a cluster on this host, start its agent, and print the line that the other hosts join with.',
+    'Create a cluster on this host, start its agent, and print the line that the other hosts join with.',
   )
   return addTermOptions(addHostOptions(command), USES)
     .addHelpText('after', examplesText(['constellation init', 'constellation init --advertise 10.0.0.1']))

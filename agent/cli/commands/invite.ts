@@ -49,7 +49,7 @@ function listCommand(io: CliIo): Command {
 }
 
 function revokeCommand(io: CliIo): Command {
-  return agentCommand('revoke', 'End an invitation. Hosts that have joined with it stay.')
+  return agentCommand('revoke', 'Revoke an invitation. Hosts that have joined with it stay.')
     .argument('<id>', 'its id, or its token')
     .addHelpText('after', examplesText(['constellation invite revoke 3f9c01d27ab4']))
     .action(async (text: string, _options: unknown, command: Command) => {

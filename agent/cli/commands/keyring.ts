@@ -57,7 +57,7 @@ function listCommand(io: CliIo): Command {
     'constellation keyring list',
     'constellation keyring list --json',
   ])
-    .option('--json', 'print the answer of the API')
+    .option('--json', 'print the API response as JSON')
     .action(async (options: ClientOptions) => {
       const api = await connect(options, io)
       const body = await api.expect('/api/v1/keyring', { timeoutMs: ORDER_TIMEOUT_MS })
@@ -89,7 +89,7 @@ function installCommand(io: CliIo): Command {
   return clientCommand(
     'install',
     'Give every node another key, which is accepted from then on. The primary key stays the same. ' +
-      'Ends with 1 if a node has not confirmed it.',
+      'Exits with 1 if a node has not confirmed it.',
     [
       'constellation keyring install --generate new.key',
       'constellation keyring install /etc/constellation/next.key',
@@ -99,7 +99,7 @@ function installCommand(io: CliIo): Command {
     .argument('<file>', 'file with the key, "-" for standard input')
     .option('--generate', 'first make a new key and write it to the file, which must not exist')
     .option('--force', 'even if the key was removed before')
-    .option('--json', 'print the answer of the API')
+    .option('--json', 'print the API response as JSON')
     .action(async (file: string, options: InstallOptions) => {
       const api = await connect(options, io)
       if (options.generate === true) await generateInto(file)
@@ -132,7 +132,7 @@ function namedCommand(io: CliIo, action: 'use' | 'remove'): Command {
     .argument('[fingerprint]', 'of the key, at least 8 digits of it')
     .option('--key-file <file>', 'name the key by a file that holds it, "-" for standard input')
     .option('--force', force)
-    .option('--json', 'print the answer of the API')
+    .option('--json', 'print the API response as JSON')
     .action(async (fingerprint: string | undefined, options: NamedOptions) => {
       if ((fingerprint === undefined) === (options.keyFile === undefined)) {
         throw new CliError('CLI_USAGE', 'give either the fingerprint of the key or --key-file')

@@ -19,7 +19,7 @@ export function exportCommand(io: CliIo): Command {
       'constellation kv export --http-addr 10.0.0.2:8500 | constellation kv import -',
     ],
   )
-    .argument('[prefix]', 'beginning of the keys', '')
+    .argument('[prefix]', 'key prefix', '')
     .addHelpText(
       'after',
       '\nKeys with a TTL are left out, and so is what the agents keep about the cluster. Keys that are not UTF-8 cannot be\n' +
@@ -87,7 +87,7 @@ export function importCommand(io: CliIo): Command {
         progress.at(`${written} of ${entries.length} keys written`),
       )
       const { declared, refused } = await importDeclarations(api, declarations)
-      for (const line of refused) io.note(`constellation: not declared: ${line}`)
+      for (const line of refused) io.note(`constellation: not registered: ${line}`)
       if (refused.length > 0) io.exitCode = 1
       const written = entries.length + declared
       const leftOut = named.length - written - refused.length

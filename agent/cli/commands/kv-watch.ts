@@ -16,7 +16,7 @@ export function watchCommand(io: CliIo): Command {
       'constellation kv watch app/ -- ./reload.sh      # gets the changes as lines of JSON on standard input',
     ],
   )
-    .argument('[prefix]', "beginning of the keys; '' follows all of them")
+    .argument('[prefix]', "key prefix; '' follows all of them")
     .argument('[command...]', 'program and arguments to run, after --')
     .option('--key <key>', 'follow only this key instead of a prefix', nonEmpty)
     .option('--json', 'print each change as one line of JSON: Event, and the entry as in the API')

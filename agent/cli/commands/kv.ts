@@ -34,7 +34,7 @@ function getCommand(io: CliIo): Command {
     "constellation kv get --json app/config | jq '.[0].ModifyIndex'",
   ])
     .argument('<key>', 'key to read', nonEmpty)
-    .option('--json', 'print the answer of the API: an array of one entry, with the value in base64')
+    .option('--json', 'print the API response as JSON: an array of one entry, with the value in base64')
     .action(async (key: string, options: ClientOptions) => {
       const api = await connect(options, io)
       const path = await keyPath(key)
@@ -100,8 +100,8 @@ function listCommand(io: CliIo): Command {
     'constellation kv list app/',
     'constellation kv list --json app/',
   ])
-    .argument('[prefix]', 'beginning of the keys', '')
-    .option('--json', 'print the answer of the API')
+    .argument('[prefix]', 'key prefix', '')
+    .option('--json', 'print the API response as JSON')
     .action(async (prefix: string, options: ClientOptions) => {
       const api = await connect(options, io)
       const response = await api.send(`${await keyPath(prefix)}?keys`)

@@ -18,7 +18,7 @@ export function leasesCommand(io: CliIo): Command {
     'constellation leases --json',
     'constellation leases move lb_leader n2',
   ])
-    .option('--json', 'print the answer of the API')
+    .option('--json', 'print the API response as JSON')
     .addCommand(moveCommand(io))
     .addCommand(releaseCommand(io))
     .addCommand(historyCommand(io))
@@ -40,25 +40,23 @@ export function leasesCommand(io: CliIo): Command {
 function moveCommand(io: CliIo): Command {
   return clientCommand(
     'move',
-    'Pass a lease to a node. It stays there as long as that node is well, whatever its priority.',
+    'Pass a lease to a node. It stays there as long as that node is healthy, whatever its priority.',
     ['constellation leases move lb_leader n2'],
   )
     .argument('<lease>', 'name of the lease')
     .argument('<node>', 'name or id of the next holder')
-    .option('--json', 'print the answer of the API')
+    .option('--json', 'print the API response as JSON')
     .action((lease: string, node: string, _: unknown, command: Command) =>
       order(io, command, `${encodeURIComponent(lease)}/move?to=${encodeURIComponent(node)}`),
     )
 }
 
 function releaseCommand(io: CliIo): Command {
-  return clientCommand(
-    'release',
-    'Have the holder give a lease back, and wait until another node holds it.',
-    ['constellation leases release lb_leader'],
-  )
+  return clientCommand('release', 'Make the holder release a lease, and wait until another node holds it.', [
+    'constellation leases release lb_leader',
+  ])
     .argument('<lease>', 'name of the lease')
-    .option('--json', 'print the answer of the API')
+    .option('--json', 'print the API response as JSON')
     .action((lease: string, _: unknown, command: Command) =>
       order(io, command, `${encodeURIComponent(lease)}/release`),
     )
@@ -70,7 +68,7 @@ function historyCommand(io: CliIo): Command {
     'constellation leases history lb_leader --json',
   ])
     .argument('[lease]', 'only this lease')
-    .option('--json', 'print the answer of the API')
+    .option('--json', 'print the API response as JSON')
     .action(async (lease: string | undefined, _: unknown, command: Command) => {
       const options = command.optsWithGlobals<ClientOptions>()
       const api = await connect(options, io)

@@ -9,7 +9,7 @@ const LEAVE_TIMEOUT_MS = 15_000
 export function leaveCommand(io: CliIo): Command {
   return clientCommand(
     'leave',
-    'Make an agent leave the cluster and end, like SIGTERM. The others list it as left, not as failed.',
+    'Make an agent leave the cluster and exit, like SIGTERM. The others list it as left, not as failed.',
     ['constellation leave', 'constellation leave --http-addr 10.0.0.3:8500'],
   ).action(async (options: ClientOptions) => {
     const api = await connect(options, io)

@@ -28,8 +28,8 @@ export function lockCommand(io: CliIo): Command {
   )
     .argument('<name>', 'name of the lock', lockName)
     .argument('<command...>', 'program and arguments, after --')
-    .option('--try', 'do not wait: end with 75 if somebody else holds it')
-    .option('--timeout <duration>', 'wait no longer than this, then end with 75', duration('1ms', '24h'))
+    .option('--try', 'do not wait: exit with 75 if somebody else holds it')
+    .option('--timeout <duration>', 'wait no longer than this, then exit with 75', duration('1ms', '24h'))
     .addOption(
       new Option(
         '--ttl <duration>',
@@ -49,7 +49,7 @@ export function lockCommand(io: CliIo): Command {
         .default(5000, '5s'),
     )
     .option('--shell', 'run the command with sh -c')
-    .option('--verbose', 'report on standard error who holds the lock, and when it is taken and given back')
+    .option('--verbose', 'report on standard error who holds the lock, and when it is acquired and released')
     .addHelpText('after', HELP)
     .action(async (name: string, command: readonly string[], options: LockFlags) => {
       if (options.try === true && options.timeout !== undefined) {

@@ -24,7 +24,7 @@ interface MaintOptions extends ClientOptions {
 export function maintCommand(io: CliIo): Command {
   const command = clientCommand(
     'maint',
-    'List what is in maintenance, and take a node or one of its services out or back in. What is in maintenance is left out of DNS, ' +
+    'List what is in maintenance, and enable or disable maintenance of a node or one of its services. What is in maintenance is left out of DNS, ' +
       'of the document for Traefik and of healthy answers until it is disabled, over restarts. Nothing is stopped.',
     [
       'constellation maint                                          # what is in maintenance, on all nodes',
@@ -33,7 +33,7 @@ export function maintCommand(io: CliIo): Command {
       'constellation maint disable --service web',
     ],
   )
-    .option('--json', 'print the answer of the API: the checks that say so')
+    .option('--json', 'print the API response as JSON: the checks that say so')
     .enablePositionalOptions()
   return command
     .action(() => list(io, command.opts()))
@@ -58,15 +58,15 @@ function switchCommand(io: CliIo, verb: 'enable' | 'disable'): Command {
   const command = clientCommand(
     verb,
     enable
-      ? 'Take the node of the agent that is asked out with all its services, or one service. Again: another reason.'
-      : 'Take it back in. What is not in maintenance stays as it is.',
+      ? 'Put the node of the agent, with all its services, or one service into maintenance. Repeat it to change the reason.'
+      : 'End the maintenance. What is not in maintenance stays as it is.',
     enable
       ? ["constellation maint enable --reason 'new disk'", 'constellation maint enable --service web']
       : ['constellation maint disable', 'constellation maint disable --service web'],
   )
     .option('--service <service-id>', 'only this service, by its id', nonEmpty)
     .option('--json', 'print what was done as JSON')
-  if (enable) command.option('--reason <text>', 'shown to whoever looks')
+  if (enable) command.option('--reason <text>', 'reason for the maintenance')
   return command.action(async () => {
     const options = command.optsWithGlobals() as MaintOptions
     const { service, reason } = options

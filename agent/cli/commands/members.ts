@@ -34,7 +34,7 @@ export function membersCommand(io: CliIo): Command {
     'constellation members -v',
     'constellation members --json --http-addr 10.0.0.2:8500',
   ])
-    .option('--json', 'print the answer of the API')
+    .option('--json', 'print the API response as JSON')
     .option(
       '--detailed',
       'more columns: estimated round trip from the agent that is asked, HTTP address, incarnation, id',

@@ -21,7 +21,7 @@ export function raftCommand(io: CliIo): Command {
     'constellation raft status',
     'constellation raft status --json --http-addr 10.0.0.2:8500',
   ])
-    .option('--json', 'print the answer of the API')
+    .option('--json', 'print the API response as JSON')
     .action(async (options: ClientOptions) => {
       const api = await connect(options, io)
       const body = await api.expect('/api/v1/raft')
@@ -45,7 +45,7 @@ function transferCommand(io: CliIo): Command {
     'constellation raft transfer n2 --json',
   ])
     .argument('[node]', 'name or id of the next leader')
-    .option('--json', 'print the answer of the API')
+    .option('--json', 'print the API response as JSON')
     .action(async (node: string | undefined, options: ClientOptions) => {
       const query = node === undefined ? '' : `?to=${encodeURIComponent(node)}`
       await order(io, options, 'PUT', `/api/v1/raft/transfer${query}`, (name) => `${name} leads`)
@@ -59,7 +59,7 @@ function addCommand(io: CliIo): Command {
     ['constellation raft add n4', 'constellation raft add n4 --json'],
   )
     .argument('<node>', 'name or id of the node')
-    .option('--json', 'print the answer of the API')
+    .option('--json', 'print the API response as JSON')
     .action(async (node: string, options: ClientOptions) => {
       const path = `/api/v1/raft/peers/${encodeURIComponent(node)}`
       await order(io, options, 'PUT', path, (name, { role }) =>
@@ -76,7 +76,7 @@ function removeCommand(io: CliIo): Command {
     'constellation raft remove 12D3KooWSBVWEqB4W1ws5EyhYnPf3ig4xxXDvT9AUDkZ8BC7VovF --json',
   ])
     .argument('<node>', 'name or id of the node, which must be stopped')
-    .option('--json', 'print the answer of the API')
+    .option('--json', 'print the API response as JSON')
     .action(async (node: string, options: ClientOptions) => {
       const path = `/api/v1/raft/peers/${encodeURIComponent(node)}`
       await order(io, options, 'DELETE', path, (name) => `removed: ${name}`)

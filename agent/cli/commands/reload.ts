@@ -14,7 +14,7 @@ export function reloadCommand(io: CliIo): Command {
     'Make an agent read its configuration and service files again. Says what changed, and what needs a restart.',
     ['constellation reload'],
   )
-    .option('--json', 'print the answer of the API')
+    .option('--json', 'print the API response as JSON')
     .action((options: ClientOptions) => reload(io, options))
 }
 

@@ -30,7 +30,7 @@ export function servicesCommand(io: CliIo): Command {
     ],
   )
     .argument('[service]', ONE_SERVICE)
-    .option('--json', 'print the answer of the API')
+    .option('--json', 'print the API response as JSON')
     // Options after a subcommand belong to that subcommand.
     .enablePositionalOptions()
   return command
@@ -46,7 +46,7 @@ function listCommand(io: CliIo): Command {
     "constellation services list --json | jq '.[].name'",
   ])
     .argument('[service]', ONE_SERVICE)
-    .option('--json', 'print the answer of the API')
+    .option('--json', 'print the API response as JSON')
   return command.action((name: string | undefined) => list(io, command, name))
 }
 

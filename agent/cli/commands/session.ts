@@ -43,7 +43,7 @@ function listCommand(io: CliIo): Command {
     "constellation session list --json --node n1 | jq -r '.[].ID'",
   ])
     .option('--node <node>', 'only the sessions of this node', nonEmpty)
-    .option('--json', 'print the answer of the API')
+    .option('--json', 'print the API response as JSON')
     .action(async (options: ClientOptions & { node?: string }) => {
       const api = await connect(options, io)
       const path = options.node === undefined ? 'list' : `node/${encodeURIComponent(options.node)}`
@@ -89,7 +89,7 @@ function createCommand(io: CliIo): Command {
       repeated,
     )
     .option('--no-checks', 'no check ends the session, not even the failure of its node')
-    .option('--json', 'print the answer of the API')
+    .option('--json', 'print the API response as JSON')
     .action(async (options: CreateOptions) => {
       if (!options.checks && options.check !== undefined) {
         throw new CliError('CLI_USAGE', '--check and --no-checks exclude each other')
@@ -125,7 +125,7 @@ function renewCommand(io: CliIo): Command {
     'constellation session renew 5afd5d9f-7eac-4577-8801-3913de5b7a48',
   ])
     .argument('<id>', 'id of the session', nonEmpty)
-    .option('--json', 'print the answer of the API')
+    .option('--json', 'print the API response as JSON')
     .action(async (id: string, options: ClientOptions) => {
       const api = await connect(options, io)
       const response = await api.send(`/v1/session/renew/${encodeURIComponent(id)}`, { method: 'PUT' })
@@ -144,7 +144,7 @@ function destroyCommand(io: CliIo): Command {
     ['constellation session destroy 5afd5d9f-7eac-4577-8801-3913de5b7a48'],
   )
     .argument('<id>', 'id of the session; it is no error if the session no longer exists', nonEmpty)
-    .option('--json', 'print the answer of the API')
+    .option('--json', 'print the API response as JSON')
     .action(async (id: string, options: ClientOptions) => {
       const api = await connect(options, io)
       const body = await api.expect(`/v1/session/destroy/${encodeURIComponent(id)}`, { method: 'PUT' })
@@ -159,7 +159,7 @@ function infoCommand(io: CliIo): Command {
     'constellation session info --json 5afd5d9f-7eac-4577-8801-3913de5b7a48',
   ])
     .argument('<id>', 'id of the session', nonEmpty)
-    .option('--json', 'print the answer of the API: an array of one')
+    .option('--json', 'print the API response as JSON: an array of one')
     .action(async (id: string, options: ClientOptions) => {
       const api = await connect(options, io)
       const body = await api.expect(`/v1/session/info/${encodeURIComponent(id)}`)

@@ -19,7 +19,7 @@ const NODES_SHOWN = 3
 export function settingsCommand(io: CliIo): Command {
   return new Command('settings')
     .description(
-      'Show and change the settings that hold for all nodes. They outweigh the files of the nodes.',
+      'Show and change the settings that apply to all nodes. They override the configuration files of the nodes.',
     )
     .addCommand(listCommand(io))
     .addCommand(getCommand(io))
@@ -36,9 +36,11 @@ export function settingsCommand(io: CliIo): Command {
         ),
     )
     .addCommand(
-      changeCommand('unset', 'Let each node go by its own file again.', [
-        'constellation settings unset providers.traefik.domain',
-      ])
+      changeCommand(
+        'unset',
+        'Remove a setting from the cluster, so that each node uses its own file again.',
+        ['constellation settings unset providers.traefik.domain'],
+      )
         .argument('<setting...>', 'path as in the configuration file')
         .action((names: string[], options: ChangeOptions) =>
           change(io, options, Object.fromEntries(names.map((name) => [name, null]))),

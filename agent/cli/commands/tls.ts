@@ -18,16 +18,18 @@ export function tlsCommand(io: CliIo): Command {
   const status = clientCommand('status', 'Show the certificate that the agent serves.', [
     'constellation tls status',
   ])
-    .option('--json', 'print the answer of the API')
+    .option('--json', 'print the API response as JSON')
     .action((options: ClientOptions) => showStatus(io, options))
   const ca = clientCommand('ca', 'Print the root certificate of the cluster, for clients to trust.', [
     SAVE_ROOT,
   ]).action(async (options: ClientOptions) =>
     printBody(io, await (await connect(options, io)).expect('/api/v1/tls/ca')),
   )
-  const rotate = clientCommand('rotate', 'Replace the authority of the cluster, and print the new root.', [
-    'constellation tls rotate --force > ca.pem',
-  ])
+  const rotate = clientCommand(
+    'rotate',
+    'Replace the certificate authority of the cluster, and print the new root.',
+    ['constellation tls rotate --force > ca.pem'],
+  )
     .option('--force', 'accept that clients cannot connect until they have the new root')
     .action(async (options: ClientOptions & { readonly force?: boolean }) => {
       if (options.force !== true) {

@@ -28,7 +28,7 @@ export function txnCommand(io: CliIo): Command {
     ],
   )
     .argument('<file>', 'FILE or @FILE; - reads standard input')
-    .option('--json', 'print the answer of the API')
+    .option('--json', 'print the API response as JSON')
     .addHelpText(
       'after',
       '\nVerbs: set, cas, lock, unlock, get, get-or-empty, get-tree, check-index, check-session, check-not-exists,\n' +

@@ -179,7 +179,7 @@ async function describe(
     '',
     ...table,
     '',
-    `The page: ${url(0)}/ui`,
+    `Web UI: ${url(0)}/ui`,
     '',
     'Try:',
     `  curl -X PUT -d hello ${url(0)}/v1/kv/greeting`,

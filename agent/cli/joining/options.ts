@@ -32,7 +32,7 @@ export function addHostOptions(command: Command): Command {
 
 /** Adds `--uses` with this default, and `--ttl`. */
 export function addTermOptions(command: Command, uses: number): Command {
-  const ttl = new Option('--ttl <duration>', 'how long the invitation is good')
+  const ttl = new Option('--ttl <duration>', 'how long the invitation is valid')
   return command
     .option('--uses <n>', 'how many hosts may join with the invitation', parseUses, uses)
     .addOption(ttl.argParser(duration('1s', `${TTL_HOURS_MAX}h`)).default(3_600_000, '1h'))

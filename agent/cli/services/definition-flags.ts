@@ -56,7 +56,7 @@ export function withDefinitionFlags(command: Command): Command {
     .option('--timeout <duration>', 'how long a check may take (default: 10s)', duration('1ms', '24h'))
     .option(
       '--deregister-after <duration>',
-      'it goes when a check has been critical for so long (default: never)',
+      'deregister it when a check has been critical for this long (default: never)',
       duration('1s', '8760h'),
     )
 }

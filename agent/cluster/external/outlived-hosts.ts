@@ -71,11 +71,11 @@ export class OutlivedHosts {
         { timeoutMs: PROPOSAL_TIMEOUT_MS, signal },
       )
       if (transaction?.errors.length === 0)
-        log.info({ node }, 'what was declared about a host is taken back: its agent left')
+        log.info({ node }, 'the external registrations of a host are removed: its agent left')
       return true
     } catch (err) {
       if (!isConsensusError(err)) throw err
-      log.debug({ node, err }, 'what was declared about a host could not be taken back; trying again')
+      log.debug({ node, err }, 'the external registrations of a host could not be removed; trying again')
       return false
     }
   }

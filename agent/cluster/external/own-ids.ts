@@ -34,7 +34,10 @@ export class OwnIds {
       step: (signal) => this.#round(signal),
       watch: (wake) => this.#watch(wake),
       failed: (err) =>
-        collaborators.log.error({ err }, 'looking for declarations under the ids of this agent failed'),
+        collaborators.log.error(
+          { err },
+          'looking for external registrations under the ids of this agent failed',
+        ),
     })
   }
 
@@ -73,7 +76,10 @@ export class OwnIds {
       this.#taken.clear()
     } catch (err) {
       if (!isConsensusError(err) && !signal.aborted) throw err
-      log.debug({ err }, 'a declaration under an id of this agent could not be taken back; trying again')
+      log.debug(
+        { err },
+        'an external registration under an id of this agent could not be removed; trying again',
+      )
     }
   }
 
@@ -98,7 +104,7 @@ export class OwnIds {
       local.putService({ ...own, tags: declared.tags, registeredTags: own.registeredTags ?? own.tags })
     } catch (err) {
       if (!(err instanceof CatalogError)) throw err
-      log.warn({ err, service: own.id }, 'the tags that were set through the catalogue are not taken')
+      log.warn({ err, service: own.id }, 'the tags that were set through the catalog are not taken')
     }
   }
 }

@@ -86,10 +86,10 @@ export class ForeignCluster {
     const verdict = isOld
       ? 'the second was recovered from the first, which is over'
       : supersedes(own, otherId)
-        ? 'the first was recovered from the second, whose nodes stand back'
+        ? 'the first was recovered from the second, whose nodes yield'
         : yields
           ? 'this node is on the smaller side and stands back'
-          : 'the nodes on the smaller side stand back'
+          : 'the nodes on the smaller side yield'
     const way = `${verdict}: run ${yields ? rejoinAdvice(ownNames, otherNames) : rejoinAdvice(otherNames, ownNames)}`
     this.#staying = yields ? otherNames : []
     this.#reason = yields ? `${sentence}; ${way}` : null

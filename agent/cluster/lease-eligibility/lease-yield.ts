@@ -46,7 +46,7 @@ export class StandBack {
     const turned = await Promise.allSettled(this.#parts.map((part) => (back ? part.stop() : part.start())))
     for (const result of turned) {
       if (result.status === 'rejected')
-        this.#log.warn({ err: result.reason }, `standing back ${back ? 'failed' : 'could not be ended'}`)
+        this.#log.warn({ err: result.reason }, `yielding ${back ? 'failed' : 'could not be ended'}`)
     }
   }
 }

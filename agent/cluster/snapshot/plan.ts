@@ -32,8 +32,8 @@ const NEVER_SAVED = [
   'leases',
   'cordons',
   'invitations',
-  'turns to reboot',
-  'waiting messages',
+  'the reboot lock',
+  'queued notifications',
   'cluster keys',
   'the services, checks and files of each host',
 ]
@@ -154,7 +154,7 @@ function decide(contents: Contents, target: Target, around: Surroundings): Recor
   return {
     keys: whole('keys', 'key'),
     'ttl-keys': whole('ttl-keys', 'key', '; each TTL begins again'),
-    declared: replacing('declared', 'declaration', CATALOG_PREFIX),
+    declared: replacing('declared', 'external registration', CATALOG_PREFIX),
     routes: whole('routes', 'service', ' remembered for Traefik'),
     settings: decideSettings(contents.records('settings'), target),
     access: decideAccess(contents.records('access'), target),

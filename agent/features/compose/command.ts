@@ -31,7 +31,7 @@ const FILE_BYTES_MAX = 4 * 1024 * 1024
  */
 export function composeCommand(io: CliIo): Command {
   return new Command('compose')
-    .description('Show what the agent would make of Compose files. Starts nothing and needs no engine.')
+    .description('Show what the agent would make of Compose files. Starts nothing and needs no Docker.')
     .addHelpText(
       'after',
       examplesText([
@@ -68,7 +68,7 @@ function lintCommand(io: CliIo): Command {
 function importCommand(io: CliIo): Command {
   return withFiles('import')
     .description(
-      'Make service definitions for a watched folder from a stack, for a host whose agent does not watch the engine. ' +
+      'Make service definitions for a watched folder from a stack, for a host whose agent does not watch Docker. ' +
         'Parts that cannot be converted are listed on standard error.',
     )
     .option(
@@ -201,7 +201,7 @@ function renderReport({ project, services, findings }: Report): readonly string[
   )
   const parts = [
     [`project ${project}: ${published} of ${services.length} services would be published`],
-    renderTable(['SERVICE', 'IN THE CATALOGUE', 'REACHED BY OTHERS'], rows, ''),
+    renderTable(['SERVICE', 'IN THE CATALOG', 'REACHED BY OTHERS'], rows, ''),
     absent,
     routes.length === 0 ? [] : renderTable(['SERVICE', 'ROUTER', 'RULE', 'ENTRY POINTS'], routes, ''),
     findings.map(findingLine),

@@ -17,7 +17,7 @@ export function dockerCommand(io: CliIo): Command {
     "List the containers of the agent's host, with their instances or the reason why there is none, and problems of labels and ports.",
     ['constellation docker', "constellation docker --json | jq '.containers[].problems'"],
   )
-    .option('--json', 'print the answer of the API')
+    .option('--json', 'print the API response as JSON')
     .action(async (options: ClientOptions) => {
       const api = await connect(options, io)
       const body = await api.expect('/api/v1/docker')
@@ -25,7 +25,8 @@ export function dockerCommand(io: CliIo): Command {
       const { engine, containers } = record(api.parse(body))
       const { connected, error, address } = record(engine)
       if (connected !== true) {
-        const why = typeof error === 'string' ? error : `the engine at ${cell(address)} has not answered yet`
+        const why =
+          typeof error === 'string' ? error : `the Docker engine at ${cell(address)} has not answered yet`
         io.print(`not connected: ${why}`)
       }
       const rows = records(containers).flatMap(containerRows)

@@ -29,7 +29,7 @@ const DockerSchema = Type.Object({
       instance: TextOrNull,
       status: TextOrNull,
       output: TextOrNull,
-      reason: Type.String({ description: 'Why it is in the catalogue, or why not' }),
+      reason: Type.String({ description: 'Why it is in the catalog, or why not' }),
       runOnce: Type.Union(
         [Type.Object({ service: Type.String(), holder: TextOrNull, note: TextOrNull }), Type.Null()],
         { description: 'For a copy of a run-once service: who holds the lease to run it' },

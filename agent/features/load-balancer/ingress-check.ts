@@ -42,8 +42,8 @@ export class EntryCheck {
     this.#against = 0
     this.#problem = reason
     if (!differs) return
-    if (reason === null) this.#with.log.info('the entry check of this node passes')
-    else this.#with.log.warn({ reason }, 'the entry check of this node fails')
+    if (reason === null) this.#with.log.info('the ingress health check of this node passes')
+    else this.#with.log.warn({ reason }, 'the ingress health check of this node fails')
   }
 
   async #find(): Promise<string | null> {

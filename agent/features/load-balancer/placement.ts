@@ -145,5 +145,7 @@ function compare(a: Candidate, b: Candidate): number {
 function faultOf({ name, fitness, cordoned }: Candidate, best: Candidate): string | null {
   if (fitness === best.fitness) return cordoned && !best.cordoned ? `${name} is cordoned` : null
   if (canFloat(best.fitness) && !canFloat(fitness)) return `${name} cannot take the floating address`
-  return fitness === FITNESS.length ? `${name} has no entry check` : `the entry check of ${name} fails`
+  return fitness === FITNESS.length
+    ? `${name} has no ingress health check`
+    : `the ingress health check of ${name} fails`
 }

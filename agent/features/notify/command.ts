@@ -23,29 +23,30 @@ type Options = ClientOptions & Selection & { readonly all?: boolean }
 export function notifyCommand(io: CliIo): Command {
   const only = () => new Argument('[receiver]', 'only this receiver').choices(RECEIVERS)
   const commands = [
-    clientCommand('test', 'Send a test message from this node, and say what each receiver answered.', [
+    clientCommand('test', 'Send a test notification from this node, and show what each receiver answered.', [
       'constellation notify test',
       'constellation notify test ntfy',
     ])
       .addArgument(only())
       .action((receiver: string | undefined, options: Options) => test(io, { ...options, receiver })),
-    clientCommand('queue', 'Show the receivers, and the messages that wait or were given up.', [
+    clientCommand('queue', 'Show the receivers, and the notifications that are queued or were given up.', [
       'constellation notify queue --all',
     ])
-      .option('--all', 'also the latest messages that were sent')
+      .option('--all', 'also list the latest notifications that were sent')
       .action((options: Options) => queue(io, options)),
-    clientCommand('retry', 'Try now what waits or was given up.', [
+    clientCommand('retry', 'Retry the notifications that are queued or were given up.', [
       'constellation notify retry',
       'constellation notify retry relay --id 3f9c2a7be01d4c58',
     ])
       .addArgument(only())
-      .option('--id <id>', 'only this message, even if it was sent')
+      .option('--id <id>', 'only this notification, even if it was sent')
       .action((receiver: string | undefined, options: Options) => retry(io, { ...options, receiver })),
   ]
   const notify = new Command('notify')
-    .description('Messages about what is wrong, and the relay of events.')
+    .description('Test and inspect notifications about findings, and the relay of events.')
     .addHelpText('after', examplesText(['constellation notify test', 'constellation notify queue']))
-  for (const command of commands) notify.addCommand(command.option('--json', 'print the answer of the API'))
+  for (const command of commands)
+    notify.addCommand(command.option('--json', 'print the API response as JSON'))
   return notify
 }
 
@@ -100,7 +101,7 @@ async function queue(io: CliIo, options: Options): Promise<void> {
       renderTable(
         ['ID', 'RECEIVER', 'STATE', 'TRIES', 'WRITTEN', 'MESSAGE', 'ERROR'],
         rows,
-        'no message waits',
+        'no notification is queued',
       ),
     ]),
   )

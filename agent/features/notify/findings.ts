@@ -23,7 +23,7 @@ export function receiverSources(
           finding('receiver-failing', {
             node: null,
             subject: name,
-            ...explained(`messages do not reach ${name}`, `${error}`),
+            ...explained(`notifications do not reach ${name}`, `${error}`),
           }),
         ),
     async summaries() {

@@ -36,7 +36,7 @@ const QueueSchema = Type.Object({
 })
 const REFUSALS = {
   400: { description: 'That is no kind of receiver', json: Failure },
-  404: { description: 'There is no such receiver or message', json: Failure },
+  404: { description: 'There is no such receiver or notification', json: Failure },
   ...FAILURES,
 }
 
@@ -83,7 +83,7 @@ export function addNotifyRoutes(routes: Routes, notifier: Pick<Notifier, 'queue'
     permission: 'operator:write',
     tag: 'api',
     summary: 'Try now what waits or was given up.',
-    query: query({ receiver: 'Only this receiver', id: 'Only this message, even if it was sent' }),
+    query: query({ receiver: 'Only this receiver', id: 'Only this notification, even if it was sent' }),
     responses: {
       200: { description: 'How many are due', json: Type.Object({ due: Type.Integer() }) },
       ...REFUSALS,
@@ -92,7 +92,7 @@ export function addNotifyRoutes(routes: Routes, notifier: Pick<Notifier, 'queue'
       const id = firstParam(request.query, 'id')
       const due = await notifier.retry({ receiver: receiverIn(request.query), id }, leaderCall(reply))
       if (due === 0 && id !== undefined)
-        throw notFound('no message has this id; `constellation notify queue --all` lists them')
+        throw notFound('no notification has this id; `constellation notify queue --all` lists them')
       return sendJson(request, reply, { due })
     },
   })

@@ -31,7 +31,10 @@ export function dnsCommand(io: CliIo): Command {
     'apply',
     'Apply the plan now. This confirms a zone: from then on the cluster keeps it by itself.',
   )
-    .option('--plan <id>', 'only if this still is the plan, and then with the deletions that wait')
+    .option(
+      '--plan <id>',
+      'only if this still is the plan, and then including the deletions that wait for confirmation',
+    )
     .action(async (zone: Zone, options: ClientOptions & { readonly plan?: string }) => {
       await call<PlanReport>(io, options, 'PUT', '/apply', { zone, plan: options.plan }, (report) =>
         planText(report, false),
@@ -63,7 +66,7 @@ function zoneCommand(name: string, description: string): Command {
     `constellation dns ${name} example.com --json`,
   ])
     .argument('[zone]', 'only this zone')
-    .option('--json', 'print the answer of the API')
+    .option('--json', 'print the API response as JSON')
 }
 
 function adoptCommand(io: CliIo): Command {
@@ -75,7 +78,7 @@ function adoptCommand(io: CliIo): Command {
     .argument('<names...>', 'full names that the cluster asks for')
     .option('--zone <zone>', 'only in this zone')
     .option('--dry-run', 'only show what would change')
-    .option('--json', 'print the answer of the API')
+    .option('--json', 'print the API response as JSON')
     .action(
       async (
         names: readonly string[],
@@ -94,7 +97,7 @@ function adoptCommand(io: CliIo): Command {
 function checkCommand(io: CliIo): Command {
   return zoneCommand(
     'check',
-    'Try the token or key, the clock, and the rights to read and to write. Ends with 1 if one fails.',
+    'Try the token or key, the clock, and the rights to read and to write. Exits with 1 if one fails.',
   )
     .option('--node <node>', 'try from this node (default: the one that is asked, if it has DNS settings)')
     .action(async (zone: Zone, options: ClientOptions & { readonly node?: string }) => {

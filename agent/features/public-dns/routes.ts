@@ -42,7 +42,9 @@ const ROUTES: readonly DnsRoute[] = [
     action: 'apply',
     method: 'PUT',
     summary: 'Confirm the zones and apply their plans.',
-    parameters: { plan: 'Only if the plan has this id, and then with the deletions that wait' },
+    parameters: {
+      plan: 'Only if the plan has this id, and then including the deletions that wait for confirmation',
+    },
     zone: PlanSchema,
   },
   {

@@ -22,8 +22,8 @@ not pass again in time; 128+n after signal n; 64 usage.`
 export function rebootCommand(io: CliIo): Command {
   return clientCommand(
     'reboot',
-    'Reboot this host, or run a command on it, one host of the cluster at a time. Waits for the turn and until all others are ' +
-      'well, drains this node and runs the command. When its services pass again, it is uncordoned and gives the turn back.',
+    'Reboot this host, or run a command on it, one host of the cluster at a time. Waits for the reboot lock and until all others are ' +
+      'healthy, drains this node and runs the command. When its services pass again, it is uncordoned and releases the lock.',
     [
       'sudo constellation reboot',
       'sudo constellation reboot -- apt-get install -y docker.io',
@@ -32,14 +32,14 @@ export function rebootCommand(io: CliIo): Command {
   )
     .argument('[command...]', 'program and arguments, after -- (default: reboot)')
     .addOption(
-      new Option('--wait <duration>', 'how long to wait for the turn')
+      new Option('--wait <duration>', 'how long to wait for the reboot lock')
         .argParser(duration('0s', '168h'))
         .default(3_600_000, '1h'),
     )
     .addOption(
       new Option(
         '--timeout <duration>',
-        'how long the drain and the return may take; a host that is away for longer loses the turn',
+        'how long the drain and the return may take; a host that is away for longer loses the reboot lock',
       )
         .argParser(duration('1s', '24h'))
         .default(900_000, '15m'),
@@ -51,12 +51,12 @@ export function rebootCommand(io: CliIo): Command {
     )
     .option(
       '--ignore <node>',
-      'go on although this node is not well, if a majority stays; repeatable',
+      'go on although this node is unhealthy, if a majority stays; repeatable',
       repeated,
     )
     .option('--reboots', 'the command reboots the host in a way that systemd here does not show')
-    .option('--status', 'only say who has the turn and what this host would wait for')
-    .option('--json', 'with --status: print the answer of the API')
+    .option('--status', 'only show who holds the reboot lock and what this host would wait for')
+    .option('--json', 'with --status: print the API response as JSON')
     .addHelpText('after', HELP)
     .action(async (command: readonly string[], options: RebootFlags) => {
       if (options.json === true && options.status !== true)
@@ -75,7 +75,7 @@ export function rebootCommand(io: CliIo): Command {
 
 function statusLines({ node, holder, phase, waitingFor }: TurnState): readonly string[] {
   return [
-    `turn: ${holder ?? 'free'}`,
+    `reboot lock: ${holder ?? 'free'}`,
     `${node}: ${phase ?? (waitingFor.length === 0 ? 'could go now' : 'would have to wait')}`,
     ...waitingFor.map((reason) => `  ${reason}`),
   ]

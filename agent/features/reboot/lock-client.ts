@@ -90,6 +90,6 @@ export class TurnClient {
     if (response.status === 200) return api.parse(response.body) as TurnState
     if (response.status >= 500 || response.status === 429) return api.refusal(response)
     if (response.status !== 404) throw api.refusal(response)
-    throw new CliError('CLI_FAILED', `the agent at ${api.address} cannot take turns; upgrade and restart it`)
+    throw new CliError('CLI_FAILED', `the agent at ${api.address} has no reboot lock; upgrade and restart it`)
   }
 }

@@ -71,6 +71,8 @@ function lastCopies({ self, others, catalog }: Surroundings): readonly string[] 
     const copies = catalog.instances(name).filter(({ node }) => node.record.name !== self.name)
     const idle = copies.find(({ node }) => counted.has(node.record.name))
     if (idle === undefined || copies.some(({ status }) => status !== 'critical')) return []
-    return [`nobody would serve ${name}: its copy on ${idle.node.record.name} is cordoned or in maintenance`]
+    return [
+      `nobody would serve ${name}: its instance on ${idle.node.record.name} is cordoned or in maintenance`,
+    ]
   })
 }

@@ -31,7 +31,7 @@ export function setUp(host: Host): void {
   host.findings.add({
     async find() {
       const reasons = await turns.overdue()
-      const texts = explained(`${node} stays drained after its turn to reboot`, reasons.join('; '))
+      const texts = explained(`${node} stays drained after its reboot`, reasons.join('; '))
       return reasons.length === 0 ? [] : [finding('reboot-unfinished', { node, ...texts })]
     },
   })

@@ -68,7 +68,7 @@ export class RebootTurns {
         return (await this.#look()) ? 0 : Number.POSITIVE_INFINITY
       },
       watch: (wake) => [this.#with.client.watch({ kind: 'prefix', prefix: REBOOT_PREFIX }, wake)],
-      failed: (err) => this.#with.log.debug({ err }, 'the turn to reboot cannot be finished yet'),
+      failed: (err) => this.#with.log.debug({ err }, 'the reboot cannot be finished yet'),
     },
   )
   /** Orders under way. Between its two writes, one of them holds the turn without an absence. */
@@ -128,7 +128,7 @@ export class RebootTurns {
     const { id, draining } = this.#with.client.status()
     const before = draining.includes(id) ? 'drained' : keys.isCordoned ? 'cordoned' : 'serving'
     const absence: Absence = { ticket, phase: 'draining', bootId: this.#options.bootId, before, services: [] }
-    if (await this.#write(keys.begin(absence))) this.#with.log.info('this node has the turn to reboot')
+    if (await this.#write(keys.begin(absence))) this.#with.log.info('this node holds the reboot lock')
   }
 
   async #advance(keys: TurnKeys, absence: Absence, { phase, timeoutMs, ignored }: TurnOrder): Promise<void> {
@@ -145,7 +145,7 @@ export class RebootTurns {
       this.#with.conditions.checkAgain()
       await this.#write(keys.update({ ...absence, phase: 'returning' }))
     } else if (!keys.isCordoned || this.#toReturn(absence).length === 0) {
-      if (await this.#write(keys.finish())) this.#with.log.info('this node has finished its turn to reboot')
+      if (await this.#write(keys.finish())) this.#with.log.info('this node has finished its reboot')
     }
   }
 
@@ -170,9 +170,9 @@ export class RebootTurns {
   ): Promise<readonly string[]> {
     const { conditions } = this.#with
     if (absence === null) {
-      if (keys.holder !== null) return [`${keys.holder.name} has the turn`]
+      if (keys.holder !== null) return [`${keys.holder.name} holds the reboot lock`]
       if (keys.absence !== null)
-        return ['this node has not finished its last turn (see `constellation reboot --status`)']
+        return ['this node has not finished its last reboot (see `constellation reboot --status`)']
       return conditions.toLeave(keys.absent, ignored)
     }
     if (absence.phase === 'running') return ['its command has not ended, or the host has not booted']

@@ -13,13 +13,13 @@ const IGNORE = 'Name of a node that need not be well; repeatable'
 
 const TurnSchema = Type.Object({
   node: Type.String(),
-  holder: nullable(Type.String({ description: 'The node that has the turn' })),
+  holder: nullable(Type.String({ description: 'The node that holds the reboot lock' })),
   phase: nullable(Type.String({ description: PHASES.join(', ') })),
   waitingFor: Type.Array(Type.String({ description: 'What keeps this node from its next step' })),
   cordoned: Type.Boolean(),
   neededForWrites: Type.Boolean({ description: 'The others can write nothing while this node is down' }),
   bootId: nullable(Type.String()),
-  pauseMs: Type.Integer({ description: 'How long visitors may still arrive after the drain' }),
+  pauseMs: Type.Integer({ description: 'How long traffic may still arrive after the drain' }),
 })
 const ANSWERS = { 200: { description: 'Where this node stands', json: TurnSchema }, ...FAILURES }
 
@@ -44,9 +44,9 @@ export function addRebootRoutes(routes: Routes, turns: Pick<RebootTurns, 'state'
     summary:
       'Take the turn to reboot, prolong it, or go to its next phase. The agent itself reboots nothing.',
     query: query({
-      ticket: 'A name that the client chooses for this turn',
-      phase: `${PHASES.join(', ')}; without it the turn is only prolonged`,
-      timeout: 'Seconds without a further request after which the turn is lost',
+      ticket: 'A name that the client chooses for this reboot',
+      phase: `${PHASES.join(', ')}; without it the lock is only renewed`,
+      timeout: 'Seconds without a further request after which the lock is lost',
       ignore: IGNORE,
     }),
     responses: { ...ANSWERS, 400: { description: 'A parameter is wrong', json: Failure } },

@@ -83,7 +83,7 @@ export class RebootRun {
     const hasAsked = [0, signalExitCode('SIGTERM'), signalExitCode('SIGHUP')].includes(exitCode)
     if ((hasAsked && (this.#options.reboots === true || this.#isReboot)) || (await isGoingDown())) {
       this.#io.note(
-        `rebooting: after the boot, the agent of ${node} gives the turn back when its services pass`,
+        `rebooting: after the boot, the agent of ${node} releases the reboot lock when its services pass`,
       )
       return hasAsked ? 0 : exitCode
     }
@@ -124,7 +124,7 @@ export class RebootRun {
 
   async #drain(node: string): Promise<void> {
     const { signal } = this.#stop
-    this.#io.note(`draining: ${node} has the turn`)
+    this.#io.note(`draining: ${node} holds the reboot lock`)
     const drained = await this.#reach(null, ({ waitingFor }) => waitingFor.length === 0)
     if (drained.neededForWrites) {
       this.#io.note(
@@ -132,7 +132,7 @@ export class RebootRun {
       )
     }
     const pauseMs = this.#options.pause ?? drained.pauseMs
-    if (pauseMs > 0) this.#io.note(`drained: visitors have ${formatGoDuration(pauseMs)} to go elsewhere`)
+    if (pauseMs > 0) this.#io.note(`drained: clients have ${formatGoDuration(pauseMs)} to go elsewhere`)
     await delay(pauseMs, undefined, { signal })
     await this.#reach('running', ({ phase }) => phase === 'running')
     signal.throwIfAborted()
@@ -140,7 +140,7 @@ export class RebootRun {
 
   async #reach(phase: Phase | null, isDone: (state: TurnState) => boolean): Promise<TurnState> {
     const state = await this.#repeat(phase, (each) => each.phase === null || isDone(each))
-    if (state?.phase === null) this.#giveUp('the turn ran out, or somebody uncordoned this node')
+    if (state?.phase === null) this.#giveUp('the reboot lock expired, or somebody uncordoned this node')
     return state ?? this.#giveUp()
   }
 
@@ -157,7 +157,7 @@ export class RebootRun {
     const state = await this.#repeat('returning', ({ phase }) => phase === null)
     if (state !== null) {
       this.#io.note(
-        `done: ${node} gave the turn back and ${state.cordoned ? 'stays cordoned, as an operator decided' : 'is in service'}`,
+        `done: ${node} released the reboot lock and ${state.cordoned ? 'stays cordoned, as an operator decided' : 'is in service'}`,
       )
       return exitCode
     }

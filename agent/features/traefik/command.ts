@@ -62,7 +62,7 @@ function explainCommand(io: CliIo): Command {
     ],
   )
     .argument('[service]', 'name of a service')
-    .option('--json', 'print the answer of the API')
+    .option('--json', 'print the API response as JSON')
     .action(async (service: string | undefined, options: ClientOptions) => {
       const api = await connect(options, io)
       const query = service === undefined ? '' : `?service=${encodeURIComponent(service)}`

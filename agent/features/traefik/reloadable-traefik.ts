@@ -121,7 +121,7 @@ export class ReloadableTraefik {
 
   /** Why the document must not yet replace the routes of a running Traefik, as a sentence for people; null if it may. */
   reason(): string | null {
-    if (!this.#synced()) return 'the catalogue is not complete yet'
+    if (!this.#synced()) return 'the catalog is not complete yet'
     this.#syncedAt ??= this.#clock.now()
     if (this.#clock.now() - this.#syncedAt >= this.#settings.holdMs) return null
     const missing = this.#view.missing()

@@ -22,5 +22,5 @@ export function etcdSummaries(etcd: EtcdStatus | undefined): readonly ReturnType
   if (etcd === undefined || etcd.problem !== null) return []
   const versions = [...new Set(etcd.endpoints.flatMap(({ version }) => version || []))].join(', ')
   const note = etcd.endpoints.some(({ isOld }) => isOld) ? ', which only etcd.allow_old_version permits' : ''
-  return [ok('etcd', `decisions are made in etcd ${versions}${note}`)]
+  return [ok('etcd', `the consensus backend is etcd ${versions}${note}`)]
 }

@@ -41,7 +41,7 @@ export function auditFindings(
   problem: string | null,
 ): readonly Finding[] {
   if (problem === null) return []
-  const effect = whenFull === 'stop_writes' ? 'refuses writes' : 'takes writes without a record'
+  const effect = whenFull === 'stop_writes' ? 'refuses writes' : 'takes writes without logging them'
   return [
     finding('audit-stopped', {
       node,

@@ -180,7 +180,7 @@ function requireNoLoss({ catalog }: AccessContext, directory: Directory): void {
     )
   if (lost.length === 0) return
   const names = `${lost.slice(0, NAMED_MAX).join(', ')}${lost.length > NAMED_MAX ? ' and more' : ''}`
-  throw conflict(`services would leave the catalogue: ${names}. Give their nodes the right, or use --force`)
+  throw conflict(`services would leave the catalog: ${names}. Give their nodes the right, or use --force`)
 }
 
 function stateJson({ access: { directory } }: AccessContext): object {

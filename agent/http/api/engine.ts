@@ -29,7 +29,7 @@ export type EngineJson = Static<typeof EngineSchema>
 
 const MigratedSchema = Type.Object({
   outcome: Type.Enum(['moved', 'possible', 'already']),
-  pauseMs: Type.Integer({ description: 'How long this node could not decide anything' }),
+  pauseMs: Type.Integer({ description: 'How long this node could not commit anything' }),
   absent: Type.Array(Type.String(), { description: 'Nodes that are down, and follow when they return' }),
 })
 
@@ -41,7 +41,7 @@ export function addEngineRoutes(routes: RouteTable, context: HttpContext): void 
     permission: 'operator:read',
     tag: 'api',
     summary: 'The consensus backend of the cluster, and how this node sees the endpoints of etcd.',
-    responses: { 200: { description: 'The engine', json: EngineSchema } },
+    responses: { 200: { description: 'The consensus backend', json: EngineSchema } },
     handler: (request, reply) => {
       const { etcd, moving } = context.consensus.status()
       const problem = moving ?? etcd?.problem ?? null
@@ -61,7 +61,7 @@ export function addEngineRoutes(routes: RouteTable, context: HttpContext): void 
     query: query({ to: 'raft or etcd', 'dry-run': 'Only check that every node could move' }),
     responses: {
       200: { description: 'What was done', json: MigratedSchema },
-      400: { description: 'No such engine', json: Failure },
+      400: { description: 'No such consensus backend', json: Failure },
       409: { description: 'A node cannot move; nothing was changed', json: Failure },
       ...FAILURES,
     },

@@ -35,7 +35,7 @@ const KeyringResultSchema = Type.Object({
 })
 
 const REFUSALS: Readonly<Record<number, ResponseSpec>> = {
-  400: { description: 'No such order', json: Failure },
+  400: { description: 'No such operation', json: Failure },
   404: { description: 'No installed key has this fingerprint', json: Failure },
   409: { description: 'Refused, with the nodes that stand in the way', json: Failure },
   ...FAILURES,

@@ -18,7 +18,7 @@ export const LeaseSchema = Type.Object({
   session: nullable(Type.String()),
   heldBySelf: Type.Boolean(),
   address: Type.Optional(Type.String({ description: 'The floating address that follows it' })),
-  problem: Type.Optional(Type.String({ description: 'What keeps this node from serving visitors under it' })),
+  problem: Type.Optional(Type.String({ description: 'What keeps this node from serving traffic under it' })),
 })
 
 const HistorySchema = Type.Array(

@@ -49,7 +49,7 @@ export function addRemoteMaintenance(routes: RouteTable, context: HttpContext): 
       const serviceId = instance ?? ''
       const id = nodeId(context, (request.params as { node: string }).node)
       const record = catalog.node(nodeName(context, id) ?? id)?.record
-      if (record === undefined) throw notFound('that node is not in the catalogue')
+      if (record === undefined) throw notFound('that node is not in the catalog')
       demand(request, [onOwner(record, serviceId, 'write')])
       const serviceName = record.services.get(serviceId)?.name
       if (instance !== undefined && serviceName === undefined)

@@ -58,7 +58,7 @@ export class Trail {
     throw new HttpError(
       'HTTP_UNAVAILABLE',
       503,
-      `This node takes no writes while its audit record cannot be written: ${why}`,
+      `This node takes no writes while its audit log cannot be written: ${why}`,
     )
   }
 

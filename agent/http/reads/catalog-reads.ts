@@ -23,7 +23,7 @@ export async function catalogKnown(
 ): Promise<void> {
   if (readiness.complete || (await readiness.whenComplete(LEADER_WAIT_MS, clientSignal(reply)))) return
   const why = 'this node has just started, and has heard of no other yet what there is'
-  throw new HttpError('HTTP_UNAVAILABLE', 500, `No catalogue: ${why}`)
+  throw new HttpError('HTTP_UNAVAILABLE', 500, `No catalog: ${why}`)
 }
 
 /**

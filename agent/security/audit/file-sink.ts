@@ -97,7 +97,7 @@ export class FileSink implements Sink {
       this.#write()
       // Zeros would hold no room on a file system that compresses.
       if (this.#reserve !== null) writeFileSync(this.#reserve, randomBytes(RESERVE_BYTES), { mode: 0o600 })
-      if (this.#problem !== null) this.#with.log.info('the audit record is written again')
+      if (this.#problem !== null) this.#with.log.info('the audit log is written again')
       this.#problem = null
       this.#tryAt = null
     } catch (error) {
@@ -118,7 +118,7 @@ export class FileSink implements Sink {
   #fail(error: NodeJS.ErrnoException): void {
     const { file, whenFull } = this.#options
     if (this.#problem === null)
-      this.#with.log.error({ file, whenFull, code: error.code }, 'the audit record cannot be written')
+      this.#with.log.error({ file, whenFull, code: error.code }, 'the audit log cannot be written')
     this.#problem = error.code === 'ENOSPC' ? 'its disk is full' : `the file system answers ${error.code}`
     this.#tryAt = this.#with.now() + RETRY_MS
     this.#flushIn(RETRY_MS)

@@ -101,7 +101,7 @@ export class Revocations {
     const left = voters.filter((voter) => voter.id !== id && !silent.includes(voter.id))
     if (left.length * 2 > voters.length) return
     throw refused(
-      `without ${name}, ${left.length} of ${voters.length} voters can decide, which is no quorum. ` +
+      `without ${name}, ${left.length} of ${voters.length} voters can vote, which is no quorum. ` +
         'Bring voters back or add a host; or cut it off with a firewall, run "constellation raft recover", and repeat this',
     )
   }

@@ -49,7 +49,7 @@ export function Shell(): VNode {
               What you see is from <Time at={lost.since} />.{' '}
             </>
           )}
-          The page keeps trying, and each other host serves it too.
+          The web UI keeps trying, and each other host serves it too.
         </p>
       )}
       <main ref={main} tabIndex={-1} class={lost ? 'old' : ''}>

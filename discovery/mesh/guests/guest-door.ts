@@ -57,11 +57,12 @@ export class GuestDoor implements ConnectionEncrypter {
     const secured = await this.#noise.secureInbound(raw, { ...options, skipStreamMuxerNegotiation: true })
     const visit = new Visit({ self: components.peerId.toString(), timeoutMs }, { raw, secured })
     const handler = handlers.get(await visit.open())
-    if (handler === undefined) throw new MeshError('MSH_PROTOCOL', 'a guest came for an unknown purpose')
+    if (handler === undefined)
+      throw new MeshError('MSH_PROTOCOL', 'a non-member connected for an unknown purpose')
     await handler(visit)
     refusals.excuse(raw)
     // The guest hangs up first. A reset from here could overtake the last message.
     await visit.receive().catch(() => {})
-    throw new MeshError('MSH_CLOSED', 'a guest has left')
+    throw new MeshError('MSH_CLOSED', 'a non-member connection has ended')
   }
 }

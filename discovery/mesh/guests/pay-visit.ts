@@ -60,7 +60,7 @@ export async function payVisit<T>(options: VisitOptions, talk: (visit: Visit) =>
   const ended = Promise.withResolvers<void>()
   const encrypter = (components: NoiseComponents): ConnectionEncrypter => ({
     protocol: GUEST_PROTOCOL,
-    secureInbound: () => Promise.reject(new Error('a guest does not listen')),
+    secureInbound: () => Promise.reject(new Error('a non-member connection does not listen')),
     secureOutbound: async (raw: MessageStream, settings) => {
       allowBytes(raw, STRANGER_BYTES_MAX)
       const secured = await noise()(components).secureOutbound(raw, {
@@ -72,7 +72,7 @@ export async function payVisit<T>(options: VisitOptions, talk: (visit: Visit) =>
       begun.resolve(visit)
       await ended.promise
       // libp2p closes the connection of a handshake that fails.
-      throw new Error('the visit is over')
+      throw new Error('the non-member connection has ended')
     },
   })
   const host = await createLibp2p({

@@ -256,7 +256,7 @@ export class MembershipProof implements ConnectionEncrypter {
     const found = await runs.admit(candidate)
     if (found === undefined) return undefined
     if (found.seen === 'back') {
-      const text = `the identity of this node was in use at ${found.at} a moment ago, it stands back`
+      const text = `the identity of this node was in use at ${found.at} a moment ago, so it yields`
       return { reason: 'identity_in_use', text, answer: answer(STANDS_BACK, found.at) }
     }
     const sentence = `one identity runs twice: ${peer} is connected at ${found.at}, and ${second} has it too and is refused. ${TWIN_ADVICE}`
@@ -281,7 +281,7 @@ export class MembershipProof implements ConnectionEncrypter {
       }
     const at = readAddress(theirs.subarray(1))
     if (theirs[0] === STANDS_BACK) {
-      const text = `its identity was in use at ${at} a moment ago, it stands back`
+      const text = `its identity was in use at ${at} a moment ago, so it yields`
       return { reason: 'identity_in_use', text }
     }
     if (theirs[0] === IN_USE) {

@@ -300,7 +300,7 @@ export class Reconciler {
     if (unheard !== undefined || !isComplete())
       throw new DnsRequestError(
         'DNS_NO_ANSWER',
-        `the catalogue is incomplete: it lacks the services of ${unheard ?? 'the other nodes'}`,
+        `the catalog is incomplete: it lacks the services of ${unheard ?? 'the other nodes'}`,
       )
     const lbNode = leases.list().find(({ name }) => name === 'lb_leader')?.holder ?? null
     return desiredRecords({ catalog, lbNode, silent, nodeNames: nodeNames(remembered) }, this.#options.policy)

@@ -10,7 +10,7 @@ export function uncertifiedNames(
   { zone, proxiedByName }: ZonePolicy,
 ): readonly Problem[] {
   const message =
-    "Cloudflare's free certificate does not cover a name this deep, so visitors may get a TLS error; " +
+    "Cloudflare's free certificate does not cover a name this deep, so clients may get a TLS error; " +
     'set it to false in providers.cloudflare.proxied_by_name, or to true if you have a certificate for it'
   return wishes
     .filter(({ name, sets }) => sets.some(({ proxied }) => proxied) && ancestry(name).indexOf(zone) > 1)

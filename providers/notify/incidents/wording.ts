@@ -41,7 +41,7 @@ export function summaryOf(messages: readonly Message[]): Notice {
     .toSorted((a, b) => Number(a.type === 'resolved') - Number(b.type === 'resolved'))
     .map(({ title }) => title)
   const about = { thread: idOf(messages.map(({ id }) => id)), severity: worst(notices) }
-  return noticeOf('summary', about, [], `${notices.length} messages from the quiet hours`, [
+  return noticeOf('summary', about, [], `${notices.length} notifications from the quiet hours`, [
     '`constellation status` shows what is still wrong.',
     ...bullets(titles, SUMMARY_LINES_MAX),
   ])
@@ -60,7 +60,7 @@ export function testMessage(
 ): Message {
   const id = idOf(node, now)
   const body = noticeOf('test', { thread: id, severity: 'warn' }, [], `Test from ${node}`, [
-    'Messages from this node reach you.',
+    'Notifications from this node reach you.',
   ])
   return { id, time: new Date(now).toISOString(), cluster, body }
 }

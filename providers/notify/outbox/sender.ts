@@ -107,7 +107,7 @@ export class Sender {
     )
     await store.write([...givenUp, ...forgotten.map(remove)])
     metrics.dropped.inc({ receiver }, givenUp.length)
-    if (givenUp.length > 0) log.warn({ receiver, count: givenUp.length }, 'messages were given up')
+    if (givenUp.length > 0) log.warn({ receiver, count: givenUp.length }, 'notifications were given up')
     return givenUp.length + forgotten.length > 0
   }
 }

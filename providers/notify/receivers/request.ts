@@ -72,7 +72,7 @@ function summary({ status, text }: HttpResponse, secrets: readonly string[]): st
 
 function refusal({ status, headers, text }: HttpResponse, said: string): DeliveryError {
   const fields = fieldsOf(parseJson(text))
-  if (status === 410) return new DeliveryError('NTF_GONE', `${said}: it wants no more messages`)
+  if (status === 410) return new DeliveryError('NTF_GONE', `${said}: it wants no more notifications`)
   if ([400, 413, 422].includes(status)) return new DeliveryError('NTF_REJECTED', said)
   if (status < 400) return new DeliveryError('NTF_FAILED', `${said}: use the URL that it redirects to`)
   if (status <= 405) return new DeliveryError('NTF_FAILED', `${said}: check its URL and its token`)

@@ -96,7 +96,7 @@ function contribute(work: Work): Contribution {
     report(
       'label',
       each.label,
-      `${each.message}. ${each === unsure ? 'This copy gets no traffic' : 'It is left out'}.`,
+      `${each.message}. ${each === unsure ? 'This instance gets no traffic' : 'It is left out'}.`,
     )
   }
   // These objects stay, for Traefik to show. It may also have a setting with which they work, such as core.defaultRuleSyntax.

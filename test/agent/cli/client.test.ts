@@ -1,4 +1,5 @@
 import { writeFileSync } from 'node:fs'
+import { type AddressInfo, createServer } from 'node:net'
 import { join } from 'node:path'
 import t from 'tap'
 import { constellation, runInProcess, stubAgent } from './run.ts'
@@ -355,7 +356,7 @@ t.test('docker: what became of each container, and what is wrong', async (t) => 
         health: 'healthy',
         instance: 'web@n1',
         status: 'passing',
-        reason: 'it is in the catalogue',
+        reason: 'it is in the catalog',
         problems: [problem('one'), problem('two')],
       },
       {
@@ -365,7 +366,7 @@ t.test('docker: what became of each container, and what is wrong', async (t) => 
         instance: 'old@n1',
         status: 'critical',
         output: 'it has ended with exit code 1',
-        reason: 'it is in the catalogue',
+        reason: 'it is in the catalog',
         problems: [],
       },
       {
@@ -504,4 +505,16 @@ t.test('an agent that does not answer, or is none', async (t) => {
     out: '',
     err: 'constellation: CONSTELLATION_HTTP_ADDR: "nonsense" has no port; allowed: HOST:PORT or http(s)://HOST:PORT or unix://PATH\n',
   })
+})
+
+t.test('a connection that breaks leaves only the outcome of a write in doubt', async (t) => {
+  const server = createServer((socket) => socket.once('data', () => socket.end()))
+  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve))
+  t.teardown(() => server.close())
+  const address = ['--http-addr', `127.0.0.1:${(server.address() as AddressInfo).port}`]
+  t.match((await runInProcess(['members', ...address])).err, /socket hang up\n$/)
+  t.match(
+    (await runInProcess(['cordon', 'n1', ...address])).err,
+    /hang up; a write may still have been done\n$/,
+  )
 })

@@ -132,7 +132,7 @@ t.test('the brake of the cluster holds it back, and is asked again', async (t) =
   t.same(events, ['container-restart-held web: enough'])
   state.refusal = new Error('no leader')
   await pass(10_000)
-  t.match(events[1], /held web: the cluster cannot decide now: no leader/)
+  t.match(events[1], /held web: the cluster cannot commit now: no leader/)
   t.same(engine.restarted, [])
   state.refusal = null
   await pass(10_000)

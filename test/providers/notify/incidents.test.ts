@@ -114,7 +114,7 @@ t.test('in the quiet hours failures go out, and warnings become one summary', as
   await bench.run(100, [warning('b')])
   bench.replaceSender()
   await bench.run(4000, [warning('b'), web])
-  t.same(bench.heard(), ['230 Failure: web is down', '3600 2 messages from the quiet hours'])
+  t.same(bench.heard(), ['230 Failure: web is down', '3600 2 notifications from the quiet hours'])
   t.match(bench.attempts.at(-1)?.body.text, '• Warning: b is down\n• Resolved: a is down')
   t.equal(bench.heard('webhook').length, 4)
 

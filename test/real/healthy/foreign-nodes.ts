@@ -85,7 +85,7 @@ export async function foreignNodes(t: Test, cluster: Cluster): Promise<void> {
       ])
       t.match(read, { status: 500, text: 'No cluster leader' })
       t.match(write, { status: 500, text: 'No cluster leader' })
-      t.match(services.text, /^(No catalogue: .*|\{"consul":\[\]\})$/, 'no service of the others')
+      t.match(services.text, /^(No catalog: .*|\{"consul":\[\]\})$/, 'no service of the others')
       t.equal(traefik.status, 503, 'Traefik keeps what it has')
       t.equal(ready.status, 503)
     }),

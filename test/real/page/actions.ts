@@ -46,7 +46,7 @@ export async function hostActions(t: Test, cluster: Cluster, visitor: Visitor): 
   await act('End maintenance of wiki on n2', 'End maintenance', 'well')
   await visitor.go('hosts/n2')
   await visitor.press('Cordon')
-  await visitor.sees('no other usable copy of photos and wiki', 'dialog')
+  await visitor.sees('no other usable instance of photos and wiki', 'dialog')
   await visitor.page.keyboard.press('Escape')
   await act('Maintenance', 'Begin maintenance', 'End maintenance', { reason: 'new disk' })
   t.match(await n2.json('/v1/agent/checks'), { _node_maintenance: { Notes: 'new disk' } })

@@ -35,7 +35,7 @@ export async function initCluster(options: InitOptions, setup: Setup): Promise<n
   const data = await inspect(dataDir)
   if (data.cluster === null && cluster.bootstrapExpect !== 1) {
     throw refusal(
-      `this host is set up to wait for others. To found a cluster here, take cluster.join and cluster.bootstrap_expect out of ${installation.file}`,
+      `this host is set up to wait for others. To create a cluster here, take cluster.join and cluster.bootstrap_expect out of ${installation.file}`,
     )
   }
   if (data.others.length > 0 && (options.advertise ?? options.node) !== undefined) {
@@ -56,7 +56,7 @@ export async function initCluster(options: InitOptions, setup: Setup): Promise<n
     return null
   }
   const { hosts } = await untilMember(prepared)
-  say(`This host ${data.cluster === null ? 'has founded' : 'is a member of'} the cluster "${cluster.name}".`)
+  say(`This host ${data.cluster === null ? 'has created' : 'is a member of'} the cluster "${cluster.name}".`)
   return hosts
 }
 

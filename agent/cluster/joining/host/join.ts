@@ -94,7 +94,7 @@ async function enter(
   const { name, clusterName, address, isOnEtcd = false } = await applicant.ask()
   if (isOnEtcd && installation.config.etcd.endpoints.length === 0)
     throw refusal(
-      `this cluster decides in etcd: copy the section "etcd" of a member and its files to ${installation.file}, then repeat this`,
+      `this cluster keeps its state in etcd: copy the section "etcd" of a member and its files to ${installation.file}, then repeat this`,
     )
   if (options.node !== undefined && options.node !== name) {
     throw refusal(`invitation ${token.id} is for a host called ${name}: leave --node out`)

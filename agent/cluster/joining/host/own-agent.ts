@@ -62,6 +62,6 @@ export async function keysOf({ config, keyFile }: Installation): Promise<readonl
   if (ring !== null) return installed(ring).map(({ key }) => key)
   if (existsSync(keyFile)) return [await readClusterKey(keyFile)]
   throw refusal(
-    `this needs the cluster key, and ${keyFile} cannot be read. Run it with sudo on a member, or name the configuration of the agent with --config; "constellation init" founds a cluster`,
+    `this needs the cluster key, and ${keyFile} cannot be read. Run it with sudo on a member, or name the configuration of the agent with --config; "constellation init" creates a cluster`,
   )
 }

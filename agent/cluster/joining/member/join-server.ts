@@ -75,7 +75,7 @@ export class Reception {
     if (message.order === 'list') return await this.#invitations.list()
     if (message.order === 'invite') return await this.#invite(message)
     if (message.order !== 'revoke')
-      throw refusal('the agent does not know this order: restart it after an upgrade')
+      throw refusal('the agent does not know this request: restart it after an upgrade')
     const revoked = await this.#invitations.revoke(textOf(message.id))
     this.#with.log.info({ invitation: revoked.id }, 'an invitation was revoked')
     return revoked
@@ -163,7 +163,7 @@ export class Reception {
         silent.length === 0 ? '' : `; these voters are silent: ${silent.map(({ name }) => name).join(', ')}`
       throw new JoinError(
         'JON_LATER',
-        `${this.#options.node} gets no decision of the cluster (${error.message})${who}`,
+        `${this.#options.node} cannot commit to the replicated state (${error.message})${who}`,
       )
     }
   }

@@ -13,7 +13,7 @@ const PURPOSES: Readonly<Record<(typeof CLUSTER_KEYS)[number], string>> = {
   'constellation/autopilot':
     'the settings of autopilot; PUT /v1/operator/autopilot/configuration changes them',
   'constellation/catalog/':
-    'declared nodes, services and checks; PUT /v1/catalog/register and /v1/catalog/deregister change them',
+    'external nodes, services and checks; PUT /v1/catalog/register and /v1/catalog/deregister change them',
   'constellation/claim/': 'what nodes ask for leases; `constellation drain` ends that of a node',
   'constellation/cluster-settings': 'the settings of the cluster; `constellation settings` changes them',
   'constellation/cordon/': 'cordons; `constellation cordon` and `constellation uncordon` change them',

@@ -36,6 +36,6 @@ export const AppContext = createContext<App | null>(null)
 
 export function useApp(): App {
   const app = useContext(AppContext)
-  if (app === null) throw new Error('a screen is drawn outside of the page')
+  if (app === null) throw new Error('a screen is drawn outside of the web UI')
   return app
 }

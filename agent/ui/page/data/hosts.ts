@@ -39,7 +39,7 @@ export function judgeHosts({
       host.status === 'alive'
         ? joined([ROLES[host.role], ...held], ', ')
         : host.status === 'declared'
-          ? 'has no agent'
+          ? 'external, has no agent'
           : ''
     return { ...host, ...standingOf(host, doubts, finding), finding, doubts, duties }
   })
@@ -70,9 +70,9 @@ function doubtsAbout({ id }: Host, witnesses: readonly Host[]): string {
 export function describeLease({ name, address }: Lease): { what: string; duty: string; moves: boolean } {
   if (address !== undefined)
     return { what: `address ${address}`, duty: `has the address ${address}`, moves: true }
-  if (name === 'lb_leader') return { what: 'load balancer', duty: 'takes the visitors', moves: true }
-  if (name === 'dns_writer') return { what: 'writer of DNS', duty: 'writes DNS', moves: true }
-  if (name === 'notifier') return { what: 'sender of messages', duty: 'sends messages', moves: true }
+  if (name === 'lb_leader') return { what: 'load balancer', duty: 'is the load balancer', moves: true }
+  if (name === 'dns_writer') return { what: 'DNS writer', duty: 'writes DNS', moves: true }
+  if (name === 'notifier') return { what: 'notification sender', duty: 'sends notifications', moves: true }
   const what = name.replace(/^run-once\//, '')
   return { what, duty: `${what === name ? 'holds' : 'runs'} ${what}`, moves: what === name }
 }

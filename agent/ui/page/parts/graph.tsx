@@ -22,7 +22,7 @@ export function Graph({ service: { routers, copies } }: { readonly service: Serv
               </div>
             </div>
             {reached.length > 0 && (
-              <ul class="to" aria-label="Copies">
+              <ul class="to" aria-label="Instances">
                 {reached.map(copyNode)}
               </ul>
             )}

@@ -42,7 +42,7 @@ export function WhatMoved({
 }): VNode {
   const loaded = useTimeline(url`limit=200&node=${node}&service=${service}`)
   return (
-    <Section title="What moved" note={<a href={url`#/timeline/${node || service}`}>last 24 hours</a>}>
+    <Section title="Recent events" note={<a href={url`#/timeline/${node || service}`}>last 24 hours</a>}>
       <Await loaded={loaded}>
         {({ entries, missing }) => <Moments moments={folded(entries).slice(0, LATEST)} missing={missing} />}
       </Await>

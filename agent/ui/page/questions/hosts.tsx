@@ -17,7 +17,9 @@ const ORDERS = {
 /** Names the services that lose their last usable copy. */
 function losses(services: readonly Service[], goes: (copy: Copy) => boolean): string {
   const lost = services.filter(({ copies }) => copies.some(isUsable) && copies.filter(isUsable).every(goes))
-  return lost.length === 0 ? '' : ` There is no other usable copy of ${listed(lost.map(({ name }) => name))}.`
+  return lost.length === 0
+    ? ''
+    : ` There is no other usable instance of ${listed(lost.map(({ name }) => name))}.`
 }
 
 export function hostOrder(
@@ -44,7 +46,7 @@ export function maintenance(
 ): Question {
   const what = id === undefined ? node : `${id} on ${node}`
   const verb = enable ? 'Begin maintenance' : 'End maintenance'
-  const who = id === undefined ? 'Each of its services' : 'This copy'
+  const who = id === undefined ? 'Each of its services' : 'This instance'
   const lost = losses(services, (copy) => copy.node === node && (id ?? copy.id) === copy.id)
   return {
     title: `${verb} of ${what}?`,

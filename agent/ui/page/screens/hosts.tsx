@@ -71,7 +71,7 @@ export function HostScreen({ cluster, name }: { readonly cluster: Cluster; reado
         )}
       </Head>
       <Findings
-        title="To do"
+        title="Findings"
         findings={cluster.findings?.filter(({ node, service }) => node === name && service === null)}
       />
       {host.checks.length > 0 && (
@@ -94,5 +94,5 @@ export function HostScreen({ cluster, name }: { readonly cluster: Cluster; reado
 function factsOf({ id, address, role, misses, facts }: Host, hosts: readonly Host[]): Host['facts'] {
   const missed = listed(hosts.filter((other) => misses?.includes(other.id)).map(({ name }) => name))
   const hears = misses === null ? 'not known' : missed === '' ? 'all other hosts' : `all but ${missed}`
-  return [['address', address], ['part in Raft', role], ['hears', hears], ...facts, ['id', id]]
+  return [['address', address], ['Raft role', role], ['hears', hears], ...facts, ['id', id]]
 }

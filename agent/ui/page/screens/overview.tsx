@@ -50,11 +50,11 @@ export function OverviewScreen({ cluster }: { readonly cluster: Cluster }): VNod
       <Section title="Services" note={tally(rows.value)}>
         <ServiceTable rows={rows.value} first={ROWS} />
       </Section>
-      <Findings title="Also to do" findings={others} />
+      <Findings title="Other findings" findings={others} />
       <div class="two">
         <WhatMoved />
         <Section
-          title="Held by one"
+          title="Leases"
           note={
             cluster.raft.leader === null ? 'last known: there is no leader' : <a href="#/locks">all locks</a>
           }

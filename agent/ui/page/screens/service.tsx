@@ -52,11 +52,11 @@ export function ServiceScreen({
           </>
         }
       />
-      <Findings title="To do" findings={cluster.findings?.filter(({ service }) => service === name)} />
-      <Section title="Copies">
+      <Findings title="Findings" findings={cluster.findings?.filter(({ service }) => service === name)} />
+      <Section title="Instances">
         <Copies service={row} cluster={cluster} />
       </Section>
-      <Section title="Who routes to it">
+      <Section title="Routers">
         <Graph service={row} />
         {row.routers.length === 0 && (
           <p class="empty">No router leads here. {!wantsRoute && <Prose text={unasked} />}</p>

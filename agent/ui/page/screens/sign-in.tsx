@@ -24,7 +24,7 @@ export function SignInScreen(): VNode {
         note={
           isPartial
             ? 'Your token may not see the whole cluster. Keys, Locks and Timeline show what it may read.'
-            : 'This cluster asks for a token. The page keeps it until you close this tab.'
+            : 'This cluster asks for a token. The web UI keeps it until you close this tab.'
         }
       />
       <form class="sign-in" onSubmit={submit}>

@@ -22,7 +22,7 @@ export function TimelineScreen({ about }: { readonly about: string }): VNode {
   )
   return (
     <>
-      <Head title="Timeline" note="What moved when, as all hosts remember it." />
+      <Head title="Timeline" note="The events that all hosts have recorded." />
       <Section
         title={
           loaded.data?.entries.length === LIMIT ? `The last ${counted(LIMIT, 'event')}` : 'Last 24 hours'

@@ -156,7 +156,7 @@ t.test('an export of version 0.1.0 holds declared nodes, and they are declared a
   t.match({ code, out }, { code: 1, out: 'imported: 6 keys\n' })
   t.equal(
     err,
-    'constellation: not declared: constellation/catalog/service/elsewhere/extra: Missing node registration: "elsewhere"\n' +
+    'constellation: not registered: constellation/catalog/service/elsewhere/extra: Missing node registration: "elsewhere"\n' +
       'left out: 1 keys that belong to the agents of a cluster\n',
   )
   const exported = JSON.parse(readFileSync(file, 'utf8')) as { key: string; value: string }[]

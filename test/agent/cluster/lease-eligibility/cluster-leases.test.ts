@@ -33,7 +33,7 @@ t.test('a move that would be undone at once is refused, and the lease stays', as
   await leases.start()
   await until(() => leases.list().every(({ heldBySelf }) => heldBySelf))
   for (const [lease, to, message] of [
-    ['lb_leader', 'b', 'the entry check of b fails'],
+    ['lb_leader', 'b', 'the ingress health check of b fails'],
     ['lb_leader', 'c', 'c is not alive'],
     ['lb_leader', 'd', 'd is drained'],
     ['lb_leader', null, 'no other node can hold it'],

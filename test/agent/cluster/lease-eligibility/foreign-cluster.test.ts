@@ -32,7 +32,7 @@ t.test('the smaller side of two clusters that meet stands back, the larger one o
   const large = watcher('two', members)
   large.foreign.check()
   t.equal(large.foreign.reason, null)
-  t.match(large.lines[0], /smaller side stand back.*invite` on b.* on a /)
+  t.match(large.lines[0], /smaller side yield.*invite` on b.* on a /)
 })
 
 t.test('of two equal sides exactly one stands back', async (t) => {

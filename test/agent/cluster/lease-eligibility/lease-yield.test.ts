@@ -63,7 +63,7 @@ t.test('what cannot be ended does not keep the others, and is said', async (t) =
   const { calls, lines, check } = fixture({ stops: () => Promise.reject(new Error('no')) })
   await check(true, 1)
   t.strictSame(calls, ['stop leases', 'stop run-once'])
-  t.match(lines[0], /standing back failed/)
+  t.match(lines[0], /yielding failed/)
   await check(false, 31)
   t.equal(calls.length, 4)
 })

@@ -97,7 +97,7 @@ t.test('the report tells what goes because the snapshot lacks it', async (t) => 
   }).report
   t.same(
     parts.filter(({ detail }) => detail.startsWith('dropped')).map(({ detail }) => detail),
-    ['dropped: 1 declaration of this cluster', 'dropped: 1 zone of this cluster'],
+    ['dropped: 1 external registration of this cluster', 'dropped: 1 zone of this cluster'],
   )
 })
 

@@ -31,10 +31,10 @@ t.test('without a node that checks its entry point, the usual rules apply', asyn
 
 t.test('a holder with a fault yields at once, but only to a node without it', async (t) => {
   for (const [a, b, reason] of [
-    ['down 1', 'up', 'the entry check of a fails'],
-    ['floating-down', 'floating', 'the entry check of a fails'],
+    ['down 1', 'up', 'the ingress health check of a fails'],
+    ['floating-down', 'floating', 'the ingress health check of a fails'],
     ['up', 'floating-down', 'a cannot take the floating address'],
-    ['', 'up', 'a has no entry check'],
+    ['', 'up', 'a has no ingress health check'],
     ['down', 'down', null],
     ['down', '', null],
   ] as const)
@@ -83,7 +83,7 @@ t.test('from any start, four addresses spread over three nodes and then rest', a
 t.test('each address is judged by itself', async (t) => {
   const reasons = (a: string, b: string) =>
     ['l0', 'l1'].map((lease) => view({ a, b }, ['a', 'a']).placement.whyYield(lease, true))
-  const fails = 'the entry check of a fails'
+  const fails = 'the ingress health check of a fails'
   t.strictSame(reasons('floating-down', 'up 100 0'), [fails, null], 'b is only in the first network')
   t.strictSame(reasons('floating-down', 'up 100 1'), [null, fails], 'b is only in the second')
   t.strictSame(reasons('floating-down', 'floating 100 0'), [fails, null], 'b has a shorter list')

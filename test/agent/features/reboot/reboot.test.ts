@@ -89,7 +89,8 @@ const SCENARIOS: Record<string, (t: Test, nodes: Record<'n1' | 'n2' | 'n3', Loca
       waiting.delete(name)
       writeFileSync(join(folder, 'who'), '')
     }
-    for (const run of runs) t.match(await run, { code: 0, err: /gave the turn back and is in service\n$/ })
+    for (const run of runs)
+      t.match(await run, { code: 0, err: /released the reboot lock and is in service\n$/ })
   },
 
   async 'a command that fails gives the turn back, also one that was to reboot'(t, { n1 }) {
@@ -155,7 +156,7 @@ const SCENARIOS: Record<string, (t: Test, nodes: Record<'n1' | 'n2' | 'n3', Loca
     await n3.stop()
     await n3.start({ boots: false })
     await until(async () => (await stateOf(n3)).holder === 'n3')
-    t.match(await reboot(n3, 'true', '--wait', '1s'), { code: 75, err: /not run: n3 has the turn/ })
+    t.match(await reboot(n3, 'true', '--wait', '1s'), { code: 75, err: /not run: n3 holds the reboot lock/ })
     t.has(await stateOf(n3), { phase: 'running' })
     await n3.stop()
     service.hangs = true
@@ -163,7 +164,7 @@ const SCENARIOS: Record<string, (t: Test, nodes: Record<'n1' | 'n2' | 'n3', Loca
     await until(async () => (await stateOf(n3)).waitingFor.join() === 'web does not pass yet')
     t.equal(
       (await n3.run('reboot', '--status', '--', 'true')).out,
-      'turn: n3\nn3: returning\n  web does not pass yet\n',
+      'reboot lock: n3\nn3: returning\n  web does not pass yet\n',
     )
     service.hangs = false
     await inService(n3)
@@ -176,7 +177,10 @@ const SCENARIOS: Record<string, (t: Test, nodes: Record<'n1' | 'n2' | 'n3', Loca
     const command = gate(t)
     const run = reboot(n3, command.script, '--timeout', '2s')
     await command.began()
-    t.match(await reboot(n1, 'true', '--wait', '2.5s'), { code: 75, err: /not run: n3 has the turn/ })
+    t.match(await reboot(n1, 'true', '--wait', '2.5s'), {
+      code: 75,
+      err: /not run: n3 holds the reboot lock/,
+    })
     command.end()
     t.match(await run, { code: 1, err: /web does not pass yet; n3 stays drained/ })
     await until(async () => (await stateOf(n1)).waitingFor.join().includes('n3 is not back in service'))

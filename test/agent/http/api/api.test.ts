@@ -183,7 +183,7 @@ t.test('errors are JSON', async (t) => {
 })
 
 t.test('the document for Traefik', async (t) => {
-  let reason: string | null = 'the catalogue is not complete yet'
+  let reason: string | null = 'the catalog is not complete yet'
   const body = '{"http": {"routers":{}} }\n'
   const asked: (string | undefined)[] = []
   const polls = new PollLog({ wall: () => 0 })
@@ -210,7 +210,7 @@ t.test('the document for Traefik', async (t) => {
   const early = await app.inject('/api/v1/traefik')
   t.equal(early.statusCode, 503)
   t.ok(Number(early.headers['retry-after']) > 0)
-  t.match(early.json().error, { code: 'HTTP_UNAVAILABLE', message: 'the catalogue is not complete yet' })
+  t.match(early.json().error, { code: 'HTTP_UNAVAILABLE', message: 'the catalog is not complete yet' })
   t.same((await app.inject('/api/v1/traefik/explain')).json(), { ready: false, reason, ...about })
   reason = null
   const headers = { 'if-none-match': '"abc"', 'user-agent': 'Go-http-client/1.1' }

@@ -99,7 +99,7 @@ t.test('with stop_writes nothing is written without a record, and reads go on', 
     file: `${import.meta.filename}/below-a-file`,
   })
   for (const line of ['PUT /v1/kv/a', 'PUT /v1/txn', 'PUT /v1/session/create'])
-    t.match(await send(line, txn('set', 'a')), /^503.*audit record/s, line)
+    t.match(await send(line, txn('set', 'a')), /^503.*audit log/s, line)
   t.match(await send('DELETE /v1/kv/a'), /^503/)
   t.same(consensus.proposals, [])
   t.match(await send('GET /v1/kv/a'), /^404/)
