@@ -34,7 +34,12 @@ export function readReports(files: readonly string[], tap: string, code: number 
   const reports = files.map((file) => readReport(file, sectionsOf(file).join('')))
   // Only a process that reached its end prints how many tests there were.
   const hasEnded = code !== null && /^1\.\.\d+/m.test(tap)
-  if (hasEnded && (code === 0 || reports.some(({ failed }) => failed > 0))) return reports
+  if (hasEnded && (code === 0 || reports.some(({ failed }) => failed > 0))) {
+    const notLoaded = { failed: 1, failures: ['its process ended before it was loaded'] }
+    return reports.map((report) =>
+      sectionsOf(report.file).length > 0 ? report : { ...report, ...notLoaded },
+    )
+  }
   // Any of the files may be to blame.
   const why = 'its process ended before its tests, or with an error; the last it printed:'
   const failures = [joined([why, ...tap.split('\n').slice(-20)])]

@@ -84,6 +84,30 @@ t.test('a file that fails twice fails the run, and so does a process that dies',
   t.equal(status, 1)
 })
 
+t.test('the files behind one that cannot be loaded are run all the same', async (t) => {
+  const { output } = runTests(t, {
+    'a.mjs':
+      "if (!existsSync('seen')) { writeFileSync('seen', ''); throw new Error('not loaded') }\nt.pass()",
+    'b.mjs': "t.fail('b has run')",
+  })
+  t.match(output, /\nfailed:\n {2}b\.mjs\n.*not ok 1 - b has run\n/)
+  t.match(output, /\n1 passed, 1 failed\n$/)
+})
+
+t.test('a file that sets up the root test has a process of its own', async (t) => {
+  const tell = "\nt.test('x', { skip: 'pid ' + process.pid }, () => {})"
+  const { output } = runTests(t, {
+    'a.mjs': tell,
+    'folder.mjs': `const folder = t.testdir()${tell}`,
+    'jobs.mjs': `t.jobs = 2${tell}`,
+    'limit.mjs': `t.setTimeout(20_000)${tell}`,
+    'z.mjs': tell,
+  })
+  const pids = output.match(/pid \d+/g) ?? []
+  t.equal(pids[0], pids[4], 'the others share one')
+  t.equal(new Set(pids).size, 4)
+})
+
 /** A file that runs `body` in a second process of the same command. */
 const again = (body: string) => `import { spawnSync } from 'node:child_process'
 if (process.env.AGAIN === '1') { ${body} }

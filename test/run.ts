@@ -31,6 +31,8 @@ const REAL_MAX = 2
 const HANG_MS = 600_000
 const IS_REAL = /^test\/(real|nemesis|packages)\//
 const IS_LONG = /^\/\/ @long\b/m
+/** A process has one root test, so its time limit, its jobs and its folder would also be those of other files. */
+const SETS_UP_ROOT = /^(const \w+ = )?t\.(setTimeout|jobs|testdir)\b/m
 /** So many files share a process at most. */
 const TOGETHER_MAX = 24
 const TOGETHER = join(import.meta.dirname, 'together.ts')
@@ -139,19 +141,19 @@ function isReal([file = '']: readonly string[]): boolean {
   return IS_REAL.test(file)
 }
 
-/** The files that share a process: neighbours below one of the folders `test/x`. */
+/** The files of each process: first those that need their own, then neighbours below one of the folders `test/x`. */
 function grouped(files: readonly string[]): readonly (readonly string[])[] {
+  const alone = files.filter((file) => IS_REAL.test(file) || SETS_UP_ROOT.test(readFileSync(file, 'utf8')))
   const groups: string[][] = []
   let folder = ''
-  for (const file of files) {
+  for (const file of files.filter((each) => !alone.includes(each))) {
     const here = file.split('/').slice(0, -1).slice(0, 2).join('/')
     const last = groups.at(-1)
-    if (last === undefined || here !== folder || last.length >= TOGETHER_MAX || IS_REAL.test(file)) {
-      groups.push([file])
-    } else last.push(file)
+    if (last === undefined || here !== folder || last.length >= TOGETHER_MAX) groups.push([file])
+    else last.push(file)
     folder = here
   }
-  return groups
+  return [...alone.map((file) => [file]), ...groups]
 }
 
 /** Runs files one after another in one process and prints a line for each. */
