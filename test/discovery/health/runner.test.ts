@@ -6,18 +6,10 @@ import { Registry } from 'prom-client'
 import t, { type Test } from 'tap'
 import { CheckRunner } from '../../../discovery/health/runner.ts'
 import type { CheckDefinition } from '../../../discovery/health/types.ts'
+import { FakeTimers } from '../../fake-timers.ts'
 import { until } from '../../until.ts'
 import { tempDir } from '../temp-dir.ts'
-import {
-  definition,
-  EMPTY_CATALOG,
-  FakeLocal,
-  FakeTimers,
-  httpKind,
-  memoryLog,
-  service,
-  tcpKind,
-} from './fixtures.ts'
+import { definition, EMPTY_CATALOG, FakeLocal, httpKind, memoryLog, service, tcpKind } from './fixtures.ts'
 
 async function serve(t: Test, handler: RequestListener): Promise<string> {
   const server = http.createServer(handler)
