@@ -46,6 +46,15 @@ t.test('the index names every page', (t) => {
   t.end()
 })
 
+t.test('start and guides can be read in half an hour', (t) => {
+  const words = PAGES.filter((path) => /^docs\/(start|guides)\//.test(path)).flatMap(
+    (path) => page(path).match(/\S+/g) ?? [],
+  )
+  t.ok(words.length > 1000, 'the pages were read')
+  t.ok(words.length <= 7000, `${words.length} words; details belong in docs/reference`)
+  t.end()
+})
+
 t.test('files and folders of the code exist where builders are sent', (t) => {
   const houses = ['agent', 'consensus', 'discovery', 'providers', 'runtime', 'scripts', 'test']
   const files = houses.flatMap((house) =>
