@@ -4,9 +4,9 @@ import type { Logger } from 'pino'
 import { AUTHORITY_KEY, type CallOptions, type ConsensusClient } from '../../../consensus/client.ts'
 import type { RingStore } from '../../../discovery/keyring/ring-store.ts'
 import { replaceFile } from '../../../runtime/atomic-file.ts'
+import { parseSealed, seal, unseal } from '../secrets/seal.ts'
 import type { KeyPair } from './certificate-files.ts'
 import { makeAuthority } from './issue.ts'
-import { parseSealed, seal, unseal } from './sealed-authority.ts'
 
 interface AuthorityOptions {
   readonly cluster: string

@@ -1,7 +1,7 @@
 import { AUTHORITY_KEY, type KeyRecord } from '../../../consensus/client.ts'
 import type { RingStore } from '../../../discovery/keyring/ring-store.ts'
 import type { Decision, Target } from '../../cluster/snapshot/decision.ts'
-import { parseSealed, seal, unseal } from './sealed-authority.ts'
+import { parseSealed, seal, unseal } from '../secrets/seal.ts'
 
 const OR_KEEP = 'or go on without that root with --tls-root keep (?tls-root=keep over HTTP)'
 

@@ -4,8 +4,8 @@ import { encodeRecord } from '../../../../agent/cluster/settings/record.ts'
 import { Contents } from '../../../../agent/cluster/snapshot/contents.ts'
 import type { Choices } from '../../../../agent/cluster/snapshot/decision.ts'
 import { type LogReader, planRestore } from '../../../../agent/cluster/snapshot/plan.ts'
+import { parseSealed, seal, unseal } from '../../../../agent/security/secrets/seal.ts'
 import { makeAuthority } from '../../../../agent/security/tls/issue.ts'
-import { parseSealed, seal, unseal } from '../../../../agent/security/tls/sealed-authority.ts'
 import {
   AUTHORITY_KEY,
   AUTOPILOT_KEY,

@@ -1,5 +1,5 @@
 import { createCipheriv, createDecipheriv, hkdfSync, randomBytes } from 'node:crypto'
-import type { KeyPair } from './certificate-files.ts'
+import type { KeyPair } from '../tls/certificate-files.ts'
 
 /** The authority of a cluster as it is stored. */
 interface SealedAuthority {
