@@ -4,7 +4,6 @@ import { encodeRecord } from '../../../../agent/cluster/settings/record.ts'
 import { Contents } from '../../../../agent/cluster/snapshot/contents.ts'
 import type { Choices } from '../../../../agent/cluster/snapshot/decision.ts'
 import { type LogReader, planRestore } from '../../../../agent/cluster/snapshot/plan.ts'
-import { parseSealed, seal, unseal } from '../../../../agent/security/secrets/seal.ts'
 import { makeAuthority } from '../../../../agent/security/tls/issue.ts'
 import {
   AUTHORITY_KEY,
@@ -16,6 +15,7 @@ import {
   SETTINGS_KEY,
 } from '../../../../consensus/client.ts'
 import { Machine } from '../../../consensus/state/machine.ts'
+import { openAuthority, sealAuthority } from '../../security/tls/sealed.ts'
 import { META } from './fixtures.ts'
 
 const KEY = randomBytes(32)
@@ -103,15 +103,15 @@ t.test('the report tells what goes because the snapshot lacks it', async (t) => 
 
 t.test('a TLS root is opened with the old key, or dropped by choice', async (t) => {
   const [root, oldKey] = [makeAuthority('old', Date.now()), randomBytes(32)]
-  const saved = [record(AUTHORITY_KEY, seal(root, oldKey, 7))]
+  const saved = [record(AUTHORITY_KEY, sealAuthority(root, oldKey, 7))]
   t.throws(() => plan(saved), /--old-key-file.*--tls-root keep/)
   t.throws(() => plan(saved, { oldKey: randomBytes(32), isOwn: true }), /the given key does not open/)
-  const sealed = parseSealed(plan(saved, { oldKey }).records[0]?.value)
-  t.same([unseal(sealed, [KEY]), sealed?.keyVersion], [root, 0])
+  const sealed = plan(saved, { oldKey }).records[0]?.value
+  t.same([openAuthority(sealed, KEY), JSON.parse(String(sealed)).keyVersion], [root, 0])
   t.same(plan(saved, { tlsRoot: 'keep' }).kept, ['tls-root'])
   t.same(plan(saved, { isOwn: true }).kept, ['tls-root'])
   t.same(
-    plan(saved, { present: [record(AUTHORITY_KEY, seal(root, KEY, 0))] }).kept,
+    plan(saved, { present: [record(AUTHORITY_KEY, sealAuthority(root, KEY, 0))] }).kept,
     [],
     'the same root needs no key',
   )

@@ -3,7 +3,6 @@ import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { pino } from 'pino'
 import t, { type Test } from 'tap'
-import { parseSealed, seal, unseal } from '../../../../agent/security/secrets/seal.ts'
 import { ClusterAuthority } from '../../../../agent/security/tls/cluster-authority.ts'
 import { makeAuthority } from '../../../../agent/security/tls/issue.ts'
 import { ownCertificate } from '../../../../agent/security/tls/own-certificate.ts'
@@ -13,6 +12,7 @@ import { RingStore } from '../../../../discovery/keyring/ring-store.ts'
 import { tempDir } from '../../../discovery/temp-dir.ts'
 import { until } from '../../../until.ts'
 import { FakeConsensus } from '../../http/fake-consensus.ts'
+import { openAuthority, sealAuthority } from './sealed.ts'
 
 const log = pino({ level: 'silent' })
 const KEY = randomBytes(32)
@@ -28,7 +28,7 @@ async function node(t: Test, client: FakeConsensus, folder?: string) {
 }
 
 const stored = (client: FakeConsensus, key = KEY) =>
-  unseal(parseSealed(client.state.kvGet(AUTHORITY_KEY)?.value), [key])?.cert
+  openAuthority(client.state.kvGet(AUTHORITY_KEY)?.value, key)?.cert
 const store = (client: FakeConsensus, text: string) =>
   client.propose({ type: 'kv.set', key: AUTHORITY_KEY, value: Buffer.from(text), flags: 0n })
 
@@ -37,11 +37,11 @@ t.test('nodes agree on one root, and put it back when the store holds what no ke
   const [a, b] = await Promise.all([node(t, client), node(t, client)])
   const root = await a.root()
   const foreign = makeAuthority('other', Date.now())
-  const own = JSON.parse(seal(a.authority.pair(), KEY, 0))
+  const own = JSON.parse(sealAuthority(a.authority.pair(), KEY, 0))
   const changed = [{ cert: foreign.cert }, { sealedKey: '' }].map((change) =>
     JSON.stringify({ ...own, ...change }),
   )
-  for (const text of ['', 'null', seal(foreign, randomBytes(32), 9), ...changed]) {
+  for (const text of ['', 'null', sealAuthority(foreign, randomBytes(32), 9), ...changed]) {
     await store(client, text)
     t.equal(await until(() => stored(client)), root)
   }
@@ -83,7 +83,7 @@ t.test('a damaged file of the root is written again at the start, without a lead
 
 t.test('a root that nobody can open is replaced only on request', async (t) => {
   const client = new FakeConsensus()
-  await store(client, seal(makeAuthority('other', Date.now()), randomBytes(32), 0))
+  await store(client, sealAuthority(makeAuthority('other', Date.now()), randomBytes(32), 0))
   const [a, b] = [await node(t, client), await node(t, client)]
   t.throws(() => a.authority.pair(), /tls rotate/)
   t.equal(await a.authority.rotate({}), await b.root())
