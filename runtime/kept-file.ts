@@ -30,14 +30,14 @@ export class KeptFile {
 
   /**
    * Hands the text of the last run to `take`, if there is a file. If it cannot be read or `take` throws, this answers false and
-   * logs a warning that ends with `consequence`.
+   * logs `warning`.
    */
-  async load(take: (text: string) => void, consequence: string): Promise<boolean> {
+  async load(take: (text: string) => void, warning: string): Promise<boolean> {
     try {
       take(await readFile(this.path, 'utf8'))
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code === 'ENOENT') return true
-      this.#log.warn({ err: error }, `cannot use ${this.path}: ${consequence}`)
+      this.#log.warn({ err: error }, warning)
       return false
     }
     return true

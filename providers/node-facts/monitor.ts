@@ -1,4 +1,3 @@
-import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
 import type { Logger } from 'pino'
@@ -127,15 +126,11 @@ export class FactMonitor {
   }
 
   async #load(): Promise<NodeFacts> {
-    const { path } = this.#file
-    try {
-      return readFacts(JSON.parse(await readFile(path, 'utf8')).facts)
-    } catch (error) {
-      if ((error as NodeJS.ErrnoException).code !== 'ENOENT') {
-        this.#with.log.warn({ err: error }, `${path} cannot be read: the facts are found out anew`)
-      }
-      return {}
-    }
+    let facts: NodeFacts = {}
+    await this.#file.load((text) => {
+      facts = readFacts(JSON.parse(text).facts)
+    }, `${this.#file.path} cannot be read: the facts are found out anew`)
+    return facts
   }
 }
 

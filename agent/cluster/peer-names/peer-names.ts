@@ -42,14 +42,10 @@ export class PeerNames {
 
   /** Never rejects: without its file the agent only lacks the names of absent nodes. */
   async start(): Promise<void> {
-    const { client, membership, log } = this.#with
-    const { path } = this.#file
-    try {
-      this.#peers = decode(await readFile(path, 'utf8'))
-    } catch (error) {
-      if ((error as NodeJS.ErrnoException).code !== 'ENOENT')
-        log.warn({ err: error }, `${path} cannot be read and is written anew`)
-    }
+    const { client, membership } = this.#with
+    await this.#file.load((text) => {
+      this.#peers = decode(text)
+    }, `${this.#file.path} cannot be read and is written anew`)
     this.#unsubscribe = [
       client.onStatus(() => this.#update()),
       membership.onChange((member) => this.#update(member)),

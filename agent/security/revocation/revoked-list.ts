@@ -45,7 +45,8 @@ export class RevokedList {
 
   /** @throws what the first read throws, so that the mesh does not listen without the list */
   async start(): Promise<void> {
-    await this.#file.load((text) => this.#load(text), 'the revoked hosts are read from the log again')
+    const warning = `cannot use ${this.#file.path}: the revoked hosts are read from the log again`
+    await this.#file.load((text) => this.#load(text), warning)
     await this.#records.refresh('stale')
     await this.#records.start()
   }

@@ -1,4 +1,3 @@
-import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Logger } from 'pino'
 import type { Clock } from '../../../runtime/clock.ts'
@@ -74,13 +73,9 @@ export class Journal {
   }
 
   async #load(): Promise<void> {
-    const { path } = this.#file
-    try {
-      for (const sighting of readSightings(JSON.parse(await readFile(path, 'utf8')))) this.#add(sighting)
-    } catch (error) {
-      if ((error as NodeJS.ErrnoException).code === 'ENOENT') return
-      this.#with.log.warn({ err: error }, `${path} cannot be read; the timeline of this node begins anew`)
-    }
+    await this.#file.load((text) => {
+      for (const sighting of readSightings(JSON.parse(text))) this.#add(sighting)
+    }, `${this.#file.path} cannot be read; the timeline of this node begins anew`)
   }
 
   #noteOwn(type: 'node-joined' | 'node-left'): void {

@@ -56,8 +56,8 @@ export class OwnCopy {
 
   /** @throws what the first read throws, so that a node does not take rules that it could not read for none */
   async start(): Promise<void> {
-    const consequence = 'requests are refused until a leader is reached'
-    if (!(await this.#file.load((text) => this.#load(text), consequence))) this.basis = 'unusable'
+    const warning = `cannot use ${this.#file.path}: requests are refused until a leader is reached`
+    if (!(await this.#file.load((text) => this.#load(text), warning))) this.basis = 'unusable'
     await this.#follower.refresh('stale')
     await this.#follower.start()
     void this.#confirm(this.#stopped.signal)
