@@ -50,11 +50,17 @@ export class Timeline {
       timeoutMs: ANSWER_MS,
       signal,
     })
+    // A host that was replaced leaves a failed member with the name of a living one.
+    const names = new Set(alive.map(({ name }) => name))
     const heard = new Map([...answers].map(([{ name }, sightings]) => [name, sightings]))
     return {
       entries: mergeSightings(heard).slice(0, wanted.limit),
       missing: members
-        .filter((member) => missing.has(member) || (member.status !== 'alive' && member.status !== 'left'))
+        .filter((member) =>
+          member.status === 'alive'
+            ? missing.has(member)
+            : member.status !== 'left' && !names.has(member.name),
+        )
         .map(({ name }) => name),
     }
   }

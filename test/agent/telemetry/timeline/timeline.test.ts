@@ -37,6 +37,7 @@ t.test('a happening stands once, however many saw it', async (t) => {
 t.test('a wrong clock makes no second entry, and a silent node is named', async (t) => {
   const membership = new FakeMembership('n1')
   for (const id of ['n1', 'n2', 'n3']) membership.set(id, {})
+  membership.set('replaced', { name: 'n2', status: 'failed' })
   const ask = async (id: string) => {
     if (id === 'n3') throw new Error('this node makes no such report')
     const ahead = id === 'n2' ? 3600 : 0
