@@ -50,14 +50,14 @@ export function heldLease(leases: Pick<Leases, 'list'>, name: string): HeldLease
  * Starts `task` each time this node comes to hold the lease. Its signal aborts when the node gives the lease back, loses it or
  * cannot renew it in time. The next task starts only after the last one has settled. One that returns early is not repeated while
  * the node keeps the lease; what one throws after the abort is ignored.
- * @returns `stop` aborts the task and waits for it
+ * @returns a part that does so from `start` on; `stop` aborts the task and waits for it
  */
 export function whileHeld(
   leases: Leases,
   name: string,
   task: (lease: HeldLease, signal: AbortSignal) => Promise<void>,
   { log, retryMs = 5000, survivesLapse = false }: WhileHeldOptions,
-): { stop(): Promise<void> } {
+): { start(): Promise<void>; stop(): Promise<void> } {
   const step = async (stopped: AbortSignal): Promise<number> => {
     const lease = heldLease(leases, name)
     if (lease === null) return Number.POSITIVE_INFINITY
@@ -87,6 +87,5 @@ export function whileHeld(
       failed: (error) => log.warn({ err: error, lease: name }, 'the work under a lease failed; trying again'),
     },
   )
-  loop.start()
-  return loop
+  return { start: async () => loop.start(), stop: () => loop.stop() }
 }

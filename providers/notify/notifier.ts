@@ -44,14 +44,14 @@ export class Notifier {
   readonly #context: NotifyContext
   #own: Loop[] = []
   #workers: readonly Loop[] = []
-  #whileHeld: { stop(): Promise<void> } | null = null
+  readonly #whileHeld: ReturnType<typeof whileHeld>
   #isDirect = false
   #held: ReplicatedOutboxStore | null = null
   #memory: MemoryOutboxStore | null = null
   #cutOffAt: number | null = null
 
   constructor(names: Pick<NotifyContext, 'node' | 'cluster'>, collaborators: NotifierCollaborators) {
-    const { client, options, clock, log } = collaborators
+    const { client, options, clock, log, leases } = collaborators
     this.#with = collaborators
     this.#store = new ReplicatedOutboxStore(client)
     const metrics = new NotifyMetrics(collaborators.metrics, async () => (await this.queue()).receivers)
@@ -75,6 +75,8 @@ export class Notifier {
       deliver: counted,
       maySend: () => false,
     }
+    // A restart at each election would cut deliveries short, and forget for how long each finding has lasted.
+    this.#whileHeld = whileHeld(leases, NOTIFIER_LEASE, this.#send.bind(this), { log, survivesLapse: true })
   }
 
   async start(): Promise<void> {
@@ -154,15 +156,7 @@ export class Notifier {
     if (this.#isDirect) await this.#stopSending()
     await this.#memory?.moveTo(this.#store)
     this.#memory = null
-    const { leases, log } = this.#with
-    // A restart at each election would cut deliveries short, and forget for how long each finding has lasted.
-    const options = { log, survivesLapse: true }
-    this.#whileHeld ??= whileHeld(
-      leases,
-      NOTIFIER_LEASE,
-      (lease, signal) => this.#send(lease, signal),
-      options,
-    )
+    await this.#whileHeld.start()
     return IDLE_MS
   }
 
@@ -202,8 +196,7 @@ export class Notifier {
   }
 
   async #stopSending(): Promise<void> {
-    await this.#whileHeld?.stop()
-    this.#whileHeld = null
+    await this.#whileHeld.stop()
     await this.#stopWorkers()
   }
 

@@ -11,6 +11,7 @@ import {
 } from '../../../consensus/client.ts'
 import { RecordMap } from '../../../consensus/records/record-map.ts'
 import { type Remembered, readRemembered } from '../../../providers/traefik/remembered.ts'
+import type { Part } from '../../process/parts.ts'
 
 interface RouteMemoryOptions {
   /** How long a service is remembered after its last instance is gone; 0 = not at all. */
@@ -86,7 +87,7 @@ export class RouteMemory {
   #steps = ''
   /** The input of the last round, if that had nothing to do. The same input needs no new round. */
   #done: { readonly texts: ReadonlyMap<string, string>; readonly version: number } | null = null
-  #writer: { stop(): Promise<void> } | null = null
+  readonly #writer: Part
 
   constructor({ graceMs, everyMs = EVERY_MS }: RouteMemoryOptions, collaborators: RouteMemoryCollaborators) {
     this.#graceMs = graceMs
@@ -96,6 +97,8 @@ export class RouteMemory {
       { prefix: ROUTES_PREFIX, decode: (entry, name) => this.#decode(entry, decodeURIComponent(name)) },
       { ...collaborators, onChange: () => this.#take() },
     )
+    const { leases, log } = collaborators
+    this.#writer = whileHeld(leases, WRITER_LEASE, (lease, signal) => this.#write(lease, signal), { log })
   }
 
   configure({ graceMs }: Pick<RouteMemoryOptions, 'graceMs'>): void {
@@ -115,13 +118,11 @@ export class RouteMemory {
 
   async start(): Promise<void> {
     await this.#records.start()
-    const { leases, log } = this.#with
-    this.#writer ??= whileHeld(leases, WRITER_LEASE, (lease, signal) => this.#write(lease, signal), { log })
+    await this.#writer.start()
   }
 
   async stop(): Promise<void> {
-    await Promise.all([this.#records.stop(), this.#writer?.stop()])
-    this.#writer = null
+    await Promise.all([this.#records.stop(), this.#writer.stop()])
   }
 
   /** One round of the writer. It runs every `everyMs` while this node holds the lease. */

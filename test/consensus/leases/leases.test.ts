@@ -283,6 +283,7 @@ for (const how of ['is cut off', 'gives the lease back'])
         running.delete(id)
       }
       const work = whileHeld(keeper, LEASE, task, { log: silent })
+      await work.start()
       t.teardown(() => work.stop())
     }
     const [first, old] = await until(() => [...running][0])

@@ -19,6 +19,7 @@ function scene(t: Test, options: { survivesLapse?: boolean; retryMs?: number } =
   }
   const log = { warn: (fields: unknown) => void warnings.push(fields) }
   const work = whileHeld({ list: () => [info], onChange }, 'work', task, { log, ...options })
+  void work.start()
   t.teardown(() => {
     for (const run of runs) run.resolve()
     return work.stop()
