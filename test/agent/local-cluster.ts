@@ -3,23 +3,28 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { Test } from 'tap'
 import { Agent } from '../../agent/agent.ts'
+import { loadConfig } from '../../agent/config/load.ts'
 import type { Config } from '../../agent/config/types.ts'
+import type { Feature } from '../../agent/contract/feature.ts'
+import { tablesOf } from '../../agent/contract/tables.ts'
+import { FEATURES } from '../../agent/features/all.ts'
 import { createLogger } from '../../agent/telemetry/log.ts'
 import { LogFeed } from '../../agent/telemetry/log-feed.ts'
 import { generateClusterKey } from '../../discovery/mesh/handshake/cluster-key.ts'
 import { reservePorts } from '../real/ports.ts'
 import { until } from '../until.ts'
 import { runInProcess } from './cli/run.ts'
-import { loadConfig } from './tables.ts'
 
 /** A whole agent in this process, as if on a host of its own. */
 export class LocalNode {
   readonly config: Config
   readonly address: string
+  readonly #features: readonly Feature[]
   #agent: Agent | null = null
   #boots = 0
 
-  constructor(config: Config) {
+  constructor(config: Config, features = FEATURES) {
+    this.#features = features
     this.config = config
     this.address = `127.0.0.1:${config.http.listen.port}`
   }
@@ -41,6 +46,7 @@ export class LocalNode {
     this.#agent = new Agent(this.config, {
       log,
       logFeed,
+      features: this.#features,
       onFatal: unexpected,
       onLeave: unexpected,
       onReload: unexpected,
@@ -55,7 +61,7 @@ export class LocalNode {
 
   /** Runs a command line on its host. */
   run(...args: string[]): ReturnType<typeof runInProcess> {
-    return runInProcess(args, { env: this.env })
+    return runInProcess(args, { env: this.env, features: this.#features })
   }
 
   /** @throws Error unless the answer is 200 */
@@ -71,6 +77,7 @@ export async function localCluster<Name extends string>(
   t: Test,
   names: readonly Name[],
   settings: object = {},
+  features = FEATURES,
 ): Promise<Record<Name, LocalNode> & { readonly folder: string }> {
   const folder = mkdtempSync(join(tmpdir(), 'cst-local-'))
   const ports = reservePorts()
@@ -95,7 +102,10 @@ export async function localCluster<Name extends string>(
       dns: { listen: '127.0.0.1:0' },
     }
     writeFileSync(file, JSON.stringify({ ...own, ...settings }))
-    const node = new LocalNode(loadConfig({ file, flags: {}, env: {}, hostname }))
+    const node = new LocalNode(
+      loadConfig({ file, flags: {}, tables: tablesOf(features), env: {}, hostname }),
+      features,
+    )
     nodes.push(node)
     await node.start()
   }

@@ -4,6 +4,7 @@ import type { AddressInfo } from 'node:net'
 import { Readable } from 'node:stream'
 import { fileURLToPath } from 'node:url'
 import { runCli } from '../../../agent/cli/run-cli.ts'
+import type { Feature } from '../../../agent/contract/feature.ts'
 import { type Running, startCommand } from '../../real/command.ts'
 
 /** The entry of the program. */
@@ -63,25 +64,30 @@ export async function runInProcess(
     readonly input?: string | Uint8Array
     /** Standard output is a terminal. */
     readonly isTTY?: boolean
+    readonly features?: readonly Feature[]
   } = {},
 ): Promise<Finished> {
   const out: Buffer[] = []
   let err = ''
-  const code = await runCli(args, {
-    env: options.env ?? {},
-    stdin: Readable.from(options.input === undefined ? [] : [Buffer.from(options.input)]),
-    stdout: {
-      isTTY: options.isTTY,
-      write(chunk) {
-        out.push(Buffer.from(chunk))
+  const code = await runCli(
+    args,
+    {
+      env: options.env ?? {},
+      stdin: Readable.from(options.input === undefined ? [] : [Buffer.from(options.input)]),
+      stdout: {
+        isTTY: options.isTTY,
+        write(chunk) {
+          out.push(Buffer.from(chunk))
+        },
+      },
+      stderr: {
+        write(chunk) {
+          err += chunk
+        },
       },
     },
-    stderr: {
-      write(chunk) {
-        err += chunk
-      },
-    },
-  })
+    options.features,
+  )
   return { code, out: Buffer.concat(out).toString('latin1'), err }
 }
 
