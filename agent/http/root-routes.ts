@@ -33,7 +33,6 @@ export function addRootRoutes(
     method: 'GET',
     url: '/',
     permission: 'public',
-    tag: 'ops',
     summary: 'Useful addresses.',
     responses: { 200: plain('Addresses') },
     handler: (_request, reply) => sendText(reply, 200, INDEX_PAGE),
@@ -43,7 +42,6 @@ export function addRootRoutes(
       method: 'GET',
       url,
       permission: 'public',
-      tag: 'ops',
       summary,
       responses: { 200: plain('ok'), 503: plain(failure) },
       handler: (_request, reply) =>
@@ -67,7 +65,6 @@ export function addRootRoutes(
     permission: 'agent:read',
     resource: 'own-node',
     orPermission: 'metrics:read',
-    tag: 'ops',
     summary: 'Metrics in the text format of Prometheus.',
     responses: { 200: plain('Metrics') },
     handler: async (_request, reply) =>
@@ -77,7 +74,6 @@ export function addRootRoutes(
     method: 'GET',
     url: '/openapi.json',
     permission: 'public',
-    tag: 'ops',
     summary: 'This description.',
     responses: { 200: { description: 'OpenAPI 3.1 document', json: Type.Object({}) } },
     handler: (_request, reply) => reply.send(describe()),

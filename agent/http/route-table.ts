@@ -1,11 +1,15 @@
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify'
-import type { TSchema } from 'typebox'
-import { dialectOf } from './base/dialect.ts'
+import { type TSchema, Type } from 'typebox'
+import { type Dialect, dialectOf } from './base/dialect.ts'
 import { refuseOtherMethods } from './base/other-methods.ts'
 import type { RouteAccess } from './base/permissions.ts'
 
-/** An answer in the API description: with a JSON body, with a body of another type, or with none. */
+/**
+ * An answer in the API description: with a JSON body, with a body of another type, or with none. A text alone describes an
+ * error, whose body is JSON below /api and plain text elsewhere.
+ */
 export type ResponseSpec =
+  | string
   | { readonly description: string; readonly json: TSchema }
   | {
       readonly description: string
@@ -23,13 +27,16 @@ export interface RouteSpec extends RouteAccess {
   readonly method: 'GET' | 'PUT' | 'DELETE' | readonly ('GET' | 'PUT' | 'POST' | 'DELETE')[]
   /** It may end in `*`, which stands for the rest of the path, slashes included. */
   readonly url: string
-  readonly tag: string
+  /** Its group in the API description. Default: the word after /v1/, `api` below /api, and `ops` elsewhere. */
+  readonly tag?: string
   readonly summary: string
   /** Name of what `*` stands for. */
   readonly wildcard?: string
   readonly query?: TSchema
   readonly body?: TSchema
+  /** By status. The errors that all routes below /v1 or /api have in common are added, unless `omitsCommonErrors` is set. */
   readonly responses: Readonly<Record<number, ResponseSpec>>
+  readonly omitsCommonErrors?: boolean
   /** Bytes. Default 64 KiB. */
   readonly bodyLimit?: number
   /** The handler reads the body with `streamBody`, and bounds the memory for it. */
@@ -43,6 +50,17 @@ export interface Routes {
 }
 
 const DEFAULT_BODY_LIMIT_BYTES = 64 * 1024
+const COMMON_ERRORS: Readonly<Record<Dialect, RouteSpec['responses']>> = {
+  consul: {
+    400: 'The request is wrong; the text says why',
+    403: 'Permission denied',
+    500: 'No cluster leader, or a refusal the text explains',
+  },
+  api: { 403: 'Permission denied', 500: 'Internal error' },
+  ops: {},
+}
+/** The body of an error below /api. */
+const Failure = Type.Object({ error: Type.Object({ code: Type.String(), message: Type.String() }) })
 
 /**
  * Adds routes to the server. `close` then makes every other method of their paths answer 405 with `Allow`.
@@ -59,7 +77,8 @@ export class RouteTable implements Routes {
   /** @throws Error if the method of the path is taken or the permission is missing. */
   add(spec: RouteSpec): void {
     const methods = typeof spec.method === 'string' ? [spec.method] : [...spec.method]
-    const consul = dialectOf(spec.url) === 'consul'
+    const dialect = dialectOf(spec.url)
+    const consul = dialect === 'consul'
     const known = this.#methods.get(spec.url) ?? new Set()
     this.#methods.set(spec.url, known)
     for (const method of methods) known.add(method)
@@ -83,10 +102,10 @@ export class RouteTable implements Routes {
       bodyLimit: spec.bodyLimit ?? DEFAULT_BODY_LIMIT_BYTES,
       schema: {
         summary: spec.summary,
-        tags: [spec.tag],
+        tags: [spec.tag ?? (consul ? (spec.url.split('/')[2] ?? '') : dialect)],
         ...(spec.query === undefined ? {} : { querystring: spec.query }),
         ...(spec.body === undefined ? {} : { body: spec.body }),
-        response: describeResponses(spec.responses),
+        response: describeResponses(spec, dialect),
       },
       // Consul reads parameters and bodies leniently (names in any case, unknown fields ignored). So below /v1 the schemas only
       // describe them, and the handlers validate.
@@ -101,23 +120,19 @@ export class RouteTable implements Routes {
   }
 }
 
-function describeResponses(responses: RouteSpec['responses']): Record<string, unknown> {
-  return Object.fromEntries(
-    Object.entries(responses).map(([status, spec]) => {
-      if ('json' in spec) {
-        return [
-          status,
-          { description: spec.description, content: { 'application/json': { schema: spec.json } } },
-        ]
-      }
-      if ('media' in spec) {
-        const schema = {
-          type: 'string',
-          ...(spec.media.startsWith('text/') ? {} : { contentEncoding: 'binary' }),
-        }
-        return [status, { description: spec.description, content: { [spec.media]: { schema } } }]
-      }
-      return [status, { description: spec.description, type: 'null' }]
-    }),
-  )
+function describeResponses(spec: RouteSpec, dialect: Dialect): Record<string, unknown> {
+  const all = { ...(spec.omitsCommonErrors === true ? {} : COMMON_ERRORS[dialect]), ...spec.responses }
+  return Object.fromEntries(Object.entries(all).map(([status, each]) => [status, describe(each, dialect)]))
+}
+
+function describe(spec: ResponseSpec, dialect: Dialect): object {
+  if (typeof spec === 'string') {
+    const body = dialect === 'api' ? { json: Failure } : { media: 'text/plain' as const }
+    return describe({ description: spec, ...body }, dialect)
+  }
+  const { description } = spec
+  if ('json' in spec) return { description, content: { 'application/json': { schema: spec.json } } }
+  if (!('media' in spec)) return { description, type: 'null' }
+  const schema = { type: 'string', ...(spec.media.startsWith('text/') ? {} : { contentEncoding: 'binary' }) }
+  return { description, content: { [spec.media]: { schema } } }
 }

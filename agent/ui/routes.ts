@@ -1,6 +1,5 @@
 import { gunzipSync } from 'node:zlib'
 import type { FastifyReply, FastifyRequest } from 'fastify'
-import { FAILURES, Failure } from '../http/api/failures.ts'
 import { sendEventStream } from '../http/base/event-stream.ts'
 import { clientSignal } from '../http/base/replies.ts'
 import type { HttpContext } from '../http/collaborators.ts'
@@ -39,8 +38,7 @@ export function addPageRoutes(routes: RouteTable, context: HttpContext): void {
     summary: 'Hosts, services and findings, and then their changes, as server-sent events.',
     responses: {
       200: { description: 'Events', media: 'text/event-stream' },
-      429: { description: 'Too many streams are open on this node', json: Failure },
-      ...FAILURES,
+      429: 'Too many streams are open on this node',
     },
     handler: async (request, reply) => {
       if (request.method === 'HEAD') return reply.header('content-type', 'text/event-stream').send()

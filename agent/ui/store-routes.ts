@@ -1,6 +1,5 @@
 import { Type } from 'typebox'
 import type { StateView } from '../../consensus/client.ts'
-import { FAILURES } from '../http/api/failures.ts'
 import { knownCaller } from '../http/base/permissions.ts'
 import { firstParam } from '../http/base/query.ts'
 import { keyText } from '../http/base/raw-path.ts'
@@ -24,7 +23,7 @@ export function addStoreRoutes(routes: RouteTable, { consensus }: HttpContext): 
     tag: 'ui',
     summary: 'One level of the tree of keys.',
     query: query({ prefix: 'What the keys begin with' }),
-    responses: { 200: { description: 'OK', json: Type.Object({}) }, ...FAILURES },
+    responses: { 200: { description: 'OK', json: Type.Object({}) } },
     handler: async (request, reply) => {
       const { view } = await consensus.read('stale')
       const prefix = Buffer.from(firstParam(request.query, 'prefix') ?? '').toString('latin1')
@@ -38,7 +37,7 @@ export function addStoreRoutes(routes: RouteTable, { consensus }: HttpContext): 
     resource: 'demanded',
     tag: 'ui',
     summary: 'Sessions with the keys that they have locked.',
-    responses: { 200: { description: 'OK', json: Type.Array(Type.Object({})) }, ...FAILURES },
+    responses: { 200: { description: 'OK', json: Type.Array(Type.Object({})) } },
     handler: async (request, reply) => {
       const { view } = await consensus.read('stale')
       return sendJson(request, reply, holdersOf(view, knownCaller(request)))

@@ -1,6 +1,5 @@
 import { Type } from 'typebox'
 import type { DockerReport } from '../../../providers/docker/report.ts'
-import { FAILURES, Failure } from '../../http/api/failures.ts'
 import { notFound } from '../../http/base/errors.ts'
 import { sendJson } from '../../http/base/replies.ts'
 import { nullable } from '../../http/base/schemas.ts'
@@ -48,12 +47,10 @@ export function addDockerRoutes(routes: Routes, docker: (() => DockerReport) | n
     url: '/api/v1/docker',
     permission: 'agent:read',
     resource: 'own-node',
-    tag: 'api',
     summary: 'Every container of this host: whether it is a service in the catalogue, and why.',
     responses: {
       200: { description: 'The engine and its containers', json: DockerSchema },
-      404: { description: 'The Docker source is off on this node', json: Failure },
-      ...FAILURES,
+      404: 'The Docker source is off on this node',
     },
     handler: (request, reply) => {
       if (docker === null) throw notFound('the Docker source is off on this node: see providers.docker')

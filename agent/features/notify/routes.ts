@@ -1,7 +1,6 @@
 import { Type } from 'typebox'
 import type { Notifier } from '../../../providers/notify/notifier.ts'
 import { RECEIVERS } from '../../../providers/notify/options.ts'
-import { FAILURES, Failure } from '../../http/api/failures.ts'
 import { badRequest, notFound } from '../../http/base/errors.ts'
 import { leaderCall } from '../../http/base/leader-call.ts'
 import { firstParam } from '../../http/base/query.ts'
@@ -35,9 +34,8 @@ const QueueSchema = Type.Object({
   ),
 })
 const REFUSALS = {
-  400: { description: 'That is no kind of receiver', json: Failure },
-  404: { description: 'There is no such receiver or notification', json: Failure },
-  ...FAILURES,
+  400: 'That is no kind of receiver',
+  404: 'There is no such receiver or notification',
 }
 
 /** The outbox of messages, and what operators do with it. */
@@ -47,9 +45,8 @@ export function addNotifyRoutes(routes: Routes, notifier: Pick<Notifier, 'queue'
     url: '/api/v1/notify',
     permission: 'operator:read',
     andPermissions: QUOTED_IN_MESSAGES,
-    tag: 'api',
     summary: 'The receivers of messages, and the outbox.',
-    responses: { 200: { description: 'OK', json: QueueSchema }, ...FAILURES },
+    responses: { 200: { description: 'OK', json: QueueSchema } },
     handler: async (request, reply) => sendJson(request, reply, await notifier.queue()),
   })
   routes.add({
@@ -57,7 +54,6 @@ export function addNotifyRoutes(routes: Routes, notifier: Pick<Notifier, 'queue'
     url: '/api/v1/notify/test',
     permission: 'operator:write',
     rules: 'own-copy',
-    tag: 'api',
     summary: 'Send a test from this node to its receivers.',
     query: query({ receiver: 'Only this receiver' }),
     responses: {
@@ -81,7 +77,6 @@ export function addNotifyRoutes(routes: Routes, notifier: Pick<Notifier, 'queue'
     method: 'PUT',
     url: '/api/v1/notify/retry',
     permission: 'operator:write',
-    tag: 'api',
     summary: 'Try now what waits or was given up.',
     query: query({ receiver: 'Only this receiver', id: 'Only this notification, even if it was sent' }),
     responses: {

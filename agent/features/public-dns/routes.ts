@@ -11,7 +11,6 @@ import {
 } from '../../../providers/dns/keeper/requests.ts'
 import type { DnsRpc } from '../../../providers/dns/keeper/rpc.ts'
 import { recordName } from '../../../providers/dns/plan/labels.ts'
-import { FAILURES, Failure } from '../../http/api/failures.ts'
 import { hasBody } from '../../http/base/body.ts'
 import { badRequest, HttpError } from '../../http/base/errors.ts'
 import { firstParam } from '../../http/base/query.ts'
@@ -83,16 +82,14 @@ export function addDnsRoutes(routes: Routes, publicDns: Pick<DnsRpc, 'ask'>): vo
       url: action === 'status' ? '/api/v1/dns' : `/api/v1/dns/${action}`,
       permission: method === 'GET' ? 'operator:read' : 'operator:write',
       rules: action === 'check' ? 'own-copy' : undefined,
-      tag: 'api',
       summary,
       query: query({ zone: 'Only this zone', ...parameters }),
       responses: {
         200: { description: 'An answer for each zone', json },
-        400: { description: 'A wrong parameter', json: Failure },
-        404: { description: 'No such zone or node', json: Failure },
-        409: { description: 'Refused; with `zones` if a zone did not take its plan', json: Failure },
-        503: { description: 'The writer cannot answer now', json: Failure },
-        ...FAILURES,
+        400: 'A wrong parameter',
+        404: 'No such zone or node',
+        409: 'Refused; with `zones` if a zone did not take its plan',
+        503: 'The writer cannot answer now',
       },
       handler: async (request, reply) => {
         const report = await publicDns

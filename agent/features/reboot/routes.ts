@@ -1,5 +1,4 @@
 import { Type } from 'typebox'
-import { FAILURES, Failure } from '../../http/api/failures.ts'
 import { badRequest } from '../../http/base/errors.ts'
 import { allParams, firstParam } from '../../http/base/query.ts'
 import { sendJson } from '../../http/base/replies.ts'
@@ -21,7 +20,7 @@ const TurnSchema = Type.Object({
   bootId: nullable(Type.String()),
   pauseMs: Type.Integer({ description: 'How long traffic may still arrive after the drain' }),
 })
-const ANSWERS = { 200: { description: 'Where this node stands', json: TurnSchema }, ...FAILURES }
+const ANSWERS = { 200: { description: 'Where this node stands', json: TurnSchema } }
 
 /** The turn that lets one host at a time go out of service. Both routes are about the node that is asked. */
 export function addRebootRoutes(routes: Routes, turns: Pick<RebootTurns, 'state' | 'order'>): void {
@@ -29,7 +28,6 @@ export function addRebootRoutes(routes: Routes, turns: Pick<RebootTurns, 'state'
     method: 'GET',
     url: '/api/v1/reboot',
     permission: 'operator:read',
-    tag: 'api',
     summary: 'Who has the turn to reboot, and what this node waits for.',
     query: query({ ignore: IGNORE }),
     responses: ANSWERS,
@@ -40,7 +38,6 @@ export function addRebootRoutes(routes: Routes, turns: Pick<RebootTurns, 'state'
     method: 'PUT',
     url: '/api/v1/reboot',
     permission: 'operator:write',
-    tag: 'api',
     summary:
       'Take the turn to reboot, prolong it, or go to its next phase. The agent itself reboots nothing.',
     query: query({
@@ -49,7 +46,7 @@ export function addRebootRoutes(routes: Routes, turns: Pick<RebootTurns, 'state'
       timeout: 'Seconds without a further request after which the lock is lost',
       ignore: IGNORE,
     }),
-    responses: { ...ANSWERS, 400: { description: 'A parameter is wrong', json: Failure } },
+    responses: { ...ANSWERS, 400: 'A parameter is wrong' },
     handler: async (request, reply) => sendJson(request, reply, await turns.order(orderOf(request.query))),
   })
 }

@@ -1,6 +1,5 @@
 import type { FastifyReply, FastifyRequest } from 'fastify'
 import { Type } from 'typebox'
-import { FAILURES, Failure } from '../../http/api/failures.ts'
 import { HttpError, notFound } from '../../http/base/errors.ts'
 import { sendJson, sendJsonText } from '../../http/base/replies.ts'
 import { nullable } from '../../http/base/schemas.ts'
@@ -11,7 +10,7 @@ import type { ReloadableTraefik } from './reloadable-traefik.ts'
 type TraefikView = Pick<ReloadableTraefik, 'document' | 'reason' | 'explain' | 'polls'>
 
 const RETRY_AFTER_SECONDS = 2
-const NOT_CONFIGURED = { description: 'The provider is not configured', json: Failure }
+const NOT_CONFIGURED = 'The provider is not configured'
 const TextOrNull = nullable(Type.String())
 
 /** Schema of the part of /api/v1/status about Traefik. */
@@ -78,7 +77,6 @@ export function addTraefikRoutes(routes: Routes, node: string, view: TraefikView
     url: '/api/v1/traefik',
     permission: 'service:read',
     orPermission: 'traefik:read',
-    tag: 'api',
     summary: 'The dynamic configuration that Traefik polls (HTTP provider).',
     query: Type.Object({
       local: Type.Optional(
@@ -90,8 +88,7 @@ export function addTraefikRoutes(routes: Routes, node: string, view: TraefikView
     responses: {
       200: { description: 'Dynamic configuration', json: Type.Object({}) },
       404: NOT_CONFIGURED,
-      503: { description: 'The view is not trustworthy yet; Traefik keeps what it has', json: Failure },
-      ...FAILURES,
+      503: 'The view is not trustworthy yet; Traefik keeps what it has',
     },
     handler: (request, reply) => sendDocument(configured(), request, reply, node),
   })
@@ -99,11 +96,10 @@ export function addTraefikRoutes(routes: Routes, node: string, view: TraefikView
     method: 'GET',
     url: '/api/v1/traefik/explain',
     permission: 'service:read',
-    tag: 'api',
     summary:
       'What could not be turned into routes, and why; for one service, what became of each instance and label.',
     query: Type.Object({ service: Type.Optional(Type.String()) }),
-    responses: { 200: { description: 'OK', json: TraefikExplainSchema }, 404: NOT_CONFIGURED, ...FAILURES },
+    responses: { 200: { description: 'OK', json: TraefikExplainSchema }, 404: NOT_CONFIGURED },
     handler: (request, reply) => {
       const traefik = configured()
       const { service } = request.query as { service?: string }

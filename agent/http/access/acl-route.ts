@@ -10,7 +10,7 @@ import { hasParam } from '../base/query.ts'
 import { sendEmpty, sendJson } from '../base/replies.ts'
 import { query } from '../base/schemas.ts'
 import type { HttpContext } from '../collaborators.ts'
-import { ERRORS, READ_QUERY } from '../consul/schemas.ts'
+import { READ_QUERY } from '../consul/schemas.ts'
 import { readDecisions } from '../reads/decision-reads.ts'
 import type { RouteTable } from '../route-table.ts'
 
@@ -46,10 +46,9 @@ export function addAclRoute(
     }),
     responses: {
       200: { description: 'Done', ...(json === undefined ? {} : { json }) },
-      401: { description: 'Access control is off', media: 'text/plain' },
-      404: { description: 'Unknown', media: 'text/plain' },
-      409: { description: 'Not possible now; the text says why', media: 'text/plain' },
-      ...ERRORS,
+      401: 'Access control is off',
+      404: 'Unknown',
+      409: 'Not possible now; the text says why',
     },
     handler: async (request, reply) => {
       await requireAcl(request, reply)

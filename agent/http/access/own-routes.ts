@@ -6,7 +6,6 @@ import { KnownCallers } from '../../security/access/known-callers.ts'
 import type { Directory } from '../../security/access/state/directory.ts'
 import { assignToken } from '../../security/access/state/edits.ts'
 import { PURPOSES, put } from '../../security/access/state/records.ts'
-import { FAILURES } from '../api/failures.ts'
 import { badRequest } from '../base/errors.ts'
 import { sendJson } from '../base/replies.ts'
 import { nullable, query } from '../base/schemas.ts'
@@ -36,7 +35,7 @@ export function addOwnAccessRoutes(routes: RouteTable, context: AccessContext): 
       ...spec,
       tag: 'access',
       ...(parameters === undefined ? {} : { query: query(parameters) }),
-      responses: { 200: { description: 'Done', ...(json === undefined ? {} : { json }) }, ...FAILURES },
+      responses: { 200: { description: 'Done', ...(json === undefined ? {} : { json }) } },
       handler: async (request, reply) =>
         sendJson(request, reply.header('cache-control', 'no-store'), await answer(request, reply)),
     })

@@ -67,13 +67,9 @@ export function addAccessRoutes(routes: RouteTable, httpContext: HttpContext): v
     url: '/v1/acl/*',
     wildcard: 'path',
     permission: 'public',
-    tag: 'acl',
     summary: 'Refused: there are no auth methods, binding rules or legacy tokens.',
-    responses: {
-      200: { description: 'Never' },
-      401: { description: 'Access control is off', media: 'text/plain' },
-      404: { description: 'Access control is on', media: 'text/plain' },
-    },
+    responses: { 200: { description: 'Never' }, 401: 'Access control is off', 404: 'Access control is on' },
+    omitsCommonErrors: true,
     async handler(request, reply) {
       await requireAcl(request, reply)
       throw notFound('Invalid URL path: of the ACL API there are tokens, policies, roles and bootstrap')

@@ -7,7 +7,6 @@ import { clientSignal, sendJson } from '../base/replies.ts'
 import { query } from '../base/schemas.ts'
 import type { HttpContext } from '../collaborators.ts'
 import type { RouteTable } from '../route-table.ts'
-import { FAILURES, Failure } from './failures.ts'
 
 const AuditSchema = Type.Object({
   entries: Type.Array(
@@ -26,7 +25,6 @@ export function addAuditRoutes(routes: RouteTable, { audit, membership }: HttpCo
     method: 'GET',
     url: '/api/v1/audit',
     permission: 'acl:read',
-    tag: 'api',
     summary: 'The newest writes, denials and changes of rights on all nodes, the oldest of them first.',
     query: query({
       since: 'Earliest time, in ISO 8601',
@@ -40,8 +38,7 @@ export function addAuditRoutes(routes: RouteTable, { audit, membership }: HttpCo
     }),
     responses: {
       200: { description: 'The lines, and the nodes that did not answer', json: AuditSchema },
-      404: { description: 'No such node', json: Failure },
-      ...FAILURES,
+      404: 'No such node',
     },
     handler: async (request, reply) => {
       const wanted = parseSearch(request.query)

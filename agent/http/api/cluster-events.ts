@@ -11,7 +11,6 @@ import { allParams, firstParam } from '../base/query.ts'
 import { clientSignal } from '../base/replies.ts'
 import type { HttpContext } from '../collaborators.ts'
 import type { RouteTable } from '../route-table.ts'
-import { FAILURES, Failure } from './failures.ts'
 
 const BATCH = 64
 
@@ -37,14 +36,12 @@ export function addClusterEventRoutes(routes: RouteTable, context: HttpContext):
     method: 'GET',
     url: '/api/v1/events',
     permission: 'node:read',
-    tag: 'api',
     summary: 'What happens in the cluster, as server-sent events; continues after Last-Event-ID.',
     query: EventsQuery,
     responses: {
       200: { description: 'Events', media: 'text/event-stream' },
-      400: { description: 'A parameter is wrong', json: Failure },
-      429: { description: 'Too many streams are open on this node', json: Failure },
-      ...FAILURES,
+      400: 'A parameter is wrong',
+      429: 'Too many streams are open on this node',
     },
     handler: (request, reply) => stream(context, request, reply, run),
   })

@@ -8,7 +8,6 @@ import { query } from '../base/schemas.ts'
 import type { HttpContext } from '../collaborators.ts'
 import type { RouteTable } from '../route-table.ts'
 import { DEBUG_PARTS } from './debug-parts.ts'
-import { FAILURES, Failure } from './failures.ts'
 import { nodeId } from './node-names.ts'
 
 const PartSchema = Type.Object({
@@ -29,14 +28,12 @@ export function addDebugRoutes(routes: RouteTable, context: HttpContext): void {
     // The parts name every key, service and node, and hold the logs of all agents. No lesser right covers that.
     permission: 'acl:write',
     rules: 'own-copy',
-    tag: 'api',
     summary: `A part of a bug report about a node, without values and secrets: ${names}.`,
     query: query({ page: 'Of the log; default: the newest' }),
     responses: {
       200: { description: 'The part, or why it is missing', json: PartSchema },
-      400: { description: 'The page is no number, or several nodes have the name', json: Failure },
-      404: { description: 'No such node or part', json: Failure },
-      ...FAILURES,
+      400: 'The page is no number, or several nodes have the name',
+      404: 'No such node or part',
     },
     handler: async (request, reply) => {
       const { node, part } = request.params as { node: string; part: string }

@@ -5,7 +5,6 @@ import { sendJson } from '../base/replies.ts'
 import { nullable, query } from '../base/schemas.ts'
 import type { HttpContext } from '../collaborators.ts'
 import type { RouteTable } from '../route-table.ts'
-import { FAILURES, Failure } from './failures.ts'
 
 const EngineSchema = Type.Object({
   engine: Type.Enum(['raft', 'etcd']),
@@ -39,9 +38,9 @@ export function addEngineRoutes(routes: RouteTable, context: HttpContext): void 
     method: 'GET',
     url: '/api/v1/engine',
     permission: 'operator:read',
-    tag: 'api',
     summary: 'The consensus backend of the cluster, and how this node sees the endpoints of etcd.',
     responses: { 200: { description: 'The consensus backend', json: EngineSchema } },
+    omitsCommonErrors: true,
     handler: (request, reply) => {
       const { etcd, moving } = context.consensus.status()
       const problem = moving ?? etcd?.problem ?? null
@@ -56,14 +55,12 @@ export function addEngineRoutes(routes: RouteTable, context: HttpContext): void 
     method: 'PUT',
     url: '/api/v1/engine',
     permission: 'operator:write',
-    tag: 'api',
     summary: 'Move the running cluster to a consensus backend, with its keys, sessions and indexes.',
     query: query({ to: 'raft or etcd', 'dry-run': 'Only check that every node could move' }),
     responses: {
       200: { description: 'What was done', json: MigratedSchema },
-      400: { description: 'No such consensus backend', json: Failure },
-      409: { description: 'A node cannot move; nothing was changed', json: Failure },
-      ...FAILURES,
+      400: 'No such consensus backend',
+      409: 'A node cannot move; nothing was changed',
     },
     handler: async (request, reply) => {
       const to = firstParam(request.query, 'to')

@@ -6,7 +6,6 @@ import { clientSignal, sendJson } from '../base/replies.ts'
 import { nullable } from '../base/schemas.ts'
 import type { HttpContext } from '../collaborators.ts'
 import type { RouteTable } from '../route-table.ts'
-import { FAILURES, Failure } from './failures.ts'
 
 /** Findings name any node and service, and quote labels and the output of checks. */
 const ACCESS = { permission: 'operator:read', andPermissions: ['node:read', 'service:read'] } as const
@@ -45,18 +44,13 @@ export function addFindingRoutes(routes: RouteTable, context: HttpContext): void
     method: 'GET',
     url: '/api/v1/findings',
     ...ACCESS,
-    tag: 'api',
     summary: 'What is wrong in the cluster, and what to do.',
     query: Type.Object({
       probe: Type.Optional(
         Type.String({ description: 'Also try connections, disks and resolvers, which may take seconds' }),
       ),
     }),
-    responses: {
-      200: { description: 'OK', json: FindingsSchema },
-      400: { description: 'A parameter is wrong', json: Failure },
-      ...FAILURES,
-    },
+    responses: { 200: { description: 'OK', json: FindingsSchema }, 400: 'A parameter is wrong' },
     handler: async (request, reply) => {
       const probe = parseBoolean((firstParam(request.query, 'probe') ?? 'false') || 'true')
       if (probe === null) throw badRequest('probe must be true or false')
@@ -67,12 +61,10 @@ export function addFindingRoutes(routes: RouteTable, context: HttpContext): void
     method: 'GET',
     url: '/api/v1/findings/watch',
     ...ACCESS,
-    tag: 'api',
     summary: 'All findings as a server-sent event, at once and after each change.',
     responses: {
       200: { description: 'Events', media: 'text/event-stream' },
-      429: { description: 'Too many streams are open on this node', json: Failure },
-      ...FAILURES,
+      429: 'Too many streams are open on this node',
     },
     handler: (request, reply) => {
       if (request.method === 'HEAD') return reply.header('content-type', 'text/event-stream').send()

@@ -7,7 +7,6 @@ import { nullable, query } from '../base/schemas.ts'
 import type { HttpContext } from '../collaborators.ts'
 import { clusterKeyOf, fingerprintOf, KEYRING_BODY_BYTES_MAX } from '../definitions/cluster-key.ts'
 import type { ResponseSpec, RouteTable } from '../route-table.ts'
-import { FAILURES, Failure } from './failures.ts'
 
 /** Schema of the list of cluster keys. */
 const KeyringSchema = Type.Object({
@@ -35,10 +34,9 @@ const KeyringResultSchema = Type.Object({
 })
 
 const REFUSALS: Readonly<Record<number, ResponseSpec>> = {
-  400: { description: 'No such operation', json: Failure },
-  404: { description: 'No installed key has this fingerprint', json: Failure },
-  409: { description: 'Refused, with the nodes that stand in the way', json: Failure },
-  ...FAILURES,
+  400: 'No such operation',
+  404: 'No installed key has this fingerprint',
+  409: 'Refused, with the nodes that stand in the way',
 }
 
 /** The cluster keys: /api/v1/keyring. Answers hold fingerprints, never a key. */
@@ -47,9 +45,8 @@ export function addKeyringRoutes(routes: RouteTable, { keyring }: HttpContext): 
     method: 'GET',
     url: '/api/v1/keyring',
     permission: 'keyring:read',
-    tag: 'api',
     summary: 'Fingerprints of the cluster keys, and which node has which.',
-    responses: { 200: { description: 'Keys', json: KeyringSchema }, ...FAILURES },
+    responses: { 200: { description: 'Keys', json: KeyringSchema } },
     handler: async (request, reply) => sendJson(request, reply, await keyring.list()),
   })
   const changes = {
@@ -62,7 +59,6 @@ export function addKeyringRoutes(routes: RouteTable, { keyring }: HttpContext): 
       method: 'PUT',
       url: `/api/v1/keyring/${action}`,
       permission: 'keyring:write',
-      tag: 'api',
       summary,
       query: query({ force: 'Do it even if that leaves a node out' }),
       responses: {

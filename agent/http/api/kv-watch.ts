@@ -19,7 +19,6 @@ import type { HttpContext } from '../collaborators.ts'
 import { kvJson } from '../reads/kv-entry.ts'
 import { isUserKey } from '../reads/user-keys.ts'
 import type { RouteTable } from '../route-table.ts'
-import { FAILURES } from './failures.ts'
 
 /** How many changes are taken from the store at once. */
 const BATCH = 256
@@ -38,10 +37,9 @@ export function addKvWatchRoutes(routes: RouteTable, context: HttpContext): void
     url: '/api/v1/kv/watch',
     permission: 'key:read',
     resource: 'demanded',
-    tag: 'api',
     summary: 'Changes of the keys below a prefix as server-sent events; continues after Last-Event-ID.',
     query: query({ prefix: 'Beginning of the keys', stale: 'Begin with what this node has' }),
-    responses: { 200: { description: 'Events', media: 'text/event-stream' }, ...FAILURES },
+    responses: { 200: { description: 'Events', media: 'text/event-stream' } },
     handler: (request, reply) => watchKeys(context, request, reply),
   })
 }

@@ -7,7 +7,6 @@ import { sendJson } from '../base/replies.ts'
 import { nullable, query } from '../base/schemas.ts'
 import type { HttpContext } from '../collaborators.ts'
 import type { RouteTable } from '../route-table.ts'
-import { FAILURES, Failure } from './failures.ts'
 import { nodeId, nodeName } from './node-names.ts'
 
 /** Schema of a lease. */
@@ -31,11 +30,11 @@ const HistorySchema = Type.Array(
   }),
 )
 
-const UNKNOWN = { 404: { description: 'No such lease or node', json: Failure }, ...FAILURES }
+const UNKNOWN = { 404: 'No such lease or node' }
 const MOVED = {
   200: { description: 'The lease with its new holder', json: LeaseSchema },
-  400: { description: 'No node is named, or several have the name', json: Failure },
-  409: { description: 'Refused, with the reason', json: Failure },
+  400: 'No node is named, or several have the name',
+  409: 'Refused, with the reason',
   ...UNKNOWN,
 }
 
@@ -49,7 +48,6 @@ export function addLeaseOperations(routes: RouteTable, context: HttpContext): vo
     method: 'GET',
     url: '/api/v1/leases/history',
     permission: 'operator:read',
-    tag: 'api',
     summary: 'The latest holders of the leases, oldest first, and why each lease moved.',
     query: query({ lease: 'Only this lease' }),
     responses: { 200: { description: 'OK', json: HistorySchema }, ...UNKNOWN },
@@ -68,7 +66,6 @@ export function addLeaseOperations(routes: RouteTable, context: HttpContext): vo
     method: 'PUT',
     url: '/api/v1/leases/:lease/move',
     permission: 'operator:write',
-    tag: 'api',
     summary: 'Have the holder pass a lease to a node, and wait until that node holds it.',
     query: query({ to: 'Name or id of the node' }),
     responses: MOVED,
@@ -82,7 +79,6 @@ export function addLeaseOperations(routes: RouteTable, context: HttpContext): vo
     method: 'PUT',
     url: '/api/v1/leases/:lease/release',
     permission: 'operator:write',
-    tag: 'api',
     summary: 'Have the holder give a lease back, and wait until another node holds it.',
     responses: MOVED,
     handler: (request, reply) => move(request, reply, null),

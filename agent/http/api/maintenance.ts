@@ -10,7 +10,6 @@ import type { HttpContext } from '../collaborators.ts'
 import { maintenanceOrder, setMaintenance } from '../consul/agent/maintenance.ts'
 import { onOwner } from '../consul/agent/own-permissions.ts'
 import type { RouteTable } from '../route-table.ts'
-import { FAILURES, Failure } from './failures.ts'
 import { nodeId, nodeName } from './node-names.ts'
 
 const REPORT = 'maintenance'
@@ -33,15 +32,13 @@ export function addRemoteMaintenance(routes: RouteTable, context: HttpContext): 
     rules: 'own-copy',
     permissionsByBody: ['service:write'],
     resource: 'demanded',
-    tag: 'api',
     summary: 'Begin or end the maintenance of a node, or of one instance on it.',
     query: query({ enable: 'true begins, false ends', reason: 'For people', instance: 'Id of the instance' }),
     responses: {
       200: { description: 'Done', json: Type.Object({ maintenance: Type.Boolean() }) },
-      400: { description: 'A parameter is wrong', json: Failure },
-      404: { description: 'No such node or instance', json: Failure },
-      503: { description: 'The node has not confirmed it', json: Failure },
-      ...FAILURES,
+      400: 'A parameter is wrong',
+      404: 'No such node or instance',
+      503: 'The node has not confirmed it',
     },
     handler: async (request, reply) => {
       const order = maintenanceOrder(request)

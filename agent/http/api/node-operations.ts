@@ -3,7 +3,6 @@ import { operationCall } from '../base/leader-call.ts'
 import { sendJson } from '../base/replies.ts'
 import type { HttpContext } from '../collaborators.ts'
 import type { ResponseSpec, RouteTable } from '../route-table.ts'
-import { FAILURES, Failure } from './failures.ts'
 import { nodeId, nodeName } from './node-names.ts'
 import { leasesOf, peerRole } from './nodes.ts'
 
@@ -24,9 +23,8 @@ const SUMMARIES = {
 }
 
 const REFUSALS: Readonly<Record<number, ResponseSpec>> = {
-  400: { description: 'Several nodes have the name', json: Failure },
-  404: { description: 'No such node', json: Failure },
-  ...FAILURES,
+  400: 'Several nodes have the name',
+  404: 'No such node',
 }
 
 /** What an operator can decide about a node. Any node may be asked. */
@@ -37,7 +35,6 @@ export function addNodeOperations(routes: RouteTable, context: HttpContext): voi
       method: 'PUT',
       url: `/api/v1/nodes/:node/${action}`,
       permission: 'operator:write',
-      tag: 'api',
       summary: SUMMARIES[action],
       responses: { 200: { description: 'The node', json: CordonSchema }, ...REFUSALS },
       handler: async (request, reply) => {

@@ -7,13 +7,11 @@ import { sendJson } from '../base/replies.ts'
 import { query } from '../base/schemas.ts'
 import type { HttpContext } from '../collaborators.ts'
 import type { ResponseSpec, RouteTable } from '../route-table.ts'
-import { FAILURES, Failure } from './failures.ts'
 import { deadPeerId, nodeId, nodeName, peerId } from './node-names.ts'
 
 const REFUSALS: Readonly<Record<number, ResponseSpec>> = {
-  404: { description: 'No such peer', json: Failure },
-  409: { description: 'Refused, with the reason', json: Failure },
-  ...FAILURES,
+  404: 'No such peer',
+  409: 'Refused, with the reason',
 }
 
 /** Schema of the answers: the node concerned. */
@@ -33,7 +31,6 @@ export function addRaftOperations(routes: RouteTable, context: HttpContext): voi
     method: 'PUT',
     url: '/api/v1/raft/transfer',
     permission: 'operator:write',
-    tag: 'api',
     summary: 'Hand leadership over and wait until the other node leads.',
     query: query({ to: 'Name or id of a voter; default: the one with the longest log' }),
     responses: { 200: { description: 'Who leads now', json: RaftNodeSchema }, ...REFUSALS },
@@ -53,7 +50,6 @@ export function addRaftOperations(routes: RouteTable, context: HttpContext): voi
     url: '/api/v1/raft/peers/*',
     wildcard: 'node',
     permission: 'operator:write',
-    tag: 'api',
     summary: 'Make a living node a voter now.',
     responses: { 200: { description: 'What it is now', json: NewVoterSchema }, ...REFUSALS },
     handler: async (request, reply) => {
@@ -67,7 +63,6 @@ export function addRaftOperations(routes: RouteTable, context: HttpContext): voi
     url: '/api/v1/raft/peers/*',
     wildcard: 'node',
     permission: 'operator:write',
-    tag: 'api',
     summary: 'Take a dead node out of the Raft group.',
     responses: { 200: { description: 'Who was removed', json: RaftNodeSchema }, ...REFUSALS },
     handler: async (request, reply) => {

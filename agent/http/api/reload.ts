@@ -4,7 +4,6 @@ import { HttpError } from '../base/errors.ts'
 import { sendJson } from '../base/replies.ts'
 import type { HttpContext } from '../collaborators.ts'
 import type { RouteTable } from '../route-table.ts'
-import { FAILURES, Failure } from './failures.ts'
 
 const ReloadSchema = Type.Object({
   changed: Type.Array(Type.String({ description: 'A setting that differed from the one in force' })),
@@ -21,15 +20,10 @@ export function addReloadRoute(routes: RouteTable, { operations, files, settings
     permission: 'agent:write',
     rules: 'own-copy',
     resource: 'own-node',
-    tag: 'api',
     summary: 'Read the configuration and the service files again.',
     responses: {
       200: { description: 'Reloaded', json: ReloadSchema },
-      409: {
-        description: 'The configuration has mistakes, one in each line; nothing was changed',
-        json: Failure,
-      },
-      ...FAILURES,
+      409: 'The configuration has mistakes, one in each line; nothing was changed',
     },
     handler: async (request, reply) => {
       const { changed, needsRestart } = await operations.reload().catch((error: Error) => {

@@ -5,7 +5,6 @@ import { textTail } from '../base/raw-path.ts'
 import { sendJson } from '../base/replies.ts'
 import type { HttpContext } from '../collaborators.ts'
 import type { RouteTable } from '../route-table.ts'
-import { FAILURES, Failure } from './failures.ts'
 import { nodeId } from './node-names.ts'
 
 const IDENTITY = /^12D3KooW[1-9A-HJ-NP-Za-km-z]{44}$/
@@ -29,9 +28,8 @@ export function addRevokedRoutes(routes: RouteTable, context: HttpContext): void
     method: 'GET',
     url: '/api/v1/revoked',
     permission: 'keyring:read',
-    tag: 'api',
     summary: 'The revoked identities.',
-    responses: { 200: { description: 'OK', json: Type.Array(RevokedSchema) }, ...FAILURES },
+    responses: { 200: { description: 'OK', json: Type.Array(RevokedSchema) } },
     handler: (request, reply) => sendJson(request, reply, revocations.list()),
   })
   routes.add({
@@ -39,13 +37,11 @@ export function addRevokedRoutes(routes: RouteTable, context: HttpContext): void
     url: '/api/v1/revoked/*',
     wildcard: 'node',
     permission: 'keyring:write',
-    tag: 'api',
     summary: 'Put the identity of a host out for good. Change the cluster key afterwards.',
     responses: {
       200: { description: 'The host, and the nodes that may still let it in', json: RevocationSchema },
-      404: { description: 'No such node', json: Failure },
-      409: { description: 'Refused, with the reason', json: Failure },
-      ...FAILURES,
+      404: 'No such node',
+      409: 'Refused, with the reason',
     },
     handler: async (request, reply) => {
       const id = identityOf(context, textTail(request))

@@ -11,7 +11,6 @@ import { addAuditRoutes } from './audit.ts'
 import { addClusterEventRoutes } from './cluster-events.ts'
 import { addDebugRoutes } from './debug.ts'
 import { addEngineRoutes } from './engine.ts'
-import { FAILURES } from './failures.ts'
 import { addFindingRoutes } from './findings.ts'
 import { addKeyringRoutes } from './keyring.ts'
 import { addKvWatchRoutes } from './kv-watch.ts'
@@ -111,9 +110,8 @@ function addView(routes: RouteTable, { path, summary, json, value, ...access }: 
     method: 'GET',
     url: `/api/v1/${path}`,
     ...access,
-    tag: 'api',
     summary,
-    responses: { 200: { description: 'OK', json }, ...FAILURES },
+    responses: { 200: { description: 'OK', json } },
     handler: async (request, reply) => sendJson(request, reply, await value(reply)),
   })
 }

@@ -12,7 +12,6 @@ import { sendJson } from '../base/replies.ts'
 import { query } from '../base/schemas.ts'
 import type { HttpContext } from '../collaborators.ts'
 import type { RouteTable } from '../route-table.ts'
-import { FAILURES, Failure } from './failures.ts'
 
 const ROW = {
   name: Type.String(),
@@ -41,7 +40,7 @@ const Change = Type.Object({
   value: Type.Unknown(),
   needsRestart: Type.Boolean(),
 })
-const INVALID = { 400: { description: 'A wrong name, value or parameter', json: Failure } }
+const INVALID = { 400: 'A wrong name, value or parameter' }
 const CHANGE_QUERY = {
   cas: 'Only if the settings have this index',
   dry_run: 'Check everything and write nothing',
@@ -56,14 +55,12 @@ export function addSettingsRoutes(routes: RouteTable, context: HttpContext): voi
     url: '/api/v1/config',
     permission: 'agent:read',
     resource: 'own-node',
-    tag: 'api',
     summary: 'Every setting of this node, and where its value comes from.',
     responses: {
       200: {
         description: 'OK',
         json: Type.Array(Type.Object({ ...ROW, untilRestart: Type.Optional(Type.Unknown()) })),
       },
-      ...FAILURES,
     },
     handler: async (request, reply) =>
       sendJson(request, reply, settingRows(node.own, node.record, node.running)),
@@ -72,10 +69,9 @@ export function addSettingsRoutes(routes: RouteTable, context: HttpContext): voi
     method: 'GET',
     url: '/api/v1/settings',
     permission: 'operator:read',
-    tag: 'api',
     summary: 'The settings of the cluster, and the nodes that deviate.',
     query: query({ name: 'Only this setting' }),
-    responses: { 200: { description: 'OK', json: Listing }, ...INVALID, ...FAILURES },
+    responses: { 200: { description: 'OK', json: Listing }, ...INVALID },
     handler: async (request, reply) => {
       const name = firstParam(request.query, 'name')
       const only =
@@ -112,16 +108,14 @@ function addChange(
     method: 'PUT',
     url,
     permission: 'operator:write',
-    tag: 'api',
     summary,
     query: query(CHANGE_QUERY),
     bodyLimit: RECORD_BYTES_MAX,
     responses: {
       200: { description: 'What changed', json: Type.Object({ changes: Type.Array(Change) }) },
-      409: { description: 'A node cannot follow, or the index is another', json: Failure },
-      413: { description: 'The body is too large', json: Failure },
+      409: 'A node cannot follow, or the index is another',
+      413: 'The body is too large',
       ...INVALID,
-      ...FAILURES,
     },
     handler: async (request, reply) => {
       const caller = callerOf(request)

@@ -15,7 +15,6 @@ import { sendJson } from '../base/replies.ts'
 import { query } from '../base/schemas.ts'
 import type { HttpContext } from '../collaborators.ts'
 import type { RouteTable } from '../route-table.ts'
-import { FAILURES, Failure } from './failures.ts'
 
 const ReportSchema = Type.Object({
   parts: Type.Array(
@@ -43,14 +42,12 @@ export function addRestoreRoute(routes: RouteTable, context: HttpContext): void 
   routes.add({
     ...RESTORE_ROUTE,
     url: '/api/v1/snapshot',
-    tag: 'api',
     summary: 'Restore an archive, and tell what came back.',
     responses: {
       200: { description: 'What became of each part', json: ReportSchema },
-      400: { description: 'The archive or a choice is not valid', json: Failure },
-      409: { description: 'Refused, with what to choose or do first', json: Failure },
-      413: { description: 'The archive is too large', json: Failure },
-      ...FAILURES,
+      400: 'The archive or a choice is not valid',
+      409: 'Refused, with what to choose or do first',
+      413: 'The archive is too large',
     },
     handler: async (request, reply) =>
       sendJson(request, reply, await restoreFrom(reply, context, badRequest)),

@@ -11,7 +11,6 @@ import type { HttpContext } from '../collaborators.ts'
 import { markFiltered } from '../reads/readable.ts'
 import type { RouteTable } from '../route-table.ts'
 import { EventsQuery, rightToSee, typesOf } from './cluster-events.ts'
-import { FAILURES } from './failures.ts'
 
 const LIMIT_MAX = 5000
 
@@ -38,7 +37,6 @@ export function addTimelineRoute(routes: RouteTable, { timeline }: HttpContext):
     url: '/api/v1/timeline',
     permission: 'node:read',
     resource: 'demanded',
-    tag: 'api',
     summary: 'What happened on all nodes in the last 24 hours, the newest first.',
     query: Type.Object({
       ...query({
@@ -48,7 +46,7 @@ export function addTimelineRoute(routes: RouteTable, { timeline }: HttpContext):
       }).properties,
       kind: EventsQuery.properties.type,
     }),
-    responses: { 200: { description: 'OK', json: TimelineSchema }, ...FAILURES },
+    responses: { 200: { description: 'OK', json: TimelineSchema } },
     handler: async (request, reply) => {
       const limit = Number(firstParam(request.query, 'limit') || 100)
       if (!Number.isInteger(limit) || limit < 1 || limit > LIMIT_MAX)

@@ -6,7 +6,6 @@ import { sendJson, sendText } from '../base/replies.ts'
 import { nullable } from '../base/schemas.ts'
 import type { HttpContext } from '../collaborators.ts'
 import type { RouteTable } from '../route-table.ts'
-import { FAILURES, Failure } from './failures.ts'
 
 const TlsSchema = Type.Object({
   source: Type.String({ description: 'off, files or cluster' }),
@@ -26,8 +25,7 @@ const TlsSchema = Type.Object({
 
 const ROOT_RESPONSES = {
   200: { description: 'The root certificate in PEM', media: 'text/plain' },
-  404: { description: 'tls.auto is off on this node', json: Failure },
-  ...FAILURES,
+  404: 'tls.auto is off on this node',
 } as const
 
 /** The certificate of this node and the authority of the cluster: /api/v1/tls. */
@@ -42,25 +40,22 @@ export function addTlsRoutes(routes: RouteTable, { https }: HttpContext): void {
     url: '/api/v1/tls',
     permission: 'agent:read',
     resource: 'own-node',
-    tag: 'api',
     summary: 'The certificate that this node serves.',
-    responses: { 200: { description: 'OK', json: TlsSchema }, ...FAILURES },
+    responses: { 200: { description: 'OK', json: TlsSchema } },
     handler: (request, reply) => sendJson(request, reply, https.report()),
   })
   routes.add({
     method: 'GET',
     url: '/api/v1/tls/ca',
     permission: 'public',
-    tag: 'api',
     summary: 'The root certificate of the cluster.',
-    responses: { ...ROOT_RESPONSES, 503: { description: 'This node does not have it yet', json: Failure } },
+    responses: { ...ROOT_RESPONSES, 503: 'This node does not have it yet' },
     handler: (_request, reply) => sendText(reply, 200, rootOf(authority())),
   })
   routes.add({
     method: 'PUT',
     url: '/api/v1/tls/rotate',
     permission: 'keyring:write',
-    tag: 'api',
     summary: 'Replace the authority of the cluster. Every client needs the new root.',
     responses: ROOT_RESPONSES,
     handler: async (_request, reply) => sendText(reply, 200, await authority().rotate(leaderCall(reply))),

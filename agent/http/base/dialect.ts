@@ -1,7 +1,7 @@
 import { originForm } from './raw-path.ts'
 
 /** How a part of the interface speaks: `consul` = plain-text errors, `api` = JSON errors, `ops` = plain text for tools. */
-type Dialect = 'consul' | 'api' | 'ops'
+export type Dialect = 'consul' | 'api' | 'ops'
 
 /** The dialect of a request target or route. */
 export function dialectOf(target: string): Dialect {

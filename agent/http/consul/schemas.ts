@@ -30,17 +30,9 @@ export const NEAR_QUERY = {
   near: 'Sort by distance from a node: its name, _agent for this one, _ip for the one the request came from',
 } as const
 
-/** Refusals any route of the dialect can answer with. */
-export const ERRORS: Readonly<Record<number, ResponseSpec>> = {
-  400: { description: 'The request is wrong; the text says why', media: 'text/plain' },
-  403: { description: 'Permission denied', media: 'text/plain' },
-  500: { description: 'No cluster leader, or a refusal the text explains', media: 'text/plain' },
-}
-
 /** The errors of a route that can grow the store. */
 export const WRITE_ERRORS: Readonly<Record<number, ResponseSpec>> = {
-  ...ERRORS,
-  507: { description: 'The store is full', media: 'text/plain' },
+  507: 'The store is full',
 }
 
 /** `true`, or `false` for a lost compare-and-set or lock. */

@@ -17,13 +17,7 @@ import { readable } from '../../reads/readable.ts'
 import type { RouteTable } from '../../route-table.ts'
 import { CHECK } from '../filter-shapes.ts'
 import { agentCheckJson } from '../json.ts'
-import {
-  CheckRegistrationSchema,
-  CheckUpdateSchema,
-  ERRORS,
-  FILTER_QUERY,
-  HealthCheckSchema,
-} from '../schemas.ts'
+import { CheckRegistrationSchema, CheckUpdateSchema, FILTER_QUERY, HealthCheckSchema } from '../schemas.ts'
 import { refuseGetWithBody } from './legacy-get.ts'
 import { onOwner, toChangeCheck, toRunCheck } from './own-permissions.ts'
 import { ownRecord } from './own-record.ts'
@@ -37,7 +31,7 @@ const OF_OWNER = {
   permissionsByBody: ['node:write'],
   resource: 'demanded',
 } as const
-const NOT_FOUND = { 404: { description: 'Unknown', media: 'text/plain' } } as const
+const NOT_FOUND = { 404: 'Unknown' } as const
 /** The verbs that report a ttl check, and the status of each. */
 const VERBS: readonly (readonly [verb: string, status: CheckStatus])[] = [
   ['pass', 'passing'],
@@ -52,23 +46,18 @@ export function addAgentCheckRoutes(routes: RouteTable, context: HttpContext): v
     url: '/v1/agent/checks',
     permission: 'service:read',
     resource: 'filtered',
-    tag: 'agent',
     summary: 'Checks registered with this node, by id.',
     query: query(FILTER_QUERY),
-    responses: {
-      200: { description: 'Checks', json: Type.Record(Type.String(), HealthCheckSchema) },
-      ...ERRORS,
-    },
+    responses: { 200: { description: 'Checks', json: Type.Record(Type.String(), HealthCheckSchema) } },
     handler: (request, reply) => list(context, request, reply),
   })
   routes.add({
     method: 'PUT',
     url: '/v1/agent/check/register',
     ...OF_OWNER,
-    tag: 'agent',
     summary: 'Register a check of this node or of one of its services.',
     body: CheckRegistrationSchema,
-    responses: { 200: { description: 'Registered' }, ...NOT_FOUND, ...ERRORS },
+    responses: { 200: { description: 'Registered' }, ...NOT_FOUND },
     handler: (request, reply) => register(context, request, reply),
   })
   routes.add({
@@ -76,9 +65,8 @@ export function addAgentCheckRoutes(routes: RouteTable, context: HttpContext): v
     url: '/v1/agent/check/deregister/*',
     wildcard: 'id',
     ...OF_OWNER,
-    tag: 'agent',
     summary: 'Remove a check. GET is for old clients.',
-    responses: { 200: { description: 'Removed' }, ...NOT_FOUND, ...ERRORS },
+    responses: { 200: { description: 'Removed' }, ...NOT_FOUND },
     handler: (request, reply) => deregister(context, request, reply),
   })
   for (const [verb, status] of VERBS) {
@@ -87,10 +75,9 @@ export function addAgentCheckRoutes(routes: RouteTable, context: HttpContext): v
       url: `/v1/agent/check/${verb}/*`,
       wildcard: 'id',
       ...OF_OWNER,
-      tag: 'agent',
       summary: `Report a TTL check as ${status}. GET is for old clients.`,
       query: query({ note: 'Becomes the output of the check' }),
-      responses: { 200: { description: 'Reported' }, ...NOT_FOUND, ...ERRORS },
+      responses: { 200: { description: 'Reported' }, ...NOT_FOUND },
       handler: (request, reply) => {
         refuseGetWithBody(request)
         return report(
@@ -108,10 +95,9 @@ export function addAgentCheckRoutes(routes: RouteTable, context: HttpContext): v
     url: '/v1/agent/check/update/*',
     wildcard: 'id',
     ...OF_OWNER,
-    tag: 'agent',
     summary: 'Report status and output of a TTL check.',
     body: CheckUpdateSchema,
-    responses: { 200: { description: 'Reported' }, ...NOT_FOUND, ...ERRORS },
+    responses: { 200: { description: 'Reported' }, ...NOT_FOUND },
     handler: (request, reply) => update(context, request, reply),
   })
 }

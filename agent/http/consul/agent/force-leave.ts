@@ -8,7 +8,6 @@ import { sendEmpty } from '../../base/replies.ts'
 import { query } from '../../base/schemas.ts'
 import type { HttpContext } from '../../collaborators.ts'
 import type { RouteTable } from '../../route-table.ts'
-import { ERRORS } from '../schemas.ts'
 import { refuseGetWithBody } from './legacy-get.ts'
 
 /** Making a member leave requires this, whichever route does it. */
@@ -22,10 +21,9 @@ export function addForceLeaveRoute(routes: RouteTable, { membership }: HttpConte
     wildcard: 'node',
     permission: PERMISSION,
     rules: 'own-copy',
-    tag: 'agent',
     summary: 'Declare a failed member left, for everybody. GET is for old clients.',
     query: query({ prune: 'Forget the member entirely; also one that left' }),
-    responses: { 200: { description: 'Declared left' }, ...ERRORS },
+    responses: { 200: { description: 'Declared left' } },
     handler: (request, reply) => {
       refuseGetWithBody(request)
       const node = namedTail(request, 'node name')

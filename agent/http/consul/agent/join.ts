@@ -7,7 +7,6 @@ import { sendEmpty } from '../../base/replies.ts'
 import { query } from '../../base/schemas.ts'
 import type { HttpContext } from '../../collaborators.ts'
 import type { RouteTable } from '../../route-table.ts'
-import { ERRORS } from '../schemas.ts'
 import { refuseGetWithBody } from './legacy-get.ts'
 
 /** The port for an address without one: the default of `mesh.listen`. */
@@ -22,10 +21,9 @@ export function addJoinRoute(routes: RouteTable, { operations }: HttpContext): v
     permission: 'agent:write',
     rules: 'own-copy',
     resource: 'own-node',
-    tag: 'agent',
     summary: 'Connect to a member of the cluster, once. GET is for old clients.',
     query: query({ wan: 'Refused: there is one datacenter' }),
-    responses: { 200: { description: 'Connected to a member' }, ...ERRORS },
+    responses: { 200: { description: 'Connected to a member' } },
     handler: async (request, reply) => {
       refuseGetWithBody(request)
       const address = meshAddress(textTail(request))

@@ -13,7 +13,6 @@ import { sendEmpty } from '../../base/replies.ts'
 import { query } from '../../base/schemas.ts'
 import type { HttpContext } from '../../collaborators.ts'
 import type { RouteTable } from '../../route-table.ts'
-import { ERRORS } from '../schemas.ts'
 import { toChangeService } from './own-permissions.ts'
 import { keepRegistrations } from './registrations.ts'
 
@@ -30,10 +29,9 @@ export function addMaintenanceRoutes(routes: RouteTable, context: HttpContext): 
     rules: 'own-copy',
     resource: 'own-node',
     orPermission: 'node:write',
-    tag: 'agent',
     summary: 'Take this node and all its services out, or back in. Survives a restart.',
     query: QUERY,
-    responses: { 200: { description: 'Done' }, ...ERRORS },
+    responses: { 200: { description: 'Done' } },
     handler: (request, reply) => set(context, request, reply, ''),
   })
   routes.add({
@@ -43,14 +41,9 @@ export function addMaintenanceRoutes(routes: RouteTable, context: HttpContext): 
     permission: 'service:write',
     rules: 'own-copy',
     resource: 'demanded',
-    tag: 'agent',
     summary: 'Take a service of this node out, or back in. Survives a restart.',
     query: QUERY,
-    responses: {
-      200: { description: 'Done' },
-      404: { description: 'Unknown', media: 'text/plain' },
-      ...ERRORS,
-    },
+    responses: { 200: { description: 'Done' }, 404: 'Unknown' },
     handler: async (request, reply) => {
       const id = namedTail(request, 'service ID')
       // Consul checks the query before it looks for the service.

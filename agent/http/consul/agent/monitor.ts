@@ -8,7 +8,6 @@ import { clientSignal } from '../../base/replies.ts'
 import { query } from '../../base/schemas.ts'
 import type { HttpContext } from '../../collaborators.ts'
 import type { RouteTable } from '../../route-table.ts'
-import { ERRORS } from '../schemas.ts'
 
 /** Consul's names of the levels, and pino's numbers for them. */
 const LEVELS: Readonly<Record<string, number>> = {
@@ -31,7 +30,6 @@ export function addAgentMonitorRoutes(routes: RouteTable, context: HttpContext):
     url: '/v1/agent/monitor',
     permission: 'agent:read',
     resource: 'own-node',
-    tag: 'agent',
     summary: 'The lines of the log as they are written, until the client disconnects.',
     query: query({
       loglevel: 'trace, debug, info (default), warn or error; no more than the agent itself logs',
@@ -39,7 +37,7 @@ export function addAgentMonitorRoutes(routes: RouteTable, context: HttpContext):
       recent: 'Begin with this many past lines (not in Consul)',
       follow: 'false: end after the past lines (not in Consul)',
     }),
-    responses: { 200: { description: 'Lines', media: 'text/plain' }, ...ERRORS },
+    responses: { 200: { description: 'Lines', media: 'text/plain' } },
     handler: (request, reply) => monitor(context, request, reply),
   })
 }

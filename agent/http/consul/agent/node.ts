@@ -10,7 +10,7 @@ import { readable } from '../../reads/readable.ts'
 import type { RouteTable } from '../../route-table.ts'
 import { MEMBER } from '../filter-shapes.ts'
 import { CONSUL_VERSION, DATACENTER, memberJson, nodeMeta, nodeUuid } from '../json.ts'
-import { ERRORS, FILTER_QUERY, MemberSchema, SelfSchema } from '../schemas.ts'
+import { FILTER_QUERY, MemberSchema, SelfSchema } from '../schemas.ts'
 import { debugConfigJson } from './debug-config.ts'
 
 const NANOSECONDS_PER_MS = 1_000_000
@@ -32,9 +32,8 @@ export function addAgentNodeRoutes(routes: RouteTable, context: HttpContext): vo
     url: '/v1/agent/self',
     permission: 'agent:read',
     resource: 'own-node',
-    tag: 'agent',
     summary: 'Configuration and state of this node.',
-    responses: { 200: { description: 'This node', json: SelfSchema }, ...ERRORS },
+    responses: { 200: { description: 'This node', json: SelfSchema } },
     handler: (request, reply) => sendJson(request, reply, selfJson(context)),
   })
   routes.add({
@@ -42,10 +41,9 @@ export function addAgentNodeRoutes(routes: RouteTable, context: HttpContext): vo
     url: '/v1/agent/members',
     permission: 'node:read',
     resource: 'filtered',
-    tag: 'agent',
     summary: 'Every member of the cluster.',
     query: query({ ...FILTER_QUERY, wan: 'Name them with the datacenter, as n1.dc1' }),
-    responses: { 200: { description: 'Members', json: Type.Array(MemberSchema) }, ...ERRORS },
+    responses: { 200: { description: 'Members', json: Type.Array(MemberSchema) } },
     handler: (request, reply) => {
       const matches = requestFilter(request, MEMBER)
       const members = membersJson(context, reply, { wan: hasParam(request.query, 'wan') })
@@ -57,9 +55,8 @@ export function addAgentNodeRoutes(routes: RouteTable, context: HttpContext): vo
     url: '/v1/agent/version',
     permission: 'agent:read',
     resource: 'own-node',
-    tag: 'agent',
     summary: 'Version of the agent.',
-    responses: { 200: { description: 'Version', json: VersionSchema }, ...ERRORS },
+    responses: { 200: { description: 'Version', json: VersionSchema } },
     handler: (request, reply) => sendJson(request, reply, versionJson(version)),
   })
   routes.add({
@@ -68,9 +65,8 @@ export function addAgentNodeRoutes(routes: RouteTable, context: HttpContext): vo
     permission: 'agent:write',
     rules: 'own-copy',
     resource: 'own-node',
-    tag: 'agent',
     summary: 'Leave the cluster on purpose.',
-    responses: { 200: { description: 'Left' }, ...ERRORS },
+    responses: { 200: { description: 'Left' } },
     handler: async (_request, reply) => {
       await operations.leave()
       return sendEmpty(reply)
@@ -82,9 +78,8 @@ export function addAgentNodeRoutes(routes: RouteTable, context: HttpContext): vo
     permission: 'agent:write',
     rules: 'own-copy',
     resource: 'own-node',
-    tag: 'agent',
     summary: 'Read the configuration again.',
-    responses: { 200: { description: 'Reloaded' }, ...ERRORS },
+    responses: { 200: { description: 'Reloaded' } },
     handler: async (_request, reply) => {
       try {
         await operations.reload()

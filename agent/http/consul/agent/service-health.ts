@@ -11,7 +11,7 @@ import { nullable, query } from '../../base/schemas.ts'
 import type { HttpContext } from '../../collaborators.ts'
 import type { RouteTable } from '../../route-table.ts'
 import { agentCheckJson, agentServiceJson } from '../json.ts'
-import { AgentServiceSchema, ERRORS, HealthCheckSchema } from '../schemas.ts'
+import { AgentServiceSchema, HealthCheckSchema } from '../schemas.ts'
 import { ownRecord } from './own-record.ts'
 
 /** Consul's status of an instance as a whole. */
@@ -51,11 +51,10 @@ export function addAgentHealthRoutes(routes: RouteTable, context: HttpContext): 
     wildcard: 'id',
     permission: 'service:read',
     resource: 'demanded',
-    tag: 'agent',
     summary:
       'How one service of this node is: 200 passing, 429 warning, 503 critical, in maintenance or on a cordoned node.',
     query: FORMAT,
-    responses: { ...responses(InfoSchema), ...ERRORS },
+    responses: responses(InfoSchema),
     handler: (request, reply) => {
       const id = namedTail(request, 'serviceID')
       const record = ownRecord(context)
@@ -80,10 +79,9 @@ export function addAgentHealthRoutes(routes: RouteTable, context: HttpContext): 
     wildcard: 'service',
     permission: 'service:read',
     resource: textTail,
-    tag: 'agent',
     summary: 'How the services of this name on this node are; the status is that of the worst.',
     query: FORMAT,
-    responses: { ...responses(Type.Array(InfoSchema)), ...ERRORS },
+    responses: responses(Type.Array(InfoSchema)),
     handler: (request, reply) => {
       const name = namedTail(request, 'service Name')
       const record = ownRecord(context)

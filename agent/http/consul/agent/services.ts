@@ -18,7 +18,7 @@ import { readable } from '../../reads/readable.ts'
 import type { RouteTable } from '../../route-table.ts'
 import { AGENT_SERVICE } from '../filter-shapes.ts'
 import { agentServiceJson } from '../json.ts'
-import { AgentServiceSchema, ERRORS, FILTER_QUERY, ServiceRegistrationSchema } from '../schemas.ts'
+import { AgentServiceSchema, FILTER_QUERY, ServiceRegistrationSchema } from '../schemas.ts'
 import { refuseGetWithBody } from './legacy-get.ts'
 import { toChangeService, toRegister } from './own-permissions.ts'
 import { keepRegistrations } from './registrations.ts'
@@ -35,13 +35,9 @@ export function addAgentServiceRoutes(routes: RouteTable, context: HttpContext):
     url: '/v1/agent/services',
     permission: 'service:read',
     resource: 'filtered',
-    tag: 'agent',
     summary: 'Services registered with this node, by id.',
     query: query(FILTER_QUERY),
-    responses: {
-      200: { description: 'Services', json: Type.Record(Type.String(), AgentServiceSchema) },
-      ...ERRORS,
-    },
+    responses: { 200: { description: 'Services', json: Type.Record(Type.String(), AgentServiceSchema) } },
     handler: (request, reply) => {
       const matches = requestFilter(request, AGENT_SERVICE)
       const shown = readable(reply, [...local.record().services], ([, { name }]) => ['service:read', name])
@@ -56,11 +52,10 @@ export function addAgentServiceRoutes(routes: RouteTable, context: HttpContext):
     permission: 'service:write',
     rules: 'own-copy',
     resource: 'demanded',
-    tag: 'agent',
     summary: 'Register a service with this node, or replace it.',
     query: query({ 'replace-existing-checks': 'Remove checks of the service that the body does not name' }),
     body: ServiceRegistrationSchema,
-    responses: { 200: { description: 'Registered' }, ...ERRORS },
+    responses: { 200: { description: 'Registered' } },
     bodyLimit: REGISTRATION_BYTES_MAX,
     handler: async (request, reply) => {
       const definition = parseService(new Fields(bodyJson(request), 'the body'), context.config.checks)
@@ -82,13 +77,8 @@ export function addAgentServiceRoutes(routes: RouteTable, context: HttpContext):
     permission: 'service:write',
     rules: 'own-copy',
     resource: 'demanded',
-    tag: 'agent',
     summary: 'Remove a service and its checks. GET is for old clients.',
-    responses: {
-      200: { description: 'Removed' },
-      404: { description: 'Unknown', media: 'text/plain' },
-      ...ERRORS,
-    },
+    responses: { 200: { description: 'Removed' }, 404: 'Unknown' },
     handler: async (request, reply) => {
       refuseGetWithBody(request)
       const id = namedTail(request, 'service ID')
@@ -108,14 +98,9 @@ function addServiceRead(routes: RouteTable, context: HttpContext): void {
     wildcard: 'id',
     permission: 'service:read',
     resource: 'demanded',
-    tag: 'agent',
     summary: 'One service of this node. Blocks with ?hash.',
     query: query({ hash: 'Block while this is the hash of the content', wait: 'How long to block' }),
-    responses: {
-      200: { description: 'The service', json: AgentServiceSchema },
-      404: { description: 'Unknown', media: 'text/plain' },
-      ...ERRORS,
-    },
+    responses: { 200: { description: 'The service', json: AgentServiceSchema }, 404: 'Unknown' },
     handler: async (request, reply) => {
       const id = textTail(request)
       const known = firstParam(request.query, 'hash') ?? ''

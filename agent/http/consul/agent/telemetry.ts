@@ -7,7 +7,6 @@ import { sendJson } from '../../base/replies.ts'
 import { query } from '../../base/schemas.ts'
 import type { HttpContext } from '../../collaborators.ts'
 import type { RouteTable } from '../../route-table.ts'
-import { ERRORS } from '../schemas.ts'
 
 const Labels = Type.Record(Type.String(), Type.String())
 const Sample = Type.Object({
@@ -42,10 +41,9 @@ export function addAgentTelemetryRoutes(routes: RouteTable, context: HttpContext
     permission: 'agent:read',
     resource: 'own-node',
     orPermission: 'metrics:read',
-    tag: 'agent',
     summary: 'Metrics since the start of the agent as JSON, or in the text format of Prometheus.',
     query: query({ format: 'prometheus for the text format' }),
-    responses: { 200: { description: 'Metrics', json: AgentMetricsSchema }, ...ERRORS },
+    responses: { 200: { description: 'Metrics', json: AgentMetricsSchema } },
     handler: async (request, reply) => {
       if (firstParam(request.query, 'format') === 'prometheus') {
         return reply.header('content-type', metrics.contentType).send(await metrics.metrics())
@@ -57,9 +55,8 @@ export function addAgentTelemetryRoutes(routes: RouteTable, context: HttpContext
     method: 'GET',
     url: '/v1/agent/host',
     permission: 'operator:read',
-    tag: 'agent',
     summary: 'The host of this node: memory, processors, system, and the disk of the data directory.',
-    responses: { 200: { description: 'The host', json: Type.Object({}) }, ...ERRORS },
+    responses: { 200: { description: 'The host', json: Type.Object({}) } },
     handler: async (request, reply) => sendJson(request, reply, await hostJson(config.dataDir)),
   })
 }

@@ -12,7 +12,7 @@ import type { HttpContext } from '../../collaborators.ts'
 import { parseWait, setOwnViewHeaders } from '../../reads/read-options.ts'
 import { readable } from '../../reads/readable.ts'
 import type { RouteTable } from '../../route-table.ts'
-import { ERRORS, READ_QUERY } from '../schemas.ts'
+import { READ_QUERY } from '../schemas.ts'
 
 /** Schema of a user event. */
 const EventSchema = Type.Object({
@@ -39,7 +39,6 @@ export function addEventRoutes(routes: RouteTable, context: HttpContext): void {
     permission: 'event:write',
     rules: 'own-copy',
     resource: textTail,
-    tag: 'event',
     summary: 'Send an event with the body as its payload to every agent whose node the filters match.',
     query: query({
       node: 'Regular expression (RE2) of the name of the node',
@@ -47,11 +46,7 @@ export function addEventRoutes(routes: RouteTable, context: HttpContext): void {
       tag: 'Regular expression of a tag of that service',
     }),
     bodyLimit: EVENT_LIMITS.payloadBytes,
-    responses: {
-      200: { description: 'The event', json: EventSchema },
-      ...ERRORS,
-      413: { description: 'The payload is too large', media: 'text/plain' },
-    },
+    responses: { 200: { description: 'The event', json: EventSchema }, 413: 'The payload is too large' },
     handler: (request, reply) => fire(context, request, reply),
   })
   routes.add({
@@ -59,7 +54,6 @@ export function addEventRoutes(routes: RouteTable, context: HttpContext): void {
     url: '/v1/event/list',
     permission: 'event:read',
     resource: 'filtered',
-    tag: 'event',
     summary:
       'The newest events that were for this node, oldest first. Blocks with ?index until there is another.',
     query: query({
@@ -68,7 +62,7 @@ export function addEventRoutes(routes: RouteTable, context: HttpContext): void {
       wait: READ_QUERY.wait,
       pretty: READ_QUERY.pretty,
     }),
-    responses: { 200: { description: 'Events', json: Type.Array(EventSchema) }, ...ERRORS },
+    responses: { 200: { description: 'Events', json: Type.Array(EventSchema) } },
     handler: (request, reply) => list(context, request, reply),
   })
 }

@@ -15,7 +15,6 @@ import { NODE, NODE_SERVICE, SERVICE_NODE } from '../filter-shapes.ts'
 import { DATACENTER, nodeIdOf, nodeJson, nodeServiceJson, serviceNodeJson } from '../json.ts'
 import {
   CATALOG_QUERY,
-  ERRORS,
   FILTER_QUERY,
   NEAR_QUERY,
   NodeSchema,
@@ -35,9 +34,8 @@ export function addCatalogRoutes(routes: RouteTable, context: CatalogContext): v
     method: 'GET',
     url: '/v1/catalog/datacenters',
     permission: 'public',
-    tag: 'catalog',
     summary: 'Datacenters: always one.',
-    responses: { 200: { description: 'Names', json: Type.Array(Type.String()) }, ...ERRORS },
+    responses: { 200: { description: 'Names', json: Type.Array(Type.String()) } },
     handler: (request, reply) => sendJson(request, reply, [DATACENTER]),
   })
   routes.add({
@@ -45,10 +43,9 @@ export function addCatalogRoutes(routes: RouteTable, context: CatalogContext): v
     url: '/v1/catalog/nodes',
     permission: 'node:read',
     resource: 'filtered',
-    tag: 'catalog',
     summary: 'Every node. Blocks with ?index.',
     query: query({ ...CATALOG_QUERY, ...NEAR_QUERY }),
-    responses: { 200: { description: 'Nodes', json: Type.Array(NodeSchema) }, ...ERRORS },
+    responses: { 200: { description: 'Nodes', json: Type.Array(NodeSchema) } },
     handler: (request, reply) => {
       const matches = nodeMetaFilter(request.query)
       const wanted = requestFilter(request, NODE)
@@ -70,12 +67,10 @@ export function addCatalogRoutes(routes: RouteTable, context: CatalogContext): v
     url: '/v1/catalog/services',
     permission: 'service:read',
     resource: 'filtered',
-    tag: 'catalog',
     summary: 'Names of all services and the union of their tags. Blocks with ?index.',
     query: query(CATALOG_QUERY),
     responses: {
       200: { description: 'Tags by name', json: Type.Record(Type.String(), Type.Array(Type.String())) },
-      ...ERRORS,
     },
     handler: (request, reply) => {
       const matches = nodeMetaFilter(request.query)
@@ -98,10 +93,9 @@ function addServiceRoute(routes: RouteTable, context: CatalogContext): void {
     wildcard: 'service',
     permission: 'service:read',
     resource: 'filtered',
-    tag: 'catalog',
     summary: 'Every instance of a service. Blocks with ?index.',
     query: query({ ...CATALOG_QUERY, ...NEAR_QUERY, ...TAG_QUERY }),
-    responses: { 200: { description: 'Instances', json: Type.Array(ServiceNodeSchema) }, ...ERRORS },
+    responses: { 200: { description: 'Instances', json: Type.Array(ServiceNodeSchema) } },
     handler: (request, reply) => {
       const name = namedTail(request, 'service name')
       const matches = instanceFilter(request.query)
@@ -143,7 +137,6 @@ function addNodeRoutes(routes: RouteTable, context: CatalogContext): void {
     wildcard: 'node',
     permission: 'node:read',
     resource: 'filtered',
-    tag: 'catalog',
     summary: 'A node and its services by id; null if unknown. Blocks with ?index.',
     query: query({ ...READ_QUERY, ...FILTER_QUERY }),
     responses: {
@@ -154,7 +147,6 @@ function addNodeRoutes(routes: RouteTable, context: CatalogContext): void {
           Type.Null(),
         ]),
       },
-      ...ERRORS,
     },
     handler: (request, reply) =>
       read(request, reply, (services) =>
@@ -167,7 +159,6 @@ function addNodeRoutes(routes: RouteTable, context: CatalogContext): void {
     wildcard: 'node',
     permission: 'node:read',
     resource: 'filtered',
-    tag: 'catalog',
     summary: 'A node and the list of its services; null if unknown. Blocks with ?index.',
     query: query({ ...READ_QUERY, ...FILTER_QUERY }),
     responses: {
@@ -178,7 +169,6 @@ function addNodeRoutes(routes: RouteTable, context: CatalogContext): void {
           Type.Null(),
         ]),
       },
-      ...ERRORS,
     },
     handler: (request, reply) => read(request, reply, (services) => services),
   })

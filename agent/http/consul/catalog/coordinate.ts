@@ -11,7 +11,7 @@ import { readOptions, setOwnViewHeaders } from '../../reads/read-options.ts'
 import { readable } from '../../reads/readable.ts'
 import type { RouteTable } from '../../route-table.ts'
 import { DATACENTER } from '../json.ts'
-import { ERRORS, READ_QUERY } from '../schemas.ts'
+import { READ_QUERY } from '../schemas.ts'
 
 /** Coordinates change with every probe. A blocked client is told at most this often, as often as Consul writes them. */
 const UPDATE_MS = 5000
@@ -37,10 +37,9 @@ export function addCoordinateRoutes(routes: RouteTable, context: HttpContext): v
     url: '/v1/coordinate/nodes',
     permission: 'node:read',
     resource: 'filtered',
-    tag: 'coordinate',
     summary: 'The network coordinate of every member that has measured something. Blocks with ?index.',
     query: query(READ_QUERY),
-    responses: { 200: { description: 'Coordinates', json: Type.Array(CoordinateSchema) }, ...ERRORS },
+    responses: { 200: { description: 'Coordinates', json: Type.Array(CoordinateSchema) } },
     handler: (request, reply) => answer(context, clock, request, reply, () => shown(reply)),
   })
   routes.add({
@@ -49,13 +48,11 @@ export function addCoordinateRoutes(routes: RouteTable, context: HttpContext): v
     wildcard: 'node',
     permission: 'node:read',
     resource: 'filtered',
-    tag: 'coordinate',
     summary: 'The network coordinate of one member. Blocks with ?index.',
     query: query(READ_QUERY),
     responses: {
       200: { description: 'Its coordinate, in an array', json: Type.Array(CoordinateSchema) },
       404: { description: 'Unknown, or it has measured nothing yet' },
-      ...ERRORS,
     },
     handler: (request, reply) => {
       const wanted = namedTail(request, 'node name')
@@ -71,7 +68,6 @@ export function addCoordinateRoutes(routes: RouteTable, context: HttpContext): v
     url: '/v1/coordinate/datacenters',
     permission: 'node:read',
     resource: 'filtered',
-    tag: 'coordinate',
     summary: 'The coordinates by datacenter; there is one.',
     responses: {
       200: {
@@ -84,7 +80,6 @@ export function addCoordinateRoutes(routes: RouteTable, context: HttpContext): v
           }),
         ),
       },
-      ...ERRORS,
     },
     handler: (request, reply) => {
       const named = shown(reply).map((each) => ({ ...each, Node: `${each.Node}.${DATACENTER}` }))

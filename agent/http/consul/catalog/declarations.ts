@@ -34,7 +34,6 @@ export function addDeclarationRoutes(routes: RouteTable, context: HttpContext): 
     permission: 'service:write',
     resource: 'demanded',
     permissionsByBody: ['node:write'],
-    tag: 'catalog',
     summary: 'Register an external node, or an external service or check on any node.',
     body: CatalogRegistrationSchema,
     responses: DONE,
@@ -46,7 +45,6 @@ export function addDeclarationRoutes(routes: RouteTable, context: HttpContext): 
     permission: 'service:write',
     resource: 'demanded',
     permissionsByBody: ['node:write'],
-    tag: 'catalog',
     summary:
       'Remove what is external: a node with all on it, a service with its checks, or a check. A failed member is declared left.',
     body: CatalogDeregistrationSchema,

@@ -15,7 +15,6 @@ import { CHECK, SERVICE_ENTRY } from '../filter-shapes.ts'
 import { nodeCheckJson, serviceEntryJson } from '../json.ts'
 import {
   CATALOG_QUERY,
-  ERRORS,
   FILTER_QUERY,
   HealthCheckSchema,
   NEAR_QUERY,
@@ -24,7 +23,7 @@ import {
 } from '../schemas.ts'
 import { instanceFilter, nodeMetaFilter } from './query-filters.ts'
 
-const CHECKS = { 200: { description: 'Checks', json: Type.Array(HealthCheckSchema) }, ...ERRORS }
+const CHECKS = { 200: { description: 'Checks', json: Type.Array(HealthCheckSchema) } }
 
 /** Health of nodes and services: /v1/health/* (Consul health API). Works without a leader. */
 export function addHealthRoutes(routes: RouteTable, context: CatalogContext): void {
@@ -34,7 +33,6 @@ export function addHealthRoutes(routes: RouteTable, context: CatalogContext): vo
     wildcard: 'node',
     permission: 'node:read',
     resource: 'filtered',
-    tag: 'health',
     summary: 'Every check of a node. Blocks with ?index.',
     query: query({ ...READ_QUERY, ...FILTER_QUERY }),
     responses: CHECKS,
@@ -46,7 +44,6 @@ export function addHealthRoutes(routes: RouteTable, context: CatalogContext): vo
     wildcard: 'service',
     permission: 'service:read',
     resource: 'filtered',
-    tag: 'health',
     summary: 'Every check of the instances of a service. Blocks with ?index.',
     query: query({ ...CATALOG_QUERY, ...NEAR_QUERY }),
     responses: CHECKS,
@@ -59,7 +56,6 @@ export function addHealthRoutes(routes: RouteTable, context: CatalogContext): vo
     wildcard: 'state',
     permission: 'node:read',
     resource: 'filtered',
-    tag: 'health',
     summary: 'Every check in a state: any, passing, warning or critical. Blocks with ?index.',
     query: query({ ...CATALOG_QUERY, ...NEAR_QUERY }),
     responses: CHECKS,
@@ -119,7 +115,6 @@ function addServiceRoute(routes: RouteTable, context: CatalogContext): void {
     wildcard: 'service',
     permission: 'service:read',
     resource: 'filtered',
-    tag: 'health',
     summary: 'Every instance of a service with its node and checks. Blocks with ?index.',
     query: query({
       ...CATALOG_QUERY,
@@ -127,7 +122,7 @@ function addServiceRoute(routes: RouteTable, context: CatalogContext): void {
       tag: 'Tag the instance must have; repeatable',
       passing: 'Only instances whose checks all pass',
     }),
-    responses: { 200: { description: 'Instances', json: Type.Array(ServiceEntrySchema) }, ...ERRORS },
+    responses: { 200: { description: 'Instances', json: Type.Array(ServiceEntrySchema) } },
     handler: (request, reply) => {
       const name = namedTail(request, 'service name')
       const passing = passingOnly(request.query)

@@ -7,7 +7,7 @@ import { requestFilter } from '../../filter/request-filter.ts'
 import { sendCatalogRead } from '../../reads/catalog-reads.ts'
 import type { RouteTable } from '../../route-table.ts'
 import { SERVICE_ENTRY, SERVICE_NODE } from '../filter-shapes.ts'
-import { CATALOG_QUERY, ERRORS, ServiceEntrySchema, ServiceNodeSchema } from '../schemas.ts'
+import { CATALOG_QUERY, ServiceEntrySchema, ServiceNodeSchema } from '../schemas.ts'
 
 /**
  * Answers for a service mesh, which does not exist here: lists of proxies are empty, and certificates are refused with the text
@@ -26,10 +26,9 @@ export function addServiceMeshRoutes(routes: RouteTable, context: CatalogContext
       wildcard: 'service',
       permission: 'service:read',
       resource: 'filtered',
-      tag: url.startsWith('/v1/health/') ? 'health' : 'catalog',
       summary: 'An empty list: there is no service mesh. Blocks with ?index.',
       query: query(CATALOG_QUERY),
-      responses: { 200: { description: 'None', json: Type.Array(schema) }, ...ERRORS },
+      responses: { 200: { description: 'None', json: Type.Array(schema) } },
       handler: (request, reply) => {
         const name = namedTail(request, 'service name')
         requestFilter(request, shape)
@@ -54,10 +53,8 @@ export function addServiceMeshRoutes(routes: RouteTable, context: CatalogContext
       permission: 'public',
       tag: 'catalog',
       summary: 'Refused: there is no service mesh.',
-      responses: {
-        200: { description: 'Never: there is no service mesh' },
-        500: { description: 'There is no service mesh', media: 'text/plain' },
-      },
+      responses: { 200: { description: 'Never: there is no service mesh' }, 500: 'There is no service mesh' },
+      omitsCommonErrors: true,
       handler: disabled,
     })
   }

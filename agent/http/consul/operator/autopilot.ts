@@ -11,7 +11,7 @@ import type { HttpContext } from '../../collaborators.ts'
 import { readOptions } from '../../reads/read-options.ts'
 import type { RouteTable } from '../../route-table.ts'
 import { CONSUL_VERSION, nodeUuid } from '../json.ts'
-import { DONE, ERRORS } from '../schemas.ts'
+import { DONE } from '../schemas.ts'
 import { parseCas } from '../store/kv.ts'
 import { autopilotJson, parseAutopilot } from './autopilot-definition.ts'
 import { serverIdentity } from './raft.ts'
@@ -78,10 +78,9 @@ export function addAutopilotRoutes(routes: RouteTable, context: HttpContext): vo
     method: 'GET',
     url: '/v1/operator/autopilot/configuration',
     permission: 'operator:read',
-    tag: 'operator',
     summary: 'How the leader manages the servers.',
     query: query({ stale: 'Answer with what this node has', pretty: 'Indent the JSON' }),
-    responses: { 200: { description: 'Configuration', json: AutopilotSchema }, ...ERRORS },
+    responses: { 200: { description: 'Configuration', json: AutopilotSchema } },
     handler: async (request, reply) => {
       const { consistency } = readOptions(request)
       return sendJson(
@@ -95,10 +94,9 @@ export function addAutopilotRoutes(routes: RouteTable, context: HttpContext): vo
     method: 'PUT',
     url: '/v1/operator/autopilot/configuration',
     permission: 'operator:write',
-    tag: 'operator',
     summary: 'Set how the leader manages the servers. Fields that the body does not name get their default.',
     query: query({ cas: 'Only if ModifyIndex is this; 0 = only if it was never set' }),
-    responses: { 200: DONE, ...ERRORS },
+    responses: { 200: DONE },
     handler: async (request, reply) => {
       const config = parseAutopilot(new Fields(bodyJson(request), 'the body'))
       return sendJson(
@@ -112,12 +110,10 @@ export function addAutopilotRoutes(routes: RouteTable, context: HttpContext): vo
     method: 'GET',
     url: '/v1/operator/autopilot/health',
     permission: 'operator:read',
-    tag: 'operator',
     summary: 'Whether every server answers and is close behind, as the leader sees it.',
     responses: {
       200: { description: 'All are healthy', json: AutopilotHealthSchema },
       429: { description: 'One is not', json: AutopilotHealthSchema },
-      ...ERRORS,
     },
     handler: async (request, reply) => {
       const state = healthJson(context, await consensus.report(leaderCall(reply)))
@@ -128,9 +124,8 @@ export function addAutopilotRoutes(routes: RouteTable, context: HttpContext): vo
     method: 'GET',
     url: '/v1/operator/autopilot/state',
     permission: 'operator:read',
-    tag: 'operator',
     summary: 'The health of the servers as a map by id, with the role of each.',
-    responses: { 200: { description: 'State', json: AutopilotStateSchema }, ...ERRORS },
+    responses: { 200: { description: 'State', json: AutopilotStateSchema } },
     handler: async (request, reply) =>
       sendJson(request, reply, stateJson(context, await consensus.report(leaderCall(reply)))),
   })

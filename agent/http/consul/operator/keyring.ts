@@ -9,7 +9,6 @@ import type { HttpContext } from '../../collaborators.ts'
 import { clusterKeyOf, fingerprintOf, KEYRING_BODY_BYTES_MAX } from '../../definitions/cluster-key.ts'
 import type { RouteTable } from '../../route-table.ts'
 import { DATACENTER } from '../json.ts'
-import { ERRORS } from '../schemas.ts'
 
 const KeyringSchema = Type.Array(
   Type.Object({
@@ -28,17 +27,15 @@ export function addKeyringRoutes(routes: RouteTable, { keyring }: HttpContext): 
   const write = {
     url,
     permission: 'keyring:write',
-    tag: 'operator',
     bodyLimit: KEYRING_BODY_BYTES_MAX,
-    responses: { 200: { description: 'Done on every node' }, ...ERRORS },
+    responses: { 200: { description: 'Done on every node' } },
   } as const
   routes.add({
     method: 'GET',
     url,
     permission: 'keyring:read',
-    tag: 'operator',
     summary: 'The cluster keys by their fingerprints, and how many nodes have each.',
-    responses: { 200: { description: 'One entry', json: KeyringSchema }, ...ERRORS },
+    responses: { 200: { description: 'One entry', json: KeyringSchema } },
     handler: async (request, reply) => sendJson(request, reply, [keyringJson(await keyring.list())]),
   })
   routes.add({

@@ -12,7 +12,6 @@ import type { HttpContext } from '../../collaborators.ts'
 import { readOptions } from '../../reads/read-options.ts'
 import type { RouteTable } from '../../route-table.ts'
 import { nodeUuid } from '../json.ts'
-import { ERRORS } from '../schemas.ts'
 
 /** Version of the Raft protocol that Consul's servers speak. */
 const RAFT_PROTOCOL = '3'
@@ -41,10 +40,9 @@ export function addOperatorRoutes(routes: RouteTable, context: HttpContext): voi
     method: 'GET',
     url: '/v1/operator/raft/configuration',
     permission: 'operator:read',
-    tag: 'operator',
     summary: 'The servers of Raft, as the leader has them.',
     query: query({ stale: 'Answer with what this node has', pretty: 'Indent the JSON' }),
-    responses: { 200: { description: 'Servers', json: RaftConfigurationSchema }, ...ERRORS },
+    responses: { 200: { description: 'Servers', json: RaftConfigurationSchema } },
     handler: async (request, reply) =>
       sendJson(
         request,
@@ -58,13 +56,11 @@ export function addOperatorRoutes(routes: RouteTable, context: HttpContext): voi
     method: ['PUT', 'POST'],
     url: '/v1/operator/raft/transfer-leader',
     permission: 'operator:write',
-    tag: 'operator',
     summary: 'Hand leadership over and wait until the other server leads.',
     query: query({ id: 'Id of a server; default: the one with the longest log' }),
     responses: {
       200: { description: 'Done', json: Type.Object({ Success: Type.Boolean() }) },
-      404: { description: 'It cannot take over; the text says why', media: 'text/plain' },
-      ...ERRORS,
+      404: 'It cannot take over; the text says why',
     },
     handler: (request, reply) => transferLeader(context, request, reply),
   })
@@ -72,10 +68,9 @@ export function addOperatorRoutes(routes: RouteTable, context: HttpContext): voi
     method: 'DELETE',
     url: '/v1/operator/raft/peer',
     permission: 'operator:write',
-    tag: 'operator',
     summary: 'Take a dead server out of Raft.',
     query: query({ id: 'Id of the server', address: 'host:port of its mesh listener, instead of the id' }),
-    responses: { 200: { description: 'Done' }, ...ERRORS },
+    responses: { 200: { description: 'Done' } },
     handler: (request, reply) => removePeer(context, request, reply),
   })
 }

@@ -3,7 +3,6 @@ import { knownNode } from '../../base/known-node.ts'
 import { sendJson } from '../../base/replies.ts'
 import type { HttpContext } from '../../collaborators.ts'
 import type { RouteTable } from '../../route-table.ts'
-import { ERRORS } from '../schemas.ts'
 
 /** Who leads: /v1/status/* (Consul status API). Always answers. */
 export function addStatusRoutes(routes: RouteTable, context: HttpContext): void {
@@ -13,9 +12,8 @@ export function addStatusRoutes(routes: RouteTable, context: HttpContext): void 
     method: 'GET',
     url: '/v1/status/leader',
     permission: 'public',
-    tag: 'status',
     summary: 'Mesh address of the leader; "" without one.',
-    responses: { 200: { description: 'host:port', json: Type.String() }, ...ERRORS },
+    responses: { 200: { description: 'host:port', json: Type.String() } },
     handler: (request, reply) => {
       const { leader } = consensus.status()
       return sendJson(request, reply, leader === null ? '' : addressOf(leader))
@@ -25,9 +23,8 @@ export function addStatusRoutes(routes: RouteTable, context: HttpContext): void 
     method: 'GET',
     url: '/v1/status/peers',
     permission: 'public',
-    tag: 'status',
     summary: 'Mesh addresses of the Raft peers.',
-    responses: { 200: { description: 'host:port of each', json: Type.Array(Type.String()) }, ...ERRORS },
+    responses: { 200: { description: 'host:port of each', json: Type.Array(Type.String()) } },
     handler: (request, reply) =>
       sendJson(
         request,

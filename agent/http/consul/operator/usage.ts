@@ -4,7 +4,6 @@ import type { CatalogContext } from '../../collaborators.ts'
 import type { RouteTable } from '../../route-table.ts'
 import { CONSUL_SERVICE } from '../consul-service.ts'
 import { DATACENTER } from '../json.ts'
-import { ERRORS } from '../schemas.ts'
 
 /** Schema of operator/usage. */
 const UsageSchema = Type.Object({
@@ -30,9 +29,8 @@ export function addUsageRoutes(routes: RouteTable, context: CatalogContext): voi
     method: 'GET',
     url: '/v1/operator/usage',
     permission: 'operator:read',
-    tag: 'operator',
     summary: 'Numbers of nodes, services and instances.',
-    responses: { 200: { description: 'Usage', json: UsageSchema }, ...ERRORS },
+    responses: { 200: { description: 'Usage', json: UsageSchema } },
     handler: (request, reply) => {
       const { leader, lastContactMs } = consensus.status()
       const services = catalog.services()

@@ -13,7 +13,7 @@ import { query } from '../../base/schemas.ts'
 import type { HttpContext } from '../../collaborators.ts'
 import { isShared } from '../../reads/user-keys.ts'
 import type { RouteTable } from '../../route-table.ts'
-import { DONE, ERRORS, KvEntrySchema, KvKeysSchema, READ_QUERY, WRITE_ERRORS } from '../schemas.ts'
+import { DONE, KvEntrySchema, KvKeysSchema, READ_QUERY, WRITE_ERRORS } from '../schemas.ts'
 import { whyNotDeleted, whyNotWritten } from './cluster-keys.ts'
 import { readKv } from './kv-reads.ts'
 import { ownSession } from './session-permissions.ts'
@@ -34,7 +34,6 @@ export function addKvRoutes(routes: RouteTable, context: HttpContext): void {
     permission: 'key:read',
     resource: (request) =>
       hasParam(request.query, 'keys') || hasParam(request.query, 'recurse') ? null : pathTail(request),
-    tag: 'kv',
     summary: 'Read a key, or everything below a prefix. Blocks with ?index.',
     query: query({
       ...READ_QUERY,
@@ -49,7 +48,6 @@ export function addKvRoutes(routes: RouteTable, context: HttpContext): void {
         json: Type.Union([KvEntrySchema, KvKeysSchema]),
       },
       404: { description: 'No such key' },
-      ...ERRORS,
     },
     handler: (request, reply) => readKv(context, request, reply),
   })
@@ -60,7 +58,6 @@ export function addKvRoutes(routes: RouteTable, context: HttpContext): void {
     permission: 'key:write',
     rules: 'with-proposal',
     resource: pathTail,
-    tag: 'kv',
     summary: 'Write a key. The body is the value, at most `kv.value_bytes_max`.',
     query: query({
       ttl: 'How long the key lives unless it is written again with a ttl, e.g. 30s; an extension',
@@ -69,7 +66,7 @@ export function addKvRoutes(routes: RouteTable, context: HttpContext): void {
       acquire: 'Session that locks the key',
       release: 'Session that unlocks the key',
     }),
-    responses: { 200: DONE, 413: { description: 'Value too large', media: 'text/plain' }, ...WRITE_ERRORS },
+    responses: { 200: DONE, 413: 'Value too large', ...WRITE_ERRORS },
     bodyLimit: context.config.kv.valueBytesMax,
     handler: (request, reply) =>
       write(context, request, reply, putCommand(request, pathTail(request), bodyBytes(request))),
@@ -81,13 +78,12 @@ export function addKvRoutes(routes: RouteTable, context: HttpContext): void {
     permission: 'key:write',
     rules: 'with-proposal',
     resource: pathTail,
-    tag: 'kv',
     summary: 'Delete a key, or everything below a prefix.',
     query: query({
       recurse: 'Delete every key that starts with the given one',
       cas: 'Delete only if ModifyIndex is this',
     }),
-    responses: { 200: DONE, ...ERRORS },
+    responses: { 200: DONE },
     handler: (request, reply) => remove(context, request, reply),
   })
 }

@@ -19,7 +19,6 @@ import type { RouteTable } from '../../route-table.ts'
 import { SESSION } from '../filter-shapes.ts'
 import {
   DONE,
-  ERRORS,
   FILTER_QUERY,
   READ_QUERY,
   SessionRequestSchema,
@@ -39,7 +38,6 @@ export function addSessionRoutes(routes: RouteTable, context: HttpContext): void
     permission: 'session:write',
     rules: 'with-proposal',
     resource: 'demanded',
-    tag: 'session',
     summary:
       'Create a session. Without a body it belongs to this node and ends when it is destroyed or the node fails.',
     body: SessionRequestSchema,
@@ -53,9 +51,8 @@ export function addSessionRoutes(routes: RouteTable, context: HttpContext): void
     permission: 'session:write',
     rules: 'with-proposal',
     resource: 'demanded',
-    tag: 'session',
     summary: 'End a session, known or not. The keys it holds are unlocked or deleted.',
-    responses: { 200: DONE, ...ERRORS },
+    responses: { 200: DONE },
     handler: async (request, reply) => {
       const id = namedTail(request, 'session')
       refuseAgentSession(await ownSession(context, reply, id))
@@ -70,12 +67,10 @@ export function addSessionRoutes(routes: RouteTable, context: HttpContext): void
     permission: 'session:write',
     rules: 'own-copy',
     resource: 'demanded',
-    tag: 'session',
     summary: 'Give a session its full time again.',
     responses: {
       200: { description: 'The session', json: Type.Array(SessionSchema) },
-      404: { description: 'No such session', media: 'text/plain' },
-      ...ERRORS,
+      404: 'No such session',
     },
     handler: async (request, reply) => {
       const id = namedTail(request, 'session')
@@ -98,9 +93,8 @@ function addReads(routes: RouteTable, context: HttpContext): void {
       ...spec,
       permission: 'session:read',
       resource: 'filtered',
-      tag: 'session',
       query: query({ ...READ_QUERY, ...spec.query }),
-      responses: { 200: { description: 'Sessions', json: Type.Array(SessionSchema) }, ...ERRORS },
+      responses: { 200: { description: 'Sessions', json: Type.Array(SessionSchema) } },
       handler: async (request, reply) => {
         const body = await readDecisions(context, request, reply, decisions(request, reply))
         return reply.header('content-type', 'application/json').send(body)

@@ -7,7 +7,7 @@ import { query } from '../../base/schemas.ts'
 import type { HttpContext } from '../../collaborators.ts'
 import { readOptions, setReadHeaders } from '../../reads/read-options.ts'
 import type { RouteTable } from '../../route-table.ts'
-import { ERRORS, READ_QUERY } from '../schemas.ts'
+import { READ_QUERY } from '../schemas.ts'
 
 /** All keys as one archive: /v1/snapshot (Consul snapshot API, with our own state.bin). */
 export function addSnapshotRoutes(routes: RouteTable, context: HttpContext): void {
@@ -18,13 +18,9 @@ export function addSnapshotRoutes(routes: RouteTable, context: HttpContext): voi
     url: '/v1/snapshot',
     permission: 'operator:read',
     andPermissions: ['key:read', 'node:read', 'service:read', 'acl:read'],
-    tag: 'snapshot',
     summary: 'All keys, values and flags of one moment as an archive.',
     query: query({ stale, consistent }),
-    responses: {
-      200: { description: 'A gzip-compressed tar', media: 'application/gzip' },
-      ...ERRORS,
-    },
+    responses: { 200: { description: 'A gzip-compressed tar', media: 'application/gzip' } },
     handler: async (request, reply) => {
       const { consistency } = readOptions(request)
       const options = leaderCall(reply)
@@ -39,14 +35,12 @@ export function addSnapshotRoutes(routes: RouteTable, context: HttpContext): voi
   routes.add({
     ...RESTORE_ROUTE,
     url: '/v1/snapshot',
-    tag: 'snapshot',
     summary:
       'Replace all keys, values and flags by those of an archive. Locks and sessions stay as they are.',
     responses: {
       200: { description: 'Done' },
-      409: { description: 'Refused, with what to choose or do first', media: 'text/plain' },
-      413: { description: 'The archive is too large', media: 'text/plain' },
-      ...ERRORS,
+      409: 'Refused, with what to choose or do first',
+      413: 'The archive is too large',
     },
     handler: async (_request, reply) => {
       await restoreFrom(reply, context, refused)

@@ -42,7 +42,7 @@ export function addTransactionRoutes(routes: RouteTable, context: HttpContext): 
     responses: {
       200: { description: 'Carried out', json: TransactionSchema },
       409: { description: 'Not carried out: the operations that failed, and why', json: TransactionSchema },
-      413: { description: 'Too many operations, or too large a body or value', media: 'text/plain' },
+      413: 'Too many operations, or too large a body or value',
       ...WRITE_ERRORS,
     },
     handler: (request, reply) => transact(context, request, reply),
