@@ -1,4 +1,4 @@
-import { execFileSync } from 'node:child_process'
+import { execFileSync, spawnSync } from 'node:child_process'
 import {
   chmodSync,
   copyFileSync,
@@ -37,14 +37,20 @@ interface BuildOptions {
    * Default true; false for a program without that command.
    */
   readonly rehearseAgents?: boolean
-  /** Build for another processor. That executable carries no compiled code, because V8 makes it for the one it runs on. */
+  /**
+   * Path of an unchanged Node in the version of the running one. The executable is made from it and needs libatomic.so.1, as
+   * that Node does. By default it is made from the running Node, and patched to run without the library.
+   */
+  readonly node?: string
+  /**
+   * Build for another processor, the one of `node`. That executable carries no compiled code, because V8 makes it for the
+   * processor it runs on.
+   */
   readonly foreign?: ForeignTarget
 }
 
 /** The parts of an executable that differ between processors. */
 export interface ForeignTarget {
-  /** Path of Node, in the version of the running one. */
-  readonly node: string
   /** Path of the native library of classic-level. */
   readonly addon: string
   /** The `strip` program for that processor. Where it is missing, the symbols stay. */
@@ -82,9 +88,10 @@ export async function buildExecutable(options: BuildOptions): Promise<BuildResul
     const main = join(work, 'start.cjs')
     await bundleStart(main)
     const node = join(work, 'node')
-    copyFileSync(foreign?.node ?? process.execPath, node)
-    const stripped = options.strip !== false && stripSymbols(node, foreign)
-    dropLibatomic(node)
+    const original = options.node ?? process.execPath
+    copyFileSync(original, node)
+    const stripped = options.strip !== false && stripSymbols(node, original, foreign)
+    if (options.node === undefined) dropLibatomic(node)
     const sealed = join(work, 'constellation')
     const addon = foreign?.addon ?? addonPath()
     seal({ main, bundle, caches, node, addon, output: sealed, config: join(work, 'sea.json') })
@@ -258,16 +265,15 @@ function addonPath(): string {
  * Removes the symbols, and answers whether that worked. This must happen before sealing: `strip` breaks a sealed
  * executable.
  */
-function stripSymbols(node: string, foreign: ForeignTarget | undefined): boolean {
+function stripSymbols(node: string, original: string, foreign: ForeignTarget | undefined): boolean {
   if (process.platform !== 'linux') return false
-  try {
-    execFileSync(foreign?.strip ?? 'strip', ['--strip-all', node], { stdio: 'ignore' })
-    if (!foreign) execFileSync(node, ['--version'], { stdio: 'ignore' })
-    return true
-  } catch {
-    copyFileSync(foreign?.node ?? process.execPath, node)
-    return false
-  }
+  const succeeds = (program: string, ...args: string[]): boolean =>
+    spawnSync(program, args, { stdio: 'ignore' }).status === 0
+  // The original does not start either if it is for another processor, or if this machine lacks libatomic.
+  const isBroken = (): boolean => !succeeds(node, '--version') && succeeds(original, '--version')
+  if (succeeds(foreign?.strip ?? 'strip', '--strip-all', node) && !isBroken()) return true
+  copyFileSync(original, node)
+  return false
 }
 
 function seal(paths: {

@@ -72,7 +72,7 @@ Version: ${VERSION}
 Architecture: ${architecture}
 Maintainer: ${MAINTAINER}
 Installed-Size: ${kibibytes}
-Depends: libc6 (>= 2.28), libgcc-s1, libstdc++6 (>= 8), passwd
+Depends: libatomic1, libc6 (>= 2.28), libgcc-s1, libstdc++6 (>= 8), passwd
 Recommends: iproute2
 Section: net
 Priority: optional

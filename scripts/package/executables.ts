@@ -11,7 +11,7 @@ export const ARCHITECTURES = {
 
 export type Architecture = keyof typeof ARCHITECTURES
 
-/** The executable for Linux on one processor. */
+/** The executable for Linux on one processor. Its package must bring libatomic.so.1. */
 export interface Executable {
   readonly architecture: Architecture
   readonly bytes: Buffer
@@ -24,13 +24,13 @@ export async function executableFor(architecture: Architecture, work: string): P
   const names = ARCHITECTURES[architecture]
   const nodePackage = await unpackedNode(`node-linux-${names.node}`, work)
   const foreign: ForeignTarget = {
-    node: join(nodePackage, 'bin/node'),
     addon: join(ROOT, `node_modules/classic-level/prebuilds/linux-${names.node}`, names.addon),
     strip: names.strip,
   }
   const { output } = await buildExecutable({
     entry: join(ROOT, 'agent/main.ts'),
     output: join(work, 'constellation'),
+    node: join(nodePackage, 'bin/node'),
     ...(process.platform === 'linux' && process.arch === names.node ? {} : { foreign }),
   })
   return {

@@ -4,7 +4,7 @@ import type { Architecture } from './executables.ts'
 import { run, writeTree } from './files.ts'
 
 /** The libraries of Node, a shell for checks that run scripts, and a first process that collects their orphans. */
-const PACKAGES = ['libstdc++6', 'busybox', 'tini']
+const PACKAGES = ['libatomic1', 'libstdc++6', 'busybox', 'tini']
 const UNUSED = ['usr/lib/*/gconv', 'usr/share/{man,lintian,gcc,gdb,initramfs-tools}', 'usr/bin/tini-static']
 const APPLETS = 'sh awk cat env grep kill ls nc ps sed sleep test timeout vi wget'.split(' ')
 

@@ -1,4 +1,4 @@
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
+import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import t from 'tap'
@@ -6,7 +6,7 @@ import { run } from '../../scripts/package/files.ts'
 import { runCommand, startCommand } from '../real/command.ts'
 import { reservePorts } from '../real/ports.ts'
 import { until } from '../until.ts'
-import { built } from './built.ts'
+import { built, unpackImage } from './built.ts'
 
 const QEMU = 'qemu-aarch64-static'
 const skip = (await runCommand(QEMU, ['--version'])).code !== 0 && `needs the program ${QEMU}`
@@ -21,9 +21,7 @@ t.test(
       ports.release()
       rmSync(folder, { recursive: true })
     })
-    await run('tar', ['-xf', built('_arm64.oci.tar'), '-C', folder])
-    const [{ Layers }] = JSON.parse(readFileSync(join(folder, 'manifest.json'), 'utf8'))
-    await run('tar', ['-xf', join(folder, Layers[0]), '-C', folder])
+    await unpackImage('arm64', folder)
     await run('dpkg-deb', ['--extract', built('_arm64.deb'), join(folder, 'deb')])
     t.equal(await run('dpkg-deb', ['--field', built('_arm64.deb'), 'Architecture']), 'arm64\n')
 

@@ -1,4 +1,4 @@
-import { globSync } from 'node:fs'
+import { globSync, mkdirSync, readFileSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import { ROOT, run } from '../../scripts/package/files.ts'
 
@@ -17,6 +17,15 @@ export function built(ending: string): string {
 /** Path of the Debian package on a host that sees `PACKAGES` as /mnt. */
 export function debOnHost(): string {
   return `/mnt/${basename(built(`_${ARCHITECTURE}.deb`))}`
+}
+
+/** Unpacks the files of the container image into a folder, and answers that. */
+export async function unpackImage(architecture: string, folder: string): Promise<string> {
+  mkdirSync(folder, { recursive: true })
+  await run('tar', ['-xf', built(`_${architecture}.oci.tar`), '-C', folder])
+  const [{ Layers }] = JSON.parse(readFileSync(join(folder, 'manifest.json'), 'utf8'))
+  await run('tar', ['-xf', join(folder, Layers[0]), '-C', folder])
+  return folder
 }
 
 /** The search path without the Node of this project. */

@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import t, { type Test } from 'tap'
 import { ROOT } from '../../scripts/package/files.ts'
+import { executable } from '../real/executable.ts'
 import { type Host, Hosts, hostsUnavailable } from '../real/hosts/hosts.ts'
 import { until } from '../until.ts'
 import { ARCHITECTURE, built } from './built.ts'
@@ -19,6 +20,7 @@ const MAKE_NEXT = `cd /root; dpkg-deb -R /mnt/this.deb next; sed -i '/^Version/s
 t.test('the Debian package on one host', { skip: hostsUnavailable() ?? false }, async (t) => {
   const shared = mkdtempSync(join(tmpdir(), 'cst-deb-'))
   cpSync(built(`_${ARCHITECTURE}.deb`), join(shared, 'this.deb'))
+  cpSync(await executable(), join(shared, 'dist/constellation'))
   for (const path of ['scripts/install.sh', 'systemd'])
     cpSync(join(ROOT, path), join(shared, path), { recursive: true })
   const hosts = await Hosts.open(shared)
@@ -33,6 +35,9 @@ t.test('the Debian package on one host', { skip: hostsUnavailable() ?? false }, 
   await t.test('remove keeps the data, purge deletes it', (t) => leaves(t, host))
   await t.test('a host of install.sh is told how to switch', (t) => switches(t, host))
   await t.test('it installs where systemd is missing', async (t) => withoutSystemd(t, await hosts.boot('n2')))
+  await t.test('only the bare executable runs without libatomic', async (t) =>
+    withoutLibatomic(t, await hosts.boot('n3')),
+  )
 })
 
 async function installs(t: Test, host: Host): Promise<void> {
@@ -110,21 +115,28 @@ async function leaves(t: Test, host: Host): Promise<void> {
   t.match(await host.must(INSTALL), 'does not run')
   t.equal(await host.must(STATE), 'inactive enabled')
   t.equal(await host.must('constellation init >&2; constellation kv get greeting'), 'hello')
-  await host.must('cp /usr/bin/constellation /root/program; dpkg --purge constellation')
+  await host.must('dpkg --purge constellation')
   t.equal(await host.must('find /etc /usr /var -iname "*constellation*"'), '')
   t.equal(await host.must('id -un constellation'), 'constellation', 'the user stays')
 }
 
 async function switches(t: Test, host: Host): Promise<void> {
-  await host.must(
-    '/mnt/scripts/install.sh --binary /root/program; constellation init; constellation kv put from script',
-  )
+  await host.must('/mnt/scripts/install.sh; constellation init; constellation kv put from script')
   const said = await host.must(INSTALL)
   t.match(said, 'hides the unit of this package')
   await host.must(said.match(/^ {2}sudo .*/gm)?.join('\n') ?? 'false')
   t.match(await host.must('systemctl show -p ExecStart constellation'), 'path=/usr/bin/constellation ')
   t.equal(await host.must(STATE), 'active enabled')
   t.equal(await host.must('constellation init >&2; constellation kv get from'), 'script')
+}
+
+async function withoutLibatomic(t: Test, host: Host): Promise<void> {
+  await host.must('dpkg --remove libatomic1')
+  t.match(await host.run(INSTALL), { code: 1, out: /depends on libatomic1/ })
+  t.match(await host.run('constellation version'), { code: 127, err: /libatomic\.so\.1/ })
+  await host.must('dpkg --purge constellation; /mnt/scripts/install.sh')
+  await host.must('constellation init; constellation kv put greeting hello')
+  t.equal(await host.must('constellation kv get greeting'), 'hello')
 }
 
 async function withoutSystemd(t: Test, host: Host): Promise<void> {

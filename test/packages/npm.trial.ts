@@ -34,7 +34,7 @@ t.test('that command runs on a host without libatomic', { skip: hostsUnavailable
   const hosts = await Hosts.open(folder)
   t.teardown(() => hosts.close())
   const host = await hosts.boot('n1')
-  await host.must(`cp -a '/mnt/my tools/.' /usr/local`)
+  await host.must(`dpkg --remove libatomic1; cp -a '/mnt/my tools/.' /usr/local`)
   t.match(await host.run('sudo -u nobody constellation version'), { code: 1, err: /libatomic1/ })
   t.match(await host.must('constellation version'), ON_OUR_NODE)
   t.match(await host.must('sudo -u nobody constellation version'), ON_OUR_NODE)

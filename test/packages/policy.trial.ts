@@ -1,8 +1,11 @@
+import { globSync } from 'node:fs'
+import { join } from 'node:path'
 import t from 'tap'
+import { ARCHITECTURES } from '../../scripts/package/executables.ts'
 import { run } from '../../scripts/package/files.ts'
 import { runCommand } from '../real/command.ts'
 import { missingPrograms } from '../real/dns-tools.ts'
-import { ARCHITECTURE, built } from './built.ts'
+import { ARCHITECTURE, built, unpackImage } from './built.ts'
 
 const DEB = built(`_${ARCHITECTURE}.deb`)
 
@@ -15,6 +18,25 @@ t.test(
       t.ok(text.includes(part), part)
   },
 )
+
+for (const architecture of Object.keys(ARCHITECTURES)) {
+  t.test(
+    `on ${architecture} the program links to libatomic, and package and image bring it (Debian Policy 8.6)`,
+    { skip: missingPrograms({ readelf: 'binutils' }) },
+    async (t) => {
+      const folder = t.testdir()
+      const deb = built(`_${architecture}.deb`)
+      t.match(await run('dpkg-deb', ['--field', deb, 'Depends']), /\blibatomic1\b/)
+      await run('dpkg-deb', ['--extract', deb, join(folder, 'deb')])
+      const image = await unpackImage(architecture, join(folder, 'image'))
+      t.equal(globSync('usr/lib/*/libatomic.so.1', { cwd: image }).length, 1)
+      for (const root of [join(folder, 'deb'), image]) {
+        const needs = await run('readelf', ['--dynamic', join(root, 'usr/bin/constellation')])
+        t.match(needs, /NEEDED.*libatomic\.so\.1/, root)
+      }
+    },
+  )
+}
 
 t.test(
   'lintian has no error and no warning',

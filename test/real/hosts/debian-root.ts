@@ -1,11 +1,14 @@
+import { hash } from 'node:crypto'
 import { existsSync, globSync, mkdirSync, mkdtempSync, renameSync, rmSync } from 'node:fs'
 import { dirname, join, resolve } from 'node:path'
 import { until } from '../../until.ts'
 import { runCommand } from '../command.ts'
 import { tryLock, unlock } from '../exclusive.ts'
 
-const KEPT = resolve(import.meta.dirname, '../../../node_modules/.cache/debian-root')
-const PACKAGES = 'systemd,systemd-sysv,dbus,iproute2,curl,procps,sudo'
+/** The hosts reach no mirror, so they already have libatomic1, which apt would fetch for our package. */
+const PACKAGES = 'systemd,systemd-sysv,dbus,iproute2,curl,procps,sudo,libatomic1'
+const CACHE = resolve(import.meta.dirname, '../../../node_modules/.cache')
+const KEPT = join(CACHE, `debian-root-${hash('sha256', PACKAGES).slice(0, 8)}`)
 const BUILD_MS_MAX = 240_000
 
 /**
