@@ -24,11 +24,11 @@ t.test('the chain breaks at its first broken link', async (t) => {
     problem: 'it is not published',
   }
   const cases = [
-    [web, [], 'well', /^whole$/],
-    [routed('web', { 'constellation.weight': '3' }), [], 'well', /^whole$/],
-    [routed('web', { 'traefik.http.routers.web.service': 'api@internal' }), [], 'well', /^whole$/],
-    [routed('web', { 'traefik.enable': 'false' }), [], 'well', /^unasked$/],
-    [{ ...web, labels: { [RULE]: 'Host(`a`)' } }, [], 'well', /^whole$/],
+    [web, [], 'healthy', /^whole$/],
+    [routed('web', { 'constellation.weight': '3' }), [], 'healthy', /^whole$/],
+    [routed('web', { 'traefik.http.routers.web.service': 'api@internal' }), [], 'healthy', /^whole$/],
+    [routed('web', { 'traefik.enable': 'false' }), [], 'healthy', /^unasked$/],
+    [{ ...web, labels: { [RULE]: 'Host(`a`)' } }, [], 'healthy', /^whole$/],
     [routed('web', { [`${RULE}e`]: 'x' }), down, 'down', /^label: .*did you mean "rule"/],
     [{ ...web, port: 0 }, [], 'no route', /^label: .*no port/],
     [{ ...web, endpoints: [closed] }, [], 'no route', /^instance: .*not published/],

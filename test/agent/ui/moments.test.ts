@@ -49,7 +49,7 @@ t.test(
       outagesOf(moments).map(({ word, from, to }) => [word, from, to]),
       [
         ['away', 9000, null],
-        ['silent', 2000, 5000],
+        ['failed', 2000, 5000],
       ],
     )
   },

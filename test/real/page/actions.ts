@@ -43,7 +43,7 @@ export async function hostActions(t: Test, cluster: Cluster, visitor: Visitor): 
   await visitor.sees(new RegExp(`^(?!${before})n\\d holds dns_writer`), '.notice')
   await visitor.go('services/wiki')
   await act('Maintenance of wiki on n2', 'Begin maintenance', 'taken out')
-  await act('End maintenance of wiki on n2', 'End maintenance', 'well')
+  await act('End maintenance of wiki on n2', 'End maintenance', 'healthy')
   await visitor.go('hosts/n2')
   await visitor.press('Cordon')
   await visitor.sees('no other usable instance of photos and wiki', 'dialog')

@@ -69,7 +69,7 @@ export async function lostHosts(t: Test, cluster: Cluster, visitor: Visitor): Pr
   await visitor.sees('3 of 3 voters answer', 'main:not(.old)')
   await visitor.page
     .locator('tr', { hasText: /^n3/ })
-    .getByRole('img', { name: /silent from .* to / })
+    .getByRole('img', { name: /failed from .* to / })
     .waitFor()
   await visitor.press('Timeline')
   await visitor.page.getByLabel('Only entries with').fill('n3')

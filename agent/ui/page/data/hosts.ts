@@ -13,7 +13,7 @@ export interface HostRow extends Host, Standing {
 
 const ROLES: Readonly<Record<string, string>> = { leader: 'leads', voter: 'votes' }
 const STATUSES: Readonly<Record<string, Standing>> = {
-  failed: { tone: 'bad', word: 'silent' },
+  failed: { tone: 'bad', word: 'failed' },
   suspect: { tone: 'warn', word: 'suspected' },
   unknown: { tone: 'warn', word: 'unknown' },
   left: { tone: 'off', word: 'left' },
@@ -53,7 +53,7 @@ function standingOf(host: Host, doubts: string, finding: Trouble | undefined): S
   if (host.maintenance !== null) return { tone: 'off', word: 'maintenance' }
   if (host.cordoned) return { tone: 'off', word: host.draining ? 'drained' : 'cordoned' }
   if (doubts !== '') return { tone: 'warn', word: 'suspected' }
-  return finding === undefined ? { tone: 'good', word: 'well' } : findingStanding(finding)
+  return finding === undefined ? { tone: 'good', word: 'healthy' } : findingStanding(finding)
 }
 
 function doubtsAbout({ id }: Host, witnesses: readonly Host[]): string {

@@ -26,7 +26,7 @@ export interface Outage {
 /** The kinds that begin an outage, and with null those that end it. */
 export const HOST_KINDS: Readonly<Record<string, Pick<Outage, 'tone' | 'word'> | null>> = {
   'node-suspected': { tone: 'warn', word: 'suspected' },
-  'node-failed': { tone: 'bad', word: 'silent' },
+  'node-failed': { tone: 'bad', word: 'failed' },
   'node-left': { tone: 'off', word: 'away' },
   'node-joined': null,
   'node-recovered': null,

@@ -2,10 +2,10 @@ import type { Copy, Service, Trouble } from '../../model.ts'
 import { joined, listed, needsLook, type Standing, worstFirst } from './words.ts'
 
 export const COPY_STANDINGS: Readonly<Record<Copy['state'], Standing>> = {
-  passing: { tone: 'good', word: 'well' },
+  passing: { tone: 'good', word: 'healthy' },
   warning: { tone: 'warn', word: 'warning' },
   critical: { tone: 'bad', word: 'failing' },
-  silent: { tone: 'bad', word: 'silent' },
+  silent: { tone: 'bad', word: 'host failed' },
   out: { tone: 'off', word: 'taken out' },
 }
 

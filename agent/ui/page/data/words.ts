@@ -34,7 +34,7 @@ export function joined(parts: readonly (string | false | null | undefined)[], by
   return parts.filter(Boolean).join(by)
 }
 
-/** "2 need a look · 21 are well". */
+/** "2 need a look · 21 are healthy". */
 export function tally(all: readonly Standing[]): string {
   const part = ({ length }: readonly Standing[], one: string, many: string) =>
     length > 0 && counted(length, one, many)
@@ -47,8 +47,8 @@ export function tally(all: readonly Standing[]): string {
     ),
     part(
       all.filter(({ tone }) => tone === 'good'),
-      'is well',
-      'are well',
+      'is healthy',
+      'are healthy',
     ),
   ])
 }
