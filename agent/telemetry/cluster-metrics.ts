@@ -1,6 +1,7 @@
-import { Gauge, type Registry } from 'prom-client'
+import type { Registry } from 'prom-client'
 import type { ConsensusClient } from '../../consensus/client.ts'
 import type { Catalog, CatalogInstance, CheckStatus } from '../../discovery/catalog/types.ts'
+import { MetricGroup } from '../../runtime/metrics.ts'
 
 /** Most services with a series of their own. */
 const NAMED_MAX = 200
@@ -19,46 +20,27 @@ export function collectClusterMetrics(
   registry: Registry,
   { client, catalog, mayNameServices }: Sources,
 ): void {
-  const gauge = (
-    name: string,
-    help: string,
-    labelNames: string[],
-    read: () => number | [string, number][],
-  ): Gauge =>
-    new Gauge({
-      name,
-      help,
-      labelNames,
-      registers: [registry],
-      collect() {
-        const reading = read()
-        this.reset()
-        if (typeof reading === 'number') this.set(reading)
-        else for (const [label, value] of reading) this.labels(label).set(value)
-      },
-    })
+  const raft = new MetricGroup(registry, 'constellation_raft_')
+  const services = new MetricGroup(registry, 'constellation_catalog_')
   const names = (): string[] => [...catalog.services().keys()]
   const troubled = (): (Counts & { name: string })[] =>
     names()
       .map((name) => ({ name, ...count(catalog.instances(name)) }))
       .filter(({ critical }) => critical > 0)
-  gauge('constellation_raft_has_leader', '1 if this node knows a leader', [], () =>
-    Number(client.status().leader !== null),
-  )
-  gauge(
-    'constellation_catalog_instances',
+  raft.readGauge('has_leader', '1 if this node knows a leader', () => Number(client.status().leader !== null))
+  services.readGauges(
+    'instances',
     'Instances in the cluster: passing, warning, critical, or in maintenance, which includes cordons',
     ['status'],
     () => Object.entries(count(names().flatMap((name) => catalog.instances(name)))),
   )
-  gauge(
-    'constellation_catalog_services_down',
+  services.readGauge(
+    'services_down',
     'Services with a critical instance and no usable one',
-    [],
     () => troubled().filter(({ passing, warning }) => passing + warning === 0).length,
   )
-  gauge(
-    'constellation_catalog_critical_instances',
+  services.readGauges(
+    'critical_instances',
     'Critical instances of each service that has some. Empty with access control, which guards their names',
     ['service'],
     () =>

@@ -1,10 +1,12 @@
 import { monitorEventLoopDelay } from 'node:perf_hooks'
-import { collectDefaultMetrics, Gauge, type Registry } from 'prom-client'
+import { collectDefaultMetrics, type Registry } from 'prom-client'
+import { MetricGroup } from '../../runtime/metrics.ts'
 
 /** Each sample wakes the process. The library takes 100 a second, which is more often than anything else wakes an idle agent. */
 const SAMPLE_MS = 100
 /** The library's own sampling cannot be turned off, so it gets this interval. */
 const SELDOM_MS = 3_600_000
+const LAG_PREFIX = 'nodejs_eventloop_lag_'
 
 /**
  * Registers the metrics `process_*` and `nodejs_*`. It replaces the library's statistics of the event loop's lag, which count the
@@ -24,19 +26,19 @@ export function collectRuntimeMetrics(registry: Registry): void {
     p90: () => lag(intervals.percentile(90)),
     p99: () => lag(intervals.percentile(99)),
   })
+  const lags = new MetricGroup(registry, LAG_PREFIX)
   statistics.forEach(([statistic, nanoseconds], i) => {
-    const name = `nodejs_eventloop_lag_${statistic}_seconds`
-    registry.removeSingleMetric(name)
-    new Gauge({
-      name,
-      help: `Lag of the event loop since the last scrape: ${statistic}.`,
-      registers: [registry],
-      collect() {
-        const isEmpty = intervals.count === 0
-        this.set(isEmpty ? 0 : nanoseconds() / 1e9)
+    registry.removeSingleMetric(`${LAG_PREFIX}${statistic}_seconds`)
+    lags.readGauge(
+      `${statistic}_seconds`,
+      `Lag of the event loop since the last scrape: ${statistic}.`,
+      () => {
+        if (intervals.count === 0) return 0
+        const seconds = nanoseconds() / 1e9
         // A scrape collects the gauges in this order.
-        if (i === statistics.length - 1 && !isEmpty) intervals.reset()
+        if (i === statistics.length - 1) intervals.reset()
+        return seconds
       },
-    })
+    )
   })
 }

@@ -1,6 +1,7 @@
 import type { FastifyInstance } from 'fastify'
 import type { Logger } from 'pino'
-import { Counter, type Registry } from 'prom-client'
+import type { Registry } from 'prom-client'
+import { MetricGroup } from '../../runtime/metrics.ts'
 import type { NodeSettings } from '../cluster/settings/node-settings.ts'
 import type { FeatureViews } from '../http/collaborators.ts'
 import { readHeadersFile } from '../telemetry/tracing/headers-file.ts'
@@ -20,12 +21,11 @@ export async function startTracing(
   { consensus, replicaMetrics }: Decisions,
   { log, metrics, views }: { readonly log: Logger; readonly metrics: Registry; readonly views: FeatureViews },
 ): Promise<Tracing | null> {
-  const counter = new Counter({
-    name: 'constellation_trace_spans_total',
-    help: 'Spans: made, sent to the collector, failed. The rest waits or was dropped',
-    labelNames: ['result'],
-    registers: [metrics],
-  })
+  const counter = new MetricGroup(metrics, 'constellation_trace_').counter(
+    'spans_total',
+    'Spans: made, sent to the collector, failed. The rest waits or was dropped',
+    ['result'],
+  )
   const { tracing, cluster, node } = settings.running
   const { url, samplePercent, headersFile } = tracing
   if (url === null) return null

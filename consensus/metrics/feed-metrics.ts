@@ -1,4 +1,5 @@
-import { Counter, Gauge, type Registry } from 'prom-client'
+import type { Counter, Gauge, Registry } from 'prom-client'
+import { MetricGroup } from '../../runtime/metrics.ts'
 
 /** Metrics of the feed: what this node sends as a member, and what it gets as a client. */
 export class FeedMetrics {
@@ -12,47 +13,18 @@ export class FeedMetrics {
   readonly #changes: Counter
 
   constructor(registry: Registry) {
-    const registers = [registry]
-    this.#followers = new Gauge({
-      name: 'constellation_feed_followers',
-      help: 'Clients this node feeds',
-      registers,
-    })
-    this.#entries = new Counter({
-      name: 'constellation_feed_entries_total',
-      help: 'Log entries fed to clients',
-      registers,
-    })
-    this.#bytes = new Counter({
-      name: 'constellation_feed_bytes_total',
-      help: 'Bytes of entries and snapshots fed to clients',
-      registers,
-    })
-    this.#snapshots = new Counter({
-      name: 'constellation_feed_snapshots_total',
-      help: 'Whole states fed to clients',
-      registers,
-    })
-    this.#refused = new Counter({
-      name: 'constellation_feed_refused_total',
-      help: 'Clients turned away because too many were fed already',
-      registers,
-    })
-    this.#lag = new Gauge({
-      name: 'constellation_feed_lag_entries',
-      help: 'Entries a client is behind the member that feeds it; 0 on a member',
-      registers,
-    })
-    this.#restarts = new Counter({
-      name: 'constellation_feed_restarts_total',
-      help: 'Whole states a client took over',
-      registers,
-    })
-    this.#changes = new Counter({
-      name: 'constellation_feed_feeder_changes_total',
-      help: 'Changes of the member that feeds this client',
-      registers,
-    })
+    const feed = new MetricGroup(registry, 'constellation_feed_')
+    this.#followers = feed.gauge('followers', 'Clients this node feeds')
+    this.#entries = feed.counter('entries_total', 'Log entries fed to clients')
+    this.#bytes = feed.counter('bytes_total', 'Bytes of entries and snapshots fed to clients')
+    this.#snapshots = feed.counter('snapshots_total', 'Whole states fed to clients')
+    this.#refused = feed.counter('refused_total', 'Clients turned away because too many were fed already')
+    this.#lag = feed.gauge(
+      'lag_entries',
+      'Entries a client is behind the member that feeds it; 0 on a member',
+    )
+    this.#restarts = feed.counter('restarts_total', 'Whole states a client took over')
+    this.#changes = feed.counter('feeder_changes_total', 'Changes of the member that feeds this client')
   }
 
   followers(count: number): void {

@@ -1,4 +1,5 @@
-import { Counter, Gauge, Histogram, type Registry } from 'prom-client'
+import type { Counter, Gauge, Histogram, Registry } from 'prom-client'
+import { MetricGroup } from '../../runtime/metrics.ts'
 import type { ConsensusStatus } from '../client.ts'
 import type { MessageType } from '../raft/types.ts'
 import { type ReplicaReading, registerReplicaGauges } from './replica-gauges.ts'
@@ -34,57 +35,32 @@ export class ReplicaMetrics {
 
   constructor(registry: Registry) {
     this.#registry = registry
-    const registers = [registry]
+    const raft = new MetricGroup(registry, 'constellation_raft_')
     this.snapshots = new SnapshotMetrics(registry)
-    this.#dropped = new Counter({
-      name: 'constellation_raft_proposals_dropped_total',
-      help: 'Writes not taken into the log: overloaded, transferring, not-leader, malformed',
-      labelNames: ['reason'],
-      registers,
-    })
-    this.#configurationChanges = new Counter({
-      name: 'constellation_raft_configuration_changes_total',
-      help: 'Changes of who belongs to Raft that were applied since the start, replayed ones included',
-      registers,
-    })
-    this.#messages = new Counter({
-      name: 'constellation_raft_messages_total',
-      help: 'Messages of the protocol, in and out',
-      labelNames: ['direction', 'type'],
-      registers,
-    })
-    this.#term = new Gauge({ name: 'constellation_raft_term', help: 'Current Raft term', registers })
-    this.#isLeader = new Gauge({
-      name: 'constellation_raft_is_leader',
-      help: '1 if this node leads',
-      registers,
-    })
-    this.#leaderChanges = new Counter({
-      name: 'constellation_raft_leader_changes_total',
-      help: 'Changes of the known leader',
-      registers,
-    })
-    this.#appliedEntries = new Counter({
-      name: 'constellation_raft_applied_entries_total',
-      help: 'Entries applied',
-      registers,
-    })
-    this.#writtenEntries = new Counter({
-      name: 'constellation_raft_written_entries_total',
-      help: 'Entries written to disk',
-      registers,
-    })
-    this.#diskFull = new Gauge({
-      name: 'constellation_raft_disk_full',
-      help: '1 while writes wait because the disk is full',
-      registers,
-    })
-    this.#writeSeconds = new Histogram({
-      name: 'constellation_raft_fsync_seconds',
-      help: 'Time of a synced write',
-      buckets: [0.0005, 0.001, 0.002, 0.005, 0.01, 0.02, 0.05, 0.1, 0.5, 1],
-      registers,
-    })
+    this.#dropped = raft.counter(
+      'proposals_dropped_total',
+      'Writes not taken into the log: overloaded, transferring, not-leader, malformed',
+      ['reason'],
+    )
+    this.#configurationChanges = raft.counter(
+      'configuration_changes_total',
+      'Changes of who belongs to Raft that were applied since the start, replayed ones included',
+    )
+    this.#messages = raft.counter('messages_total', 'Messages of the protocol, in and out', [
+      'direction',
+      'type',
+    ])
+    this.#term = raft.gauge('term', 'Current Raft term')
+    this.#isLeader = raft.gauge('is_leader', '1 if this node leads')
+    this.#leaderChanges = raft.counter('leader_changes_total', 'Changes of the known leader')
+    this.#appliedEntries = raft.counter('applied_entries_total', 'Entries applied')
+    this.#writtenEntries = raft.counter('written_entries_total', 'Entries written to disk')
+    this.#diskFull = raft.gauge('disk_full', '1 while writes wait because the disk is full')
+    this.#writeSeconds = raft.histogram(
+      'fsync_seconds',
+      'Time of a synced write',
+      [0.0005, 0.001, 0.002, 0.005, 0.01, 0.02, 0.05, 0.1, 0.5, 1],
+    )
   }
 
   diskFull(isFull: boolean): void {

@@ -1,4 +1,5 @@
-import { Counter, Gauge, type Registry } from 'prom-client'
+import type { Registry } from 'prom-client'
+import { MetricGroup } from '../../runtime/metrics.ts'
 
 /** The figures of a replica at a scrape of its metrics. Totals count from the start of the process. */
 export interface ReplicaReading {
@@ -52,66 +53,29 @@ const COUNTERS: readonly (readonly [name: string, figure: Figure, help: string])
   ['read_rounds_total', 'readRounds', 'Rounds of heartbeats sent to confirm reads'],
 ]
 
-const PREFIX = 'constellation_raft_'
-
 /**
  * Registers metrics that are read from the replica at each scrape. `read` answers null until it belongs to a cluster.
  */
 export function registerReplicaGauges(registry: Registry, read: () => ReplicaReading | null): void {
-  const registers = [registry]
-  for (const [name, figure, help] of GAUGES) {
-    new Gauge({
-      name: PREFIX + name,
-      help,
-      registers,
-      collect() {
-        this.set(read()?.[figure] ?? 0)
-      },
-    })
-  }
-  for (const [name, figure, help] of COUNTERS) {
-    new Counter({
-      name: PREFIX + name,
-      help,
-      registers,
-      collect() {
-        this.reset()
-        this.inc(read()?.[figure] ?? 0)
-      },
-    })
-  }
-  new Gauge({
-    name: `${PREFIX}apply_lag`,
-    help: 'Committed entries that are not applied yet',
-    registers,
-    collect() {
-      const { committedIndex = 0, appliedIndex = 0 } = read() ?? {}
-      this.set(committedIndex - appliedIndex)
-    },
+  const raft = new MetricGroup(registry, 'constellation_raft_')
+  for (const [name, figure, help] of GAUGES) raft.readGauge(name, help, () => read()?.[figure] ?? 0)
+  for (const [name, figure, help] of COUNTERS) raft.readCounter(name, help, () => read()?.[figure] ?? 0)
+  raft.readGauge('apply_lag', 'Committed entries that are not applied yet', () => {
+    const { committedIndex = 0, appliedIndex = 0 } = read() ?? {}
+    return committedIndex - appliedIndex
   })
-  registerPeerGauges(registers, read)
-}
-
-/** One series for each peer of the configuration, on the leader only. When a peer leaves, its series disappears. */
-function registerPeerGauges(registers: Registry[], read: () => ReplicaReading | null): void {
-  new Gauge({
-    name: `${PREFIX}peer_lag`,
-    help: 'Entries of the log that the peer is not known to have; on the leader',
-    labelNames: ['peer'],
-    registers,
-    collect() {
-      this.reset()
-      for (const { id, lag } of read()?.peers ?? []) this.set({ peer: id }, lag)
-    },
-  })
-  new Gauge({
-    name: `${PREFIX}peer_state`,
-    help: '1 for how the leader sends to the peer: probe, replicate or snapshot',
-    labelNames: ['peer', 'state'],
-    registers,
-    collect() {
-      this.reset()
-      for (const { id, state } of read()?.peers ?? []) this.set({ peer: id, state }, 1)
-    },
-  })
+  // One series for each peer of the configuration, on the leader only. When a peer leaves, its series disappears.
+  const peers = () => read()?.peers ?? []
+  raft.readGauges(
+    'peer_lag',
+    'Entries of the log that the peer is not known to have; on the leader',
+    ['peer'],
+    () => peers().map(({ id, lag }) => [id, lag]),
+  )
+  raft.readGauges(
+    'peer_state',
+    '1 for how the leader sends to the peer: probe, replicate or snapshot',
+    ['peer', 'state'],
+    () => peers().map(({ id, state }) => [id, state, 1]),
+  )
 }

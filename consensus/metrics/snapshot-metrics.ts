@@ -1,4 +1,5 @@
-import { Counter, Gauge, Histogram, type Registry } from 'prom-client'
+import type { Counter, Gauge, Histogram, Registry } from 'prom-client'
+import { MetricGroup } from '../../runtime/metrics.ts'
 
 type SnapshotEvent = 'taken' | 'installed' | 'sent'
 
@@ -12,42 +13,29 @@ export class SnapshotMetrics {
   readonly #timestamp: Gauge
 
   constructor(registry: Registry) {
-    const registers = [registry]
-    const labelNames = ['event']
-    this.#done = new Counter({
-      name: 'constellation_raft_snapshots_total',
-      help: 'Snapshots: taken by this node, installed from the leader, sent to a follower',
-      labelNames,
-      registers,
-    })
-    this.#failed = new Counter({
-      name: 'constellation_raft_snapshot_failures_total',
-      help: 'Snapshots that could not be taken or sent; for installed, each part that was refused',
-      labelNames,
-      registers,
-    })
-    this.#seconds = new Histogram({
-      name: 'constellation_raft_snapshot_seconds',
-      help: 'Time it took to take, install or send a snapshot',
-      labelNames,
-      buckets: [0.01, 0.05, 0.1, 0.5, 1, 5, 10, 60],
-      registers,
-    })
-    this.#bytes = new Gauge({
-      name: 'constellation_raft_snapshot_bytes',
-      help: 'Size of the last snapshot taken or installed',
-      registers,
-    })
-    this.#index = new Gauge({
-      name: 'constellation_raft_snapshot_index',
-      help: 'Log index of the last snapshot',
-      registers,
-    })
-    this.#timestamp = new Gauge({
-      name: 'constellation_raft_snapshot_timestamp_seconds',
-      help: 'When the last snapshot was taken or installed, Unix time; 0 if none since the start',
-      registers,
-    })
+    const raft = new MetricGroup(registry, 'constellation_raft_')
+    this.#done = raft.counter(
+      'snapshots_total',
+      'Snapshots: taken by this node, installed from the leader, sent to a follower',
+      ['event'],
+    )
+    this.#failed = raft.counter(
+      'snapshot_failures_total',
+      'Snapshots that could not be taken or sent; for installed, each part that was refused',
+      ['event'],
+    )
+    this.#seconds = raft.histogram(
+      'snapshot_seconds',
+      'Time it took to take, install or send a snapshot',
+      [0.01, 0.05, 0.1, 0.5, 1, 5, 10, 60],
+      ['event'],
+    )
+    this.#bytes = raft.gauge('snapshot_bytes', 'Size of the last snapshot taken or installed')
+    this.#index = raft.gauge('snapshot_index', 'Log index of the last snapshot')
+    this.#timestamp = raft.gauge(
+      'snapshot_timestamp_seconds',
+      'When the last snapshot was taken or installed, Unix time; 0 if none since the start',
+    )
   }
 
   /** Something was done with a snapshot. `wallMs`: when it ended, Unix time. */

@@ -1,4 +1,5 @@
-import { Counter, Gauge, type Registry } from 'prom-client'
+import type { Counter, Registry } from 'prom-client'
+import { MetricGroup } from '../../runtime/metrics.ts'
 
 /** Why a received message or record was rejected. */
 export type RejectReason =
@@ -26,46 +27,23 @@ export class CatalogMetrics {
     registry: Registry | undefined,
     readings: { nodes(): number; services(): number; digest(): number },
   ) {
-    const registers = registry ? [registry] : []
-    this.rejected = new Counter({
-      name: 'constellation_catalog_rejected_total',
-      help: 'Catalog messages or records that were received and rejected, by reason',
-      labelNames: ['reason'],
-      registers,
-    })
-    this.deltas = new Counter({
-      name: 'constellation_catalog_deltas_applied_total',
-      help: 'Gossiped changes of other nodes that were applied',
-      registers,
-    })
-    this.fetches = new Counter({
-      name: 'constellation_catalog_fetches_total',
-      help: 'Whole records requested from other nodes',
-      labelNames: ['result'],
-      registers,
-    })
-    this.exchanges = new Counter({
-      name: 'constellation_catalog_exchanges_total',
-      help: 'Comparisons of the catalog with another node',
-      labelNames: ['result'],
-      registers,
-    })
-    if (!registry) return
-    const gauge = (name: string, help: string, read: () => number) =>
-      new Gauge({
-        name,
-        help,
-        registers,
-        collect() {
-          this.set(read())
-        },
-      })
-    gauge('constellation_catalog_nodes', 'Nodes in the catalog', () => readings.nodes())
-    gauge(
-      'constellation_catalog_digest',
+    const catalog = new MetricGroup(registry, 'constellation_catalog_')
+    this.rejected = catalog.counter(
+      'rejected_total',
+      'Catalog messages or records that were received and rejected, by reason',
+      ['reason'],
+    )
+    this.deltas = catalog.counter('deltas_applied_total', 'Gossiped changes of other nodes that were applied')
+    this.fetches = catalog.counter('fetches_total', 'Whole records requested from other nodes', ['result'])
+    this.exchanges = catalog.counter('exchanges_total', 'Comparisons of the catalog with another node', [
+      'result',
+    ])
+    catalog.readGauge('nodes', 'Nodes in the catalog', () => readings.nodes())
+    catalog.readGauge(
+      'digest',
       'First 48 bits of the digest of the catalog: equal on all nodes once they agree',
       () => readings.digest(),
     )
-    gauge('constellation_catalog_services', 'Names of services in the catalog', () => readings.services())
+    catalog.readGauge('services', 'Names of services in the catalog', () => readings.services())
   }
 }

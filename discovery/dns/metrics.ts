@@ -1,4 +1,5 @@
-import { Counter, Gauge, type Registry } from 'prom-client'
+import type { Counter, Registry } from 'prom-client'
+import { MetricGroup } from '../../runtime/metrics.ts'
 import type { Transport } from './message.ts'
 import { RCODES } from './records.ts'
 
@@ -8,52 +9,38 @@ interface DnsGauges {
   readonly connections: () => number
 }
 
-/** The metrics of the DNS server. Does nothing without a registry. */
+/** The metrics of the DNS server. Without a registry they are not published. */
 export class DnsMetrics {
-  readonly #queries: Counter<'transport' | 'rcode'> | null = null
-  readonly #forwarded: Counter<'transport'> | null = null
+  readonly #queries: Counter<'transport' | 'rcode'>
+  readonly #forwarded: Counter<'transport'>
 
   constructor(registry: Registry | undefined, gauges: DnsGauges) {
-    if (registry === undefined) return
-    const registers = [registry]
-    this.#queries = new Counter({
-      name: 'constellation_dns_queries_total',
-      help: 'DNS queries answered, by transport and response code.',
-      labelNames: ['transport', 'rcode'],
-      registers,
-    })
-    this.#forwarded = new Counter({
-      name: 'constellation_dns_forwarded_total',
-      help: 'DNS queries answered with the response of a recursor, by transport.',
-      labelNames: ['transport'],
-      registers,
-    })
-    new Gauge({
-      name: 'constellation_dns_recursions_in_flight',
-      help: 'Questions that recursors are being asked.',
-      registers,
-      collect() {
-        this.set(gauges.recursionsInFlight())
-      },
-    })
-    new Gauge({
-      name: 'constellation_dns_connections',
-      help: 'Open TCP connections of DNS clients.',
-      registers,
-      collect() {
-        this.set(gauges.connections())
-      },
-    })
+    const dns = new MetricGroup(registry, 'constellation_dns_')
+    this.#queries = dns.counter('queries_total', 'DNS queries answered, by transport and response code.', [
+      'transport',
+      'rcode',
+    ])
+    this.#forwarded = dns.counter(
+      'forwarded_total',
+      'DNS queries answered with the response of a recursor, by transport.',
+      ['transport'],
+    )
+    dns.readGauge(
+      'recursions_in_flight',
+      'Questions that recursors are being asked.',
+      gauges.recursionsInFlight,
+    )
+    dns.readGauge('connections', 'Open TCP connections of DNS clients.', gauges.connections)
   }
 
   answered(transport: Transport, rcode: string): void {
-    this.#queries?.inc({ transport, rcode })
+    this.#queries.inc({ transport, rcode })
   }
 
   /** @param rcode as in the header of the response */
   forwarded(transport: Transport, rcode: number): void {
     this.answered(transport, NAMES.get(rcode) ?? 'OTHER')
-    this.#forwarded?.inc({ transport })
+    this.#forwarded.inc({ transport })
   }
 }
 

@@ -1,6 +1,7 @@
 import { randomUUID } from 'node:crypto'
 import type { Logger } from 'pino'
-import { Counter, type Registry } from 'prom-client'
+import type { Counter, Registry } from 'prom-client'
+import { MetricGroup } from '../../runtime/metrics.ts'
 import type { LocalCatalog } from '../catalog/types.ts'
 import type { Mesh, PeerId } from '../mesh/types.ts'
 import { decodeEvent, encodeEvent, LAMPORT_TIME_MAX } from './codec.ts'
@@ -35,12 +36,11 @@ export class GossipEvents implements UserEvents {
 
   constructor(collaborators: GossipEventsCollaborators) {
     this.#with = collaborators
-    this.#outcomes = new Counter({
-      name: 'constellation_events_total',
-      help: 'User events: fired here; of those received, taken, not_for_us, repeated, rejected',
-      labelNames: ['outcome'],
-      registers: collaborators.metrics ? [collaborators.metrics] : [],
-    })
+    this.#outcomes = new MetricGroup(collaborators.metrics, 'constellation_events_').counter(
+      'total',
+      'User events: fired here; of those received, taken, not_for_us, repeated, rejected',
+      ['outcome'],
+    )
     collaborators.mesh.subscribe(TOPIC, (from, payload) => this.#receive(from, payload))
   }
 

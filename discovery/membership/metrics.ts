@@ -1,10 +1,12 @@
-import { Counter, Gauge, Histogram, type Registry } from 'prom-client'
+import type { Counter, Histogram, Registry } from 'prom-client'
+import { MetricGroup } from '../../runtime/metrics.ts'
 import type { FlapDamper } from './core/flap-damper.ts'
 import type { TallyCounts } from './core/tally.ts'
 import type { Member, MemberStatus } from './types.ts'
 
 const RTT_BUCKETS_S = [0.0005, 0.001, 0.002, 0.005, 0.01, 0.02, 0.05, 0.1, 0.2, 0.5, 1]
 const STATUSES: readonly MemberStatus[] = ['alive', 'suspect', 'failed', 'left']
+const PROBE_RESULTS = ['answered', 'relayed', 'silent'] as const
 
 /** Values that are read when the metrics are scraped. */
 interface MembershipReadings {
@@ -34,138 +36,86 @@ export class MembershipMetrics {
   readonly failures: Counter
 
   constructor(registry: Registry | undefined, readings: MembershipReadings) {
-    const registers = registry ? [registry] : []
-    this.rejected = new Counter({
-      name: 'constellation_swim_rejected_messages_total',
-      help: 'Membership messages that could not be read',
-      labelNames: ['channel'],
-      registers,
-    })
-    this.dropped = new Counter({
-      name: 'constellation_swim_dropped_messages_total',
-      help: 'Membership messages the mesh did not take',
-      registers,
-    })
-    this.implausible = new Counter({
-      name: 'constellation_swim_implausible_updates_total',
-      help: 'Updates with an incarnation that the member cannot have; the log names the sender. Above 0, the state of a node is damaged, or somebody with the cluster key tampers',
-      registers,
-    })
-    this.failures = new Counter({
-      name: 'constellation_swim_failures_total',
-      help: 'Members seen to fail',
-      registers,
-    })
-    this.conflicts = new Counter({
-      name: 'constellation_swim_name_conflicts_total',
-      help: 'Pairs of living nodes that claimed one name; the log says which has to be renamed',
-      registers,
-    })
-    this.rtt = new Histogram({
-      name: 'constellation_swim_rtt_seconds',
-      help: 'Time from a ping to the answer of the member itself',
-      buckets: RTT_BUCKETS_S,
-      registers,
-    })
-    if (!registry) return
-    registerCounts(registry, readings)
-    new Gauge({
-      name: 'constellation_swim_members',
-      help: 'Members: alive, suspect, failed, left',
-      labelNames: ['status'],
-      registers,
-      collect() {
-        for (const status of STATUSES) {
-          this.set({ status }, readings.members().filter((m) => m.status === status).length)
-        }
-      },
-    })
-    new Gauge({
-      name: 'constellation_swim_health_score',
-      help: 'Local health score, from 0 (healthy) to 8. Above 0 this node is overloaded, or its network is bad',
-      registers,
-      collect() {
-        this.set(readings.healthScore())
-      },
-    })
-    new Gauge({
-      name: 'constellation_swim_queued_updates',
-      help: 'Updates waiting to be gossiped',
-      registers,
-      collect() {
-        this.set(readings.queued())
-      },
-    })
+    const swim = new MetricGroup(registry, 'constellation_swim_')
+    this.rejected = swim.counter('rejected_messages_total', 'Membership messages that could not be read', [
+      'channel',
+    ])
+    this.dropped = swim.counter('dropped_messages_total', 'Membership messages the mesh did not take')
+    this.implausible = swim.counter(
+      'implausible_updates_total',
+      'Updates with an incarnation that the member cannot have; the log names the sender. Above 0, the state of a node is damaged, or somebody with the cluster key tampers',
+    )
+    this.failures = swim.counter('failures_total', 'Members seen to fail')
+    this.conflicts = swim.counter(
+      'name_conflicts_total',
+      'Pairs of living nodes that claimed one name; the log says which has to be renamed',
+    )
+    this.rtt = swim.histogram(
+      'rtt_seconds',
+      'Time from a ping to the answer of the member itself',
+      RTT_BUCKETS_S,
+    )
+    registerCounts(swim, readings)
+    swim.readGauges('members', 'Members: alive, suspect, failed, left', ['status'], () =>
+      STATUSES.map((status) => [status, readings.members().filter((m) => m.status === status).length]),
+    )
+    swim.readGauge(
+      'health_score',
+      'Local health score, from 0 (healthy) to 8. Above 0 this node is overloaded, or its network is bad',
+      () => readings.healthScore(),
+    )
+    swim.readGauge('queued_updates', 'Updates waiting to be gossiped', () => readings.queued())
   }
 }
 
 /** Registers counters whose values are kept by the core and read when they are scraped. They restart with the membership. */
-function registerCounts(registry: Registry, readings: MembershipReadings): void {
-  const registers = [registry]
-  const counter = (name: string, help: string, read: () => number): void => {
-    new Counter({
-      name: `constellation_swim_${name}_total`,
-      help,
-      registers,
-      collect() {
-        this.reset()
-        this.inc(read())
-      },
-    })
-  }
-  new Counter({
-    name: 'constellation_swim_probes_total',
-    help: 'Probes: answered by the member, relayed through another, or silent',
-    labelNames: ['result'],
-    registers,
-    collect() {
-      this.reset()
-      for (const result of ['answered', 'relayed', 'silent'] as const) {
-        this.inc({ result }, readings.counts()?.[result] ?? 0)
-      }
-    },
-  })
-  new Counter({
-    name: 'constellation_swim_suspicions_total',
-    help: 'Members that became suspect: this node said so first (own), or others did (heard)',
-    labelNames: ['origin'],
-    registers,
-    collect() {
-      this.reset()
-      this.inc({ origin: 'own' }, readings.counts()?.raised ?? 0)
-      this.inc({ origin: 'heard' }, readings.counts()?.heard ?? 0)
-    },
-  })
-  counter(
-    'suspicions_refuted',
+function registerCounts(swim: MetricGroup, readings: MembershipReadings): void {
+  swim.readCounters(
+    'probes_total',
+    'Probes: answered by the member, relayed through another, or silent',
+    ['result'],
+    () => PROBE_RESULTS.map((result) => [result, readings.counts()?.[result] ?? 0]),
+  )
+  swim.readCounters(
+    'suspicions_total',
+    'Members that became suspect: this node said so first (own), or others did (heard)',
+    ['origin'],
+    () => [
+      ['own', readings.counts()?.raised ?? 0],
+      ['heard', readings.counts()?.heard ?? 0],
+    ],
+  )
+  swim.readCounter(
+    'suspicions_refuted_total',
     'Suspicions that ended with the member alive',
     () => readings.counts()?.refuted ?? 0,
   )
-  counter(
-    'false_suspicions',
+  swim.readCounter(
+    'false_suspicions_total',
     'Suspicions this node raised and the member refuted. If it rises, this node or its network is slow',
     () => readings.counts()?.falselyRaised ?? 0,
   )
-  counter(
-    'refutations',
+  swim.readCounter(
+    'refutations_total',
     'Times this node had to refute what was said of it. If it rises, the others do not reach it in time',
     () => readings.counts()?.refutations ?? 0,
   )
-  counter('rejected_coordinates', 'Network coordinates no node can have', () =>
+  swim.readCounter('rejected_coordinates_total', 'Network coordinates no node can have', () =>
     readings.rejectedCoordinates(),
   )
-  counter('flaps', 'Times a member came back within a minute of going', () => readings.flaps()?.flaps ?? 0)
-  counter(
-    'coalesced_events',
+  swim.readCounter(
+    'flaps_total',
+    'Times a member came back within a minute of going',
+    () => readings.flaps()?.flaps ?? 0,
+  )
+  swim.readCounter(
+    'coalesced_events_total',
     'Changes of flapping members not told one by one',
     () => readings.flaps()?.coalesced ?? 0,
   )
-  new Gauge({
-    name: 'constellation_swim_flapping_members',
-    help: 'Members that came back at least once within the last minute',
-    registers,
-    collect() {
-      this.set(readings.flaps()?.flapping(readings.now()).length ?? 0)
-    },
-  })
+  swim.readGauge(
+    'flapping_members',
+    'Members that came back at least once within the last minute',
+    () => readings.flaps()?.flapping(readings.now()).length ?? 0,
+  )
 }

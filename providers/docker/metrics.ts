@@ -1,12 +1,13 @@
-import { Counter, Gauge, type Registry } from 'prom-client'
+import type { Counter, Registry } from 'prom-client'
+import { MetricGroup } from '../../runtime/metrics.ts'
 
-/** Metrics of the Docker source. Does nothing without a registry. */
+/** Metrics of the Docker source. Without a registry they are not published. */
 export class DockerMetrics {
-  readonly #events: Counter<'action'> | null = null
-  readonly #resyncs: Counter | null = null
-  readonly #disconnects: Counter | null = null
-  readonly #restarts: Counter<'result'> | null = null
-  readonly #runOnce: Counter<'action' | 'result'> | null = null
+  readonly #events: Counter<'action'>
+  readonly #resyncs: Counter
+  readonly #disconnects: Counter
+  readonly #restarts: Counter<'result'>
+  readonly #runOnce: Counter<'action' | 'result'>
 
   constructor(
     registry: Registry | undefined,
@@ -17,32 +18,20 @@ export class DockerMetrics {
       readonly problems: () => number
     },
   ) {
-    if (registry === undefined) return
-    const registers = [registry]
-    const gauge = (name: string, help: string, value: () => number) =>
-      new Gauge({
-        name: `constellation_docker_${name}`,
-        help,
-        registers,
-        collect() {
-          this.set(value())
-        },
-      })
-    const counter = <T extends string>(name: string, help: string, labelNames: readonly T[] = []) =>
-      new Counter({ name: `constellation_docker_${name}`, help, labelNames, registers })
-    gauge('connected', '1 while the Docker engine answers.', () => Number(read.connected()))
-    gauge('containers', 'Containers of the engine, running or not.', read.containers)
-    gauge('instances', 'Containers that are in the catalog.', read.instances)
-    gauge('problems', 'Problems of the labels and ports of containers.', read.problems)
-    this.#events = counter('events_total', 'Events received from the engine.', ['action'])
-    this.#resyncs = counter('resyncs_total', 'Times the agent listed all containers.')
-    this.#disconnects = counter('disconnects_total', 'Connections to the engine that were lost.')
-    this.#restarts = counter(
+    const docker = new MetricGroup(registry, 'constellation_docker_')
+    docker.readGauge('connected', '1 while the Docker engine answers.', () => Number(read.connected()))
+    docker.readGauge('containers', 'Containers of the engine, running or not.', read.containers)
+    docker.readGauge('instances', 'Containers that are in the catalog.', read.instances)
+    docker.readGauge('problems', 'Problems of the labels and ports of containers.', read.problems)
+    this.#events = docker.counter('events_total', 'Events received from the engine.', ['action'])
+    this.#resyncs = docker.counter('resyncs_total', 'Times the agent listed all containers.')
+    this.#disconnects = docker.counter('disconnects_total', 'Connections to the engine that were lost.')
+    this.#restarts = docker.counter(
       'restarts_total',
       'Restarts of unhealthy containers: done, failed, or held back.',
       ['result'],
     )
-    this.#runOnce = counter(
+    this.#runOnce = docker.counter(
       'run_once_total',
       'Each start and stop of a run-once container: done or failed.',
       ['action', 'result'],
@@ -50,24 +39,24 @@ export class DockerMetrics {
   }
 
   heard(action: string): void {
-    this.#events?.inc({ action: ACTIONS.has(action) ? action : 'other' })
+    this.#events.inc({ action: ACTIONS.has(action) ? action : 'other' })
   }
 
   resynced(): void {
-    this.#resyncs?.inc()
+    this.#resyncs.inc()
   }
 
   /** @param connected whether there was a connection */
   disconnected(connected: boolean): void {
-    if (connected) this.#disconnects?.inc()
+    if (connected) this.#disconnects.inc()
   }
 
   restarted(result: 'done' | 'failed' | 'held'): void {
-    this.#restarts?.inc({ result })
+    this.#restarts.inc({ result })
   }
 
   ranOnce(action: 'start' | 'stop', result: 'done' | 'failed'): void {
-    this.#runOnce?.inc({ action, result })
+    this.#runOnce.inc({ action, result })
   }
 }
 

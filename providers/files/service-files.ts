@@ -1,7 +1,7 @@
 import { type FSWatcher, watch } from 'node:fs'
 import { basename } from 'node:path'
 import type { Logger } from 'pino'
-import { Gauge, type Registry as MetricRegistry } from 'prom-client'
+import type { Registry as MetricRegistry } from 'prom-client'
 import {
   dropRegistration,
   putRegistration,
@@ -9,6 +9,7 @@ import {
   type Registry,
 } from '../../discovery/health/registration.ts'
 import { systemClock, type Timer, type Timers } from '../../runtime/clock.ts'
+import { MetricGroup } from '../../runtime/metrics.ts'
 import { type ParseDefinition, readContent, tooManyFiles, unreadableFolder } from './content.ts'
 import { type FoundFile, type Listing, listFolder } from './folder.ts'
 import { type FileContent, planFiles } from './plan.ts'
@@ -286,18 +287,15 @@ export class ServiceFiles {
   }
 
   #measure(registry: MetricRegistry): void {
-    const report = () => this.report()
-    new Gauge({
-      name: 'constellation_service_files',
-      help: 'Service files: taken or refused. Only with providers.files',
-      labelNames: ['state'],
-      registers: [registry],
-      collect() {
-        const { taken, refused } = report()
-        this.set({ state: 'refused' }, refused)
-        this.set({ state: 'taken' }, taken)
+    new MetricGroup(registry, 'constellation_').readGauges(
+      'service_files',
+      'Service files: taken or refused. Only with providers.files',
+      ['state'],
+      () => {
+        const { taken, refused } = this.report()
+        return Object.entries({ refused, taken })
       },
-    })
+    )
   }
 }
 

@@ -1,7 +1,7 @@
 import { join } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
 import type { Logger } from 'pino'
-import { Gauge, type Registry } from 'prom-client'
+import type { Gauge, Registry } from 'prom-client'
 import { LIMITS } from '../../discovery/catalog/limits.ts'
 import { holds, readFacts } from '../../discovery/catalog/node-facts.ts'
 import type { NodeFact, NodeFacts } from '../../discovery/catalog/types.ts'
@@ -9,6 +9,7 @@ import { cutOutput, ProbeTimeoutError, plainText, reason } from '../../discovery
 import { backoffMs } from '../../runtime/backoff.ts'
 import type { Timer, Timers } from '../../runtime/clock.ts'
 import { KeptFile } from '../../runtime/kept-file.ts'
+import { MetricGroup } from '../../runtime/metrics.ts'
 import { broken, type FactSource, LOOK_MS_MAX } from './source.ts'
 
 /** So many failed looks in a row break a fact. A daemon that restarts is back sooner. */
@@ -46,12 +47,11 @@ export class FactMonitor {
       { path: join(options.dataDir, 'node-facts.json'), throttleMs: 200 },
       collaborators,
     )
-    this.#gauge = new Gauge({
-      name: 'constellation_node_fact_status',
-      help: 'Status of each fact about this node: 0 passing, 1 warning, 2 critical',
-      labelNames: ['fact'],
-      registers: [collaborators.metrics],
-    })
+    this.#gauge = new MetricGroup(collaborators.metrics, 'constellation_node_fact_').gauge(
+      'status',
+      'Status of each fact about this node: 0 passing, 1 warning, 2 critical',
+      ['fact'],
+    )
   }
 
   /** Publishes what is known without asking anybody, and begins to look. It waits for no answer. */

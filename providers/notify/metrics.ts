@@ -1,7 +1,6 @@
-import { Counter, Gauge, type Registry } from 'prom-client'
+import type { Counter, Registry } from 'prom-client'
+import { MetricGroup } from '../../runtime/metrics.ts'
 import type { ReceiverReport } from './outbox/queue.ts'
-
-const PREFIX = 'constellation_notify_'
 
 /** Metrics of messages. The counters rise on the node that sends; the gauges are the same on every node. */
 export class NotifyMetrics {
@@ -9,29 +8,20 @@ export class NotifyMetrics {
   readonly dropped: Counter<'receiver'>
 
   constructor(registry: Registry, receivers: () => Promise<readonly ReceiverReport[]>) {
-    const shared = { registers: [registry], labelNames: ['receiver'] as const }
-    this.attempts = new Counter({
-      ...shared,
-      name: `${PREFIX}attempts_total`,
-      help: 'Attempts to deliver: sent or failed.',
-      labelNames: ['receiver', 'result'],
-    })
-    this.dropped = new Counter({
-      ...shared,
-      name: `${PREFIX}dropped_total`,
-      help: 'Notifications that were given up, and events that found no room.',
-    })
+    const notify = new MetricGroup(registry, 'constellation_notify_')
+    this.attempts = notify.counter('attempts_total', 'Attempts to deliver: sent or failed.', [
+      'receiver',
+      'result',
+    ])
+    this.dropped = notify.counter(
+      'dropped_total',
+      'Notifications that were given up, and events that found no room.',
+      ['receiver'],
+    )
     const gauge = (name: string, help: string, value: (receiver: ReceiverReport) => number) =>
-      new Gauge({
-        ...shared,
-        name: PREFIX + name,
-        help,
-        async collect() {
-          const all = await receivers()
-          this.reset()
-          for (const each of all) this.set({ receiver: each.name }, value(each))
-        },
-      })
+      notify.readGauges(name, help, ['receiver'], async () =>
+        (await receivers()).map((each) => [each.name, value(each)]),
+      )
     gauge('waiting', 'Notifications in the outbox that are due or held.', ({ waiting }) => waiting)
     gauge('failing', '1 while the receiver is failing or stopped.', ({ state }) =>
       Number(state === 'failing' || state === 'stopped'),

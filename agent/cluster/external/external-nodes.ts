@@ -1,8 +1,9 @@
 import type { Logger } from 'pino'
-import { Gauge, type Registry } from 'prom-client'
+import type { Registry } from 'prom-client'
 import { CATALOG_PREFIX, type ConsensusClient, type KvEntry, textToKey } from '../../../consensus/client.ts'
 import { RecordMap } from '../../../consensus/records/record-map.ts'
 import type { DeclaredNode, HealthCheck, ServiceInstance } from '../../../discovery/catalog/types.ts'
+import { MetricGroup } from '../../../runtime/metrics.ts'
 import { type DeclaredKey, parseDeclaredKey } from './keys.ts'
 import { type DeclaredHost, decodeCheck, decodeHost, decodeService } from './values.ts'
 
@@ -40,25 +41,17 @@ export class DeclaredNodes {
       { ...collaborators, onChange: (names) => this.#follow(names) },
     )
     if (collaborators.metrics === undefined) return
-    const { metrics } = collaborators
-    const nodes = () => this.#parts.size
-    const damaged = () => this.#records.unreadable.size
-    new Gauge({
-      name: 'constellation_catalog_declared_nodes',
-      help: 'Nodes that are external, or have an external service or check.',
-      registers: [metrics],
-      collect() {
-        this.set(nodes())
-      },
-    })
-    new Gauge({
-      name: 'constellation_catalog_declarations_unreadable',
-      help: 'Keys below constellation/catalog/ that hold no valid external registration.',
-      registers: [metrics],
-      collect() {
-        this.set(damaged())
-      },
-    })
+    const catalog = new MetricGroup(collaborators.metrics, 'constellation_catalog_')
+    catalog.readGauge(
+      'declared_nodes',
+      'Nodes that are external, or have an external service or check.',
+      () => this.#parts.size,
+    )
+    catalog.readGauge(
+      'declarations_unreadable',
+      'Keys below constellation/catalog/ that hold no valid external registration.',
+      () => this.#records.unreadable.size,
+    )
   }
 
   start(): Promise<void> {

@@ -1,9 +1,10 @@
 import type { Logger } from 'pino'
-import { Counter, type Registry } from 'prom-client'
+import type { Counter, Registry } from 'prom-client'
 import type { ConsensusClient } from '../../../consensus/client.ts'
 import { isConsensusError } from '../../../consensus/errors.ts'
 import type { Catalog } from '../../../discovery/catalog/types.ts'
 import { fixedRateLoop, type Loop } from '../../../runtime/loop.ts'
+import { MetricGroup } from '../../../runtime/metrics.ts'
 import { type SessionEnd, SessionFaults } from './session-faults.ts'
 
 /** Times in milliseconds. Every one has a default. */
@@ -60,12 +61,11 @@ export class SessionInvalidation {
       failed: (err) => collaborators.log.error({ err }, 'looking for sessions to end failed'),
     })
     this.#faults = new SessionFaults({ graceMs: options.graceMs ?? 15_000 })
-    this.#ended = new Counter({
-      name: 'constellation_sessions_invalidated_total',
-      help: 'Sessions this node ended as leader: node-failed, node-missing, check-critical, check-missing',
-      labelNames: ['reason'],
-      registers: collaborators.metrics ? [collaborators.metrics] : [],
-    })
+    this.#ended = new MetricGroup(collaborators.metrics, 'constellation_sessions_').counter(
+      'invalidated_total',
+      'Sessions this node ended as leader: node-failed, node-missing, check-critical, check-missing',
+      ['reason'],
+    )
   }
 
   async start(): Promise<void> {

@@ -1,4 +1,5 @@
-import { Counter, Gauge, type Registry } from 'prom-client'
+import type { Counter, Gauge, Registry } from 'prom-client'
+import { MetricGroup } from '../../../runtime/metrics.ts'
 
 /** The result of a scheduled snapshot: a new file, no need for one, or a failure. */
 type BackupResult = 'saved' | 'unchanged' | 'failed'
@@ -11,28 +12,18 @@ export class BackupMetrics {
   readonly #bytes: Gauge
 
   constructor(registry: Registry) {
-    const registers = [registry]
-    this.#runs = new Counter({
-      name: 'constellation_backup_runs_total',
-      help: 'Scheduled snapshots: saved, unchanged since the last one, failed',
-      labelNames: ['result'],
-      registers,
-    })
-    this.#lastSuccess = new Gauge({
-      name: 'constellation_backup_last_success_timestamp_seconds',
-      help: 'When the newest scheduled snapshot was last known to hold all keys, Unix time; 0 if never since the start',
-      registers,
-    })
-    this.#seconds = new Gauge({
-      name: 'constellation_backup_seconds',
-      help: 'Time it took to save the last scheduled snapshot',
-      registers,
-    })
-    this.#bytes = new Gauge({
-      name: 'constellation_backup_bytes',
-      help: 'Size of the file of the last scheduled snapshot',
-      registers,
-    })
+    const backup = new MetricGroup(registry, 'constellation_backup_')
+    this.#runs = backup.counter(
+      'runs_total',
+      'Scheduled snapshots: saved, unchanged since the last one, failed',
+      ['result'],
+    )
+    this.#lastSuccess = backup.gauge(
+      'last_success_timestamp_seconds',
+      'When the newest scheduled snapshot was last known to hold all keys, Unix time; 0 if never since the start',
+    )
+    this.#seconds = backup.gauge('seconds', 'Time it took to save the last scheduled snapshot')
+    this.#bytes = backup.gauge('bytes', 'Size of the file of the last scheduled snapshot')
   }
 
   saved(about: { readonly ms: number; readonly bytes: number; readonly wallMs: number }): void {

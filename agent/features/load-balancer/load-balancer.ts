@@ -1,4 +1,3 @@
-import { Gauge } from 'prom-client'
 import type { LeaseInfo } from '../../../consensus/client.ts'
 import { AddressLock } from '../../../consensus/leases/address-lock.ts'
 import { publicAddresses } from '../../../discovery/catalog/node-facts.ts'
@@ -6,6 +5,7 @@ import { systemProbe } from '../../../discovery/health/probes/prober.ts'
 import { FloatingAddress, LOCK_TIMES } from '../../../providers/floating-address/floating-address.ts'
 import { HostAddress } from '../../../providers/floating-address/host-address.ts'
 import { fixedRateLoop, type Loop } from '../../../runtime/loop.ts'
+import { MetricGroup } from '../../../runtime/metrics.ts'
 import { optionsOf } from '../../config/feature-settings.ts'
 import type { Host } from '../../contract/host.ts'
 import { PUBLIC_DNS_SETTINGS } from '../public-dns/settings.ts'
@@ -124,27 +124,18 @@ export class LoadBalancer {
   }
 
   #addMetrics(): void {
-    const registers = [this.#with.metrics]
-    const entry: Gauge<'state'> = new Gauge({
-      name: 'constellation_lb_entry',
-      help: '1 for the verdict of the ingress health check of this node: up or down',
-      labelNames: ['state'],
-      registers,
-      collect: () => {
-        entry.reset()
-        if (this.#isOn) entry.set({ state: this.#problem() === null ? 'up' : 'down' }, 1)
-      },
-    })
-    const states: Gauge<'address' | 'state'> = new Gauge({
-      name: 'constellation_lb_address',
-      help: '1 for the state of each floating address on this host: here, standby, unable or conflict',
-      labelNames: ['address', 'state'],
-      registers,
-      collect: () => {
-        states.reset()
-        for (const { address, floating } of this.#addresses)
-          states.set({ address, state: floating.status().state }, 1)
-      },
-    })
+    const lb = new MetricGroup(this.#with.metrics, 'constellation_lb_')
+    lb.readGauges(
+      'entry',
+      '1 for the verdict of the ingress health check of this node: up or down',
+      ['state'],
+      () => (this.#isOn ? [[this.#problem() === null ? 'up' : 'down', 1]] : []),
+    )
+    lb.readGauges(
+      'address',
+      '1 for the state of each floating address on this host: here, standby, unable or conflict',
+      ['address', 'state'],
+      () => this.#addresses.map(({ address, floating }) => [address, floating.status().state, 1]),
+    )
   }
 }

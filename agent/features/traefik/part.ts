@@ -1,4 +1,4 @@
-import { Gauge } from 'prom-client'
+import { MetricGroup } from '../../../runtime/metrics.ts'
 import type { Host } from '../../contract/host.ts'
 import { traefikSources } from './findings.ts'
 import { ReloadableTraefik } from './reloadable-traefik.ts'
@@ -13,16 +13,12 @@ export function setUp(host: Host<TraefikConfig | null>): void {
   addTraefikRoutes(host.routes, host.node, traefik)
   host.status.add(traefikStatus(traefik))
   for (const source of traefikSources(host, traefik)) host.findings.add(source)
-  new Gauge({
-    name: 'constellation_traefik_document_items',
-    help: 'The routers, services, servers and problems of the document; only on nodes that a Traefik has polled',
-    labelNames: ['kind'],
-    registers: [host.metrics],
-    collect() {
-      this.reset()
-      for (const [kind, count] of Object.entries(traefik?.counts() ?? {})) this.set({ kind }, count)
-    },
-  })
+  new MetricGroup(host.metrics, 'constellation_traefik_').readGauges(
+    'document_items',
+    'The routers, services, servers and problems of the document; only on nodes that a Traefik has polled',
+    ['kind'],
+    () => Object.entries(traefik?.counts() ?? {}),
+  )
   if (options === null || traefik === null) return
   host.views.traefik = traefik
   host.onConfig(() => traefik.configure(host.options() ?? options))

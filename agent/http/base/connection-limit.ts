@@ -2,7 +2,8 @@ import type { ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
 import type { FastifyInstance } from 'fastify'
 import type { Logger } from 'pino'
-import { Counter, Gauge, type Registry } from 'prom-client'
+import type { Counter, Registry } from 'prom-client'
+import { MetricGroup } from '../../../runtime/metrics.ts'
 import { HTTP_CLIENTS_MAX, RAISE_OPEN_FILES } from '../../process/descriptors.ts'
 import { HttpError } from './errors.ts'
 import { onEveryRequest } from './request-hook.ts'
@@ -59,28 +60,14 @@ export class OpenConnections {
   constructor(options: ConnectionLimitOptions, { log, metrics }: ConnectionLimitCollaborators) {
     this.#options = options
     this.#log = log
-    const registers = [metrics]
-    const open = this.#open
-    new Gauge({
-      name: 'constellation_http_connections',
-      help: 'Open HTTP connections.',
-      registers,
-      collect() {
-        this.set(open.size)
-      },
-    })
-    const max = new Gauge({
-      name: 'constellation_http_connections_max',
-      help: 'Most HTTP connections that may be open.',
-      registers,
-    })
-    max.set(options.connectionsMax)
-    this.#closed = new Counter({
-      name: 'constellation_http_connections_closed_total',
-      help: 'HTTP connections closed because there were too many: idle ones that made room, and those refused.',
-      labelNames: ['reason'],
-      registers,
-    })
+    const http = new MetricGroup(metrics, 'constellation_http_')
+    http.readGauge('connections', 'Open HTTP connections.', () => this.#open.size)
+    http.gauge('connections_max', 'Most HTTP connections that may be open.').set(options.connectionsMax)
+    this.#closed = http.counter(
+      'connections_closed_total',
+      'HTTP connections closed because there were too many: idle ones that made room, and those refused.',
+      ['reason'],
+    )
   }
 
   add(socket: Socket): void {

@@ -1,4 +1,5 @@
-import { Counter, type Registry } from 'prom-client'
+import type { Registry } from 'prom-client'
+import { MetricGroup } from '../../../runtime/metrics.ts'
 
 interface Series {
   readonly method: string
@@ -11,19 +12,15 @@ export class RequestCounts {
   readonly #routes = new Map<string, Series[]>()
 
   constructor(metrics: Registry) {
-    const routes = this.#routes
-    new Counter({
-      name: 'constellation_http_requests_total',
-      help: 'Answered HTTP requests by route, method and status.',
-      labelNames: ['route', 'method', 'status'],
-      registers: [metrics],
-      collect() {
-        for (const [route, all] of routes)
-          for (const { method, status, count } of all)
-            this.inc({ route, method, status: String(status) }, count)
-        routes.clear()
-      },
-    })
+    new MetricGroup(metrics, 'constellation_http_').readCounters(
+      'requests_total',
+      'Answered HTTP requests by route, method and status.',
+      ['route', 'method', 'status'],
+      () =>
+        [...this.#routes].flatMap(([route, all]) =>
+          all.map(({ method, status, count }) => [route, method, String(status), count] as const),
+        ),
+    )
   }
 
   /** `route`: its pattern, never the path, or every key would make a series of its own. */

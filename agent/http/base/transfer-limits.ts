@@ -1,6 +1,7 @@
 import type { ServerResponse } from 'node:http'
 import type { FastifyInstance, FastifyRequest } from 'fastify'
-import { Counter, Gauge, type Registry } from 'prom-client'
+import type { Counter, Registry } from 'prom-client'
+import { MetricGroup } from '../../../runtime/metrics.ts'
 import { HttpError } from './errors.ts'
 
 interface TransferLimits {
@@ -61,21 +62,16 @@ class UnreadAnswers {
 
   constructor(limits: TransferLimits, metrics: Registry) {
     this.#limits = limits
-    const registers = [metrics]
-    const bytes = () => this.#bytes
-    new Gauge({
-      name: 'constellation_http_unread_bytes',
-      help: 'Bytes of large answers that clients have not read yet.',
-      registers,
-      collect() {
-        this.set(bytes())
-      },
-    })
-    this.#dropped = new Counter({
-      name: 'constellation_http_unread_answers_total',
-      help: 'Answers given up because their clients did not read them.',
-      registers,
-    })
+    const http = new MetricGroup(metrics, 'constellation_http_')
+    http.readGauge(
+      'unread_bytes',
+      'Bytes of large answers that clients have not read yet.',
+      () => this.#bytes,
+    )
+    this.#dropped = http.counter(
+      'unread_answers_total',
+      'Answers given up because their clients did not read them.',
+    )
   }
 
   add(response: ServerResponse, answer: Buffer): void {

@@ -1,5 +1,6 @@
 import type { FastifyReply } from 'fastify'
-import { Counter, Gauge, type Registry } from 'prom-client'
+import type { Counter, Gauge, Registry } from 'prom-client'
+import { MetricGroup } from '../../../runtime/metrics.ts'
 import type { AccessControl } from '../../security/access/access-control.ts'
 import { ClientGoneError, HttpError } from '../base/errors.ts'
 import { admitted, refusalOf } from '../base/permissions.ts'
@@ -66,16 +67,9 @@ export class ParkingLot {
       for (const [waiter, may] of this.#waiters) if (!may()) waiter.expire()
     })
     this.#options = options
-    this.#gauge = new Gauge({
-      name: 'constellation_http_blocking_queries',
-      help: 'Blocking queries and event streams that wait now.',
-      registers: [collaborators.metrics],
-    })
-    this.#wakeUps = new Counter({
-      name: 'constellation_http_wake_ups_total',
-      help: 'How often a change made a blocking query look again.',
-      registers: [collaborators.metrics],
-    })
+    const http = new MetricGroup(collaborators.metrics, 'constellation_http_')
+    this.#gauge = http.gauge('blocking_queries', 'Blocking queries and event streams that wait now.')
+    this.#wakeUps = http.counter('wake_ups_total', 'How often a change made a blocking query look again.')
   }
 
   /** Queries that wait now. */

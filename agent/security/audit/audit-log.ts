@@ -1,5 +1,6 @@
 import type { Logger } from 'pino'
-import { Counter, Gauge, type Registry } from 'prom-client'
+import type { Counter, Registry } from 'prom-client'
+import { MetricGroup } from '../../../runtime/metrics.ts'
 import type { AuditConfig } from '../../config/types.ts'
 import { visible } from '../../visible-text.ts'
 import type { Caller } from '../access/caller.ts'
@@ -104,27 +105,12 @@ export class AuditRecord {
 
   /** Registers the metrics, and answers the counter of lost lines. */
   #measure(metrics: Registry): Counter {
-    const registers = [metrics]
-    const lines: Counter = new Counter({
-      name: 'constellation_audit_lines_total',
-      help: 'Lines added to the audit log.',
-      registers,
-      collect: () => {
-        lines.inc(this.#lines)
-        this.#lines = 0
-      },
-    })
-    const stopped: Gauge = new Gauge({
-      name: 'constellation_audit_stopped',
-      help: '1 while the audit log cannot be written.',
-      registers,
-      collect: () => stopped.set(this.problem() === null ? 0 : 1),
-    })
-    return new Counter({
-      name: 'constellation_audit_lost_lines_total',
-      help: 'Lines dropped while the audit log could not be written.',
-      registers,
-    })
+    const audit = new MetricGroup(metrics, 'constellation_audit_')
+    audit.readCounter('lines_total', 'Lines added to the audit log.', () => this.#lines)
+    audit.readGauge('stopped', '1 while the audit log cannot be written.', () =>
+      this.problem() === null ? 0 : 1,
+    )
+    return audit.counter('lost_lines_total', 'Lines dropped while the audit log could not be written.')
   }
 }
 

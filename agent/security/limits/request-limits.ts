@@ -1,4 +1,5 @@
-import { Counter, type Registry } from 'prom-client'
+import type { Counter, Registry } from 'prom-client'
+import { MetricGroup } from '../../../runtime/metrics.ts'
 import type { Config } from '../../config/types.ts'
 import { UNIX } from '../../process/client-address.ts'
 import type { Caller } from '../access/caller.ts'
@@ -27,18 +28,13 @@ export class RequestLimits {
   #isDefault = true
 
   constructor(options: Config['limits'], { now, metrics }: LimitCollaborators) {
-    const registers = [metrics]
+    const http = new MetricGroup(metrics, 'constellation_http_')
     this.#now = now
-    this.#limited = new Counter({
-      name: 'constellation_http_limited_total',
-      help: 'Requests refused by a rate limit.',
-      registers,
-    })
-    this.#failedLogins = new Counter({
-      name: 'constellation_http_failed_logins_total',
-      help: 'Requests with a secret that belongs to no valid token.',
-      registers,
-    })
+    this.#limited = http.counter('limited_total', 'Requests refused by a rate limit.')
+    this.#failedLogins = http.counter(
+      'failed_logins_total',
+      'Requests with a secret that belongs to no valid token.',
+    )
     this.configure(options)
   }
 

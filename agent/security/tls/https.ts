@@ -1,8 +1,9 @@
 import type { Socket } from 'node:net'
 import type { Logger } from 'pino'
-import { Counter, Gauge, type Registry } from 'prom-client'
+import type { Counter, Registry } from 'prom-client'
 import type { ConsensusClient } from '../../../consensus/client.ts'
 import type { RingStore } from '../../../discovery/keyring/ring-store.ts'
+import { MetricGroup } from '../../../runtime/metrics.ts'
 import type { Config, TlsConfig } from '../../config/types.ts'
 import type { Peer } from '../access/caller.ts'
 import { type KeyPair, readClientCa, readKeyPair } from './certificate-files.ts'
@@ -42,24 +43,21 @@ export class Https {
   constructor(config: Config, collaborators: HttpsCollaborators) {
     this.#config = config
     this.#with = collaborators
-    const registers = [collaborators.metrics]
-    this.#refused = new Counter({
-      name: 'constellation_tls_refused_total',
-      help: 'Refused HTTPS connections: handshake, client_certificate, plain_http, no_certificate, too_many unfinished handshakes.',
-      labelNames: ['reason'],
-      registers,
-    })
-    const expiry: Gauge<'source'> = new Gauge({
-      name: 'constellation_tls_certificate_expiry_timestamp_seconds',
-      help: 'When the certificate of the HTTPS port expires; 0 while there is none.',
-      labelNames: ['source'],
-      registers,
-      collect: () => {
+    const tls = new MetricGroup(collaborators.metrics, 'constellation_tls_')
+    this.#refused = tls.counter(
+      'refused_total',
+      'Refused HTTPS connections: handshake, client_certificate, plain_http, no_certificate, too_many unfinished handshakes.',
+      ['reason'],
+    )
+    tls.readGauges(
+      'certificate_expiry_timestamp_seconds',
+      'When the certificate of the HTTPS port expires; 0 while there is none.',
+      ['source'],
+      () => {
         const { source, certificate } = this.report()
-        if (source !== 'off')
-          expiry.set({ source }, certificate ? Date.parse(certificate.notAfter) / 1000 : 0)
+        return source === 'off' ? [] : [[source, certificate ? Date.parse(certificate.notAfter) / 1000 : 0]]
       },
-    })
+    )
   }
 
   /** Null without `tls.auto`. Start it once consensus runs. */

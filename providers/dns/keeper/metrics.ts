@@ -1,6 +1,5 @@
-import { Counter, Gauge, type Registry } from 'prom-client'
-
-const PREFIX = 'constellation_public_dns_'
+import type { Counter, Registry } from 'prom-client'
+import { MetricGroup } from '../../../runtime/metrics.ts'
 
 /** Metrics of the zones. The gauges have values only on the holder of the lease. */
 export class DnsMetrics {
@@ -16,18 +15,9 @@ export class DnsMetrics {
       readonly problems: readonly unknown[]
     }[],
   ) {
-    const registers = [registry]
+    const dns = new MetricGroup(registry, 'constellation_public_dns_')
     const gauge = (name: string, help: string, value: (zone: ReturnType<typeof zones>[number]) => number) =>
-      new Gauge({
-        name: PREFIX + name,
-        help,
-        labelNames: ['zone'],
-        registers,
-        collect() {
-          this.reset()
-          for (const each of zones()) this.set({ zone: each.zone }, value(each))
-        },
-      })
+      dns.readGauges(name, help, ['zone'], () => zones().map((each) => [each.zone, value(each)]))
     gauge('in_sync', '1 while the zone is in-sync.', ({ state }) => Number(state === 'in-sync'))
     gauge('pending_changes', 'Changes in the last plan, waiting ones included.', ({ pending }) => pending)
     gauge(
@@ -35,17 +25,15 @@ export class DnsMetrics {
       'Names that do not get what was asked for, up to 200.',
       ({ problems }) => problems.length,
     )
-    this.rounds = new Counter({
-      name: `${PREFIX}rounds_total`,
-      help: 'Comparisons of a zone with the cluster: ok, unavailable, rate_limited, denied, fenced.',
-      labelNames: ['zone', 'result'],
-      registers,
-    })
-    this.changes = new Counter({
-      name: `${PREFIX}changes_total`,
-      help: 'Changes that the DNS service applied or refused.',
-      labelNames: ['zone', 'action', 'result'],
-      registers,
-    })
+    this.rounds = dns.counter(
+      'rounds_total',
+      'Comparisons of a zone with the cluster: ok, unavailable, rate_limited, denied, fenced.',
+      ['zone', 'result'],
+    )
+    this.changes = dns.counter('changes_total', 'Changes that the DNS service applied or refused.', [
+      'zone',
+      'action',
+      'result',
+    ])
   }
 }

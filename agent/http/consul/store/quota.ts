@@ -1,5 +1,5 @@
 import type { Logger } from 'pino'
-import { Counter, Gauge, type Registry } from 'prom-client'
+import type { Counter, Registry } from 'prom-client'
 import {
   type CallOptions,
   type Command,
@@ -9,6 +9,7 @@ import {
   growthBy,
   type StoreSize,
 } from '../../../../consensus/client.ts'
+import { MetricGroup } from '../../../../runtime/metrics.ts'
 import { HttpError } from '../../base/errors.ts'
 
 /** Sessions and locks may fill the store up to this share, so that a client that fills it stops no failover. */
@@ -44,19 +45,17 @@ export class StoreQuota {
   constructor(max: StoreSize, collaborators: QuotaCollaborators) {
     this.#max = max
     this.#with = collaborators
-    this.#refused = new Counter({
-      name: 'constellation_kv_refused_writes_total',
-      help: 'Writes that this node refused because the store is full.',
-      registers: [collaborators.metrics],
-    })
-    this.#gauge(
-      'constellation_kv_keys',
-      'Keys in the store, those of the agents included.',
-      (size) => size.keys,
+    const kv = new MetricGroup(collaborators.metrics, 'constellation_kv_')
+    this.#refused = kv.counter(
+      'refused_writes_total',
+      'Writes that this node refused because the store is full.',
     )
-    this.#gauge('constellation_kv_bytes', 'Bytes of keys, values and sessions.', (size) => size.bytes)
-    this.#gauge(
-      'constellation_kv_usage_ratio',
+    const gauge = (name: string, help: string, figure: (size: StoreSize) => number) =>
+      kv.readGauge(name, help, async () => figure((await collaborators.consensus.read('stale')).view.size))
+    gauge('keys', 'Keys in the store, those of the agents included.', (size) => size.keys)
+    gauge('bytes', 'Bytes of keys, values and sessions.', (size) => size.bytes)
+    gauge(
+      'usage_ratio',
       'Keys or bytes of the store as a share of their limit, whichever is larger; 1 is full.',
       (size) => Math.max(size.keys / this.#max.keys, size.bytes / this.#max.bytes),
     )
@@ -131,18 +130,6 @@ export class StoreQuota {
   #advice(size: StoreSize, measure: Measure): string {
     const holds = `it holds ${size[measure]} of at most ${this.#max[measure]} ${measure}`
     return `${holds}; delete keys, or raise ${SETTINGS[measure]} with \`constellation settings set\``
-  }
-
-  #gauge(name: string, help: string, figure: (size: StoreSize) => number): void {
-    const { consensus, metrics } = this.#with
-    new Gauge({
-      name,
-      help,
-      registers: [metrics],
-      async collect() {
-        this.set(figure((await consensus.read('stale')).view.size))
-      },
-    })
   }
 }
 
