@@ -6,7 +6,7 @@ import { dropFileServices, ServiceFiles } from '../providers/files/service-files
 import { systemClock } from '../runtime/clock.ts'
 import { OutlivedHosts } from './cluster/external/outlived-hosts.ts'
 import { OwnIds } from './cluster/external/own-ids.ts'
-import { StandBack } from './cluster/lease-eligibility/lease-yield.ts'
+import { LeaseYield } from './cluster/lease-eligibility/lease-yield.ts'
 import { dropBackupOnceLeading } from './cluster/recovery/recovery-backup.ts'
 import { SessionInvalidation } from './cluster/session-invalidation/session-invalidation.ts'
 import { type Applied, NodeSettings } from './cluster/settings/node-settings.ts'
@@ -22,7 +22,7 @@ import { LEADER_WAIT_MS } from './http/base/leader-call.ts'
 import type { FeatureViews } from './http/collaborators.ts'
 import { prepareDataDir } from './process/data-dir.ts'
 import { openFilesMax, shareDescriptors } from './process/descriptors.ts'
-import type { Entrances } from './process/listeners.ts'
+import type { Listeners } from './process/listeners.ts'
 import { Parts } from './process/parts.ts'
 import { parseFileService } from './service-files/definition.ts'
 import { collectClusterMetrics } from './telemetry/cluster-metrics.ts'
@@ -31,11 +31,11 @@ import type { LogFeed } from './telemetry/log-feed.ts'
 import { collectRuntimeMetrics } from './telemetry/runtime-metrics.ts'
 import { followAccess } from './wiring/access.ts'
 import { scheduleFindings } from './wiring/backups.ts'
-import { composeDecisions, type Decisions } from './wiring/decisions.ts'
+import { type ConsensusParts, composeConsensus } from './wiring/decisions.ts'
 import { composeFacts, type Facts } from './wiring/facts.ts'
 import { type Features, setUpFeatures } from './wiring/features.ts'
 import { composeHttp } from './wiring/http.ts'
-import { openReception } from './wiring/join-server.ts'
+import { openJoinServer } from './wiring/join-server.ts'
 import { composeSurface, type Surface } from './wiring/surface.ts'
 import { startTracing } from './wiring/tracing.ts'
 
@@ -78,11 +78,11 @@ export class Agent {
   /** Resolves when the others have been told that this node leaves. HTTP still answers then. */
   readonly #left = Promise.withResolvers<void>()
   #facts: Facts | null = null
-  #decisions: Decisions | null = null
+  #replicated: ConsensusParts | null = null
   #surface: Surface | null = null
   #featureParts: Features['parts'] = []
   #files: ServiceFiles | null = null
-  #standBack: StandBack | null = null
+  #leaseYield: LeaseYield | null = null
   #stopping: Promise<void> | null = null
 
   constructor(config: Config, collaborators: AgentCollaborators) {
@@ -102,7 +102,7 @@ export class Agent {
 
   /** One line about this node, for systemd. */
   statusLine(): string {
-    const status = this.#decisions?.consensus.client.status()
+    const status = this.#replicated?.consensus.client.status()
     const members = this.#facts?.membership.members() ?? []
     const alive = members.filter((member) => member.status === 'alive').length
     return `${status?.role ?? 'starting'} in term ${status?.term ?? 0}, ${alive} nodes alive`
@@ -119,14 +119,14 @@ export class Agent {
     const facts = await composeFacts(config, { logger, metrics, descriptors })
     this.#facts = facts
     const { onFatal, features: all = FEATURES } = this.#collaborators
-    const decisions = composeDecisions(config, facts, { logger, metrics, onFatal, settings: this.#settings })
-    this.#decisions = decisions
+    const replicated = composeConsensus(config, facts, { logger, metrics, onFatal, settings: this.#settings })
+    this.#replicated = replicated
     facts.ring.onChange(() => {
       facts.mesh.setKeys(facts.ring.keys())
       this.#announce()
     })
     const views: FeatureViews = {}
-    const tracing = await startTracing(this.#settings, facts, decisions, {
+    const tracing = await startTracing(this.#settings, facts, replicated, {
       log: logger('tracing'),
       metrics,
       views,
@@ -134,12 +134,12 @@ export class Agent {
     this.#parts.add('tracing', () => tracing?.stop())
     const files = () => this.#files?.report() ?? null
     const shared = { log: this.#log, settings: this.#settings, logger, metrics, descriptors, views, files }
-    const surface = composeSurface(config, facts, decisions, { ...shared, codes: tablesOf(all).codes })
+    const surface = composeSurface(config, facts, replicated, { ...shared, codes: tablesOf(all).codes })
     this.#surface = surface
-    const features = await setUpFeatures(all, facts, decisions, surface, shared)
+    const features = await setUpFeatures(all, facts, replicated, surface, shared)
     this.#featureParts = features.parts
     const { logFeed, onLeave, onReload } = this.#collaborators
-    const http = composeHttp(config, facts, decisions, surface, {
+    const http = composeHttp(config, facts, replicated, surface, {
       ...{ features, files, metrics, descriptors, onReload },
       ...(logFeed && { logFeed }),
       log: logger('http'),
@@ -150,12 +150,12 @@ export class Agent {
       },
     })
     collectClusterMetrics(metrics, {
-      client: decisions.consensus.client,
+      client: replicated.consensus.client,
       catalog: facts.catalog.store,
-      mayNameServices: () => surface.access.standing === 'off',
+      mayNameServices: () => surface.access.status === 'off',
     })
-    followAccess(config, facts, { ...surface, client: decisions.consensus.client, log: logger('access') })
-    await this.#startInOrder(facts, decisions, surface, http)
+    followAccess(config, facts, { ...surface, client: replicated.consensus.client, log: logger('access') })
+    await this.#startInOrder(facts, replicated, surface, http)
     const { self, mesh } = facts
     this.#log.info(
       { http: self.http, mesh: mesh.advertise, id: mesh.id, dataDir: config.dataDir },
@@ -190,8 +190,13 @@ export class Agent {
     return this.#stopping
   }
 
-  async #startInOrder(facts: Facts, decisions: Decisions, surface: Surface, http: Entrances): Promise<void> {
-    const { consensus } = decisions
+  async #startInOrder(
+    facts: Facts,
+    replicated: ConsensusParts,
+    surface: Surface,
+    http: Listeners,
+  ): Promise<void> {
+    const { consensus } = replicated
     const config = this.#config
     const parts = this.#parts
     const { client } = consensus
@@ -213,7 +218,7 @@ export class Agent {
       new RecordFollower(this.#seen, { client, settings: this.#settings, log: this.#log }),
     )
     await parts.start('names of peers', surface.peerNames)
-    const { https, record } = surface.protection
+    const { https, auditLog } = surface.protection
     await parts.start('https', https)
     await parts.start('keyring', surface.keyring)
     // Before the catalogue, so that the first record of this run has the facts.
@@ -225,38 +230,38 @@ export class Agent {
     await parts.start('events', facts.events)
     await parts.start('the timeline', surface.journal)
     await parts.start('cluster events', surface.eventSource)
-    parts.add('the audit log', () => record.close())
+    parts.add('the audit log', () => auditLog.close())
     const closeHttp = () => http.close()
     parts.add('http', closeHttp)
     facts.self.http = await http.open()
     this.#announce()
     await parts.start('dns', surface.dns)
     const { access, peerNames } = surface
-    const reception = { ...facts, client, access, peerNames, log: this.#logger('joining') }
-    parts.add('reception', openReception(config, reception))
+    const joining = { ...facts, client, access, peerNames, log: this.#logger('joining') }
+    parts.add('reception', openJoinServer(config, joining))
     await parts.start('consensus', consensus)
     // Writes under way need consensus to end. A client that is slow to send or read must not keep it from stopping.
     parts.add('requests', () => Promise.race([closeHttp(), sleep(LEADER_WAIT_MS, undefined, { ref: false })]))
     if (https.authority !== null) await parts.start('the certificate authority', https.authority)
-    await this.#startOnDecisions(facts, decisions, surface)
+    await this.#startOnReplicatedState(facts, replicated, surface)
   }
 
   /** Starts what needs consensus to run. */
-  async #startOnDecisions(facts: Facts, decisions: Decisions, surface: Surface): Promise<void> {
+  async #startOnReplicatedState(facts: Facts, replicated: ConsensusParts, surface: Surface): Promise<void> {
     const parts = this.#parts
-    const { client } = decisions.consensus
+    const { client } = replicated.consensus
     const { store } = facts.catalog
     const showCordons = () => store.setCordoned(new Set(client.status().cordoned))
     parts.add('cordons', client.watch(CORDONS, showCordons))
     showCordons()
-    await parts.start('external nodes', surface.declared)
+    await parts.start('external nodes', surface.externalNodes)
     const outlived = { client, catalog: store, now: systemClock.now, log: this.#logger('catalog') }
     await parts.start('hosts whose agent left', new OutlivedHosts(outlived))
     await parts.start('ids of this agent', new OwnIds({ ...outlived, local: facts.catalog.local }))
     await dropBackupOnceLeading(this.#config.dataDir, { client, log: this.#log })
     // Before the leases, so that the others know how fit this node is when it asks for one.
     await this.#startFeatures({ early: false })
-    await parts.start('leases', decisions.leases)
+    await parts.start('leases', replicated.leases)
     const invalidation = new SessionInvalidation(
       {},
       {
@@ -269,7 +274,7 @@ export class Agent {
     )
     await parts.start('session checks', invalidation)
     await this.#startSnapshots(surface)
-    this.#watchReadiness(decisions, surface)
+    this.#watchReadiness(replicated, surface)
   }
 
   async #startFeatures({ early }: { readonly early: boolean }): Promise<void> {
@@ -277,21 +282,21 @@ export class Agent {
       if (startsEarly === early) await this.#parts.start(name, part)
   }
 
-  #watchReadiness({ leases }: Decisions, surface: Surface): void {
+  #watchReadiness({ leases }: ConsensusParts, surface: Surface): void {
     const parts = this.#parts
     const yielding = this.#featureParts.flatMap(({ part, yields }) => (yields ? [part] : []))
     const catchingUp = new AbortController()
     parts.add('catching up', () => catchingUp.abort())
     void surface.readiness.catchUp(catchingUp.signal)
-    const standBack = new StandBack([leases, ...yielding], {
+    const leaseYield = new LeaseYield([leases, ...yielding], {
       log: this.#log,
       now: systemClock.now,
     })
-    this.#standBack = standBack
+    this.#leaseYield = leaseYield
     const beat = setInterval(() => {
       surface.foreign.check()
       // Two clusters would have two holders of each lease, so the smaller side gives its leases up.
-      standBack.check(surface.foreign.reason !== null)
+      leaseYield.check(surface.foreign.reason !== null)
       surface.readiness.beat()
     }, BEAT_MS)
     parts.add('beat', () => clearInterval(beat))
@@ -330,9 +335,9 @@ export class Agent {
 
   /** Tells the others what has changed about this node. */
   #announce(): void {
-    if (this.#facts === null || this.#decisions === null) return
-    this.#facts.self.era = this.#decisions.consensus.provenEra
-    this.#facts.self.announce(this.#facts.membership, this.#decisions.consensus.client.status())
+    if (this.#facts === null || this.#replicated === null) return
+    this.#facts.self.era = this.#replicated.consensus.provenEra
+    this.#facts.self.announce(this.#facts.membership, this.#replicated.consensus.client.status())
   }
 
   #logger(part: string): Logger {
@@ -352,14 +357,14 @@ export class Agent {
 
   async #stopInOrder(): Promise<void> {
     const parts = this.#parts
-    await this.#standBack?.stop()
+    await this.#leaseYield?.stop()
     await Promise.all([
-      parts.attempt('giving the leases back', () => this.#decisions?.leases.stop()),
+      parts.attempt('giving the leases back', () => this.#replicated?.leases.stop()),
       ...this.#featureParts
         .filter(({ handsOver }) => handsOver)
         .map(({ name, part }) => parts.attempt(`handing ${name} over`, () => part.stop())),
     ])
-    await parts.attempt('handing leadership over', () => this.#decisions?.consensus.handOver())
+    await parts.attempt('handing leadership over', () => this.#replicated?.consensus.handOver())
     await parts.attempt('leaving the cluster', () => this.#facts?.membership.leave())
     this.#left.resolve()
     await parts.stop()

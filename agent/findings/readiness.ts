@@ -3,7 +3,7 @@ import type { ConsensusClient } from '../../consensus/client.ts'
 import { isConsensusError } from '../../consensus/errors.ts'
 import type { Catalog } from '../../discovery/catalog/types.ts'
 import type { ForeignCluster } from '../cluster/lease-eligibility/foreign-cluster.ts'
-import { obstacles, type Standing } from './rules/standing.ts'
+import { obstacles, type ReadinessState } from './rules/standing.ts'
 
 /** Longest attempt to catch up with the leader. Milliseconds. */
 const CATCH_UP_MS = 2000
@@ -25,7 +25,7 @@ export class AgentReadiness {
   readonly #consensus: ConsensusClient
   readonly #catalog: Catalog
   readonly #mesh: { readonly identityInUseAt: string | null }
-  readonly #declared: { settled(): Promise<void> }
+  readonly #externalNodes: { settled(): Promise<void> }
   readonly #foreign: ForeignCluster
   readonly #membership: { readonly refusal: string | null }
   readonly #now: () => number
@@ -41,7 +41,7 @@ export class AgentReadiness {
     catalog: Catalog
     mesh: { readonly identityInUseAt: string | null }
     /** Brings what is declared into the catalogue. */
-    declared: { settled(): Promise<void> }
+    externalNodes: { settled(): Promise<void> }
     foreign: ForeignCluster
     membership: { readonly refusal: string | null }
     now: () => number
@@ -49,7 +49,7 @@ export class AgentReadiness {
     this.#consensus = collaborators.consensus
     this.#catalog = collaborators.catalog
     this.#mesh = collaborators.mesh
-    this.#declared = collaborators.declared
+    this.#externalNodes = collaborators.externalNodes
     this.#foreign = collaborators.foreign
     this.#membership = collaborators.membership
     this.#now = collaborators.now
@@ -71,7 +71,7 @@ export class AgentReadiness {
     while (this.#caughtUpIndex === null && !signal.aborted) {
       try {
         await this.#consensus.read('default', { timeoutMs: CATCH_UP_MS, signal })
-        await this.#declared.settled()
+        await this.#externalNodes.settled()
         this.#caughtUpIndex = this.#consensus.status().appliedIndex
       } catch (error) {
         // The read has already waited for a leader, so it is repeated at once. Any other failure ends the agent elsewhere.
@@ -89,12 +89,12 @@ export class AgentReadiness {
     this.#stopping = true
   }
 
-  standing(): Standing {
+  state(): ReadinessState {
     return {
       status: this.#consensus.status(),
       isStopping: this.#stopping,
       hasCaughtUp: this.#caughtUpIndex !== null,
-      hasCatalogue: this.#catalog.synced,
+      hasCatalog: this.#catalog.synced,
       identityInUseAt: this.#mesh.identityInUseAt,
       refusal: this.#membership.refusal,
       foreign: this.#foreign.reason,
@@ -102,7 +102,7 @@ export class AgentReadiness {
   }
 
   reasons(): readonly string[] {
-    return [...obstacles(this.standing()).values()]
+    return [...obstacles(this.state()).values()]
   }
 
   /**

@@ -27,7 +27,7 @@ import type { Backups } from '../cluster/snapshot/backups.ts'
 import type { Config } from '../config/types.ts'
 import type { Findings } from '../findings/findings.ts'
 import type { AccessControl } from '../security/access/access-control.ts'
-import type { AuditRecord } from '../security/audit/audit-log.ts'
+import type { AuditLog } from '../security/audit/audit-log.ts'
 import type { ClusterAudit } from '../security/audit/cluster-audit.ts'
 import type { RequestLimits } from '../security/limits/request-limits.ts'
 import type { Revocations } from '../security/revocation/revocations.ts'
@@ -121,14 +121,14 @@ export interface HttpCollaborators {
   readonly catalog: Catalog & DigestedCatalog
   readonly local: LocalCatalog
   /** Copies declarations into the catalogue. `settled` resolves when the catalogue shows all that this node has applied. */
-  readonly declared: { settled(): Promise<void> }
+  readonly externalNodes: { settled(): Promise<void> }
   readonly health: HealthRunner
   readonly events: UserEvents
   readonly settings: ClusterSettings
   readonly keyring: Keys
   readonly https: Pick<Https, 'report' | 'authority'>
   /** The audit record of this node. */
-  readonly record: AuditRecord
+  readonly auditLog: AuditLog
   /** Reads the records of all nodes. */
   readonly audit: Pick<ClusterAudit, 'search'>
   readonly requestLimits: RequestLimits

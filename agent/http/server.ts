@@ -24,7 +24,7 @@ import type { HttpCollaborators, HttpContext } from './collaborators.ts'
 import { installConsulParams } from './consul/params.ts'
 import { addConsulRoutes } from './consul/routes.ts'
 import { StoreQuota } from './consul/store/quota.ts'
-import { installLeanPath } from './fast-path/server.ts'
+import { installFastPath } from './fast-path/server.ts'
 import { limitRequests, recordRequests } from './oversight/oversee.ts'
 import { ParkingLot } from './reads/blocking.ts'
 import { KeyListings } from './reads/key-listings.ts'
@@ -123,7 +123,7 @@ export function buildHttpServer(options: HttpOptions, collaborators: HttpCollabo
   })
   installFailureReplies(app, collaborators.log)
   collaborators.traceRequests?.(app)
-  recordRequests(app, collaborators.record)
+  recordRequests(app, collaborators.auditLog)
   keepOutWebPages(app, collaborators.hosts, collaborators.log)
   const open = limitConnections(app, limits, collaborators)
   keepWritesInOrder(app)
@@ -134,7 +134,7 @@ export function buildHttpServer(options: HttpOptions, collaborators: HttpCollabo
   const counts = new RequestCounts(collaborators.metrics)
   countRequests(app, counts)
   // The lean path makes no spans.
-  if (!collaborators.traceRequests) installLeanPath(app, limits, { context, connections: open, counts })
+  if (!collaborators.traceRequests) installFastPath(app, limits, { context, connections: open, counts })
   installBodyReader(app)
   installConsulParams(app)
   enforcePermissions(app)

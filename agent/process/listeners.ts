@@ -12,21 +12,21 @@ import { ListenError, listenHttp } from './listen.ts'
 const LOCAL_OPERATOR: Peer = { name: 'unix:operator', roles: [], isOperator: true }
 const HANDSHAKES_MAX = 1024
 
-interface EntranceOptions extends Pick<Config, 'http' | 'tls' | 'socket'> {
+interface ListenerOptions extends Pick<Config, 'http' | 'tls' | 'socket'> {
   /** Most open connections of the HTTP server. */
   readonly connectionsMax: number
 }
 
 /** The ways into the one HTTP server: its port with or without TLS, a second port for TLS, and the unix socket. */
-export class Entrances {
-  readonly #options: EntranceOptions
+export class Listeners {
+  readonly #options: ListenerOptions
   readonly #http: FastifyInstance
   readonly #https: Https
   readonly #servers: Server[] = []
   #closed: Promise<void> | undefined
 
   constructor(
-    options: EntranceOptions,
+    options: ListenerOptions,
     { http, https }: { readonly http: FastifyInstance; readonly https: Https },
   ) {
     this.#options = options

@@ -41,7 +41,7 @@ export function followAccess(
   { access, dns, findings, client, log }: Followers,
 ): void {
   const { self, membership, catalog } = facts
-  const isExposed = (): boolean => access.standing === 'off' && !isLoopback(config.http.listen.host)
+  const isExposed = (): boolean => access.status === 'off' && !isLoopback(config.http.listen.host)
   let dnsScope = ANYBODY.scope
   let wasExposed = false
   access.onChange(() => {
@@ -87,7 +87,7 @@ function hiddenServices(access: AccessControl, { catalog }: Facts): readonly Fin
 }
 
 function openNodes(access: AccessControl, { membership }: Facts): readonly Finding[] {
-  if (access.standing !== 'on') return []
+  if (access.status !== 'on') return []
   return membership
     .members()
     .filter((member) => member.status === 'alive' && isOlder(member))

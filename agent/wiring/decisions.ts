@@ -15,7 +15,7 @@ import { Migration } from './migration.ts'
 import { eraOf, peerDirectory } from './peer-directory.ts'
 
 /** The parts that agree with the other nodes on decisions. None is started. */
-export interface Decisions {
+export interface ConsensusParts {
   readonly replicaMetrics: ReplicaMetrics
   readonly consensus: EngineHost
   readonly migration: Migration
@@ -23,7 +23,7 @@ export interface Decisions {
 }
 
 /** Builds these parts, and reports peers lost by the mesh and the membership to consensus. */
-export function composeDecisions(
+export function composeConsensus(
   config: Config,
   { mesh, membership, reports }: Facts,
   collaborators: {
@@ -33,7 +33,7 @@ export function composeDecisions(
     /** Called when storage has failed or an invariant is broken. The process must end. */
     readonly onFatal: (error: Error) => void
   },
-): Decisions {
+): ConsensusParts {
   const { cluster } = config
   const { logger, metrics, onFatal, settings } = collaborators
   const replicaMetrics = new ReplicaMetrics(metrics)

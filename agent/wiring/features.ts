@@ -9,7 +9,7 @@ import type { Host, Schedule } from '../contract/host.ts'
 import type { FeatureInterfaces, FeatureViews, StatusField } from '../http/collaborators.ts'
 import type { RouteSpec } from '../http/route-table.ts'
 import type { Part } from '../process/parts.ts'
-import type { Decisions } from './decisions.ts'
+import type { ConsensusParts } from './decisions.ts'
 import type { Facts } from './facts.ts'
 import type { Surface } from './surface.ts'
 
@@ -29,7 +29,7 @@ interface FeatureCollaborators {
 export async function setUpFeatures(
   features: readonly Feature[],
   { mesh, membership, reports, catalog, health, self }: Facts,
-  { consensus: { client }, leases }: Decisions,
+  { consensus: { client }, leases }: ConsensusParts,
   { peerNames, readiness, findings, clusterEvents: events }: Surface,
   { settings, logger, metrics, views }: FeatureCollaborators,
 ): Promise<Features> {

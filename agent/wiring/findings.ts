@@ -7,7 +7,7 @@ import type { Codes } from '../findings/catalog.ts'
 import { Findings } from '../findings/findings.ts'
 import { PeerViews } from '../findings/views.ts'
 import type { FeatureViews } from '../http/collaborators.ts'
-import type { Decisions } from './decisions.ts'
+import type { ConsensusParts } from './decisions.ts'
 import type { Facts } from './facts.ts'
 import { type ClusterParts, clusterSources, livingOthers, meshSources } from './finding-sources/cluster.ts'
 import { hostSources } from './finding-sources/host.ts'
@@ -28,12 +28,12 @@ interface FindingsCollaborators {
 export function composeFindings(
   config: Config,
   facts: Facts,
-  decisions: Decisions,
+  replicated: ConsensusParts,
   parts: ExaminedParts,
   { codes, views: features, files, log }: FindingsCollaborators,
 ): Findings {
   const node = config.node.name
-  const { client } = decisions.consensus
+  const { client } = replicated.consensus
   const views = new PeerViews({
     reports: facts.reports,
     others: () => livingOthers(facts.membership),

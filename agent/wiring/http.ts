@@ -5,9 +5,9 @@ import type { Config } from '../config/types.ts'
 import type { HttpCollaborators } from '../http/collaborators.ts'
 import { buildHttpServer } from '../http/server.ts'
 import type { DescriptorShares } from '../process/descriptors.ts'
-import { Entrances } from '../process/listeners.ts'
+import { Listeners } from '../process/listeners.ts'
 import { VERSION } from '../version.ts'
-import type { Decisions } from './decisions.ts'
+import type { ConsensusParts } from './decisions.ts'
 import type { Facts } from './facts.ts'
 import { joinThrough } from './join.ts'
 import type { Surface } from './surface.ts'
@@ -24,10 +24,10 @@ interface AgentParts
 export function composeHttp(
   config: Config,
   { mesh, membership, catalog, health, events, reports }: Facts,
-  { consensus, leases, migration }: Decisions,
+  { consensus, leases, migration }: ConsensusParts,
   surface: Surface,
   { descriptors, onLeave, onReload, ...agent }: AgentParts,
-): Entrances {
+): Listeners {
   const connectionsMax = descriptors.httpClients
   const http = buildHttpServer(
     { config, version: VERSION, limits: { connectionsMax } },
@@ -49,5 +49,5 @@ export function composeHttp(
       },
     },
   )
-  return new Entrances({ ...config, connectionsMax }, { ...surface.protection, http })
+  return new Listeners({ ...config, connectionsMax }, { ...surface.protection, http })
 }

@@ -1,20 +1,20 @@
 import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
-import { Reception, type ReceptionCollaborators } from '../cluster/joining/member/join-server.ts'
+import { JoinServer, type JoinServerCollaborators } from '../cluster/joining/member/join-server.ts'
 import { NEWCOMER, OPERATOR, pendingIdentityFile } from '../cluster/joining/messages.ts'
 import { clusterTag } from '../cluster/joining/token.ts'
 import type { Config } from '../config/types.ts'
 import type { Facts } from './facts.ts'
 
 /** Lets `init`, `join` and `invite` talk to this agent on its mesh port. Returns a function that stops it. */
-export function openReception(
+export function openJoinServer(
   config: Config,
-  collaborators: ReceptionCollaborators & Pick<Facts, 'mesh'>,
+  collaborators: JoinServerCollaborators & Pick<Facts, 'mesh'>,
 ): () => void {
   const { mesh, client, log } = collaborators
-  const reception = new Reception({ node: config.node.name, clusterName: config.cluster.name }, collaborators)
-  mesh.guests.set(OPERATOR, (visit) => reception.operator(visit))
-  mesh.guests.set(NEWCOMER, (visit) => reception.newcomer(visit))
+  const server = new JoinServer({ node: config.node.name, clusterName: config.cluster.name }, collaborators)
+  mesh.guests.set(OPERATOR, (visit) => server.operator(visit))
+  mesh.guests.set(NEWCOMER, (visit) => server.newcomer(visit))
   // From now on this identity may vote. A later `join` on a host that has lost its log must not take it up again.
   const stopWatching = client.onStatus(({ clusterId }) => {
     if (clusterId === null) return

@@ -4,17 +4,17 @@ import { systemClock } from '../../runtime/clock.ts'
 import type { Config } from '../config/types.ts'
 import { auditFindings, certificateFindings } from '../findings/rules/protection.ts'
 import type { FindingSource } from '../findings/source.ts'
-import { AuditRecord } from '../security/audit/audit-log.ts'
+import { AuditLog } from '../security/audit/audit-log.ts'
 import { ClusterAudit } from '../security/audit/cluster-audit.ts'
 import { RequestLimits } from '../security/limits/request-limits.ts'
 import { Https } from '../security/tls/https.ts'
-import type { Decisions } from './decisions.ts'
+import type { ConsensusParts } from './decisions.ts'
 import type { Facts } from './facts.ts'
 
 /** What protects the HTTP API beside access control. */
 export interface Protection {
   readonly https: Https
-  readonly record: AuditRecord
+  readonly auditLog: AuditLog
   readonly audit: ClusterAudit
   readonly requestLimits: RequestLimits
 }
@@ -23,28 +23,28 @@ export interface Protection {
 export function composeProtection(
   config: Config,
   { ring, reports, membership }: Facts,
-  { consensus: { client } }: Decisions,
+  { consensus: { client } }: ConsensusParts,
   { logger, metrics }: { readonly logger: (part: string) => Logger; readonly metrics: Registry },
 ): Protection {
   const shared = { now: systemClock.now, wall: systemClock.wall, metrics }
-  const record = new AuditRecord(
+  const auditLog = new AuditLog(
     { ...config.audit, node: config.node.name },
     { ...shared, stdout: process.stdout, log: logger('audit') },
   )
   return {
     https: new Https(config, { ...shared, client, ring, log: logger('tls') }),
-    record,
-    audit: new ClusterAudit({ record, reports, membership }),
+    auditLog,
+    audit: new ClusterAudit({ auditLog, reports, membership }),
     requestLimits: new RequestLimits(config.limits, shared),
   }
 }
 
 /** The findings about them. */
-export function protectionFindings({ node, audit }: Config, { https, record }: Protection): FindingSource {
+export function protectionFindings({ node, audit }: Config, { https, auditLog }: Protection): FindingSource {
   return {
     find: () => [
       ...certificateFindings(node.name, https.report(), systemClock.wall()),
-      ...auditFindings(node.name, audit, record.problem()),
+      ...auditFindings(node.name, audit, auditLog.problem()),
     ],
     summaries() {
       const { certificate } = https.report()

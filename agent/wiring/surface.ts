@@ -4,7 +4,7 @@ import { DnsServer } from '../../discovery/dns/server.ts'
 import type { ClusterKeyring } from '../../discovery/keyring/cluster-keyring.ts'
 import type { ServiceFilesReport } from '../../providers/files/service-files.ts'
 import { systemClock } from '../../runtime/clock.ts'
-import { DeclaredNodes } from '../cluster/external/external-nodes.ts'
+import { ExternalNodes } from '../cluster/external/external-nodes.ts'
 import { ForeignCluster } from '../cluster/lease-eligibility/foreign-cluster.ts'
 import { PeerNames } from '../cluster/peer-names/peer-names.ts'
 import type { ClusterSettings } from '../cluster/settings/cluster-settings.ts'
@@ -28,7 +28,7 @@ import type { Journal } from '../telemetry/timeline/journal.ts'
 import type { Timeline } from '../telemetry/timeline/timeline.ts'
 import { composeAccess } from './access.ts'
 import { composeBackups } from './backups.ts'
-import type { Decisions } from './decisions.ts'
+import type { ConsensusParts } from './decisions.ts'
 import type { Facts } from './facts.ts'
 import { composeFindings } from './findings.ts'
 import { composeKeyring, composeRevocations } from './keyring.ts'
@@ -42,7 +42,7 @@ export interface Surface {
   readonly keyring: ClusterKeyring
   readonly revoked: RevokedList
   readonly revocations: Revocations
-  readonly declared: DeclaredNodes
+  readonly externalNodes: ExternalNodes
   readonly settings: ClusterSettings
   readonly peerNames: PeerNames
   readonly foreign: ForeignCluster
@@ -77,22 +77,22 @@ interface SurfaceCollaborators {
 export function composeSurface(
   config: Config,
   facts: Facts,
-  decisions: Decisions,
+  replicated: ConsensusParts,
   collaborators: SurfaceCollaborators,
 ): Surface {
   const { log, logger, metrics, descriptors } = collaborators
-  const { leases, consensus } = decisions
+  const { leases, consensus } = replicated
   const { client } = consensus
   const { membership, catalog, events, mesh } = facts
   const { store } = catalog
   const { now, wall } = systemClock
-  const declared = new DeclaredNodes({ client, catalog: store, log: logger('catalog'), metrics })
+  const externalNodes = new ExternalNodes({ client, catalog: store, log: logger('catalog'), metrics })
   const foreign = new ForeignCluster({ consensus: client, membership, log, now })
   const readiness = new AgentReadiness({
     consensus: client,
     catalog: store,
     mesh,
-    declared,
+    externalNodes,
     foreign,
     membership,
     now,
@@ -100,7 +100,7 @@ export function composeSurface(
   const clusterEvents = new ClusterEventLog({ wall, log: logger('events') })
   const parts: Omit<Surface, 'findings' | 'revoked' | 'revocations'> = {
     keyring: composeKeyring(facts, { client, log: logger('keyring') }),
-    declared,
+    externalNodes,
     settings: composeSettings(collaborators.settings, facts, client),
     peerNames: new PeerNames(config, { client, membership, log }),
     foreign,
@@ -120,7 +120,7 @@ export function composeSurface(
     }),
     ...composeTimeline(config, facts, { events: clusterEvents, readiness, log: logger('events') }),
     hosts: new KnownHosts(config, isMachineName),
-    protection: composeProtection(config, facts, decisions, collaborators),
+    protection: composeProtection(config, facts, replicated, collaborators),
     dns: new DnsServer(
       { ...config.dns, datacenter: 'dc1', maxConnections: descriptors.dnsClients },
       {
@@ -131,7 +131,7 @@ export function composeSurface(
       },
     ),
   }
-  const findings = composeFindings(config, facts, decisions, parts, collaborators)
+  const findings = composeFindings(config, facts, replicated, parts, collaborators)
   findings.add(protectionFindings(config, parts.protection))
   addSettingFindings(findings, collaborators.settings, facts)
   return { ...parts, findings, ...composeRevocations(config, facts, { ...parts, findings }, { client, log }) }

@@ -5,7 +5,7 @@ import { MetricGroup } from '../../runtime/metrics.ts'
 import type { NodeSettings } from '../cluster/settings/node-settings.ts'
 import type { FeatureViews } from '../http/collaborators.ts'
 import { readHeadersFile } from '../telemetry/tracing/headers-file.ts'
-import type { Decisions } from './decisions.ts'
+import type { ConsensusParts } from './decisions.ts'
 import type { Facts } from './facts.ts'
 
 /** The tracing of this node. */
@@ -18,7 +18,7 @@ interface Tracing {
 export async function startTracing(
   settings: NodeSettings,
   { mesh, reports, catalog }: Facts,
-  { consensus, replicaMetrics }: Decisions,
+  { consensus, replicaMetrics }: ConsensusParts,
   { log, metrics, views }: { readonly log: Logger; readonly metrics: Registry; readonly views: FeatureViews },
 ): Promise<Tracing | null> {
   const counter = new MetricGroup(metrics, 'constellation_trace_').counter(

@@ -1,14 +1,14 @@
 import type { Places } from '../../cluster/joining/host/installation.ts'
-import type { Order, OrderResults } from '../../cluster/joining/messages.ts'
+import type { OperatorRequest, OperatorResults } from '../../cluster/joining/messages.ts'
 import type { CliIo } from '../io.ts'
 import type { TermOptions } from './options.ts'
 
 /** Gives an order to the agent of this host. @throws ConfigError, JoinError */
-export async function order<Given extends Order>(
+export async function order<Given extends OperatorRequest>(
   given: Given,
   places: Places,
   io: CliIo,
-): Promise<OrderResults[Given['order']]> {
+): Promise<OperatorResults[Given['order']]> {
   const { Installation } = await import('../../cluster/joining/host/installation.ts')
   const { askOwnAgent } = await import('../../cluster/joining/host/own-agent.ts')
   return await askOwnAgent(new Installation(places, io), given)

@@ -1,5 +1,5 @@
 import { textToKey } from '../../../consensus/client.ts'
-import { type DeclaredKey, parseDeclaredKey } from '../../cluster/external/keys.ts'
+import { type ExternalKey, parseExternalKey } from '../../cluster/external/keys.ts'
 import { decodeCheck, decodeHost, decodeService } from '../../cluster/external/values.ts'
 import { nodeServiceJson } from '../../http/consul/json.ts'
 import type { ApiClient } from '../api-client.ts'
@@ -7,7 +7,7 @@ import { record, records } from '../client-command.ts'
 import type { TransferEntry } from './entries.ts'
 
 /** A node must be there before its services, and a service before its checks. */
-const ORDER: readonly DeclaredKey['kind'][] = ['node', 'service', 'check']
+const ORDER: readonly ExternalKey['kind'][] = ['node', 'service', 'check']
 const NO_INDEXES = { createIndex: 0, modifyIndex: 0 }
 
 /**
@@ -23,7 +23,7 @@ export async function importDeclarations(
   const refused: string[] = []
   for (const kind of ORDER) {
     for (const { key, value } of entries) {
-      const about = parseDeclaredKey(textToKey(key))
+      const about = parseExternalKey(textToKey(key))
       if (about?.kind !== kind) continue
       const why = await declare(api, about, Buffer.from(value, 'base64'))
       if (why === null) declared++
@@ -34,7 +34,7 @@ export async function importDeclarations(
 }
 
 /** Answers why it could not be declared; null if it was. */
-async function declare(api: ApiClient, about: DeclaredKey, value: Uint8Array): Promise<string | null> {
+async function declare(api: ApiClient, about: ExternalKey, value: Uint8Array): Promise<string | null> {
   let body: string
   try {
     body = JSON.stringify([operationOf(about, value)])
@@ -48,7 +48,7 @@ async function declare(api: ApiClient, about: DeclaredKey, value: Uint8Array): P
 }
 
 /** The operation of a transaction (Consul transaction API). @throws CatalogError, SyntaxError if the value is no declaration */
-function operationOf({ kind, node }: DeclaredKey, value: Uint8Array): object {
+function operationOf({ kind, node }: ExternalKey, value: Uint8Array): object {
   const Verb = 'set'
   if (kind === 'service') {
     return { Service: { Verb, Node: node, Service: nodeServiceJson(decodeService(value), NO_INDEXES) } }

@@ -1,14 +1,14 @@
 import type { KvOperation, StateView } from '../../../consensus/client.ts'
 import type { HealthCheck } from '../../../discovery/catalog/types.ts'
 import { nodeKey, partKey, partPrefix } from './keys.ts'
-import { type DeclaredHost, type DeclaredService, decodeCheck, encodeDeclaration } from './values.ts'
+import { decodeCheck, type ExternalHost, type ExternalService, encodeDeclaration } from './values.ts'
 
 /** What one registration declares. */
 export interface Declaration {
   readonly node: string
   /** Null leaves the node as it is. */
-  readonly host: DeclaredHost | null
-  readonly service: DeclaredService | null
+  readonly host: ExternalHost | null
+  readonly service: ExternalService | null
   readonly checks: readonly HealthCheck[]
 }
 
@@ -44,7 +44,7 @@ export function declareOperations(
 }
 
 /** The operation that declares a node. It fails if the node is declared already. */
-export function createHostOperation(host: DeclaredHost): KvOperation {
+export function createHostOperation(host: ExternalHost): KvOperation {
   return { verb: 'cas', key: nodeKey(host.name), value: encodeDeclaration(host), flags: 0n, index: 0 }
 }
 
@@ -68,7 +68,7 @@ function retractService(view: StateView, node: string, id: string): KvOperation[
 }
 
 /** The service that a declared check belongs to, "" for a check of the node; null if there is no such check. */
-export function declaredServiceOf(view: StateView, node: string, checkId: string): string | null {
+export function externalServiceOf(view: StateView, node: string, checkId: string): string | null {
   const entry = view.kvGet(partKey('check', node, checkId))
   return entry === undefined ? null : serviceOf(entry.value)
 }

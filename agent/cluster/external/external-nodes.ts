@@ -4,10 +4,10 @@ import { CATALOG_PREFIX, type ConsensusClient, type KvEntry, textToKey } from '.
 import { RecordMap } from '../../../consensus/records/record-map.ts'
 import type { DeclaredNode, HealthCheck, ServiceInstance } from '../../../discovery/catalog/types.ts'
 import { MetricGroup } from '../../../runtime/metrics.ts'
-import { type DeclaredKey, parseDeclaredKey } from './keys.ts'
-import { type DeclaredHost, decodeCheck, decodeHost, decodeService } from './values.ts'
+import { type ExternalKey, parseExternalKey } from './keys.ts'
+import { decodeCheck, decodeHost, decodeService, type ExternalHost } from './values.ts'
 
-interface DeclaredNodesCollaborators {
+interface ExternalNodesCollaborators {
   readonly client: Pick<ConsensusClient, 'read' | 'watch' | 'propose'>
   readonly catalog: { declare(name: string, declared: DeclaredNode | null): void }
   readonly log: Logger
@@ -15,7 +15,7 @@ interface DeclaredNodesCollaborators {
 }
 
 interface Parts {
-  host: DeclaredHost | null
+  host: ExternalHost | null
   readonly services: Map<string, ServiceInstance>
   readonly checks: Map<string, HealthCheck>
 }
@@ -29,12 +29,12 @@ type Put = (parts: Parts) => void
  * Every node follows these keys in its own copy of the state and shows them in its catalogue, so declared services are found
  * without a leader too.
  */
-export class DeclaredNodes {
-  readonly #with: DeclaredNodesCollaborators
+export class ExternalNodes {
+  readonly #with: ExternalNodesCollaborators
   readonly #parts = new Map<string, Parts>()
   readonly #records: RecordMap<Put>
 
-  constructor(collaborators: DeclaredNodesCollaborators) {
+  constructor(collaborators: ExternalNodesCollaborators) {
     this.#with = collaborators
     this.#records = new RecordMap(
       { prefix: CATALOG_PREFIX, decode },
@@ -70,7 +70,7 @@ export class DeclaredNodes {
   #follow(names: ReadonlySet<string>): void {
     const touched = new Map<string, Parts>()
     for (const name of names) {
-      const about = parseDeclaredKey(textToKey(CATALOG_PREFIX + name))
+      const about = parseExternalKey(textToKey(CATALOG_PREFIX + name))
       if (about === null) continue
       const parts = this.#parts.get(about.node) ?? { host: null, services: new Map(), checks: new Map() }
       this.#parts.set(about.node, parts)
@@ -96,7 +96,7 @@ function declaredNode(name: string, { host, services, checks }: Parts): Declared
   }
 }
 
-function remove(parts: Parts, about: DeclaredKey): void {
+function remove(parts: Parts, about: ExternalKey): void {
   if (about.kind === 'node') parts.host = null
   else if (about.kind === 'service') parts.services.delete(about.id)
   else parts.checks.delete(about.id)
@@ -104,7 +104,7 @@ function remove(parts: Parts, about: DeclaredKey): void {
 
 /** A key that no declaration can have written adds nothing. @throws CatalogError, SyntaxError, TypeError */
 function decode({ key, value }: KvEntry): Put {
-  const about = parseDeclaredKey(key)
+  const about = parseExternalKey(key)
   if (about === null) return () => {}
   if (about.kind === 'node') {
     const host = decodeHost(value)

@@ -6,7 +6,7 @@ import { type ByteKey, CATALOG_PREFIX, keyToText, textToKey } from '../../../con
  */
 
 /** What a key below the prefix is about. */
-export type DeclaredKey =
+export type ExternalKey =
   | { readonly kind: 'node'; readonly node: string }
   | { readonly kind: 'service' | 'check'; readonly node: string; readonly id: string }
 
@@ -26,7 +26,7 @@ export function partPrefix(kind: 'service' | 'check', node: string): ByteKey {
 }
 
 /** What a key below the prefix is about; null if no declaration can have written it. */
-export function parseDeclaredKey(key: ByteKey): DeclaredKey | null {
+export function parseExternalKey(key: ByteKey): ExternalKey | null {
   const [kind, ...encoded] = keyToText(key).slice(CATALOG_PREFIX.length).split('/')
   const [node, id] = encoded.map(decode)
   if (kind === 'node' && encoded.length === 1 && node) return { kind, node }

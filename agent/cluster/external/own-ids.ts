@@ -4,8 +4,8 @@ import { isConsensusError } from '../../../consensus/errors.ts'
 import { CatalogError } from '../../../discovery/catalog/errors.ts'
 import type { Catalog, LocalCatalog } from '../../../discovery/catalog/types.ts'
 import { fixedRateLoop, type Loop } from '../../../runtime/loop.ts'
-import { parseDeclaredKey, partPrefix } from './keys.ts'
-import { type DeclaredService, decodeService } from './values.ts'
+import { parseExternalKey, partPrefix } from './keys.ts'
+import { decodeService, type ExternalService } from './values.ts'
 
 /** Changes start a round at once. The interval only repeats what failed. */
 const EVERY_MS = 2000
@@ -110,15 +110,15 @@ export class OwnIds {
 }
 
 function idOf({ key }: KvEntry): string {
-  const about = parseDeclaredKey(key)
+  const about = parseExternalKey(key)
   return about === null || about.kind === 'node' ? '' : about.id
 }
 
-function serviceOf({ value }: KvEntry): DeclaredService | null {
+function serviceOf({ value }: KvEntry): ExternalService | null {
   try {
     return decodeService(value)
   } catch {
-    // It is a check, or a damaged value, which `DeclaredNodes` reports.
+    // It is a check, or a damaged value, which `ExternalNodes` reports.
     return null
   }
 }

@@ -10,26 +10,26 @@ import {
 import type { DeclaredNode, HealthCheck, ServiceInstance } from '../../../discovery/catalog/types.ts'
 
 /** What is declared about a node itself. */
-export type DeclaredHost = Pick<
+export type ExternalHost = Pick<
   DeclaredNode,
   'name' | 'uuid' | 'address' | 'taggedAddresses' | 'meta' | 'locality'
 >
 
 /** A declared service. With `tagsOnly` it is never shown: it asks the agent that has this service to take its tags. */
-export type DeclaredService = ServiceInstance & { readonly tagsOnly?: true }
+export type ExternalService = ServiceInstance & { readonly tagsOnly?: true }
 
 /** A declaration as the value of its key (JSON). */
-export function encodeDeclaration(value: DeclaredHost | DeclaredService | HealthCheck): Uint8Array {
+export function encodeDeclaration(value: ExternalHost | ExternalService | HealthCheck): Uint8Array {
   return Buffer.from(JSON.stringify(value))
 }
 
 /** Reads the value of a declared node. @throws CatalogError `CAT_INVALID`, SyntaxError */
-export function decodeHost(value: Uint8Array): DeclaredHost {
+export function decodeHost(value: Uint8Array): ExternalHost {
   return readHost(parse(value))
 }
 
 /** Checks the bounds of a declared node. @throws CatalogError `CAT_INVALID` naming the field */
-export function readHost(value: unknown): DeclaredHost {
+export function readHost(value: unknown): ExternalHost {
   const fields = readFields(value, 'a node')
   return {
     name: readText(fields.name, 1, LIMITS.nodeNameChars, 'the name of a node'),
@@ -42,7 +42,7 @@ export function readHost(value: unknown): DeclaredHost {
 }
 
 /** Reads the value of a declared service. @throws CatalogError `CAT_INVALID`, SyntaxError */
-export function decodeService(value: Uint8Array): DeclaredService {
+export function decodeService(value: Uint8Array): ExternalService {
   const fields = readFields(parse(value), 'a service')
   const service = readService(fields)
   return fields.tagsOnly === true ? { ...service, tagsOnly: true } : service
@@ -50,11 +50,11 @@ export function decodeService(value: Uint8Array): DeclaredService {
 
 /** Reads the value of a declared check. @throws CatalogError `CAT_INVALID`, SyntaxError */
 export function decodeCheck(value: Uint8Array): HealthCheck {
-  return readDeclaredCheck(parse(value))
+  return readExternalCheck(parse(value))
 }
 
 /** Checks the bounds of a declared check. @throws CatalogError `CAT_INVALID` naming the field */
-export function readDeclaredCheck(value: unknown): HealthCheck {
+export function readExternalCheck(value: unknown): HealthCheck {
   const check = readCheck(value)
   const { definition } = readFields(value, 'a check')
   return definition === undefined ? check : { ...check, definition: readFields(definition, 'a definition') }

@@ -46,7 +46,7 @@ export interface Invitation extends Omit<Terms, 'ttlMs'> {
 }
 
 /** How an agent stands in its cluster. */
-export interface Standing {
+export interface MemberStatus {
   /** The tag of its cluster; null before it has one. */
   readonly cluster: string | null
   /** It has a place in a cluster and knows the leader. */
@@ -55,14 +55,14 @@ export interface Standing {
 }
 
 /** What an operator asks of the agent of this host. */
-export type Order =
+export type OperatorRequest =
   | { readonly order: 'standing' | 'list' }
   | ({ readonly order: 'invite' } & Terms)
   | { readonly order: 'revoke'; readonly id: string }
 
 /** The answer to each order. */
-export interface OrderResults {
-  readonly standing: Standing
+export interface OperatorResults {
+  readonly standing: MemberStatus
   readonly list: readonly Invitation[]
   readonly invite: Invitation & { readonly token: string }
   readonly revoke: Invitation

@@ -3,7 +3,7 @@ import type { CallOptions, ConsensusClient, LeaseInfo } from '../../../consensus
 import { refused } from '../../../consensus/errors.ts'
 import { LeaseKeeper } from '../../../consensus/leases/leases.ts'
 import type { Clock } from '../../../runtime/clock.ts'
-import { leaseRank, mayHoldLeases, type StandingCollaborators } from './eligibility.ts'
+import { type EligibilityCollaborators, leaseRank, mayHoldLeases } from './eligibility.ts'
 
 /** Decides where leases belong, in place of priority and cordon. */
 export interface Placement {
@@ -26,7 +26,7 @@ export interface LeasePolicy {
   readonly ttlMs?: number
 }
 
-interface LeaseCollaborators extends Pick<StandingCollaborators, 'membership'> {
+interface LeaseCollaborators extends Pick<EligibilityCollaborators, 'membership'> {
   readonly client: ConsensusClient
   readonly clock: Clock
   readonly log: Logger
@@ -34,7 +34,7 @@ interface LeaseCollaborators extends Pick<StandingCollaborators, 'membership'> {
 
 /** The leases that always have a holder in the cluster. Features define them. */
 export class ClusterLeases extends LeaseKeeper {
-  readonly #standing: StandingCollaborators
+  readonly #eligibility: EligibilityCollaborators
   readonly #client: ConsensusClient
   readonly #policies = new Map<string, LeasePolicy>()
   readonly #annotators: ((lease: LeaseInfo) => LeaseInfo)[] = []
@@ -44,14 +44,14 @@ export class ClusterLeases extends LeaseKeeper {
       {
         node,
         names: [],
-        rank: (name) => this.#placement(name)?.rank(name) ?? leaseRank(this.#standing, this.#among(name)),
+        rank: (name) => this.#placement(name)?.rank(name) ?? leaseRank(this.#eligibility, this.#among(name)),
         mayHold: (name) => this.mayHold(name),
         whyYield: (name, wasChosen) => this.#placement(name)?.whyYield(name, wasChosen) ?? null,
       },
       collaborators,
     )
     const { membership, client } = collaborators
-    this.#standing = { membership, status: () => client.status() }
+    this.#eligibility = { membership, status: () => client.status() }
     this.#client = client
   }
 
@@ -80,7 +80,7 @@ export class ClusterLeases extends LeaseKeeper {
     await this.#client.read('default', options)
     const holder = this.list().find((lease) => lease.name === name)?.holder
     const hasHeir = (): boolean =>
-      this.#standing.membership
+      this.#eligibility.membership
         .members()
         .some((member) => member.name !== holder && this.#whyNot(name, member.name) === null)
     const reason = to !== null ? this.#whyNot(name, to) : hasHeir() ? null : 'no other node can hold it'
@@ -93,7 +93,9 @@ export class ClusterLeases extends LeaseKeeper {
     const placement = this.#placement(name)
     if (placement !== undefined) return placement.rank(name) >= 0
     const among = this.#among(name)
-    return among?.has(this.#standing.membership.local().id) !== false && mayHoldLeases(this.#standing, among)
+    return (
+      among?.has(this.#eligibility.membership.local().id) !== false && mayHoldLeases(this.#eligibility, among)
+    )
   }
 
   #placement(name: string): Placement | undefined {
@@ -106,7 +108,7 @@ export class ClusterLeases extends LeaseKeeper {
   }
 
   #whyNot(name: string, node: string): string | null {
-    const { membership, status } = this.#standing
+    const { membership, status } = this.#eligibility
     const member = membership.members().find((each) => each.name === node && each.status === 'alive')
     if (member === undefined) return `${node} is not alive`
     if (status().draining.includes(member.id)) return `${node} is drained`

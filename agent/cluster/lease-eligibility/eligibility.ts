@@ -1,7 +1,7 @@
 /*
  * A lease lets one node at a time do a job, such as writing DNS records. `consensus/leases` grants and renews them; this folder
  * decides which node should hold them. The lower the rank of a node (`leaseRank`), the sooner it takes a free lease, so the
- * preferred one gets it. `mayHoldLeases` says whether a node may take or keep one at all. `StandBack` stops the jobs of a node
+ * preferred one gets it. `mayHoldLeases` says whether a node may take or keep one at all. `LeaseYield` stops the jobs of a node
  * that has met another cluster. Services that run once in the cluster have a lease each (`agent/features/docker/run-once-leases.ts`).
  */
 
@@ -9,7 +9,7 @@ import type { ConsensusStatus } from '../../../consensus/client.ts'
 import type { Member, Membership } from '../../../discovery/membership/types.ts'
 
 /** What decides whether a node should hold leases. */
-export interface StandingCollaborators {
+export interface EligibilityCollaborators {
   readonly membership: Pick<Membership, 'local' | 'members'>
   readonly status: () => Pick<ConsensusStatus, 'cordoned' | 'draining'>
 }
@@ -20,7 +20,7 @@ export interface StandingCollaborators {
  * @param among count only members with these ids; default: all
  */
 export function leaseRank(
-  { membership, status }: StandingCollaborators,
+  { membership, status }: EligibilityCollaborators,
   among?: ReadonlySet<string>,
 ): number {
   const own = membership.local()
@@ -37,16 +37,16 @@ export function leaseRank(
  * because a cordon must not stop a job.
  * @param among count only others with these ids; default: all
  */
-export function mayHoldLeases(standing: StandingCollaborators, among?: ReadonlySet<string>): boolean {
-  const { cordoned, draining } = standing.status()
-  const { id } = standing.membership.local()
+export function mayHoldLeases(eligibility: EligibilityCollaborators, among?: ReadonlySet<string>): boolean {
+  const { cordoned, draining } = eligibility.status()
+  const { id } = eligibility.membership.local()
   if (draining.includes(id)) return false
-  return !cordoned.includes(id) || !canHoldInstead(standing, among)
+  return !cordoned.includes(id) || !canHoldInstead(eligibility, among)
 }
 
 /** Whether there is another living node that is not cordoned. @param among count only nodes with these ids; default: all */
 export function canHoldInstead(
-  { membership, status }: StandingCollaborators,
+  { membership, status }: EligibilityCollaborators,
   among?: ReadonlySet<string>,
 ): boolean {
   const { cordoned } = status()
@@ -54,7 +54,7 @@ export function canHoldInstead(
 }
 
 function othersAlive(
-  membership: StandingCollaborators['membership'],
+  membership: EligibilityCollaborators['membership'],
   among: ReadonlySet<string> | undefined,
 ): Member[] {
   const own = membership.local()

@@ -8,13 +8,13 @@ import type { Part } from '../../process/parts.ts'
 const AGAIN_MS = 30_000
 
 /** Stops what only one cluster may do while this node must stand back (see `ForeignCluster`), and then starts it again. */
-export class StandBack {
+export class LeaseYield {
   readonly #parts: readonly Part[]
   readonly #log: Logger
   readonly #now: () => number
-  #standsBack = false
+  #isYielding = false
   #reasonAt = Number.NEGATIVE_INFINITY
-  #turning: Promise<void> | null = null
+  #switching: Promise<void> | null = null
   #over = false
 
   /** @param parts already started; others may stop them too */
@@ -27,26 +27,28 @@ export class StandBack {
   /** Call it regularly, with whether there is a reason to stand back now. */
   check(hasReason: boolean): void {
     if (hasReason) this.#reasonAt = this.#now()
-    const back = hasReason || (this.#standsBack && this.#now() - this.#reasonAt < AGAIN_MS)
-    if (back === this.#standsBack || this.#turning !== null || this.#over) return
-    this.#standsBack = back
-    this.#turning = this.#turn(back).finally(() => {
-      this.#turning = null
+    const mustYield = hasReason || (this.#isYielding && this.#now() - this.#reasonAt < AGAIN_MS)
+    if (mustYield === this.#isYielding || this.#switching !== null || this.#over) return
+    this.#isYielding = mustYield
+    this.#switching = this.#switch(mustYield).finally(() => {
+      this.#switching = null
     })
   }
 
   /** After this, nothing is started again. */
   async stop(): Promise<void> {
     this.#over = true
-    await this.#turning
+    await this.#switching
   }
 
-  async #turn(back: boolean): Promise<void> {
-    if (!back) this.#log.info('no other cluster is in sight any more: this node may hold leases again')
-    const turned = await Promise.allSettled(this.#parts.map((part) => (back ? part.stop() : part.start())))
-    for (const result of turned) {
+  async #switch(mustYield: boolean): Promise<void> {
+    if (!mustYield) this.#log.info('no other cluster is in sight any more: this node may hold leases again')
+    const results = await Promise.allSettled(
+      this.#parts.map((part) => (mustYield ? part.stop() : part.start())),
+    )
+    for (const result of results) {
       if (result.status === 'rejected')
-        this.#log.warn({ err: result.reason }, `yielding ${back ? 'failed' : 'could not be ended'}`)
+        this.#log.warn({ err: result.reason }, `yielding ${mustYield ? 'failed' : 'could not be ended'}`)
     }
   }
 }

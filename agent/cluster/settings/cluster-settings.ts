@@ -16,7 +16,7 @@ interface SettingsCollaborators extends SurveyCollaborators {
 }
 
 /** An order to change settings. */
-interface Order {
+interface ChangeRequest {
   readonly wishes: Wishes
   readonly setBy: string
   /** Only if this is the index of the record. */
@@ -57,7 +57,10 @@ export class ClusterSettings {
   }
 
   /** Changes all these settings or none. @throws SettingsError, ConsensusError as `ConsensusClient.propose` */
-  async change({ wishes, setBy, cas, dryRun }: Order, options: CallOptions): Promise<readonly Change[]> {
+  async change(
+    { wishes, setBy, cas, dryRun }: ChangeRequest,
+    options: CallOptions,
+  ): Promise<readonly Change[]> {
     let made: readonly Change[] = []
     const isDone = await this.#record.update(async (old) => {
       if (cas !== undefined && cas !== old.index) throw changedMeanwhile()

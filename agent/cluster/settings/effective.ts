@@ -30,12 +30,12 @@ export interface Effective {
 export function effectiveConfig(own: Config, record: SettingsRecord): Effective {
   const overridden: ConfigProblem[] = []
   const unusable: ConfigProblem[] = []
-  const decisions = Object.entries(record).filter(
+  const committed = Object.entries(record).filter(
     ([key]) => !own.cluster.ignoreSettings || VOTING.includes(key),
   )
-  if (decisions.length === 0) return { config: own, overridden, unusable }
+  if (committed.length === 0) return { config: own, overridden, unusable }
   const found = new Map(own.origin.found)
-  for (const [key, { value: written, setBy, setAt }] of decisions) {
+  for (const [key, { value: written, setBy, setAt }] of committed) {
     const setting = clusterSetting(own.origin.schema, key)
     if (setting === undefined) {
       unusable.push({ where: null, key, what: 'is no setting of the cluster in this release', allowed: null })

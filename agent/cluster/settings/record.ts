@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { SETTINGS_KEY, type StateView } from '../../../consensus/client.ts'
 
 /** One value that the cluster has decided. */
-interface Decision {
+interface CommittedSetting {
   /** In the form of `config/written.ts`. */
   readonly value: unknown
   readonly setBy: string
@@ -12,7 +12,7 @@ interface Decision {
 }
 
 /** What the cluster has decided, by the path of the setting. It may have names and fields of a later release. */
-export type SettingsRecord = Readonly<Record<string, Decision>>
+export type SettingsRecord = Readonly<Record<string, CommittedSetting>>
 
 /** The record as a node saw it last. The node needs it before its store is open, and a client stores no log at all. */
 export interface SeenRecord {

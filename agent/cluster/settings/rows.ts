@@ -27,14 +27,14 @@ export function settingRows(own: Config, record: SettingsRecord, running?: Confi
   return [...own.origin.schema.settings.values()].map((setting) => {
     const { path: name, read, class: settingClass = 'node' } = setting
     const found = config.origin.found.get(name)
-    const decision = found?.where === FROM_CLUSTER ? record[name] : undefined
+    const committed = found?.where === FROM_CLUSTER ? record[name] : undefined
     const line = overridden.some(({ key }) => key === name) ? own.origin.found.get(name) : undefined
     return {
       name,
       class: settingClass,
       value: shown(setting, read(config) ?? found?.value),
-      ...(decision
-        ? { from: 'cluster', setBy: decision.setBy, setAt: decision.setAt }
+      ...(committed
+        ? { from: 'cluster', setBy: committed.setBy, setAt: committed.setAt }
         : sourceOf(setting, found?.where)),
       ...(line && { overrides: { value: shown(setting, line.value), where: line.where } }),
       ...(running && pending.includes(name) && { untilRestart: shown(setting, read(running)) }),

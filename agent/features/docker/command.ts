@@ -41,10 +41,10 @@ function containerRows(container: Readonly<Record<string, unknown>>): string[][]
   const failing = status === 'critical' ? container.output : null
   const why = typeof note === 'string' ? note : instance === null ? reason : failing
   const notes = typeof why !== 'string' ? problems : [cell(why), ...problems]
-  const standing = typeof health === 'string' ? `${cell(state)} (${health})` : cell(state)
+  const stateAndHealth = typeof health === 'string' ? `${cell(state)} (${health})` : cell(state)
   const [first = '', ...rest] = notes
   return [
-    [cell(name), standing, cell(instance), cell(status), first],
+    [cell(name), stateAndHealth, cell(instance), cell(status), first],
     ...rest.map((note) => ['', '', '', '', note]),
   ]
 }

@@ -3,9 +3,9 @@ import { LeaseClaims, type LeaseClaimsOptions } from '../../../consensus/leases/
 import type { RunOnceLeases } from '../../../providers/docker/run-once.ts'
 import {
   canHoldInstead,
+  type EligibilityCollaborators,
   leaseRank,
   mayHoldLeases,
-  type StandingCollaborators,
 } from '../../cluster/lease-eligibility/eligibility.ts'
 
 /**
@@ -14,7 +14,7 @@ import {
  */
 const RUN_ONCE_PREFIX = 'run-once/'
 
-type RunOnceLeasesCollaborators = StandingCollaborators & ConstructorParameters<typeof LeaseClaims>[1]
+type RunOnceLeasesCollaborators = EligibilityCollaborators & ConstructorParameters<typeof LeaseClaims>[1]
 
 /** The identity of this node, and how long leases last. The defaults are those of `LeaseClaims`. */
 type RunOnceLeasesOptions = Pick<LeaseClaimsOptions, 'node' | 'nodeId' | 'ttlMs' | 'lockDelayMs' | 'settleMs'>
@@ -25,18 +25,18 @@ type RunOnceLeasesOptions = Pick<LeaseClaimsOptions, 'node' | 'nodeId' | 'ttlMs'
  */
 export class ClusterRunOnceLeases implements RunOnceLeases {
   readonly claims: LeaseClaims
-  readonly #standing: StandingCollaborators
+  readonly #eligibility: EligibilityCollaborators
 
   constructor(options: RunOnceLeasesOptions, collaborators: RunOnceLeasesCollaborators) {
     const { membership, status } = collaborators
-    const standing = { membership, status }
-    this.#standing = standing
+    const eligibility = { membership, status }
+    this.#eligibility = eligibility
     this.claims = new LeaseClaims(
       {
         ...options,
         prefix: RUN_ONCE_PREFIX,
-        rank: (claimants) => leaseRank(standing, new Set(claimants)),
-        mayHold: (claimants) => mayHoldLeases(standing, new Set(claimants)),
+        rank: (claimants) => leaseRank(eligibility, new Set(claimants)),
+        mayHold: (claimants) => mayHoldLeases(eligibility, new Set(claimants)),
       },
       collaborators,
     )
@@ -65,11 +65,11 @@ export class ClusterRunOnceLeases implements RunOnceLeases {
   }
 
   mayKeep(service: string): boolean {
-    return mayHoldLeases(this.#standing, this.#claimants(service))
+    return mayHoldLeases(this.#eligibility, this.#claimants(service))
   }
 
   othersCan(service: string): boolean {
-    return canHoldInstead(this.#standing, this.#claimants(service))
+    return canHoldInstead(this.#eligibility, this.#claimants(service))
   }
 
   release(service: string): void {

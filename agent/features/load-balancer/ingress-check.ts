@@ -8,7 +8,7 @@ const TIMEOUT_MS = 1000
 /** So many results in a row change the verdict. */
 const IN_A_ROW = 3
 
-interface EntryCheckCollaborators {
+interface IngressCheckCollaborators {
   readonly probe: Probe
   /** The checks that are registered on this node, by id. */
   readonly registered: () => ReadonlyMap<string, Pick<HealthCheck, 'status' | 'serviceId'>>
@@ -16,15 +16,15 @@ interface EntryCheckCollaborators {
 }
 
 /** Whether visitors would be served on this host: its entry point answers, and no check of the node is critical. */
-export class EntryCheck {
+export class IngressCheck {
   readonly #checks: readonly string[] | null
-  readonly #with: EntryCheckCollaborators
+  readonly #with: IngressCheckCollaborators
   #problem: string | null = null
   /** The first result counts at once. */
   #against = IN_A_ROW
 
   /** @param checks as `lb.check` has them; null = one of the ports of Traefik must be open */
-  constructor(checks: readonly string[] | null, collaborators: EntryCheckCollaborators) {
+  constructor(checks: readonly string[] | null, collaborators: IngressCheckCollaborators) {
     this.#checks = checks
     this.#with = collaborators
   }

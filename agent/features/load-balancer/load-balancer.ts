@@ -11,7 +11,7 @@ import type { Host } from '../../contract/host.ts'
 import { PUBLIC_DNS_SETTINGS } from '../public-dns/settings.ts'
 import { DNS_PROVIDERS } from '../public-dns/table.ts'
 import type { Ingress } from './findings.ts'
-import { EntryCheck } from './ingress-check.ts'
+import { IngressCheck } from './ingress-check.ts'
 import type { Fitness } from './placement.ts'
 import type { LbConfig } from './settings.ts'
 
@@ -31,7 +31,7 @@ export class LoadBalancer {
   readonly #isOn: boolean
   /** Visitors find the load balancer only by its public address in DNS. */
   readonly #needsPublicAddress: boolean
-  readonly #check: EntryCheck
+  readonly #check: IngressCheck
   readonly #loop: Loop
   readonly #addresses: readonly { lease: string; address: string; floating: FloatingAddress }[]
 
@@ -46,7 +46,7 @@ export class LoadBalancer {
       lb.addresses.length === 0 &&
       DNS_PROVIDERS.some((provider) => publicDns?.[provider]?.lbAddresses.length === 0)
     const registered = () => catalog.local.record().checks
-    this.#check = new EntryCheck(lb.checks, { probe: systemProbe(), registered, log })
+    this.#check = new IngressCheck(lb.checks, { probe: systemProbe(), registered, log })
     this.#loop = fixedRateLoop(CHECK_MS, {
       step: () => this.#look(),
       failed: (err) => this.#failed(err),

@@ -1,7 +1,7 @@
 import type { Host } from '../../contract/host.ts'
 import { ingressFindings, ingressSummary } from './findings.ts'
 import { addressLease, LoadBalancer } from './load-balancer.ts'
-import { EntryPlacement } from './placement.ts'
+import { IngressPlacement } from './placement.ts'
 import type { LbConfig } from './settings.ts'
 
 /** Places `lb_leader` on a node that can serve visitors, and has the floating addresses follow their leases. */
@@ -9,7 +9,7 @@ export function setUp(host: Host<LbConfig>): void {
   const { leases, membership, client } = host
   const { addresses, minHoldMs } = host.options()
   const names = [...new Set(['lb_leader', ...addresses.map(addressLease)])]
-  const placement = new EntryPlacement(
+  const placement = new IngressPlacement(
     { names, minHoldMs },
     { membership, status: () => client.status(), leases: () => leases.list(), now: host.clock.now },
   )

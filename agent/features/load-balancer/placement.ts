@@ -1,6 +1,6 @@
 import type { LeaseInfo } from '../../../consensus/client.ts'
 import type { Placement } from '../../cluster/lease-eligibility/cluster-leases.ts'
-import { priority, type StandingCollaborators } from '../../cluster/lease-eligibility/eligibility.ts'
+import { type EligibilityCollaborators, priority } from '../../cluster/lease-eligibility/eligibility.ts'
 
 /**
  * What a node announces as `lb` in its meta, the best first. With `floating` it can take all its floating addresses; `down` means that
@@ -19,7 +19,7 @@ interface Candidate {
   readonly load: number
 }
 
-interface EntryPlacementCollaborators extends StandingCollaborators {
+interface IngressPlacementCollaborators extends EligibilityCollaborators {
   readonly leases: () => readonly Pick<LeaseInfo, 'name' | 'holder' | 'fencingToken'>[]
   /** A monotonic clock in milliseconds. */
   readonly now: () => number
@@ -30,16 +30,16 @@ interface EntryPlacementCollaborators extends StandingCollaborators {
  * cordon, load and priority, in this order. No fitness excludes a node, so the leases always have a holder. The load counts only
  * leases that come earlier in the list: the place of a lease never depends on later ones, so they cannot chase each other.
  */
-export class EntryPlacement implements Placement {
+export class IngressPlacement implements Placement {
   readonly #names: readonly string[]
   #minHoldMs: number
-  readonly #with: EntryPlacementCollaborators
+  readonly #with: IngressPlacementCollaborators
   /** For each lease of this node: since when each other node has been preferred without a break. */
   readonly #rivals = new Map<string, { token: number | null; since: ReadonlyMap<string, number> }>()
 
   constructor(
     options: { readonly names: readonly string[]; readonly minHoldMs: number },
-    collaborators: EntryPlacementCollaborators,
+    collaborators: IngressPlacementCollaborators,
   ) {
     this.#names = options.names
     this.#minHoldMs = options.minHoldMs

@@ -15,7 +15,7 @@ import { cell, paragraphs, renderTable } from '../../cli/table.ts'
 import { counted } from '../../findings/words.ts'
 
 /** Longer than the agent waits for a receiver. */
-const ORDER = { method: 'PUT', timeoutMs: 30_000 } as const
+const PUT_OPTIONS = { method: 'PUT', timeoutMs: 30_000 } as const
 
 type Options = ClientOptions & Selection & { readonly all?: boolean }
 
@@ -59,7 +59,7 @@ function queryOf({ receiver, id }: Selection): URLSearchParams {
 
 async function test(io: CliIo, options: Options): Promise<void> {
   const api = await connect(options, io)
-  const body = await api.expect(`/api/v1/notify/test?${queryOf(options)}`, ORDER)
+  const body = await api.expect(`/api/v1/notify/test?${queryOf(options)}`, PUT_OPTIONS)
   const results = records(api.parse(body))
   if (results.some(({ error }) => error !== null)) io.exitCode = 1
   if (options.json === true) return printBody(io, body)
@@ -78,7 +78,7 @@ async function queue(io: CliIo, options: Options): Promise<void> {
   if (receivers.length === 0)
     return io.print('no node has a receiver; add one below notify in the configuration')
   const short = (time: string | null) => time?.replace(/\.\d+/, '')
-  const standings = receivers.map(({ name, state, waiting, retryAt, error }) =>
+  const receiverRows = receivers.map(({ name, state, waiting, retryAt, error }) =>
     [name, state, waiting, short(retryAt), error].map(cell),
   )
   const rows = messages
@@ -97,7 +97,7 @@ async function queue(io: CliIo, options: Options): Promise<void> {
   io.print(
     paragraphs([
       [`sender: ${sender ?? 'none'}`],
-      renderTable(['RECEIVER', 'STATE', 'WAITING', 'NEXT TRY', 'ERROR'], standings, ''),
+      renderTable(['RECEIVER', 'STATE', 'WAITING', 'NEXT TRY', 'ERROR'], receiverRows, ''),
       renderTable(
         ['ID', 'RECEIVER', 'STATE', 'TRIES', 'WRITTEN', 'MESSAGE', 'ERROR'],
         rows,
@@ -109,7 +109,7 @@ async function queue(io: CliIo, options: Options): Promise<void> {
 
 async function retry(io: CliIo, options: Options): Promise<void> {
   const api = await connect(options, io)
-  const body = await api.expect(`/api/v1/notify/retry?${queryOf(options)}`, ORDER)
+  const body = await api.expect(`/api/v1/notify/retry?${queryOf(options)}`, PUT_OPTIONS)
   if (options.json === true) return printBody(io, body)
   const due = Number(record(api.parse(body)).due)
   io.print(due === 0 ? 'nothing to retry' : `${counted(due, 'message')} will be tried now`)

@@ -1,11 +1,14 @@
 import type { Member } from '../../../discovery/membership/types.ts'
 import type { LeasePolicy } from '../../cluster/lease-eligibility/cluster-leases.ts'
-import type { StandingCollaborators } from '../../cluster/lease-eligibility/eligibility.ts'
+import type { EligibilityCollaborators } from '../../cluster/lease-eligibility/eligibility.ts'
 
 /** Who may hold `dns_writer`. */
-export function writerPolicy(standing: StandingCollaborators): LeasePolicy {
+export function writerPolicy(eligibility: EligibilityCollaborators): LeasePolicy {
   return {
-    among: { ids: () => bestDnsWriters(standing), otherwise: 'can write fewer DNS zones than another node' },
+    among: {
+      ids: () => bestDnsWriters(eligibility),
+      otherwise: 'can write fewer DNS zones than another node',
+    },
   }
 }
 
@@ -13,7 +16,7 @@ export function writerPolicy(standing: StandingCollaborators): LeasePolicy {
  * Ids of the nodes among which `dns_writer` belongs: those that can write the most zones, as each announces in its meta. If
  * none can write, they are the nodes with DNS settings, which can say what is wrong. If none has settings, they are all.
  */
-function bestDnsWriters({ membership, status }: StandingCollaborators): ReadonlySet<string> {
+function bestDnsWriters({ membership, status }: EligibilityCollaborators): ReadonlySet<string> {
   const { draining } = status()
   const { cluster } = membership.local().meta
   const living = membership

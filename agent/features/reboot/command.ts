@@ -3,7 +3,7 @@ import { duration, repeated } from '../../cli/argument-values.ts'
 import { type ClientOptions, clientCommand, connect } from '../../cli/client-command.ts'
 import { CliError } from '../../cli/errors.ts'
 import type { CliIo } from '../../cli/io.ts'
-import type { TurnState } from './reboot-lock.ts'
+import type { RebootLockState } from './reboot-lock.ts'
 import type { RebootOptions } from './run-reboot.ts'
 
 interface RebootFlags extends ClientOptions, RebootOptions {
@@ -61,19 +61,19 @@ export function rebootCommand(io: CliIo): Command {
     .action(async (command: readonly string[], options: RebootFlags) => {
       if (options.json === true && options.status !== true)
         throw new CliError('CLI_USAGE', '--json needs --status')
-      const { TurnClient } = await import('./lock-client.ts')
-      const turn = new TurnClient(options, { api: await connect(options, io), io })
+      const { RebootLockClient } = await import('./lock-client.ts')
+      const lock = new RebootLockClient(options, { api: await connect(options, io), io })
       if (options.status === true) {
-        const state = await turn.look()
+        const state = await lock.look()
         if (state instanceof CliError) throw state
         return options.json === true ? io.writeJson(state) : io.print(statusLines(state))
       }
       const { RebootRun } = await import('./run-reboot.ts')
-      io.exitCode = await new RebootRun(command, options, { turn, io }).run()
+      io.exitCode = await new RebootRun(command, options, { lock, io }).run()
     })
 }
 
-function statusLines({ node, holder, phase, waitingFor }: TurnState): readonly string[] {
+function statusLines({ node, holder, phase, waitingFor }: RebootLockState): readonly string[] {
   return [
     `reboot lock: ${holder ?? 'free'}`,
     `${node}: ${phase ?? (waitingFor.length === 0 ? 'could go now' : 'would have to wait')}`,

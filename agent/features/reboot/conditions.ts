@@ -18,7 +18,7 @@ interface ConditionsCollaborators {
 }
 
 /** What each step of a turn waits for. The answers are sentences for the operator; none means that it can go on. */
-export class TurnConditions {
+export class RebootConditions {
   readonly #with: ConditionsCollaborators
 
   constructor(collaborators: ConditionsCollaborators) {

@@ -4,19 +4,19 @@ import type { ApiClient, ApiResponse } from '../../cli/api-client.ts'
 import { CliError } from '../../cli/errors.ts'
 import type { CliIo } from '../../cli/io.ts'
 import type { Phase } from './lock-keys.ts'
-import type { TurnState } from './reboot-lock.ts'
+import type { RebootLockState } from './reboot-lock.ts'
 
 /** The pause between two orders is a tenth of the time waited, within these bounds. */
 const PAUSE_MS = { min: 100, max: 2000 }
 
-interface TurnClientOptions {
+interface RebootLockClientOptions {
   /** Milliseconds. */
   readonly timeout: number
   readonly ignore?: readonly string[]
 }
 
 /** Asks an agent for one turn. */
-export class TurnClient {
+export class RebootLockClient {
   readonly #api: ApiClient
   readonly #io: CliIo
   readonly #path: string
@@ -25,7 +25,7 @@ export class TurnClient {
   reason = 'the agent did not get to it'
 
   constructor(
-    { timeout, ignore = [] }: TurnClientOptions,
+    { timeout, ignore = [] }: RebootLockClientOptions,
     { api, io }: { readonly api: ApiClient; readonly io: CliIo },
   ) {
     const query = new URLSearchParams({ ticket: randomUUID(), timeout: String(timeout / 1000) })
@@ -37,7 +37,7 @@ export class TurnClient {
   }
 
   /** Where the node stands, or why the cluster cannot say. Changes nothing. @throws CliError if the agent is away or refuses */
-  async look(): Promise<TurnState | CliError> {
+  async look(): Promise<RebootLockState | CliError> {
     return this.#stateOf(await this.#api.send(this.#path))
   }
 
@@ -46,7 +46,7 @@ export class TurnClient {
    * because the command may restart the agent or the network.
    * @throws CliError if the agent refuses
    */
-  order(phase: Phase | null): Promise<TurnState | CliError> {
+  request(phase: Phase | null): Promise<RebootLockState | CliError> {
     return this.#api
       .send(phase === null ? this.#path : `${this.#path}&phase=${phase}`, { method: 'PUT' })
       .then(
@@ -55,19 +55,19 @@ export class TurnClient {
       )
   }
 
-  /** Like `order('draining')`. While that cannot succeed it only looks, so that a long wait does not fill the audit record. */
-  async take(): Promise<TurnState | CliError> {
+  /** Like `request('draining')`. While that cannot succeed it only looks, so that a long wait does not fill the audit record. */
+  async take(): Promise<RebootLockState | CliError> {
     const state = await this.look().catch(() => null)
     const mustWait = state instanceof CliError || (state?.phase === null && state.waitingFor.length > 0)
-    return mustWait ? state : this.order('draining')
+    return mustWait ? state : this.request('draining')
   }
 
   /** Asks until `isDone`, and prints each new reason to wait. Answers null after `withinMs` or the signal, but asks at least once. */
   async until(
-    ask: () => Promise<TurnState | CliError>,
-    isDone: (state: TurnState) => boolean,
+    ask: () => Promise<RebootLockState | CliError>,
+    isDone: (state: RebootLockState) => boolean,
     { withinMs, signal }: { readonly withinMs: number; readonly signal: AbortSignal },
-  ): Promise<TurnState | null> {
+  ): Promise<RebootLockState | null> {
     const start = performance.now()
     do {
       const answer = await ask()
@@ -85,9 +85,9 @@ export class TurnClient {
     return null
   }
 
-  #stateOf(response: ApiResponse): TurnState | CliError {
+  #stateOf(response: ApiResponse): RebootLockState | CliError {
     const api = this.#api
-    if (response.status === 200) return api.parse(response.body) as TurnState
+    if (response.status === 200) return api.parse(response.body) as RebootLockState
     if (response.status >= 500 || response.status === 429) return api.refusal(response)
     if (response.status !== 404) throw api.refusal(response)
     throw new CliError('CLI_FAILED', `the agent at ${api.address} has no reboot lock; upgrade and restart it`)

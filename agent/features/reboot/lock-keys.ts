@@ -16,10 +16,10 @@ import {
 import type { Member } from '../../../discovery/membership/types.ts'
 import type { ServiceCount } from './own-services.ts'
 
-const TURN_KEY = `${REBOOT_PREFIX}turn`
+const LOCK_KEY = `${REBOOT_PREFIX}turn`
 const ABSENCE_PREFIX = `${REBOOT_PREFIX}node/`
 /** The flags of a cordon that a turn has set. An operator who cordons or drains the node overwrites them. */
-const BY_TURN = 1n
+const BY_REBOOT = 1n
 
 /** The steps of a turn, in order. `running` lasts over the reboot. */
 export const PHASES = ['draining', 'running', 'returning'] as const
@@ -43,7 +43,7 @@ export interface Absence {
 type Stored<T> = T & Pick<KvEntry, 'modifyIndex'>
 
 /** The keys of one moment as one node sees them, and the commands that change them. Each command fails if they have changed. */
-export class TurnKeys {
+export class RebootLockKeys {
   readonly holder: Stored<NodeName> | null
   readonly absence: Stored<Absence> | null
   /** Ids of the other nodes that have not finished a turn. */
@@ -51,7 +51,7 @@ export class TurnKeys {
   /** Absences that an operator has ended with `uncordon`. Their nodes may be gone, so the next holder deletes them. */
   readonly #abandoned: readonly ByteKey[]
   readonly #cordonIndex: number
-  readonly #isCordonedByTurn: boolean
+  readonly #isCordonedByReboot: boolean
   readonly #self: NodeName
 
   constructor(view: StateView, { id, name }: NodeName) {
@@ -62,10 +62,10 @@ export class TurnKeys {
       .filter((node) => node !== id)
     this.#self = { id, name }
     this.#cordonIndex = cordonIndex(id)
-    this.#isCordonedByTurn = view.kvGet(uncordonCommand(id).key)?.flags === BY_TURN
+    this.#isCordonedByReboot = view.kvGet(uncordonCommand(id).key)?.flags === BY_REBOOT
     this.#abandoned = others.filter((node) => cordonIndex(node) === 0).map((node) => ABSENCE_PREFIX + node)
     this.absent = others.filter((node) => cordonIndex(node) > 0)
-    this.holder = decode(view.kvGet(TURN_KEY), { id: '', name: 'an unknown node' })
+    this.holder = decode(view.kvGet(LOCK_KEY), { id: '', name: 'an unknown node' })
     this.absence = decode<Absence>(view.kvGet(ABSENCE_PREFIX + id), {
       ticket: '',
       phase: 'returning',
@@ -75,7 +75,7 @@ export class TurnKeys {
     })
   }
 
-  get holdsTurn(): boolean {
+  get holdsLock(): boolean {
     return this.holder?.id === this.#self.id
   }
 
@@ -85,14 +85,14 @@ export class TurnKeys {
 
   /** Takes the free turn, or prolongs the own one. */
   hold(ttlMs: number): Command {
-    const cas = this.holder !== null && this.holdsTurn ? this.holder.modifyIndex : 0
-    return { type: 'kv.set', key: TURN_KEY, value: encode(this.#self), flags: 0n, cas, ttlMs }
+    const cas = this.holder !== null && this.holdsLock ? this.holder.modifyIndex : 0
+    return { type: 'kv.set', key: LOCK_KEY, value: encode(this.#self), flags: 0n, cas, ttlMs }
   }
 
   /** Drains this node and notes its absence. */
   begin(absence: Absence): Command {
     const forget = this.#abandoned.map((key): KvOperation => ({ verb: 'delete', key }))
-    return { type: 'kv.txn', operations: [this.#note(absence), this.#cordon(true, BY_TURN), ...forget] }
+    return { type: 'kv.txn', operations: [this.#note(absence), this.#cordon(true, BY_REBOOT), ...forget] }
   }
 
   update(absence: Absence): Command {
@@ -106,9 +106,9 @@ export class TurnKeys {
     const operations: KvOperation[] = []
     const remove = (key: ByteKey, index: number): number =>
       operations.push({ verb: 'delete-cas', key, index })
-    if (holder?.id === id) remove(TURN_KEY, holder.modifyIndex)
+    if (holder?.id === id) remove(LOCK_KEY, holder.modifyIndex)
     if (absence !== null) remove(ABSENCE_PREFIX + id, absence.modifyIndex)
-    if (absence !== null && this.#isCordonedByTurn) {
+    if (absence !== null && this.#isCordonedByReboot) {
       if (absence.before === 'serving') remove(uncordonCommand(id).key, this.#cordonIndex)
       else operations.push(this.#cordon(absence.before === 'drained', 0n))
     }

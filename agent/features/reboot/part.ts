@@ -4,8 +4,8 @@ import { explained } from '../../findings/finding.ts'
 import { PUBLIC_DNS_SETTINGS } from '../public-dns/settings.ts'
 import { bootIdOf } from './boot-id.ts'
 import { finding } from './codes.ts'
-import { TurnConditions } from './conditions.ts'
-import { RebootTurns } from './reboot-lock.ts'
+import { RebootConditions } from './conditions.ts'
+import { RebootLock } from './reboot-lock.ts'
 import { addRebootRoutes } from './routes.ts'
 
 /** Two polls of a Traefik with its default interval. */
@@ -14,7 +14,7 @@ const PROXY_PAUSE_MS = 10_000
 /** Lets this node take the reboot lock, and finishes what a reboot has interrupted. */
 export function setUp(host: Host): void {
   const { node } = host
-  const conditions = new TurnConditions({
+  const conditions = new RebootConditions({
     ...host,
     catalog: host.catalog.store,
     knowsContainers: () => host.views.docker?.().engine.connected === true,
@@ -25,15 +25,15 @@ export function setUp(host: Host): void {
       return PROXY_PAUSE_MS + (optionsOf(host.config(), PUBLIC_DNS_SETTINGS)?.ttlSeconds ?? 0) * 1000
     },
   }
-  const turns = new RebootTurns(options, { ...host, conditions })
-  addRebootRoutes(host.routes, turns)
+  const lock = new RebootLock(options, { ...host, conditions })
+  addRebootRoutes(host.routes, lock)
   // After a timer has begun the reboot, nobody else would tell that it was not finished.
   host.findings.add({
     async find() {
-      const reasons = await turns.overdue()
+      const reasons = await lock.overdue()
       const texts = explained(`${node} stays drained after its reboot`, reasons.join('; '))
       return reasons.length === 0 ? [] : [finding('reboot-unfinished', { node, ...texts })]
     },
   })
-  host.run('the reboot lock', turns)
+  host.run('the reboot lock', lock)
 }

@@ -8,14 +8,14 @@ import {
 } from '../../../consensus/client.ts'
 import type { Membership } from '../../../discovery/membership/types.ts'
 import { Loop } from '../../../runtime/loop.ts'
-import type { TurnConditions } from './conditions.ts'
-import { type Absence, type Phase, TurnKeys } from './lock-keys.ts'
+import type { RebootConditions } from './conditions.ts'
+import { type Absence, type Phase, RebootLockKeys } from './lock-keys.ts'
 
 /** How often a node looks whether it can finish its turn. Without a turn it does not look. */
 const LOOK_MS = 500
 
 /** What a client wants of the turn. It repeats the order until the phase is reached; that also prolongs the turn. */
-export interface TurnOrder {
+export interface RebootLockRequest {
   readonly ticket: string
   /** Null only prolongs the turn. */
   readonly phase: Phase | null
@@ -25,14 +25,14 @@ export interface TurnOrder {
   readonly ignored: readonly string[]
 }
 
-interface TurnOptions {
+interface RebootLockOptions {
   readonly bootId: string | null
   /** How long visitors may still arrive at a node after it was drained. */
   readonly pauseMs: number
 }
 
 /** Where a node stands. */
-export interface TurnState extends TurnOptions {
+export interface RebootLockState extends RebootLockOptions {
   readonly node: string
   /** Name of the node that has the turn. */
   readonly holder: string | null
@@ -45,10 +45,10 @@ export interface TurnState extends TurnOptions {
   readonly neededForWrites: boolean
 }
 
-interface TurnCollaborators {
+interface RebootLockCollaborators {
   readonly client: Pick<ConsensusClient, 'read' | 'propose' | 'watch' | 'status'>
   readonly membership: Pick<Membership, 'local'>
-  readonly conditions: TurnConditions
+  readonly conditions: RebootConditions
   readonly log: Logger
 }
 
@@ -56,9 +56,9 @@ interface TurnCollaborators {
  * Lets this node take the cluster's turn to be out of service. A client begins the turn and runs its command. The agent finishes
  * it, because a reboot ends the client.
  */
-export class RebootTurns {
-  readonly #options: TurnOptions
-  readonly #with: TurnCollaborators
+export class RebootLock {
+  readonly #options: RebootLockOptions
+  readonly #with: RebootLockCollaborators
   readonly #loop = new Loop(
     { retryMs: 0 },
     {
@@ -72,9 +72,9 @@ export class RebootTurns {
     },
   )
   /** Orders under way. Between its two writes, one of them holds the turn without an absence. */
-  #ordering = 0
+  #requestsUnderWay = 0
 
-  constructor(options: TurnOptions, collaborators: TurnCollaborators) {
+  constructor(options: RebootLockOptions, collaborators: RebootLockCollaborators) {
     this.#options = options
     this.#with = collaborators
   }
@@ -89,7 +89,7 @@ export class RebootTurns {
   }
 
   /** Where this node stands, as the client with `ticket` sees it, or anybody. @throws ConsensusError without a leader */
-  async state(ignored: readonly string[], ticket?: string): Promise<TurnState> {
+  async state(ignored: readonly string[], ticket?: string): Promise<RebootLockState> {
     const keys = await this.#read()
     const absence = ticket === undefined || keys.absence?.ticket === ticket ? keys.absence : null
     return {
@@ -104,25 +104,25 @@ export class RebootTurns {
   }
 
   /** Goes to the phase of the order if nothing stands in the way. @throws ConsensusError; the order can then be repeated */
-  async order(order: TurnOrder): Promise<TurnState> {
-    this.#ordering++
+  async request(request: RebootLockRequest): Promise<RebootLockState> {
+    this.#requestsUnderWay++
     try {
       const keys = await this.#read()
-      if (keys.absence?.ticket === order.ticket) await this.#advance(keys, keys.absence, order)
-      else if (order.phase === 'draining') await this.#begin(keys, order)
+      if (keys.absence?.ticket === request.ticket) await this.#advance(keys, keys.absence, request)
+      else if (request.phase === 'draining') await this.#begin(keys, request)
     } finally {
-      this.#ordering--
+      this.#requestsUnderWay--
     }
-    return this.state(order.ignored, order.ticket)
+    return this.state(request.ignored, request.ticket)
   }
 
   /** What this node still waits for although its turn has run out. Needs no leader. */
   async overdue(): Promise<readonly string[]> {
-    const { absence, holdsTurn } = await this.#read('stale')
-    return absence?.phase === 'returning' && !holdsTurn ? this.#toReturn(absence) : []
+    const { absence, holdsLock } = await this.#read('stale')
+    return absence?.phase === 'returning' && !holdsLock ? this.#toReturn(absence) : []
   }
 
-  async #begin(keys: TurnKeys, { ticket, timeoutMs, ignored }: TurnOrder): Promise<void> {
+  async #begin(keys: RebootLockKeys, { ticket, timeoutMs, ignored }: RebootLockRequest): Promise<void> {
     if ((await this.#waitingFor(keys, null, ignored)).length > 0) return
     if (!(await this.#write(keys.hold(timeoutMs)))) return
     const { id, draining } = this.#with.client.status()
@@ -131,7 +131,11 @@ export class RebootTurns {
     if (await this.#write(keys.begin(absence))) this.#with.log.info('this node holds the reboot lock')
   }
 
-  async #advance(keys: TurnKeys, absence: Absence, { phase, timeoutMs, ignored }: TurnOrder): Promise<void> {
+  async #advance(
+    keys: RebootLockKeys,
+    absence: Absence,
+    { phase, timeoutMs, ignored }: RebootLockRequest,
+  ): Promise<void> {
     if (phase === 'returning' || this.#isOver(keys, absence)) return this.#return(keys, absence)
     if (!(await this.#write(keys.hold(timeoutMs)))) return
     if (phase !== 'running' || absence.phase !== 'draining') return
@@ -140,7 +144,7 @@ export class RebootTurns {
     await this.#write(keys.update({ ...absence, phase, services: this.#with.conditions.services() }))
   }
 
-  async #return(keys: TurnKeys, absence: Absence): Promise<void> {
+  async #return(keys: RebootLockKeys, absence: Absence): Promise<void> {
     if (absence.phase === 'running') {
       this.#with.conditions.checkAgain()
       await this.#write(keys.update({ ...absence, phase: 'returning' }))
@@ -150,9 +154,9 @@ export class RebootTurns {
   }
 
   /** True if the node has nothing more to expect of its client. */
-  #isOver(keys: TurnKeys, absence: Absence): boolean {
+  #isOver(keys: RebootLockKeys, absence: Absence): boolean {
     const isCalledOff = absence.phase === 'draining' && !keys.isCordoned
-    return absence.phase === 'returning' || isCalledOff || !keys.holdsTurn || this.#hasBooted(absence)
+    return absence.phase === 'returning' || isCalledOff || !keys.holdsLock || this.#hasBooted(absence)
   }
 
   #hasBooted({ bootId }: Absence): boolean {
@@ -164,7 +168,7 @@ export class RebootTurns {
   }
 
   async #waitingFor(
-    keys: TurnKeys,
+    keys: RebootLockKeys,
     absence: Absence | null,
     ignored: readonly string[],
   ): Promise<readonly string[]> {
@@ -183,17 +187,17 @@ export class RebootTurns {
   /** Finishes what no client will finish. Answers whether to look again. */
   async #look(): Promise<boolean> {
     const known = await this.#read('stale')
-    if (known.absence === null && !known.holdsTurn) return false
+    if (known.absence === null && !known.holdsLock) return false
     const keys = await this.#read()
     if (keys.absence === null) {
-      if (keys.holdsTurn && this.#ordering === 0) await this.#write(keys.finish())
+      if (keys.holdsLock && this.#requestsUnderWay === 0) await this.#write(keys.finish())
     } else if (this.#isOver(keys, keys.absence)) await this.#return(keys, keys.absence)
     return true
   }
 
-  async #read(consistency: Consistency = 'default'): Promise<TurnKeys> {
+  async #read(consistency: Consistency = 'default'): Promise<RebootLockKeys> {
     const { view } = await this.#with.client.read(consistency)
-    return new TurnKeys(view, this.#with.membership.local())
+    return new RebootLockKeys(view, this.#with.membership.local())
   }
 
   async #write(command: Command): Promise<boolean> {

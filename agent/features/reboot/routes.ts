@@ -5,12 +5,12 @@ import { sendJson } from '../../http/base/replies.ts'
 import { nullable, query } from '../../http/base/schemas.ts'
 import type { Routes } from '../../http/route-table.ts'
 import { PHASES } from './lock-keys.ts'
-import type { RebootTurns, TurnOrder } from './reboot-lock.ts'
+import type { RebootLock, RebootLockRequest } from './reboot-lock.ts'
 
 const TIMEOUT_S_MAX = 86_400
 const IGNORE = 'Name of a node that need not be well; repeatable'
 
-const TurnSchema = Type.Object({
+const RebootLockSchema = Type.Object({
   node: Type.String(),
   holder: nullable(Type.String({ description: 'The node that holds the reboot lock' })),
   phase: nullable(Type.String({ description: PHASES.join(', ') })),
@@ -20,10 +20,10 @@ const TurnSchema = Type.Object({
   bootId: nullable(Type.String()),
   pauseMs: Type.Integer({ description: 'How long traffic may still arrive after the drain' }),
 })
-const ANSWERS = { 200: { description: 'Where this node stands', json: TurnSchema } }
+const ANSWERS = { 200: { description: 'Where this node stands', json: RebootLockSchema } }
 
 /** The turn that lets one host at a time go out of service. Both routes are about the node that is asked. */
-export function addRebootRoutes(routes: Routes, turns: Pick<RebootTurns, 'state' | 'order'>): void {
+export function addRebootRoutes(routes: Routes, lock: Pick<RebootLock, 'state' | 'request'>): void {
   routes.add({
     method: 'GET',
     url: '/api/v1/reboot',
@@ -32,7 +32,7 @@ export function addRebootRoutes(routes: Routes, turns: Pick<RebootTurns, 'state'
     query: query({ ignore: IGNORE }),
     responses: ANSWERS,
     handler: async (request, reply) =>
-      sendJson(request, reply, await turns.state(allParams(request.query, 'ignore'))),
+      sendJson(request, reply, await lock.state(allParams(request.query, 'ignore'))),
   })
   routes.add({
     method: 'PUT',
@@ -47,11 +47,12 @@ export function addRebootRoutes(routes: Routes, turns: Pick<RebootTurns, 'state'
       ignore: IGNORE,
     }),
     responses: { ...ANSWERS, 400: 'A parameter is wrong' },
-    handler: async (request, reply) => sendJson(request, reply, await turns.order(orderOf(request.query))),
+    handler: async (request, reply) =>
+      sendJson(request, reply, await lock.request(lockRequestOf(request.query))),
   })
 }
 
-function orderOf(parameters: unknown): TurnOrder {
+function lockRequestOf(parameters: unknown): RebootLockRequest {
   const ticket = firstParam(parameters, 'ticket') ?? ''
   const wanted = firstParam(parameters, 'phase')
   const phase = wanted === undefined ? null : PHASES.find((each) => each === wanted)

@@ -8,9 +8,9 @@ import { endOf, signalExitCode } from '../../cli/lock/held-command.ts'
 import { SignalRelay } from '../../cli/lock/signals.ts'
 import { bootIdOf } from './boot-id.ts'
 import { hasProgram, isGoingDown } from './host.ts'
-import type { TurnClient } from './lock-client.ts'
+import type { RebootLockClient } from './lock-client.ts'
 import type { Phase } from './lock-keys.ts'
-import type { TurnState } from './reboot-lock.ts'
+import type { RebootLockState } from './reboot-lock.ts'
 
 const RENEW_MS_MAX = 30_000
 
@@ -28,7 +28,7 @@ export class RebootRun {
   readonly #program: string
   readonly #args: readonly string[]
   readonly #options: RebootOptions
-  readonly #turn: TurnClient
+  readonly #lock: RebootLockClient
   readonly #io: CliIo
   /** Its reason is the first signal that came. */
   readonly #stop = new AbortController()
@@ -37,12 +37,12 @@ export class RebootRun {
   constructor(
     [program = 'reboot', ...args]: readonly string[],
     options: RebootOptions,
-    { turn, io }: { readonly turn: TurnClient; readonly io: CliIo },
+    { lock, io }: { readonly lock: RebootLockClient; readonly io: CliIo },
   ) {
     this.#program = program
     this.#args = args
     this.#options = options
-    this.#turn = turn
+    this.#lock = lock
     this.#io = io
   }
 
@@ -62,7 +62,7 @@ export class RebootRun {
       this.#child?.kill(signal)
     })
     try {
-      return await this.#takeTurn()
+      return await this.#takeLock()
     } catch (error) {
       if (this.#child === null) await this.#tell('returning')
       if (!this.#stop.signal.aborted) throw error
@@ -73,8 +73,8 @@ export class RebootRun {
     }
   }
 
-  async #takeTurn(): Promise<number> {
-    const node = await this.#waitForTurn()
+  async #takeLock(): Promise<number> {
+    const node = await this.#waitForLock()
     const renewal = setInterval(() => this.#tell(null), Math.min(RENEW_MS_MAX, this.#options.timeout / 4))
     const exitCode = await this.#drain(node)
       .then(() => this.#runCommand())
@@ -95,12 +95,12 @@ export class RebootRun {
   }
 
   /** Answers the name of the node. */
-  async #waitForTurn(): Promise<string> {
-    const turn = this.#turn
+  async #waitForLock(): Promise<string> {
+    const lock = this.#lock
     const limits = { withinMs: this.#options.wait, signal: this.#stop.signal }
     const { node, bootId } =
-      (await turn.until(
-        () => turn.look(),
+      (await lock.until(
+        () => lock.look(),
         () => true,
         limits,
       )) ?? this.#giveUp()
@@ -112,8 +112,8 @@ export class RebootRun {
       )
     }
     if (
-      (await turn.until(
-        () => turn.take(),
+      (await lock.until(
+        () => lock.take(),
         ({ phase }) => phase !== null,
         limits,
       )) === null
@@ -138,7 +138,7 @@ export class RebootRun {
     signal.throwIfAborted()
   }
 
-  async #reach(phase: Phase | null, isDone: (state: TurnState) => boolean): Promise<TurnState> {
+  async #reach(phase: Phase | null, isDone: (state: RebootLockState) => boolean): Promise<RebootLockState> {
     const state = await this.#repeat(phase, (each) => each.phase === null || isDone(each))
     if (state?.phase === null) this.#giveUp('the reboot lock expired, or somebody uncordoned this node')
     return state ?? this.#giveUp()
@@ -162,22 +162,22 @@ export class RebootRun {
       return exitCode
     }
     const outlook = `${node} stays drained until its services pass, or until \`constellation uncordon ${node}\``
-    if (!this.#stop.signal.aborted) throw new CliError('CLI_FAILED', `${this.#turn.reason}; ${outlook}`)
+    if (!this.#stop.signal.aborted) throw new CliError('CLI_FAILED', `${this.#lock.reason}; ${outlook}`)
     this.#io.note(`stopped: ${outlook}`)
     return signalExitCode(this.#stop.signal.reason)
   }
 
-  #repeat(phase: Phase | null, isDone: (state: TurnState) => boolean): Promise<TurnState | null> {
+  #repeat(phase: Phase | null, isDone: (state: RebootLockState) => boolean): Promise<RebootLockState | null> {
     const limits = { withinMs: this.#options.timeout, signal: this.#stop.signal }
-    return this.#turn.until(() => this.#turn.order(phase), isDone, limits)
+    return this.#lock.until(() => this.#lock.request(phase), isDone, limits)
   }
 
   /** An order that may get lost: the turn then runs out, and the agent finishes it. */
   async #tell(phase: Phase | null): Promise<void> {
-    await this.#turn.order(phase).catch(() => {})
+    await this.#lock.request(phase).catch(() => {})
   }
 
-  #giveUp(reason = this.#turn.reason): never {
+  #giveUp(reason = this.#lock.reason): never {
     throw new CliError('CLI_BUSY', `the command was not run: ${reason}`)
   }
 }

@@ -4,14 +4,14 @@ import type { Code } from '../catalog.ts'
 import { type Finding, finding } from '../finding.ts'
 
 /** How a node stands in its cluster. */
-export interface Standing {
+export interface ReadinessState {
   readonly status: Pick<
     ConsensusStatus,
     'failure' | 'diskFull' | 'supersededBy' | 'clusterId' | 'leader' | 'etcd' | 'moving'
   >
   readonly isStopping: boolean
   readonly hasCaughtUp: boolean
-  readonly hasCatalogue: boolean
+  readonly hasCatalog: boolean
   readonly identityInUseAt: string | null
   /** Why a member did not admit this node. */
   readonly refusal: string | null
@@ -20,10 +20,10 @@ export interface Standing {
 }
 
 /** What keeps a node from being ready, each with its line of /readyz. Programs match on these lines. */
-export function obstacles(standing: Standing): ReadonlyMap<Code, string> {
-  const { status, identityInUseAt: elsewhere, refusal, foreign } = standing
+export function obstacles(state: ReadinessState): ReadonlyMap<Code, string> {
+  const { status, identityInUseAt: elsewhere, refusal, foreign } = state
   const reasons = new Map<Code, string>()
-  if (standing.isStopping) reasons.set('stopping', 'the agent is stopping')
+  if (state.isStopping) reasons.set('stopping', 'the agent is stopping')
   if (status.failure !== null)
     reasons.set('storage-failed', `consensus has stopped on this node: ${status.failure}`)
   if (status.diskFull !== null)
@@ -47,10 +47,9 @@ export function obstacles(standing: Standing): ReadonlyMap<Code, string> {
     reasons.set('no-leader', 'no leader is known: the agent that keeps time cannot be reached')
   else if (status.leader === null)
     reasons.set('no-leader', 'no leader is known: a majority of the voters cannot be reached')
-  else if (!standing.hasCaughtUp)
-    reasons.set('catching-up', 'this node has not caught up with the leader yet')
+  else if (!state.hasCaughtUp) reasons.set('catching-up', 'this node has not caught up with the leader yet')
   if (foreign !== null) reasons.set('own-cluster', foreign)
-  if (!standing.hasCatalogue)
+  if (!state.hasCatalog)
     reasons.set('catalogue-incomplete', 'the catalogue has not been exchanged with another node yet')
   return reasons
 }
@@ -60,13 +59,13 @@ export function obstacles(standing: Standing): ReadonlyMap<Code, string> {
  * @param staying the nodes of the cluster before which this node stands back
  * @param known all nodes that it knows. Once its cluster is over, it is no matter that they are silent.
  */
-export function standingFindings(
+export function readinessFindings(
   node: string,
-  standing: Standing,
+  state: ReadinessState,
   staying: readonly string[] = [],
   known: readonly string[] = [],
 ): readonly Finding[] {
-  return [...obstacles(standing)].map(([code, reason]) => {
+  return [...obstacles(state)].map(([code, reason]) => {
     const seen = seenIn(code, reason)
     if (code !== 'superseded' && code !== 'own-cluster') return finding(code, { node, seen })
     const remedy = `Run ${rejoinAdvice([node], staying)}.`

@@ -63,7 +63,7 @@ export function addAclRoute(
 /** Clients learn from this refusal that access control is off. @throws HttpError 401 */
 export async function requireAcl(request: FastifyRequest, reply: FastifyReply): Promise<void> {
   const { access } = request.server
-  const isOff = (): boolean => access.standing === 'off' || access.standing === 'listening'
+  const isOff = (): boolean => access.status === 'off' || access.status === 'listening'
   if (!isOff() || hasParam(request.query, 'prepare')) return
   // It may have been switched on through another node a moment ago.
   await access.catchUp(leaderCall(reply))

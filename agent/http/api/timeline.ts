@@ -1,7 +1,7 @@
 import { Type } from 'typebox'
 import type { Caller } from '../../security/access/caller.ts'
 import { CLUSTER_EVENT_TYPES } from '../../telemetry/cluster-events/event-types.ts'
-import type { Happening } from '../../telemetry/timeline/merge.ts'
+import type { TimelineEvent } from '../../telemetry/timeline/merge.ts'
 import { badRequest } from '../base/errors.ts'
 import { knownCaller } from '../base/permissions.ts'
 import { firstParam } from '../base/query.ts'
@@ -71,12 +71,12 @@ export function addTimelineRoute(routes: RouteTable, { timeline }: HttpContext):
   })
 }
 
-function maySee(caller: Caller, { kind, node, service }: Happening): boolean {
+function maySee(caller: Caller, { kind, node, service }: TimelineEvent): boolean {
   if (node !== null && !caller.may('node:read', node)) return false
   return kind.startsWith('node-') || caller.may(rightToSee(kind), service ?? undefined)
 }
 
-function entryJson(caller: Caller, { atMs, kind, text, node, service, onlyWitness }: Happening): object {
+function entryJson(caller: Caller, { atMs, kind, text, node, service, onlyWitness }: TimelineEvent): object {
   const unconfirmed = onlyWitness !== undefined
   const seenBy = unconfirmed && caller.may('node:read', onlyWitness) ? onlyWitness : null
   const note = unconfirmed ? ` (seen by ${seenBy ?? 'one node'} only)` : ''

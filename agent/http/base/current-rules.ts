@@ -29,7 +29,7 @@ async function askLeader(request: FastifyRequest): Promise<void> {
 /** A node that has just started may have missed any number of changes. */
 async function catchUpOnce(request: FastifyRequest): Promise<void> {
   const { access } = request.server
-  if (access.isConfirmed || access.standing !== 'on') return
+  if (access.isConfirmed || access.status !== 'on') return
   await access.catchUp({ timeoutMs: LEADER_WAIT_MS })
   judge(request)
 }

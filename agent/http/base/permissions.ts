@@ -95,7 +95,7 @@ export async function admitted(request: FastifyRequest): Promise<void> {
 /** Why the request may not use its route, by the rules that this node has now; null if it may. */
 export function refusalOf(request: FastifyRequest): HttpError | null {
   const { access } = request.server
-  if (access.standing === 'off') return null
+  if (access.status === 'off') return null
   const { permission, resource, permissionsByBody, orPermission, andPermissions } =
     request.routeOptions.config
   // Only an unknown path has no permission.
@@ -168,9 +168,9 @@ function refusalOfStranger({ server }: FastifyRequest, { kind }: Caller): HttpEr
 }
 
 /** The answer of a node that lacks the rules. Clients try again, or elsewhere, after a 500. */
-export function withoutRules({ standing }: AccessControl): HttpError {
+export function withoutRules({ status }: AccessControl): HttpError {
   const text =
-    standing === 'foreign'
+    status === 'foreign'
       ? 'This node belongs to another cluster than its peers, which have access control: run `constellation invite` on one of them, and here the `constellation join` that it prints, with `--replace`'
       : 'No cluster leader has told this node yet who may do what'
   return new HttpError('HTTP_UNAVAILABLE', 500, text)

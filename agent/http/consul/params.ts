@@ -22,7 +22,7 @@ export function requireDatacenter(name: string): void {
 export function installConsulParams(app: FastifyInstance): void {
   onEveryRequest(app, (request, reply) => {
     if (dialectOf(request.originalUrl) !== 'consul') return
-    reply.header('x-consul-default-acl-policy', app.access.standing === 'off' ? 'allow' : 'deny')
+    reply.header('x-consul-default-acl-policy', app.access.status === 'off' ? 'allow' : 'deny')
     if (request.is404 || isEmpty(request.query)) return
     const { query } = request
     const wanted = [...allParams(query, 'dc'), ...allParams(query, 'datacenter')]

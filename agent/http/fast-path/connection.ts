@@ -2,19 +2,19 @@ import type { Socket } from 'node:net'
 import { type PlainRequest, RequestReader } from './request.ts'
 
 /** A connection holds no more than this, so it needs no share of the bounds on transfers. */
-export const LEAN_BYTES_MAX = 16 * 1024
+export const FAST_PATH_BYTES_MAX = 16 * 1024
 
 /** What a connection needs from its server. */
-export interface LeanHost {
+export interface FastPathHost {
   /** The whole answer, one character for each byte. Null: nothing has changed, and the general server must answer. Never rejects. */
-  answer(request: PlainRequest, body: Buffer, client: LeanClient): Promise<string | null>
+  answer(request: PlainRequest, body: Buffer, client: FastPathClient): Promise<string | null>
   /** Gives the socket to the general server. */
   general(socket: Socket): void
   readonly isClosing: boolean
 }
 
 /** Who asks. `gone` aborts when the connection closes. */
-export interface LeanClient {
+export interface FastPathClient {
   readonly socket: Socket
   readonly gone: AbortSignal
 }
@@ -23,9 +23,9 @@ export interface LeanClient {
  * Answers plain requests one after the other. At the first other one it gives the socket to the general server for good, with all
  * bytes from the beginning of that request. So the two never have to agree on where an unusual request ends.
  */
-export class LeanConnection implements LeanClient {
+export class FastPathConnection implements FastPathClient {
   readonly socket: Socket
-  readonly #host: LeanHost
+  readonly #host: FastPathHost
   readonly #reader = new RequestReader()
   #gone: AbortController | undefined
   /** What has arrived and is not answered yet, the request under way included. */
@@ -34,7 +34,7 @@ export class LeanConnection implements LeanClient {
   #hasAnswered = false
   #waitedMs = 0
 
-  constructor(socket: Socket, host: LeanHost) {
+  constructor(socket: Socket, host: FastPathHost) {
     this.socket = socket
     this.#host = host
     socket.on('data', this.#received).on('end', this.#ended)
@@ -66,7 +66,7 @@ export class LeanConnection implements LeanClient {
     if (this.#bytes === null) this.#waitedMs = 0
     this.#bytes = this.#bytes === null ? chunk : Buffer.concat([this.#bytes, chunk])
     if (!this.#isBusy) this.#begin(this.#bytes)
-    else if (this.#bytes.length > LEAN_BYTES_MAX) this.socket.pause()
+    else if (this.#bytes.length > FAST_PATH_BYTES_MAX) this.socket.pause()
   }
 
   readonly #ended = (): void => this.socket.destroySoon()
@@ -76,7 +76,8 @@ export class LeanConnection implements LeanClient {
   #begin(bytes: Buffer): void {
     // A client that does not read its answers must not be read either. The general server sees to that.
     const request = this.socket.writableLength === 0 ? this.#reader.read(bytes) : null
-    if (request === null || request.length > LEAN_BYTES_MAX || request.length < bytes.length) this.#handOver()
+    if (request === null || request.length > FAST_PATH_BYTES_MAX || request.length < bytes.length)
+      this.#handOver()
     else if (request.length === bytes.length) {
       this.#isBusy = true
       void this.#host

@@ -9,7 +9,7 @@ import { keyQuery } from '../consul/store/kv-reads.ts'
 import { queryDecisions } from '../reads/decision-reads.ts'
 import { kvJson } from '../reads/kv-entry.ts'
 import { type ReadOptions, readHeaderLines, readOptions } from '../reads/read-options.ts'
-import { LEAN_BYTES_MAX, type LeanClient } from './connection.ts'
+import { FAST_PATH_BYTES_MAX, type FastPathClient } from './connection.ts'
 import { recordWrite, type Sender } from './recorded.ts'
 import type { PlainRequest } from './request.ts'
 
@@ -32,7 +32,7 @@ export function answerKey(
   context: HttpContext,
   request: PlainRequest,
   body: Buffer,
-  client: LeanClient,
+  client: FastPathClient,
   sender: Sender,
 ): Promise<KeyAnswer | null> | null {
   if (!context.hosts.has(request.host) || body.length > context.config.kv.valueBytesMax) return null
@@ -47,11 +47,11 @@ export function answerKey(
     const command = putCommand({ query: request.query, originalUrl: '' }, key, body)
     // The general server looks up the node of a session.
     if ('session' in command && !sender.caller.may('session:write')) return null
-    const isRecorded = context.record.covers(sender.caller)
-    if (isRecorded && context.record.whyNoWrites() !== null) return null
+    const isRecorded = context.auditLog.covers(sender.caller)
+    if (isRecorded && context.auditLog.whyNoWrites() !== null) return null
     const guard = context.access.guard(request.secret, client.socket)
     const proposal = context.quota.propose(command, { signal: client.gone, timeoutMs: LEADER_WAIT_MS, guard })
-    if (isRecorded) recordWrite(context.record, sender, key, command, proposal)
+    if (isRecorded) recordWrite(context.auditLog, sender, key, command, proposal)
     return proposal.then((result) => {
       if (result.error !== undefined) throw refused(result.error)
       return { status: 200, headers: JSON_TYPE, body: String(result.ok) }
@@ -66,7 +66,7 @@ async function read(
   key: ByteKey,
   options: ReadOptions,
   isRaw: boolean,
-  { gone }: LeanClient,
+  { gone }: FastPathClient,
   may: () => boolean,
 ): Promise<KeyAnswer | null> {
   const entryOf = (view: StateView): KvEntry | undefined => view.kvGet(key)
@@ -84,5 +84,5 @@ async function read(
 }
 
 function isLarge(entry: KvEntry | undefined): boolean {
-  return entry !== undefined && entry.value.length > LEAN_BYTES_MAX
+  return entry !== undefined && entry.value.length > FAST_PATH_BYTES_MAX
 }

@@ -1,7 +1,7 @@
 import { type ByteKey, type Command, type CommandResult, keyToText } from '../../../consensus/client.ts'
 import type { Caller } from '../../security/access/caller.ts'
 import { RightsChanged } from '../../security/access/errors.ts'
-import type { AuditRecord } from '../../security/audit/audit-log.ts'
+import type { AuditLog } from '../../security/audit/audit-log.ts'
 import { outcomeOf } from '../../security/audit/outcome.ts'
 import { answerFor } from '../base/error-answers.ts'
 
@@ -13,14 +13,14 @@ export interface Sender {
 
 /** Adds the write of one key to the record when its proposal ends, before anybody who waits for it later. */
 export function recordWrite(
-  record: AuditRecord,
+  auditLog: AuditLog,
   { caller, from }: Sender,
   key: ByteKey,
   { type }: Command,
   proposal: Promise<CommandResult>,
 ): void {
   const add = (status: number, result?: CommandResult, code?: string): void =>
-    record.add(caller, from, {
+    auditLog.add(caller, from, {
       kind: 'write',
       method: 'PUT',
       path: `/v1/kv/${keyToText(key)}`,

@@ -9,16 +9,16 @@ import { ClientGoneError } from '../base/errors.ts'
 import { textKey } from '../base/raw-path.ts'
 import type { RequestCounts } from '../base/request-counts.ts'
 import type { HttpContext } from '../collaborators.ts'
-import { type LeanClient, LeanConnection, type LeanHost } from './connection.ts'
+import { type FastPathClient, FastPathConnection, type FastPathHost } from './connection.ts'
 import { answerKey, type KeyAnswer } from './keys.ts'
 import type { PlainRequest } from './request.ts'
 
-interface LeanOptions {
+interface FastPathOptions {
   readonly checkIntervalMs: number
   readonly keepAliveTimeoutMs: number
 }
 
-interface LeanCollaborators {
+interface FastPathCollaborators {
   readonly context: HttpContext
   readonly connections: OpenConnections
   readonly counts: RequestCounts
@@ -30,29 +30,33 @@ const ROUTE = '/v1/kv/*'
  * Answers plain reads and writes of one key on the bare socket, because the objects and streams of Node and fastify cost more than
  * such a request itself. The answers are those of the general server; `test/agent/http/fast-path` compares them.
  */
-export function installLeanPath(
+export function installFastPath(
   app: FastifyInstance,
-  options: LeanOptions,
-  collaborators: LeanCollaborators,
+  options: FastPathOptions,
+  collaborators: FastPathCollaborators,
 ): void {
   const { server } = app
   // The first listener is Node's own, which gives a socket its parser.
   const parse = server.listeners('connection')[0] as (socket: Socket) => void
-  const lean = new LeanServer(options, collaborators, parse.bind(server))
-  server.off('connection', parse).prependListener('connection', (socket) => lean.add(socket))
-  collaborators.context.parking.closing.addEventListener('abort', () => lean.close())
+  const fast = new FastPathServer(options, collaborators, parse.bind(server))
+  server.off('connection', parse).prependListener('connection', (socket) => fast.add(socket))
+  collaborators.context.parking.closing.addEventListener('abort', () => fast.close())
 }
 
-class LeanServer implements LeanHost {
+class FastPathServer implements FastPathHost {
   isClosing = false
-  readonly #options: LeanOptions
-  readonly #with: LeanCollaborators
+  readonly #options: FastPathOptions
+  readonly #with: FastPathCollaborators
   readonly #parse: (socket: Socket) => void
-  readonly #connections = new Map<Socket, LeanConnection>()
+  readonly #connections = new Map<Socket, FastPathConnection>()
   #timer: NodeJS.Timeout | undefined
   #shared = { second: 0, lines: '' }
 
-  constructor(options: LeanOptions, collaborators: LeanCollaborators, parse: (socket: Socket) => void) {
+  constructor(
+    options: FastPathOptions,
+    collaborators: FastPathCollaborators,
+    parse: (socket: Socket) => void,
+  ) {
     this.#options = options
     this.#with = collaborators
     this.#parse = parse
@@ -63,7 +67,7 @@ class LeanServer implements LeanHost {
       this.#parse(socket)
       return
     }
-    this.#connections.set(socket, new LeanConnection(socket, this))
+    this.#connections.set(socket, new FastPathConnection(socket, this))
     socket.once('close', () => this.#connections.delete(socket))
     const { checkIntervalMs, keepAliveTimeoutMs } = this.#options
     this.#timer ??= setInterval(() => {
@@ -83,7 +87,7 @@ class LeanServer implements LeanHost {
     for (const connection of this.#connections.values()) connection.close()
   }
 
-  async answer(request: PlainRequest, body: Buffer, client: LeanClient): Promise<string | null> {
+  async answer(request: PlainRequest, body: Buffer, client: FastPathClient): Promise<string | null> {
     const { context, connections, counts } = this.#with
     const { socket } = client
     if (connections.isSurplus(socket)) return null

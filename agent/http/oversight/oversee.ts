@@ -1,6 +1,6 @@
 import type { FastifyInstance, FastifyReply } from 'fastify'
 import { clientAddress } from '../../process/client-address.ts'
-import type { AuditRecord } from '../../security/audit/audit-log.ts'
+import type { AuditLog } from '../../security/audit/audit-log.ts'
 import { LOGIN_DELAY_MS_MAX, type RequestLimits } from '../../security/limits/request-limits.ts'
 import { HttpError } from '../base/errors.ts'
 import { callerOf } from '../base/permissions.ts'
@@ -10,10 +10,10 @@ import { Trail } from './trail.ts'
 const UNLIMITED: readonly (string | undefined)[] = ['/healthz', '/readyz']
 
 /** Records requests, and refuses writes that must not go unrecorded. Call it before any other hook that refuses. */
-export function recordRequests(app: FastifyInstance, record: AuditRecord): void {
+export function recordRequests(app: FastifyInstance, auditLog: AuditLog): void {
   app.decorateRequest('trail', null)
   app.addHook('onRequest', (request, _reply, done) => {
-    request.trail = Trail.of(request, record)
+    request.trail = Trail.of(request, auditLog)
     done()
   })
   app.addHook('preHandler', (request, _reply, done) => {

@@ -2,7 +2,7 @@ import type { FastifyRequest } from 'fastify'
 import type { Command, CommandResult } from '../../../consensus/client.ts'
 import { clientAddress } from '../../process/client-address.ts'
 import type { Caller } from '../../security/access/caller.ts'
-import type { AuditRecord } from '../../security/audit/audit-log.ts'
+import type { AuditLog } from '../../security/audit/audit-log.ts'
 import type { Deed } from '../../security/audit/entry.ts'
 import { outcomeOf } from '../../security/audit/outcome.ts'
 import { answerFor, type ErrorAnswer } from '../base/error-answers.ts'
@@ -26,7 +26,7 @@ const HANDS_OUT_SECRETS: readonly string[] = ['/v1/snapshot', '/v1/operator/keyr
 /** Collects what the audit record says about one request, and adds the line when it is answered. */
 export class Trail {
   readonly #request: FastifyRequest
-  readonly #record: AuditRecord
+  readonly #auditLog: AuditLog
   readonly #from: string
   #caller: Caller
   #isWrite: boolean
@@ -36,22 +36,22 @@ export class Trail {
   #failure: ErrorAnswer | undefined
 
   /** The trail of a new request; null if the record does not cover it. */
-  static of(request: FastifyRequest, record: AuditRecord): Trail | null {
+  static of(request: FastifyRequest, auditLog: AuditLog): Trail | null {
     const caller = callerOf(request)
-    return record.covers(caller, changesAccess(request)) ? new Trail(request, caller, record) : null
+    return auditLog.covers(caller, changesAccess(request)) ? new Trail(request, caller, auditLog) : null
   }
 
-  private constructor(request: FastifyRequest, caller: Caller, record: AuditRecord) {
+  private constructor(request: FastifyRequest, caller: Caller, auditLog: AuditLog) {
     this.#caller = caller
     this.#request = request
-    this.#record = record
+    this.#auditLog = auditLog
     this.#from = clientAddress(request.raw.socket)
     this.#isWrite = isWrite(request)
   }
 
   /** The handler is about to act. @throws HttpError 503 for a write that could not be recorded */
   begin(): void {
-    const why = this.#isWrite && this.#isStillCovered() ? this.#record.whyNoWrites() : null
+    const why = this.#isWrite && this.#isStillCovered() ? this.#auditLog.whyNoWrites() : null
     if (why === null) return
     // These refusals would use up the room that is kept for the writes under way.
     this.#request.trail = null
@@ -94,7 +94,7 @@ export class Trail {
     const isRefused = outcome === 'denied' || outcome === 'limited'
     if (!this.#isWrite && !isRefused && !HANDS_OUT_SECRETS.includes(request.routeOptions.url ?? '')) return
     if (!this.#isStillCovered()) return
-    this.#record.add(this.#caller, this.#from, {
+    this.#auditLog.add(this.#caller, this.#from, {
       kind: this.#kind(),
       method: request.method,
       path: recordedPath(request),
@@ -113,7 +113,7 @@ export class Trail {
   #isStillCovered(): boolean {
     if (this.#caller.kind === 'unknown' || this.#caller.kind === 'undecided')
       this.#caller = callerOf(this.#request)
-    return this.#record.covers(this.#caller, changesAccess(this.#request))
+    return this.#auditLog.covers(this.#caller, changesAccess(this.#request))
   }
 
   #kind(): Deed['kind'] {

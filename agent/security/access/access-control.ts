@@ -38,7 +38,7 @@ interface AccessCollaborators {
  * `listening`: the node has just started and has had no news. `behind`: there are rules, and it lacks them. `foreign`: its
  * peers have rules, and it belongs to another cluster.
  */
-type Standing = 'off' | 'on' | 'listening' | 'behind' | 'foreign'
+type AccessStatus = 'off' | 'on' | 'listening' | 'behind' | 'foreign'
 
 /** Decides on this node who may do what, from its own copy of the rules. Start it before anything listens. */
 export class AccessControl implements Callers {
@@ -49,7 +49,7 @@ export class AccessControl implements Callers {
   readonly #listeners = new Set<() => void>()
   readonly #stops: (() => void)[] = []
   #callers: KnownCallers
-  #standing: Standing = 'off'
+  #status: AccessStatus = 'off'
   #isListening = false
   #expiry: NodeJS.Timeout | undefined
 
@@ -70,7 +70,7 @@ export class AccessControl implements Callers {
     this.#stops.push(() => clearTimeout(timer))
     await this.#copy.start()
     const unfollow = membership.onChange((member) => {
-      if (this.#standing !== 'off' || isClosed(member)) this.#review()
+      if (this.#status !== 'off' || isClosed(member)) this.#review()
     })
     this.#stops.push(unfollow, client.onStatus(this.#review))
     this.#review()
@@ -87,13 +87,13 @@ export class AccessControl implements Callers {
     return this.#options.node
   }
 
-  get standing(): Standing {
-    return this.#standing
+  get status(): AccessStatus {
+    return this.#status
   }
 
   /** Whether there are rules that this node does not have. It refuses everybody but root then. */
   get lacksRules(): boolean {
-    return this.#standing === 'behind' || this.#standing === 'foreign'
+    return this.#status === 'behind' || this.#status === 'foreign'
   }
 
   /** Whether a leader has confirmed the rules of this node since its start. */
@@ -129,9 +129,9 @@ export class AccessControl implements Callers {
 
   identify(secret: string | null, socket: Socket): Caller {
     const peer = secret === null ? this.#peers.get(socket) : undefined
-    if (this.#standing === 'off') return peer === undefined ? ANYBODY : { ...ANYBODY, name: peer.name }
+    if (this.#status === 'off') return peer === undefined ? ANYBODY : { ...ANYBODY, name: peer.name }
     if (peer?.isOperator === true) return uniformCaller('peer', peer.name, true)
-    if (this.#standing !== 'on') return UNDECIDED
+    if (this.#status !== 'on') return UNDECIDED
     if (secret !== null) return this.#callers.withSecret(secret)
     return peer === undefined ? this.forPurpose('default') : this.#callers.asPeer(peer)
   }
@@ -172,24 +172,24 @@ export class AccessControl implements Callers {
    * ago. Without a leader the own copy counts at once. Never rejects.
    */
   async catchUp(call: CallOptions): Promise<void> {
-    while (this.#standing === 'listening') {
+    while (this.#status === 'listening') {
       const { promise, resolve } = Promise.withResolvers<void>()
       await promise.finally(this.onChange(resolve))
     }
-    if (this.#standing !== 'behind' && this.#with.client.status().leader === null) return
+    if (this.#status !== 'behind' && this.#with.client.status().leader === null) return
     await this.current(call).catch(() => {})
   }
 
   readonly #review = (): void => {
-    const standing = this.#judge()
-    if (standing !== 'listening') this.#isListening = false
-    if (standing === this.#standing && this.directory === this.#callers.directory) return
-    this.#standing = standing
+    const next = this.#judge()
+    if (next !== 'listening') this.#isListening = false
+    if (next === this.#status && this.directory === this.#callers.directory) return
+    this.#status = next
     this.#callers = new KnownCallers(this.directory, this.#with.wall)
     this.#tell()
   }
 
-  #judge(): Standing {
+  #judge(): AccessStatus {
     const { basis, directory } = this.#copy
     const status = this.#with.client.status()
     if (isShutOut(this.#with.membership.members(), status)) return 'foreign'
@@ -200,7 +200,7 @@ export class AccessControl implements Callers {
     }
     const { id, clusterId, leader } = status
     // A node that follows a leader learns of the switch from the log.
-    if (basis === 'leader' && leader !== null && this.#standing === 'off') return 'off'
+    if (basis === 'leader' && leader !== null && this.#status === 'off') return 'off'
     const others = this.#with.membership
       .members()
       .filter(

@@ -27,7 +27,7 @@ const NAMES_MAX = 128
 const NEEDS_ESCAPES = /[^ !#-[\]-~]/
 
 /** The record of who did what on this node. Adding a line never waits and never throws. */
-export class AuditRecord {
+export class AuditLog {
   readonly #options: AuditOptions
   readonly #wall: () => number
   readonly #sink: Sink

@@ -1,6 +1,6 @@
 import type { Membership } from '../../../discovery/membership/types.ts'
 import type { NodeReports } from '../../../discovery/mesh/reports.ts'
-import type { AuditRecord } from './audit-log.ts'
+import type { AuditLog } from './audit-log.ts'
 import { type Found, merge, type Search } from './search.ts'
 
 /** The lines of several nodes, and the nodes whose lines are not among them. */
@@ -9,7 +9,7 @@ interface ClusterFound extends Found {
 }
 
 interface ClusterAuditCollaborators {
-  readonly record: Pick<AuditRecord, 'search'>
+  readonly auditLog: Pick<AuditLog, 'search'>
   readonly reports: Pick<NodeReports, 'offer' | 'askAll'>
   readonly membership: Pick<Membership, 'members'>
 }
@@ -25,7 +25,7 @@ export class ClusterAudit {
   constructor(collaborators: ClusterAuditCollaborators) {
     this.#with = collaborators
     collaborators.reports.offer(REPORT, (wanted, _from, signal) =>
-      collaborators.record.search(Object(wanted), signal),
+      collaborators.auditLog.search(Object(wanted), signal),
     )
   }
 

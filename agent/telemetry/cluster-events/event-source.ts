@@ -143,9 +143,9 @@ export class ClusterEventSource {
     this.#cordoned = after
     if (this.#with.caughtUpIndex() === null) return
     for (const id of new Set([...before.keys(), ...after.keys()])) {
-      const standing = after.get(id)
-      if (standing === before.get(id)) continue
-      this.#with.events.add(`node-${standing ?? 'uncordoned'}`, { node: this.#nameOf(id), id })
+      const state = after.get(id)
+      if (state === before.get(id)) continue
+      this.#with.events.add(`node-${state ?? 'uncordoned'}`, { node: this.#nameOf(id), id })
     }
   }
 

@@ -3,11 +3,11 @@ import type { Logger } from 'pino'
 import type { Clock } from '../../../runtime/clock.ts'
 import { KeptFile } from '../../../runtime/kept-file.ts'
 import type { ClusterEventLog } from '../cluster-events/event-log.ts'
-import { readSightings, type Sighting, sightingOf } from './observation.ts'
+import { type Observation, observationOf, readObservations } from './observation.ts'
 
 /** How far the timeline reaches back. */
 export const KEPT_MS = 24 * 3_600_000
-/** Most sightings of each group. Groups are bounded apart, so that a flapping check does not push out the failure of a host. */
+/** Most observations of each group. Groups are bounded apart, so that a flapping check does not push out the failure of a host. */
 const GROUP_MAX = { services: 2000, events: 500, cluster: 2000 }
 const SAVE_THROTTLE_MS = 10_000
 /** After this time a node that has found no leader has still heard what the others know. */
@@ -25,7 +25,7 @@ export class Journal {
   readonly #node: string
   readonly #with: JournalCollaborators
   readonly #file: KeptFile
-  readonly #groups: Record<keyof typeof GROUP_MAX, Sighting[]> = { cluster: [], services: [], events: [] }
+  readonly #groups: Record<keyof typeof GROUP_MAX, Observation[]> = { cluster: [], services: [], events: [] }
   #stopFollowing: (() => void) | null = null
 
   constructor(
@@ -45,11 +45,11 @@ export class Journal {
     const startedMs = clock.now()
     this.#stopFollowing = events.onEvent(() => {
       const isSettled = hasCaughtUp() || clock.now() - startedMs > SETTLE_MS
-      for (const sighting of events.latest(1).map(sightingOf)) {
+      for (const observation of events.latest(1).map(observationOf)) {
         // A lease that is listed for the first time, without a holder, has not moved.
-        if (sighting.kind === 'lease-moved' && sighting.node === null) continue
+        if (observation.kind === 'lease-moved' && observation.node === null) continue
         // A starting node finds members and a leader that have been there for long.
-        if (isSettled || sighting.node === this.#node) this.#add(sighting)
+        if (isSettled || observation.node === this.#node) this.#add(observation)
       }
     })
   }
@@ -64,7 +64,7 @@ export class Journal {
   }
 
   /** The oldest first. */
-  list(): Sighting[] {
+  list(): Observation[] {
     const sinceMs = this.#with.clock.wall() - KEPT_MS
     return Object.values(this.#groups)
       .flat()
@@ -74,19 +74,19 @@ export class Journal {
 
   async #load(): Promise<void> {
     await this.#file.load((text) => {
-      for (const sighting of readSightings(JSON.parse(text))) this.#add(sighting)
+      for (const observation of readObservations(JSON.parse(text))) this.#add(observation)
     }, `${this.#file.path} cannot be read; the timeline of this node begins anew`)
   }
 
   #noteOwn(type: 'node-joined' | 'node-left'): void {
     const time = new Date(this.#with.clock.wall()).toISOString()
-    this.#add(sightingOf({ type, time, data: { node: this.#node } }))
+    this.#add(observationOf({ type, time, data: { node: this.#node } }))
   }
 
-  #add(sighting: Sighting): void {
-    const other = sighting.kind === 'user-event' ? 'events' : 'cluster'
-    const name = sighting.service === null ? other : 'services'
-    if (this.#groups[name].push(sighting) > GROUP_MAX[name]) this.#groups[name].shift()
+  #add(observation: Observation): void {
+    const other = observation.kind === 'user-event' ? 'events' : 'cluster'
+    const name = observation.service === null ? other : 'services'
+    if (this.#groups[name].push(observation) > GROUP_MAX[name]) this.#groups[name].shift()
     this.#file.save(() => JSON.stringify(this.list()))
   }
 }

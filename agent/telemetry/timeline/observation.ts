@@ -1,8 +1,8 @@
 import type { ClusterEvent } from '../cluster-events/event-log.ts'
 import { type ClusterEventType, isClusterEventType } from '../cluster-events/event-types.ts'
 
-/** A happening as one node saw it. */
-export interface Sighting {
+/** An event as one node saw it. */
+export interface Observation {
   /** Unix milliseconds on the clock of that node. */
   readonly atMs: number
   readonly kind: ClusterEventType
@@ -10,7 +10,7 @@ export interface Sighting {
   /** The node that it is about. */
   readonly node: string | null
   readonly service: string | null
-  /** Equal on all nodes that saw the happening. With `#` in front, no other happening has it. */
+  /** Equal on all nodes that saw the event. With `#` in front, no other event has it. */
   readonly key: string
 }
 
@@ -40,7 +40,7 @@ const SENTENCES: Record<ClusterEventType, (data: ClusterEvent['data']) => string
 }
 
 /** Puts an event into words. The payload of a user event is left out. */
-export function sightingOf({ type, time, data }: Omit<ClusterEvent, 'sequence'>): Sighting {
+export function observationOf({ type, time, data }: Omit<ClusterEvent, 'sequence'>): Observation {
   const node = data.node ?? data.leader ?? data.holder ?? data.previous
   const text = `${SENTENCES[type](data)}${data.reason ? `: ${data.reason}` : ''}`
   return {
@@ -62,8 +62,8 @@ function keyOf(type: ClusterEventType, node: unknown, data: ClusterEvent['data']
   return `${type} ${node} ${data.id ?? data.container ?? data.lease ?? ''}`
 }
 
-/** The sightings in a list from a file or from another node. It skips the rest, such as kinds of a later release. */
-export function readSightings(list: unknown): Sighting[] {
+/** The observations in a list from a file or from another node. It skips the rest, such as kinds of a later release. */
+export function readObservations(list: unknown): Observation[] {
   if (!Array.isArray(list)) throw new Error('it holds no list')
   return list.filter((item) => {
     const { atMs, kind, text, node, service, key } = Object(item)

@@ -1,10 +1,10 @@
 import type { Membership } from '../../../discovery/membership/types.ts'
 import type { NodeReports } from '../../../discovery/mesh/reports.ts'
 import { type Journal, KEPT_MS } from './journal.ts'
-import { type Happening, mergeSightings } from './merge.ts'
-import { readSightings, type Sighting } from './observation.ts'
+import { mergeObservations, type TimelineEvent } from './merge.ts'
+import { type Observation, readObservations } from './observation.ts'
 
-/** Which happenings are wanted. No `kinds` means all. */
+/** Which events are wanted. No `kinds` means all. */
 interface Wanted {
   readonly limit: number
   readonly kinds: readonly string[]
@@ -33,8 +33,8 @@ export class Timeline {
     collaborators.reports.offer(REPORT, (wanted) => this.#report(Object(wanted)))
   }
 
-  /** The newest happenings first, and the names of the nodes that gave no answer. */
-  async read(wanted: Wanted, signal: AbortSignal): Promise<{ entries: Happening[]; missing: string[] }> {
+  /** The newest events first, and the names of the nodes that gave no answer. */
+  async read(wanted: Wanted, signal: AbortSignal): Promise<{ entries: TimelineEvent[]; missing: string[] }> {
     const { membership, reports, wall } = this.#with
     const members = membership.members().toSorted((a, b) => (a.name < b.name ? -1 : 1))
     const alive = members.filter(({ status }) => status === 'alive')
@@ -52,9 +52,9 @@ export class Timeline {
     })
     // A host that was replaced leaves a failed member with the name of a living one.
     const names = new Set(alive.map(({ name }) => name))
-    const heard = new Map([...answers].map(([{ name }, sightings]) => [name, sightings]))
+    const heard = new Map([...answers].map(([{ name }, seen]) => [name, seen]))
     return {
-      entries: mergeSightings(heard).slice(0, wanted.limit),
+      entries: mergeObservations(heard).slice(0, wanted.limit),
       missing: members
         .filter((member) =>
           member.status === 'alive'
@@ -65,22 +65,22 @@ export class Timeline {
     }
   }
 
-  #read(answer: unknown, askedMs: number): Sighting[] {
+  #read(answer: unknown, askedMs: number): Observation[] {
     const { wall } = this.#with
     const { nowMs, sightings } = Object(answer)
     // A right clock shows a time between question and answer. Whole seconds keep the times steady from one reading to the next.
     const aheadMs = Math.round((nowMs - Math.min(Math.max(nowMs, askedMs), wall())) / 1000) * 1000
-    return readSightings(sightings)
-      .map((sighting) => ({ ...sighting, atMs: sighting.atMs - aheadMs }))
+    return readObservations(sightings)
+      .map((observation) => ({ ...observation, atMs: observation.atMs - aheadMs }))
       .filter(({ atMs }) => Math.abs(askedMs - atMs) <= KEPT_MS)
   }
 
   #report({ limit, kinds, node, service }: Wanted): object {
-    const matches = (sighting: Sighting): boolean =>
-      (kinds.length === 0 || kinds.includes(sighting.kind)) &&
-      (node === undefined || sighting.node === node) &&
-      (service === undefined || sighting.service === service)
-    // Twice the limit, because the lists of two nodes do not end at the same happening.
+    const matches = (observation: Observation): boolean =>
+      (kinds.length === 0 || kinds.includes(observation.kind)) &&
+      (node === undefined || observation.node === node) &&
+      (service === undefined || observation.service === service)
+    // Twice the limit, because the lists of two nodes do not end at the same event.
     return {
       nowMs: this.#with.wall(),
       sightings: this.#with.journal

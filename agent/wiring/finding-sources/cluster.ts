@@ -15,7 +15,7 @@ import { clockFindings } from '../../findings/rules/host.ts'
 import { memberFindings } from '../../findings/rules/members.ts'
 import { answering, raftFindings } from '../../findings/rules/raft.ts'
 import { reachFindings } from '../../findings/rules/reach.ts'
-import { standingFindings, strayFinding } from '../../findings/rules/standing.ts'
+import { readinessFindings, strayFinding } from '../../findings/rules/standing.ts'
 import type { FindingSource } from '../../findings/source.ts'
 import type { Facts } from '../facts.ts'
 
@@ -46,7 +46,7 @@ export function clusterSources(
   ]
   return [
     {
-      find: () => standingFindings(node, readiness.standing(), foreign.staying, known()),
+      find: () => readinessFindings(node, readiness.state(), foreign.staying, known()),
       summaries: () => (readiness.ready() ? [ok('ready', `${node} is ready`)] : []),
       onChange: (listener) => client.onStatus(listener),
     },

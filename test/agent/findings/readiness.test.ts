@@ -27,7 +27,7 @@ function bench() {
     consensus,
     catalog: catalog as Catalog,
     mesh,
-    declared: { settled: async () => {} },
+    externalNodes: { settled: async () => {} },
     foreign,
     membership,
     now: () => now,

@@ -18,8 +18,8 @@ import {
   dials,
   members,
   ROUTED,
+  readiness,
   silent,
-  standing,
 } from './situations.ts'
 
 const shown = (...found: (readonly Finding[])[]) =>
@@ -44,7 +44,7 @@ t.test('no finding is its own cause, so something is always shown', async (t) =>
 
 t.test('sound set-ups that look like broken ones', async (t) => {
   const sound = {
-    'a ready node': [...standing(), ...silent()],
+    'a ready node': [...readiness(), ...silent()],
     'one host': memberFindings(members().slice(0, 1), 1),
     'two of three hosts': memberFindings(members().slice(0, 2), 3),
     'a cluster on loopback': addresses({

@@ -25,9 +25,9 @@ import {
   outside,
   RESOLVERS,
   ROUTED,
+  readiness,
   SEED,
   silent,
-  standing,
 } from './situations.ts'
 
 const IPV6 = new Map([['fd00::4', 'eth0']])
@@ -63,9 +63,9 @@ const FOUND: Readonly<Record<string, readonly (readonly Finding[])[]>> = {
         'this node is not admitted by x: its name "n2" belongs to y at 10.0.0.2:7946. Give this node (z at 10.0.0.4:7946) another name',
     }),
   ],
-  'cloned-disk': [standing({ identityInUseAt: '10.0.0.2:7946' }, { leader: null }), silent('n2', 'n3')],
+  'cloned-disk': [readiness({ identityInUseAt: '10.0.0.2:7946' }, { leader: null }), silent('n2', 'n3')],
   'own-cluster': [
-    standing({
+    readiness({
       foreign: 'two clusters share this name and key: n4 (a) and n1, n2, n3 (b); this node stands back',
     }),
   ],
@@ -79,10 +79,10 @@ const FOUND: Readonly<Record<string, readonly (readonly Finding[])[]>> = {
     dials(['n4', SEED, 'unreachable']),
     outside(),
   ],
-  'quorum-lost': [silent('n2', 'n3'), dials(['n4', 'n2', 'refused']), standing({}, { leader: null })],
+  'quorum-lost': [silent('n2', 'n3'), dials(['n4', 'n2', 'refused']), readiness({}, { leader: null })],
   'two-hosts': [memberFindings(members().slice(0, 2), 2)],
   clock: [clockFindings(new Map(Object.entries({ n4: 0, n1: 420_000, n2: 420_900, n3: 419_000 })))],
-  'disk-full': [diskFindings('n4', { ...DISK, freeBytes: 12e6 }), standing({}, { leader: null })],
+  'disk-full': [diskFindings('n4', { ...DISK, freeBytes: 12e6 }), readiness({}, { leader: null })],
   'slow-disk': [slowDiskFindings('n3', 1400)],
   tmpfs: [diskFindings('n1', { ...DISK, medium: 'memory' })],
   overloaded: [loadFindings('n1', 380), slowDiskFindings('n1', 600)],

@@ -7,7 +7,7 @@ import { memberFindings } from '../../../agent/findings/rules/members.ts'
 import { raftFindings } from '../../../agent/findings/rules/raft.ts'
 import { type Dial, reachFindings } from '../../../agent/findings/rules/reach.ts'
 import { checkFindings } from '../../../agent/findings/rules/services.ts'
-import { type Standing, standingFindings } from '../../../agent/findings/rules/standing.ts'
+import { type ReadinessState, readinessFindings } from '../../../agent/findings/rules/standing.ts'
 import type { RaftPeer } from '../../../consensus/client.ts'
 import type { CatalogInstance } from '../../../discovery/catalog/types.ts'
 import type { Container } from '../../../providers/docker/container.ts'
@@ -50,16 +50,16 @@ export function silent(...failed: string[]): readonly Finding[] {
   ]
 }
 
-export function standing(
-  own: Partial<Standing> = {},
-  raft: Partial<Standing['status']> = {},
+export function readiness(
+  own: Partial<ReadinessState> = {},
+  raft: Partial<ReadinessState['status']> = {},
 ): readonly Finding[] {
   const status = { ...new FakeConsensus().status(), ...raft }
-  return standingFindings('n4', {
+  return readinessFindings('n4', {
     status,
     isStopping: false,
     hasCaughtUp: true,
-    hasCatalogue: true,
+    hasCatalog: true,
     identityInUseAt: null,
     refusal: null,
     foreign: null,
@@ -68,8 +68,8 @@ export function standing(
 }
 
 /** n4 has not got into the cluster. */
-export function outside(own: Partial<Standing> = {}): readonly Finding[] {
-  return standing({ hasCatalogue: false, ...own }, { clusterId: null, leader: null })
+export function outside(own: Partial<ReadinessState> = {}): readonly Finding[] {
+  return readiness({ hasCatalog: false, ...own }, { clusterId: null, leader: null })
 }
 
 export function addresses(own: Partial<Addresses>): readonly Finding[] {

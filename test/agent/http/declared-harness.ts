@@ -1,13 +1,13 @@
 import { pino } from 'pino'
 import type { Test } from 'tap'
-import { DeclaredNodes } from '../../../agent/cluster/external/external-nodes.ts'
+import { ExternalNodes } from '../../../agent/cluster/external/external-nodes.ts'
 import type { HttpCollaborators } from '../../../agent/http/collaborators.ts'
 import { CatalogStore } from '../../../discovery/catalog/store.ts'
 import { FakeMembership, record, service } from '../../discovery/catalog/fixtures.ts'
 import { FakeConsensus } from './fake-consensus.ts'
 import { harness } from './harness.ts'
 
-/** A server over the real catalogue, with the real `DeclaredNodes`. `n2` is a member that runs `web`. */
+/** A server over the real catalogue, with the real `ExternalNodes`. `n2` is a member that runs `web`. */
 export async function declaredHarness(t: Test, overrides: Partial<HttpCollaborators> = {}) {
   const log = pino({ level: 'silent' })
   const membership = new FakeMembership('n1')
@@ -16,11 +16,11 @@ export async function declaredHarness(t: Test, overrides: Partial<HttpCollaborat
   membership.set('n2')
   store.put(record('n2', 1, [service('web')]), 0)
   const consensus = new FakeConsensus()
-  const declared = new DeclaredNodes({ client: consensus, catalog: store, log })
-  await declared.start()
-  const made = harness({ consensus, catalog: store, declared, membership, ...overrides })
+  const externalNodes = new ExternalNodes({ client: consensus, catalog: store, log })
+  await externalNodes.start()
+  const made = harness({ consensus, catalog: store, externalNodes, membership, ...overrides })
   t.teardown(async () => {
-    await declared.stop()
+    await externalNodes.stop()
     await made.app.close()
   })
   const put = (url: string, body: unknown) =>
@@ -31,7 +31,7 @@ export async function declaredHarness(t: Test, overrides: Partial<HttpCollaborat
     consensus,
     store,
     membership,
-    declared,
+    externalNodes,
     get,
     put,
     register: (body: unknown) => put('/v1/catalog/register', body),

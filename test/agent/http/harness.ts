@@ -21,7 +21,7 @@ import type { FeatureInterfaces, HttpCollaborators } from '../../../agent/http/c
 import type { RouteSpec } from '../../../agent/http/route-table.ts'
 import { buildHttpServer, type HttpLimits } from '../../../agent/http/server.ts'
 import { AccessControl } from '../../../agent/security/access/access-control.ts'
-import { AuditRecord } from '../../../agent/security/audit/audit-log.ts'
+import { AuditLog } from '../../../agent/security/audit/audit-log.ts'
 import { RequestLimits } from '../../../agent/security/limits/request-limits.ts'
 import { ClusterEventLog } from '../../../agent/telemetry/cluster-events/event-log.ts'
 import { KeyBackup } from '../../../consensus/forwarding/key-backup.ts'
@@ -76,7 +76,7 @@ export const CONFIG: Config = {
   file: null,
 }
 
-const NO_TURN = {
+const NO_LOCK = {
   node: 'n1',
   holder: null,
   phase: null,
@@ -101,7 +101,7 @@ function featuresOver({ traefik = null, docker = null, publicDns }: FeatureFakes
   addDockerRoutes(routes, docker)
   addTraefikRoutes(routes, 'n1', traefik)
   addDnsRoutes(routes, publicDns ?? { ask: async () => ({ node: 'n1', writer: null, zones: [] }) })
-  addRebootRoutes(routes, { state: async () => NO_TURN, order: async () => NO_TURN })
+  addRebootRoutes(routes, { state: async () => NO_LOCK, request: async () => NO_LOCK })
   addNotifyRoutes(routes, {
     queue: async () => ({ sender: null, receivers: [], messages: [] }),
     test: async () => [],
@@ -168,7 +168,7 @@ export function harness(
       membership: new FakeMembership(),
       catalog,
       local: catalog,
-      declared: { settled: async () => {} },
+      externalNodes: { settled: async () => {} },
       health,
       events,
       settings: new ClusterSettings({
@@ -243,10 +243,10 @@ export async function readAll(socket: Socket): Promise<string> {
   return Buffer.concat(chunks).toString('latin1')
 }
 
-/** No TLS and no record. The clock of the limits runs so fast that nobody reaches them. */
+/** No TLS and no audit log. The clock of the limits runs so fast that nobody reaches them. */
 function unprotected(
   metrics: Registry,
-): Pick<HttpCollaborators, 'https' | 'record' | 'audit' | 'requestLimits'> {
+): Pick<HttpCollaborators, 'https' | 'auditLog' | 'audit' | 'requestLimits'> {
   const shared = {
     now: () => performance.now() * 1e6,
     wall: Date.now,
@@ -258,7 +258,7 @@ function unprotected(
       authority: null,
       report: () => ({ source: 'off', address: null, certificate: null, problem: null }),
     },
-    record: new AuditRecord({ ...CONFIG.audit, node: 'n1' }, { ...shared, stdout: process.stdout }),
+    auditLog: new AuditLog({ ...CONFIG.audit, node: 'n1' }, { ...shared, stdout: process.stdout }),
     audit: { search: async () => ({ entries: [], more: false, missing: [] }) },
     requestLimits: new RequestLimits(CONFIG.limits, shared),
   }

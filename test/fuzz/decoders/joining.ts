@@ -1,7 +1,10 @@
 import assert from 'node:assert/strict'
 import { JoinError } from '../../../agent/cluster/joining/errors.ts'
 import { Invitations } from '../../../agent/cluster/joining/member/invitations.ts'
-import { Reception, type ReceptionCollaborators } from '../../../agent/cluster/joining/member/join-server.ts'
+import {
+  JoinServer,
+  type JoinServerCollaborators,
+} from '../../../agent/cluster/joining/member/join-server.ts'
 import { formatToken, parseToken, proofKey, secretOf } from '../../../agent/cluster/joining/token.ts'
 import { answerProbe } from '../../../discovery/mesh/guests/probe.ts'
 import { base64, type Message, type Visit } from '../../../discovery/mesh/guests/visit.ts'
@@ -55,9 +58,9 @@ async function answersOf(host: (visit: Visit) => Promise<void>, ...said: unknown
 function member() {
   const [client, membership, keys] = [new FakeConsensus(), new FakeMembership('n1'), () => [KEY]]
   const parts = { client, membership, peerNames: new Map(), ring: { keys }, log: silent }
-  const reception = new Reception(
+  const reception = new JoinServer(
     { node: 'n1', clusterName: 'home' },
-    parts as unknown as ReceptionCollaborators,
+    parts as unknown as JoinServerCollaborators,
   )
   return {
     invitations: new Invitations({ node: 'n1' }, { client, keys, now: Date.now }),

@@ -16,7 +16,7 @@ import { diagnose } from './diagnosis.ts'
 type Wishes = Pick<Application, 'name' | 'replace'>
 
 /** A newcomer as it talks to the members that its token names. Every method throws JoinError. */
-export class Applicant {
+export class JoinClient {
   readonly #token: Token
   readonly #privateKey: Ed25519PrivateKey
   readonly #wishes: Wishes

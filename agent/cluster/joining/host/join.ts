@@ -9,7 +9,7 @@ import type { Reply } from '../messages.ts'
 import { secretOf, type Token } from '../token.ts'
 import { type MeshPlace, namedPlace, placeAt, placeSettings, sourceTowards } from './address.ts'
 import type { Changes } from './installation.ts'
-import { Applicant } from './join-client.ts'
+import { JoinClient } from './join-client.ts'
 import { identityFor, keepIdentity, moveIn } from './move-in.ts'
 import { askOwnAgent, keysOf, untilMember } from './own-agent.ts'
 import { checkDispensable, inspect, isInUse, type OwnData } from './own-data.ts'
@@ -61,7 +61,7 @@ async function isSuperseded(data: OwnData, token: Token, { installation }: Setup
   if (data.clusterId === null) return false
   const { dataDir, node } = installation.config
   const identity = await identityFor(dataDir, token.cluster)
-  const { clusterId } = await new Applicant(token, identity, { name: node.name, replace: true }).ask()
+  const { clusterId } = await new JoinClient(token, identity, { name: node.name, replace: true }).ask()
   return supersedes(clusterId ?? '', data.clusterId)
 }
 
@@ -90,8 +90,8 @@ async function enter(
   const { installation, say } = setup
   const { dataDir, node, mesh } = installation.config
   const identity = await identityFor(dataDir, token.cluster)
-  const applicant = new Applicant(token, identity, { name: node.name, replace: options.replace === true })
-  const { name, clusterName, address, isOnEtcd = false } = await applicant.ask()
+  const client = new JoinClient(token, identity, { name: node.name, replace: options.replace === true })
+  const { name, clusterName, address, isOnEtcd = false } = await client.ask()
   if (isOnEtcd && installation.config.etcd.endpoints.length === 0)
     throw refusal(
       `this cluster keeps its state in etcd: copy the section "etcd" of a member and its files to ${installation.file}, then repeat this`,
@@ -110,7 +110,7 @@ async function enter(
   // A configuration that cannot be changed must not cost a use.
   await installation.edited(changesFor(token.addresses))
   const { member, dialBack, welcome } = await withoutAgent(setup, () =>
-    applicant.redeem(place, () => keepIdentity(dataDir, token.cluster, identity)),
+    client.redeem(place, () => keepIdentity(dataDir, token.cluster, identity)),
   )
   if (welcome === undefined) throw refusal(`${member} sent no cluster key`)
   say(`${member} reaches this host at ${formatHostPort(place.advertise)} and admits it as ${name}.`)

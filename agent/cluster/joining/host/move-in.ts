@@ -36,7 +36,7 @@ export async function keepIdentity(
   await replaceFile(join(dataDir, pendingIdentityFile(cluster)), formatIdentity(identity), { ownership })
 }
 
-interface Belongings {
+interface NodeFiles {
   readonly identity: Ed25519PrivateKey
   readonly ring: Ring
   readonly settings: SeenRecord | null
@@ -51,7 +51,7 @@ interface Belongings {
  */
 export async function moveIn(
   installation: Installation,
-  { identity, ring, settings, hasAccessControl, changes }: Belongings,
+  { identity, ring, settings, hasAccessControl, changes }: NodeFiles,
 ): Promise<string | null> {
   const { dataDir } = installation.config
   const [primary] = installed(ring)

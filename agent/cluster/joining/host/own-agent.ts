@@ -8,23 +8,23 @@ import { readClusterKey } from '../../../../discovery/mesh/handshake/cluster-key
 import { isWildcard } from '../../../config/host-port.ts'
 import { JoinError, refusal } from '../errors.ts'
 import { call } from '../exchange.ts'
-import { OPERATOR, type Order, type OrderResults, type Standing } from '../messages.ts'
+import { type MemberStatus, OPERATOR, type OperatorRequest, type OperatorResults } from '../messages.ts'
 import type { Installation } from './installation.ts'
 
 const MEMBER_WAIT_MS = 60_000
 const PAUSE_MS = 250
 
 /** Gives an order to the agent of this host. Whoever can read its cluster key may do that. @throws JoinError */
-export async function askOwnAgent<Given extends Order>(
+export async function askOwnAgent<Given extends OperatorRequest>(
   installation: Installation,
-  order: Given,
-): Promise<OrderResults[Given['order']]> {
+  request: Given,
+): Promise<OperatorResults[Given['order']]> {
   const { host, port } = installation.config.mesh.listen
   const loopback = host === '0.0.0.0' ? '127.0.0.1' : '::1'
   const address = formatHostPort({ host: isWildcard(host) ? loopback : host, port })
   const keys = await keysOf(installation)
   try {
-    const result = await call<OrderResults[Given['order']]>({ address, purpose: OPERATOR, keys }, order)
+    const result = await call<OperatorResults[Given['order']]>({ address, purpose: OPERATOR, keys }, request)
     if (result !== null) return result
   } catch (error) {
     if (!(error instanceof MeshError)) throw error
@@ -39,14 +39,14 @@ export async function askOwnAgent<Given extends Order>(
 }
 
 /** Waits until the agent of this host is a member and knows a leader. @throws JoinError `JON_LATER` after a minute */
-export async function untilMember(installation: Installation): Promise<Standing> {
+export async function untilMember(installation: Installation): Promise<MemberStatus> {
   const deadline = performance.now() + MEMBER_WAIT_MS
   while (performance.now() < deadline) {
-    const standing = await askOwnAgent(installation, { order: 'standing' }).catch((error: unknown) => {
+    const status = await askOwnAgent(installation, { order: 'standing' }).catch((error: unknown) => {
       if (error instanceof JoinError && error.code === 'JON_LATER') return null
       throw error
     })
-    if (standing?.isMember) return standing
+    if (status?.isMember) return status
     await sleep(PAUSE_MS)
   }
   throw new JoinError(

@@ -13,9 +13,9 @@ import { JoinError, refusal } from '../errors.ts'
 import { answerCall } from '../exchange.ts'
 import {
   DIAL_BACK_NAME,
-  type OrderResults,
+  type MemberStatus,
+  type OperatorResults,
   type Reply,
-  type Standing,
   TTL_HOURS_MAX,
   USES_MAX,
   type Welcome,
@@ -27,25 +27,25 @@ import { claimName, type Host, type RosterSources, removeHost, roster } from './
 const JOIN_ADDRESSES_MAX = 5
 const DIAL_BACK_STEP_MS = 4_000
 
-interface ReceptionOptions {
+interface JoinServerOptions {
   readonly node: string
   readonly clusterName: string
 }
 
 /** What the reception works with. */
-export interface ReceptionCollaborators extends RosterSources {
+export interface JoinServerCollaborators extends RosterSources {
   readonly ring: RingStore
-  readonly access: Pick<AccessControl, 'standing'>
+  readonly access: Pick<AccessControl, 'status'>
   readonly log: Logger
 }
 
 /** The side of a member: makes invitations for operators, and admits the newcomers that bring one. */
-export class Reception {
-  readonly #options: ReceptionOptions
-  readonly #with: ReceptionCollaborators
+export class JoinServer {
+  readonly #options: JoinServerOptions
+  readonly #with: JoinServerCollaborators
   readonly #invitations: Invitations
 
-  constructor(options: ReceptionOptions, collaborators: ReceptionCollaborators) {
+  constructor(options: JoinServerOptions, collaborators: JoinServerCollaborators) {
     const { client, ring } = collaborators
     this.#options = options
     this.#with = collaborators
@@ -57,7 +57,7 @@ export class Reception {
     return answerCall(
       visit,
       () => this.#with.ring.keys(),
-      (order) => this.#explained(this.#obey(order)),
+      (request) => this.#explained(this.#obey(request)),
     )
   }
 
@@ -70,8 +70,8 @@ export class Reception {
     )
   }
 
-  async #obey(message: Message): Promise<OrderResults[keyof OrderResults]> {
-    if (message.order === 'standing') return this.#standing()
+  async #obey(message: Message): Promise<OperatorResults[keyof OperatorResults]> {
+    if (message.order === 'standing') return this.#status()
     if (message.order === 'list') return await this.#invitations.list()
     if (message.order === 'invite') return await this.#invite(message)
     if (message.order !== 'revoke')
@@ -81,21 +81,21 @@ export class Reception {
     return revoked
   }
 
-  #standing(): Standing {
+  #status(): MemberStatus {
     const { clusterId, role, leader, appliedIndex } = this.#with.client.status()
     const cluster = clusterId === null ? null : clusterTag(clusterId)
     const isMember = cluster !== null && role !== 'none' && leader !== null && appliedIndex > 0
     return { cluster, isMember, hosts: roster(this.#with).filter(({ isStray }) => !isStray).length }
   }
 
-  async #invite(message: Message): Promise<OrderResults['invite']> {
+  async #invite(message: Message): Promise<OperatorResults['invite']> {
     const terms = {
       uses: field('the number of uses', integer(1, USES_MAX), message.uses),
       ttlMs: field('the time to live', integer(1000, TTL_HOURS_MAX * 3_600_000), message.ttlMs),
       name: message.name === null ? null : field('the name', nodeName(), message.name),
     }
     const [key] = this.#with.ring.keys()
-    const { cluster } = this.#standing()
+    const { cluster } = this.#status()
     if (key === undefined || cluster === null)
       throw new JoinError('JON_LATER', 'this host belongs to no cluster yet')
     const invitation = await this.#invitations.create(terms, key)
@@ -146,7 +146,7 @@ export class Reception {
     return {
       ring: ringJson(ring),
       settings,
-      hasAccessControl: this.#with.access.standing !== 'off',
+      hasAccessControl: this.#with.access.status !== 'off',
       join: addressesOf(others, JOIN_ADDRESSES_MAX),
       hosts: others.length + 1,
     }

@@ -2,7 +2,7 @@ import { CatalogError } from '../../../../discovery/catalog/errors.ts'
 import { readService } from '../../../../discovery/catalog/shapes.ts'
 import type { HealthCheck, ServiceInstance } from '../../../../discovery/catalog/types.ts'
 import type { Declaration, Retraction } from '../../../cluster/external/declaration.ts'
-import { type DeclaredHost, readDeclaredCheck, readHost } from '../../../cluster/external/values.ts'
+import { type ExternalHost, readExternalCheck, readHost } from '../../../cluster/external/values.ts'
 import { badRequest, HttpError, refused } from '../../base/errors.ts'
 import { type Fields, foldName } from '../../base/fields.ts'
 import { parseStatus } from '../../definitions/check-definition.ts'
@@ -55,7 +55,7 @@ export function parseRetraction(fields: Fields): Retraction {
 }
 
 /** Reads a declared node, with its meta in the field `metaName`. @throws HttpError 500 with Consul's texts */
-export function parseHost(fields: Fields, metaName: 'NodeMeta' | 'Meta'): DeclaredHost {
+export function parseHost(fields: Fields, metaName: 'NodeMeta' | 'Meta'): ExternalHost {
   const uuid = fields.string('ID')
   if (uuid !== '' && !UUID.test(uuid)) throw refused(`Bad node ID: ${JSON.stringify(uuid)} is no UUID`)
   return inBounds(() =>
@@ -92,7 +92,7 @@ export function parseDeclaredCheck(fields: Fields, node: string, serviceId: stri
   if (status === null) throw refused(`Invalid check: bad status ${JSON.stringify(fields.string('Status'))}`)
   const definition = parseDefinition(fields)
   return inBounds(() =>
-    readDeclaredCheck({
+    readExternalCheck({
       id,
       name: fields.string('Name'),
       status,

@@ -2,7 +2,7 @@ import type { StateView } from '../../../../consensus/client.ts'
 import type { Catalog } from '../../../../discovery/catalog/types.ts'
 import {
   type Declaration,
-  declaredServiceOf,
+  externalServiceOf,
   type Retraction,
 } from '../../../cluster/external/declaration.ts'
 import { partKey } from '../../../cluster/external/keys.ts'
@@ -60,7 +60,7 @@ export class DeclarationNeeds {
   }
 
   #onCheck(node: string, id: string, level: 'read' | 'write'): readonly Need[] {
-    const serviceId = declaredServiceOf(this.#view, node, id)
+    const serviceId = externalServiceOf(this.#view, node, id)
     return serviceId === null ? [] : this.#onOwner(node, serviceId, level)
   }
 

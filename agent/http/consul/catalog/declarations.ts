@@ -6,7 +6,7 @@ import {
   declareOperations,
   retractOperations,
 } from '../../../cluster/external/declaration.ts'
-import { parseDeclaredKey } from '../../../cluster/external/keys.ts'
+import { parseExternalKey } from '../../../cluster/external/keys.ts'
 import { bodyJson } from '../../base/body.ts'
 import { refused } from '../../base/errors.ts'
 import { Fields } from '../../base/fields.ts'
@@ -60,7 +60,7 @@ async function register(
 ): Promise<FastifyReply> {
   const fields = new Fields(bodyJson(request), 'the body')
   const asked = parseDeclaration(fields)
-  if (context.access.standing !== 'off') {
+  if (context.access.status !== 'off') {
     const { view } = await context.consensus.read('default', leaderCall(reply))
     demand(request, new DeclarationNeeds(view, context.catalog).toDeclare(asked))
   }
@@ -82,7 +82,7 @@ async function register(
     return sendJson(request, reply, true)
   }
   const operation = operations[failure.operation]
-  const missing = operation?.verb === 'get' ? parseDeclaredKey(operation.key) : null
+  const missing = operation?.verb === 'get' ? parseExternalKey(operation.key) : null
   if (missing?.kind !== 'service') throw refused(failure.what)
   const check = checks.find(({ serviceId }) => serviceId === missing.id)
   throw refused(`Unknown service ID '${missing.id}' for check ID '${check?.id ?? ''}'`)
@@ -105,9 +105,9 @@ async function deregister(
 }
 
 /** Waits until this node shows all that was decided so far, so that a client which reads here after the answer finds it. */
-export async function settle({ consensus, declared }: HttpContext, reply: FastifyReply): Promise<void> {
+export async function settle({ consensus, externalNodes }: HttpContext, reply: FastifyReply): Promise<void> {
   await consensus.read('default', leaderCall(reply))
-  await declared.settled()
+  await externalNodes.settled()
 }
 
 async function carryOut(

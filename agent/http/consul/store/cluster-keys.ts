@@ -5,7 +5,7 @@ import {
   clusterKeyOf,
   ROUTES_PREFIX,
 } from '../../../../consensus/client.ts'
-import { parseDeclaredKey } from '../../../cluster/external/keys.ts'
+import { parseExternalKey } from '../../../cluster/external/keys.ts'
 
 /** What the cluster keeps in its own keys, and what changes it instead of a write to the key. */
 const PURPOSES: Readonly<Record<(typeof CLUSTER_KEYS)[number], string>> = {
@@ -38,6 +38,6 @@ export function whyNotWritten(key: ByteKey): string | null {
  */
 export function whyNotDeleted(key: ByteKey): string | null {
   const name = clusterKeyOf(key)
-  if (name === ROUTES_PREFIX || (name === CATALOG_PREFIX && parseDeclaredKey(key) === null)) return null
+  if (name === ROUTES_PREFIX || (name === CATALOG_PREFIX && parseExternalKey(key) === null)) return null
   return whyNotWritten(key)
 }

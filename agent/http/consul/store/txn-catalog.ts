@@ -1,7 +1,7 @@
 import type { KvEntry, KvOperation, StateView } from '../../../../consensus/client.ts'
 import type { Catalog } from '../../../../discovery/catalog/types.ts'
 import { retractOperations } from '../../../cluster/external/declaration.ts'
-import { nodeKey, parseDeclaredKey, partKey } from '../../../cluster/external/keys.ts'
+import { nodeKey, parseExternalKey, partKey } from '../../../cluster/external/keys.ts'
 import {
   decodeCheck,
   decodeHost,
@@ -128,7 +128,7 @@ export class CatalogPlan {
 
   /** A result as a declared thing; null if it is a plain key. */
   render(entry: KvEntry): object | null {
-    const about = this.#asked.has(entry.key) ? parseDeclaredKey(entry.key) : null
+    const about = this.#asked.has(entry.key) ? parseExternalKey(entry.key) : null
     if (about === null) return null
     const value = entry.value.length > 0 ? entry.value : (this.#written.get(entry.key) ?? entry.value)
     const indexed = { createIndex: entry.createIndex, modifyIndex: entry.modifyIndex }

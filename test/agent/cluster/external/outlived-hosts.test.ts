@@ -20,7 +20,7 @@ async function fixture(t: Test) {
   const look = async (ms = 0) => {
     now += ms
     await hosts.check(new AbortController().signal)
-    await made.declared.settled()
+    await made.externalNodes.settled()
     await turn()
   }
   return { ...made, lines, look }

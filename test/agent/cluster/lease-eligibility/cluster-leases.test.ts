@@ -1,6 +1,6 @@
 import t from 'tap'
 import { ClusterLeases } from '../../../../agent/cluster/lease-eligibility/cluster-leases.ts'
-import { EntryPlacement } from '../../../../agent/features/load-balancer/placement.ts'
+import { IngressPlacement } from '../../../../agent/features/load-balancer/placement.ts'
 import { writerPolicy } from '../../../../agent/features/public-dns/eligibility.ts'
 import { systemClock } from '../../../../runtime/clock.ts'
 import { silent, TestCluster } from '../../../consensus/cluster.ts'
@@ -18,14 +18,14 @@ t.test('a move that would be undone at once is refused, and the lease stays', as
   membership.set('d', { meta: { lb: 'up' } })
   await client.cordon('b', 'b')
   await client.drain('d', 'd')
-  const standing = { membership, status: () => client.status() }
+  const eligibility = { membership, status: () => client.status() }
   const leases = new ClusterLeases({ node: 'a' }, { membership, client, clock: systemClock, log: silent })
-  const placement = new EntryPlacement(
+  const placement = new IngressPlacement(
     { names: ['lb_leader'], minHoldMs: 30_000 },
-    { ...standing, leases: () => leases.list(), now: systemClock.now },
+    { ...eligibility, leases: () => leases.list(), now: systemClock.now },
   )
   leases.define('lb_leader', { placement })
-  leases.define('dns_writer', writerPolicy(standing))
+  leases.define('dns_writer', writerPolicy(eligibility))
   t.teardown(async () => {
     await leases.stop()
     await cluster.close()

@@ -1,7 +1,7 @@
 import { setImmediate as turn } from 'node:timers/promises'
 import { pino } from 'pino'
 import t from 'tap'
-import { StandBack } from '../../../../agent/cluster/lease-eligibility/lease-yield.ts'
+import { LeaseYield } from '../../../../agent/cluster/lease-eligibility/lease-yield.ts'
 
 function fixture({ stops = async () => {} }: { readonly stops?: () => Promise<void> } = {}) {
   const calls: string[] = []
@@ -14,19 +14,19 @@ function fixture({ stops = async () => {} }: { readonly stops?: () => Promise<vo
       return stop()
     },
   })
-  const standBack = new StandBack([part('leases', stops), part('run-once', async () => {})], {
+  const leaseYield = new LeaseYield([part('leases', stops), part('run-once', async () => {})], {
     log: pino({ level: 'info' }, { write: (line: string) => lines.push(line) }),
     now: () => now,
   })
   /** Checks once a second for this time. */
   const check = async (hasReason: boolean, seconds: number) => {
     for (let i = 0; i < seconds; i++) {
-      standBack.check(hasReason)
+      leaseYield.check(hasReason)
       await turn()
       now += 1000
     }
   }
-  return { standBack, calls, lines, check }
+  return { leaseYield, calls, lines, check }
 }
 
 t.test(
@@ -69,9 +69,9 @@ t.test('what cannot be ended does not keep the others, and is said', async (t) =
 })
 
 t.test('a node on its way out begins nothing', async (t) => {
-  const { standBack, calls, check } = fixture()
+  const { leaseYield, calls, check } = fixture()
   await check(true, 1)
-  await standBack.stop()
+  await leaseYield.stop()
   await check(false, 60)
   t.equal(calls.length, 2)
 })

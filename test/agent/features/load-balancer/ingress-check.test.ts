@@ -1,5 +1,5 @@
 import t from 'tap'
-import { EntryCheck } from '../../../../agent/features/load-balancer/ingress-check.ts'
+import { IngressCheck } from '../../../../agent/features/load-balancer/ingress-check.ts'
 import type { HealthCheck } from '../../../../discovery/catalog/types.ts'
 import { type Probe, probeTarget } from '../../../../discovery/health/probes/prober.ts'
 import { silent } from '../../../consensus/cluster.ts'
@@ -13,7 +13,7 @@ function checking(checks: string[] | null, registered: Registered = {}) {
     status: open.includes(probeTarget(kind)) ? 'passing' : 'critical',
     output: 'refused',
   })
-  const entry = new EntryCheck(checks, {
+  const entry = new IngressCheck(checks, {
     probe,
     registered: () => new Map(Object.entries(registered)),
     log: silent,

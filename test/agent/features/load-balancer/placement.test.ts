@@ -1,5 +1,5 @@
 import t from 'tap'
-import { EntryPlacement } from '../../../../agent/features/load-balancer/placement.ts'
+import { IngressPlacement } from '../../../../agent/features/load-balancer/placement.ts'
 import { FakeMembership } from '../../../discovery/catalog/fixtures.ts'
 
 /** The view of `self`, with nodes given as "FITNESS PRIORITY FLOATS", and the holder of each lease. */
@@ -12,7 +12,7 @@ function view(nodes: Record<string, string>, holders: (string | null)[] = ['a'],
   for (const [name, text] of Object.entries(nodes)) set(name, text)
   const world = { now: 0, cordoned: [] as string[], draining: [] as string[] }
   const leases = () => holders.map((holder, i) => ({ name: `l${i}`, holder, fencingToken: 1 }))
-  const placement = new EntryPlacement(
+  const placement = new IngressPlacement(
     { names: leases().map(({ name }) => name), minHoldMs: 1000 },
     { membership, status: () => world, leases, now: () => world.now },
   )

@@ -4,7 +4,7 @@ import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
 import t, { type Test } from 'tap'
-import type { TurnState } from '../../../../agent/features/reboot/reboot-lock.ts'
+import type { RebootLockState } from '../../../../agent/features/reboot/reboot-lock.ts'
 import { until } from '../../../until.ts'
 import { runInProcess, startConstellation } from '../../cli/run.ts'
 import { type LocalNode, localCluster } from '../../local-cluster.ts'
@@ -27,8 +27,8 @@ function reboot(node: LocalNode, script: string, ...flags: string[]): ReturnType
   )
 }
 
-async function stateOf(node: LocalNode): Promise<TurnState> {
-  return (await fetch(`http://${node.address}/api/v1/reboot`)).json() as Promise<TurnState>
+async function stateOf(node: LocalNode): Promise<RebootLockState> {
+  return (await fetch(`http://${node.address}/api/v1/reboot`)).json() as Promise<RebootLockState>
 }
 
 async function inService(node: LocalNode): Promise<void> {

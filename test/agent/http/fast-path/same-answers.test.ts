@@ -92,7 +92,7 @@ const asked = (method: string, parameters: string[], bodies: string[]) =>
   })
 
 t.test('both paths give the same answers, header by header', async (t) => {
-  const [lean, general] = [await server(t), await server(t)]
+  const [fast, general] = [await server(t), await server(t)]
   const requests = fc.oneof(
     asked('GET', ['stale', 'stale=', 'consistent', 'raw', 'index=1&wait=1ms', 'index=99999'], ['']),
     asked(
@@ -104,15 +104,15 @@ t.test('both paths give the same answers, header by header', async (t) => {
   for (const { method, key, query, host, headers, body } of fc.sample(requests, { seed: 1, numRuns: 500 })) {
     const target = query.length > 0 ? `${key}?${query.join('&')}` : key
     t.same(
-      await ask(lean.port, request(method, target, body, [host, ...headers])),
+      await ask(fast.port, request(method, target, body, [host, ...headers])),
       await ask(general.port, request(method, target, body, ['X-Unusual: 1', host, ...headers])),
       JSON.stringify([method, target, host, headers]),
     )
   }
-  t.ok(general.seen.general - lean.seen.general > 150, 'the lean path answered many of them')
-  const counted = async ({ metrics }: typeof lean) =>
+  t.ok(general.seen.general - fast.seen.general > 150, 'the fast path answered many of them')
+  const counted = async ({ metrics }: typeof fast) =>
     (await metrics.getSingleMetricAsString('constellation_http_requests_total')).split('\n').sort()
-  t.same(await counted(lean), await counted(general))
+  t.same(await counted(fast), await counted(general))
 })
 
 t.test('a write that fails is answered, and not tried again by the general server', async (t) => {

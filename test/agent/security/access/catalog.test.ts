@@ -1,5 +1,5 @@
 import t from 'tap'
-import { DeclaredNodes } from '../../../../agent/cluster/external/external-nodes.ts'
+import { ExternalNodes } from '../../../../agent/cluster/external/external-nodes.ts'
 import { CatalogStore } from '../../../../discovery/catalog/store.ts'
 import { silent as log } from '../../../consensus/cluster.ts'
 import { FakeMembership } from '../../../discovery/catalog/fixtures.ts'
@@ -43,10 +43,10 @@ t.test('a token for one service takes over nothing of another, and runs no progr
 t.test('the catalogue is read and declared by the names of nodes and services', async (t) => {
   const consensus = new FakeConsensus()
   const catalog = new CatalogStore({ membership: new FakeMembership('n1'), log })
-  const declared = new DeclaredNodes({ client: consensus, catalog, log })
-  await declared.start()
-  t.teardown(() => declared.stop())
-  const { operator, grant } = await closedServer(t, { consensus, catalog, declared })
+  const externalNodes = new ExternalNodes({ client: consensus, catalog, log })
+  await externalNodes.start()
+  t.teardown(() => externalNodes.stop())
+  const { operator, grant } = await closedServer(t, { consensus, catalog, externalNodes })
   for (const Node of ['a', 'b']) {
     for (const Service of ['web', 'db']) {
       const Check = { Name: `of-${Service}`, ServiceID: Service }

@@ -48,7 +48,7 @@ t.test('a key of the cluster shows only to whom may read what it tells', async (
     }
     const txn = (Verb: string, Key: unknown) => send('PUT /v1/txn', [{ KV: { Verb, Key } }])
     const place = clusterKeyOf(key)
-    const lean = await ask(port, `/v1/kv/${key}`, {
+    const fast = await ask(port, `/v1/kv/${key}`, {
       headers: { 'x-consul-token': user.secret, connection: 'keep-alive' },
     })
     const stream = new StreamReader(
@@ -58,7 +58,7 @@ t.test('a key of the cluster shows only to whom may read what it tells', async (
     stream.response.destroy()
     const answers = {
       get: await send(`GET /v1/kv/${key}`),
-      lean: lean.status === 200 ? lean.text : '',
+      fast: fast.status === 200 ? fast.text : '',
       recurse: await send(`GET /v1/kv/${place}?recurse`),
       keys: await send(`GET /v1/kv/${place}?keys`),
       txn: await txn('get', key),
@@ -71,7 +71,7 @@ t.test('a key of the cluster shows only to whom may read what it tells', async (
   }
 
   for (const { key, needed } of NEEDS) {
-    t.strictSame(await waysTo(key, needed), ['get', 'lean', 'recurse', 'keys', 'txn', 'tree', 'watch'], key)
+    t.strictSame(await waysTo(key, needed), ['get', 'fast', 'recurse', 'keys', 'txn', 'tree', 'watch'], key)
     for (const rule of needed) {
       const denial = rule.replace('*', 'db').replace('read', 'deny')
       t.strictSame(await waysTo(key, [...needed, denial]), [], `${key} with ${denial}`)

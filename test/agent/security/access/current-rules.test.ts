@@ -67,7 +67,7 @@ t.test('a node that has missed the switch commits nothing without a token', asyn
   const { consensus, anonymous } = await openServer(t)
   const lagging = await laggingNode(t, consensus)
   await anonymous('PUT /api/v1/access/enable')
-  t.equal(lagging.access.standing, 'off')
+  t.equal(lagging.access.status, 'off')
   t.equal((await lagging.anonymous('PUT /v1/kv/a', 'v')).statusCode, 403)
 })
 
@@ -88,7 +88,7 @@ t.test('a node that has just started registers no service for a deleted token', 
     })
     const own = t.testdir({ 'access.json': readFileSync(join(dataDir, 'access.json')) })
     const node = await openServer(t, { consensus: restarted }, { dataDir: own, joins: true, listenMs })
-    await until(() => node.access.standing === (listenMs === 0 ? 'on' : 'listening'))
+    await until(() => node.access.status === (listenMs === 0 ? 'on' : 'listening'))
     // The leader answers only once the request waits for it.
     const catchUp = node.access.catchUp.bind(node.access)
     node.access.catchUp = (call) => {

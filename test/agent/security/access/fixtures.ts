@@ -25,7 +25,7 @@ export function allowing(allows: (right: Right) => boolean): AccessControl {
     maySome: allows,
   }
   const fake = {
-    standing: 'on',
+    status: 'on',
     identify: () => caller,
     catchUp: async () => {},
     current: async () => {},

@@ -16,7 +16,7 @@ t.test('a lock needs the right on the node of its session', async (t) => {
   const declaration = { Node: { Verb: 'set', Node: { Node: 'ext', Address: '192.0.2.1' } } }
   const ways: Record<string, (user: typeof own, key: string, locks: boolean) => Promise<string>> = {
     general: async (user, key, locks) => (await user(`PUT ${path(key, locks)}`, 'v')).body,
-    async lean({ secret }, key, locks) {
+    async fast({ secret }, key, locks) {
       const headers = { 'x-consul-token': secret, connection: 'keep-alive' }
       return (await ask(port, path(key, locks), { method: 'PUT', body: 'v', headers })).text
     },

@@ -13,7 +13,7 @@ await cluster.add('alone', { expect: 0 })
 const consensus = cluster.client('alone')
 
 t.test('a new node answers nobody before it has heard how its cluster stands', async (t) => {
-  for (const [acl, standing] of [
+  for (const [acl, status] of [
     ['12', 'behind'],
     ['0', 'off'],
   ] as const) {
@@ -22,9 +22,9 @@ t.test('a new node answers nobody before it has heard how its cluster stands', a
     t.notOk(access.identify(null, new Socket()).maySome('node:read'))
     membership.set('member', { meta: { acl, cluster: 'c' } })
     membership.set('member', { status: 'failed' })
-    t.equal(access.standing, standing)
-    t.equal(access.identify(null, new Socket()).maySome('node:read'), standing === 'off')
-    t.equal(access.forPurpose('dns').maySome('service:read'), standing === 'off')
+    t.equal(access.status, status)
+    t.equal(access.identify(null, new Socket()).maySome('node:read'), status === 'off')
+    t.equal(access.forPurpose('dns').maySome('service:read'), status === 'off')
   }
 })
 
@@ -43,7 +43,7 @@ t.test('a node that restarts without state or leader decides as before', async (
   await access.stop()
   const restarted = Object.assign(new FakeConsensus(), { leader: null, read: consensus.read.bind(consensus) })
   const { app } = await openServer(t, { consensus: restarted }, { dataDir })
-  const standing = async () => (await openServer(t, { consensus: restarted }, { dataDir })).access.standing
+  const status = async () => (await openServer(t, { consensus: restarted }, { dataDir })).access.status
   for (const [secret, status] of [
     [kept.secret, 200],
     [revoked.secret, 403],
@@ -52,9 +52,9 @@ t.test('a node that restarts without state or leader decides as before', async (
     t.equal((await clientOf(app, secret)('GET /v1/agent/self')).statusCode, status)
   }
   restarted.extra = { clusterId: 'another' }
-  t.equal(await standing(), 'behind', 'the tokens of one cluster do not open the next')
+  t.equal(await status(), 'behind', 'the tokens of one cluster do not open the next')
   restarted.extra = {}
   writeFileSync(join(dataDir, 'access.json'), '[{"key"')
-  t.equal(await standing(), 'behind')
-  t.equal((await openServer(t, {}, { dataDir })).access.standing, 'off', 'a leader mends a damaged copy')
+  t.equal(await status(), 'behind')
+  t.equal((await openServer(t, {}, { dataDir })).access.status, 'off', 'a leader mends a damaged copy')
 })

@@ -2,23 +2,30 @@ import { appendFileSync, readdirSync, readFileSync, rmSync, statSync } from 'nod
 import { join } from 'node:path'
 import t from 'tap'
 import { ANYBODY, uniformCaller } from '../../../../agent/security/access/caller.ts'
-import type { AuditRecord } from '../../../../agent/security/audit/audit-log.ts'
+import type { AuditLog } from '../../../../agent/security/audit/audit-log.ts'
 import { merge } from '../../../../agent/security/audit/search.ts'
 import { mountSmallDisk } from '../../../small-disk.ts'
 import { until } from '../../../until.ts'
 import { recording } from './recording.ts'
 
-function write(record: AuditRecord, first: number, last = first, path = '/v1/kv/é'): void {
+function write(auditLog: AuditLog, first: number, last = first, path = '/v1/kv/é'): void {
   for (let index = first; index <= last; index++) {
-    record.add(ANYBODY, '10.0.0.1', { kind: 'write', method: 'PUT', path, status: 200, outcome: 'ok', index })
+    auditLog.add(ANYBODY, '10.0.0.1', {
+      kind: 'write',
+      method: 'PUT',
+      path,
+      status: 200,
+      outcome: 'ok',
+      index,
+    })
   }
 }
 
 const range = (first: number, last: number) => Array.from({ length: last - first + 1 }, (_, i) => first + i)
 
 t.test('files are rotated within their bounds, and read back as one', async (t) => {
-  const { record, folder, found } = recording(t, { fileBytesMax: 400_000, files: 3 })
-  write(record, 1, 10_000)
+  const { auditLog, folder, found } = recording(t, { fileBytesMax: 400_000, files: 3 })
+  write(auditLog, 1, 10_000)
   const indexes = (await found({ limit: 10_000 })).map(({ index }) => index)
   t.ok(indexes.length > 3500)
   t.equal(indexes.join(), range(10_001 - indexes.length, 10_000).join())
@@ -30,26 +37,26 @@ t.test('files are rotated within their bounds, and read back as one', async (t) 
 })
 
 t.test('odd paths, a torn line and a deleted file spoil no line', async (t) => {
-  const { record, file, found, onDisk } = recording(t)
+  const { auditLog, file, found, onDisk } = recording(t)
   appendFileSync(file, '{"time":"20')
   const path = '/a"\\\n\u009b\u202e'
-  write(record, 1, 1, path)
+  write(auditLog, 1, 1, path)
   t.equal((await found())[0]?.path, path)
   t.match(readFileSync(file, 'utf8'), /^[ -~\n]+$/)
   rmSync(file)
-  write(record, 2)
+  write(auditLog, 2)
   t.match(await until(() => onDisk()[0]), { index: 2 })
 })
 
-t.test('by default only access control starts the record', async (t) => {
-  const { record, folder, found } = recording(t, { to: 'auto' })
-  t.same([record.covers(ANYBODY), record.covers(uniformCaller('token', 'a', true))], [false, true])
-  t.same([record.problem(), await found(), readdirSync(folder)], [null, [], []])
+t.test('by default only access control starts the audit log', async (t) => {
+  const { auditLog, folder, found } = recording(t, { to: 'auto' })
+  t.same([auditLog.covers(ANYBODY), auditLog.covers(uniformCaller('token', 'a', true))], [false, true])
+  t.same([auditLog.problem(), await found(), readdirSync(folder)], [null, [], []])
 })
 
 t.test('the journal gets every line, and the latest can be searched', async (t) => {
-  const { record, journal, folder, found } = recording(t, { to: 'journal' })
-  write(record, 1, 20_000)
+  const { auditLog, journal, folder, found } = recording(t, { to: 'journal' })
+  write(auditLog, 1, 20_000)
   t.same([journal.length, readdirSync(folder)], [20_000, []])
   const timeOf = (index: number): string => JSON.parse(journal[index - 1] ?? '').time
   const between = await found({ since: timeOf(19_000), until: timeOf(19_002), who: 'anon', match: 'é' })
@@ -81,11 +88,11 @@ t.test('on a full disk', async (t) => {
   if (typeof disk === 'string') return void t.pass('a full disk', { skip: disk })
   t.teardown(() => disk.remove())
   await t.test('stop_record counts what is lost, and resumes by itself', async (t) => {
-    const { record, onDisk, metrics } = recording(t, { file: join(disk.path, 'a') })
-    write(record, 1, 500)
+    const { auditLog, onDisk, metrics } = recording(t, { file: join(disk.path, 'a') })
+    write(auditLog, 1, 500)
     disk.fill()
-    write(record, 501, 8000)
-    t.same([record.problem(), record.whyNoWrites()], ['its disk is full', null])
+    write(auditLog, 501, 8000)
+    t.same([auditLog.problem(), auditLog.whyNoWrites()], ['its disk is full', null])
     t.match(await metrics.metrics(), 'constellation_audit_stopped 1')
     disk.free()
     const lost = await until(() => onDisk().at(-1)?.lost)
@@ -97,15 +104,15 @@ t.test('on a full disk', async (t) => {
       range(1, 8000 - Number(lost)).join(),
     )
     t.match(await metrics.metrics(), `constellation_audit_lost_lines_total ${lost}\n`)
-    t.equal(record.problem(), null)
+    t.equal(auditLog.problem(), null)
   })
   await t.test('stop_writes has the writes under way on the disk', async (t) => {
-    const { record, onDisk } = recording(t, { file: join(disk.path, 'b'), whenFull: 'stop_writes' })
-    t.equal(record.whyNoWrites(), null)
+    const { auditLog, onDisk } = recording(t, { file: join(disk.path, 'b'), whenFull: 'stop_writes' })
+    t.equal(auditLog.whyNoWrites(), null)
     disk.fill()
-    write(record, 1, 1000)
-    t.same([record.whyNoWrites(), onDisk().length], ['its disk is full', 1000])
+    write(auditLog, 1, 1000)
+    t.same([auditLog.whyNoWrites(), onDisk().length], ['its disk is full', 1000])
     disk.free()
-    await until(() => record.whyNoWrites() === null)
+    await until(() => auditLog.whyNoWrites() === null)
   })
 })

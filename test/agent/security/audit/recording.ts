@@ -4,7 +4,7 @@ import { pino } from 'pino'
 import { Registry } from 'prom-client'
 import type { Test } from 'tap'
 import type { AuditConfig } from '../../../../agent/config/types.ts'
-import { AuditRecord } from '../../../../agent/security/audit/audit-log.ts'
+import { AuditLog } from '../../../../agent/security/audit/audit-log.ts'
 import type { Search } from '../../../../agent/security/audit/search.ts'
 import { tempDir } from '../../../discovery/temp-dir.ts'
 
@@ -17,7 +17,7 @@ export function recording(t: Test, settings: Partial<AuditConfig> = {}) {
   const journal: string[] = []
   const metrics = new Registry()
   let time = Date.UTC(2026, 0, 1)
-  const record = new AuditRecord(
+  const auditLog = new AuditLog(
     { node: 'n1', to: 'file', file, fileBytesMax: 2 ** 24, files: 2, whenFull: 'stop_record', ...settings },
     {
       stdout: { write: (line) => journal.push(line) },
@@ -27,9 +27,9 @@ export function recording(t: Test, settings: Partial<AuditConfig> = {}) {
       metrics,
     },
   )
-  t.teardown(() => record.close())
+  t.teardown(() => auditLog.close())
   const found = async (wanted: Partial<Search> = {}): Promise<readonly Line[]> => {
-    const { entries } = await record.search({ limit: 1000, ...wanted }, new AbortController().signal)
+    const { entries } = await auditLog.search({ limit: 1000, ...wanted }, new AbortController().signal)
     return entries.map((entry) => ({ ...entry }))
   }
   const onDisk = (): readonly Line[] =>
@@ -37,5 +37,5 @@ export function recording(t: Test, settings: Partial<AuditConfig> = {}) {
       .split('\n')
       .slice(0, -1)
       .map((line) => JSON.parse(line))
-  return { record, folder, file, journal, metrics, found, onDisk }
+  return { auditLog, folder, file, journal, metrics, found, onDisk }
 }

@@ -11,12 +11,12 @@ const VALUE = 'c2VjcmV0'
 
 /** A server on a real socket, so that requests take the lean path where they can. */
 async function serve(t: Test, settings: Partial<AuditConfig> = {}, burst = 1000) {
-  const { record, found } = recording(t, settings)
+  const { auditLog, found } = recording(t, settings)
   const requestLimits = new RequestLimits(
     { requestsPerSecond: 1, burst },
     { now: () => 0, metrics: new Registry() },
   )
-  const { app, consensus } = harness({ record, requestLimits })
+  const { app, consensus } = harness({ auditLog, requestLimits })
   t.teardown(() => app.close())
   const port = await listen(app)
   const open = (line: string, body = '', headers = '') =>
@@ -93,7 +93,7 @@ t.test('a write whose client has gone is recorded', async (t) => {
   }
 })
 
-t.test('with stop_writes nothing is written without a record, and reads go on', async (t) => {
+t.test('with stop_writes nothing is written without a line in the audit log, and reads go on', async (t) => {
   const { send, consensus } = await serve(t, {
     whenFull: 'stop_writes',
     file: `${import.meta.filename}/below-a-file`,

@@ -4,8 +4,8 @@ import t from 'tap'
 import { ClusterEventLog } from '../../../../agent/telemetry/cluster-events/event-log.ts'
 import type { ClusterEventType } from '../../../../agent/telemetry/cluster-events/event-types.ts'
 import { Journal, KEPT_MS } from '../../../../agent/telemetry/timeline/journal.ts'
-import { mergeSightings } from '../../../../agent/telemetry/timeline/merge.ts'
-import { type Sighting, sightingOf } from '../../../../agent/telemetry/timeline/observation.ts'
+import { mergeObservations } from '../../../../agent/telemetry/timeline/merge.ts'
+import { type Observation, observationOf } from '../../../../agent/telemetry/timeline/observation.ts'
 import { Timeline } from '../../../../agent/telemetry/timeline/timeline.ts'
 import { silent } from '../../../consensus/cluster.ts'
 import { FakeMembership } from '../../../discovery/catalog/fixtures.ts'
@@ -14,15 +14,15 @@ import { until } from '../../../until.ts'
 import { type LocalNode, localCluster } from '../../local-cluster.ts'
 import { closedServer, rules } from '../../security/access/fixtures.ts'
 
-function seen(second: number, type: ClusterEventType, data: Record<string, unknown>): Sighting {
-  return sightingOf({ type, time: new Date(second * 1000).toISOString(), data })
+function seen(second: number, type: ClusterEventType, data: Record<string, unknown>): Observation {
+  return observationOf({ type, time: new Date(second * 1000).toISOString(), data })
 }
-const failed = (second: number, node = 'n4'): Sighting => seen(second, 'node-failed', { node })
+const failed = (second: number, node = 'n4'): Observation => seen(second, 'node-failed', { node })
 const textsOf = (entries: readonly { text: string }[]): string[] => entries.map(({ text }) => text)
 
 t.test('a happening stands once, however many saw it', async (t) => {
-  const merged = (lists: Record<string, Sighting[]>) => mergeSightings(new Map(Object.entries(lists)))
-  const times = (lists: Record<string, Sighting[]>) => merged(lists).map(({ atMs }) => atMs / 1000)
+  const merged = (lists: Record<string, Observation[]>) => mergeObservations(new Map(Object.entries(lists)))
+  const times = (lists: Record<string, Observation[]>) => merged(lists).map(({ atMs }) => atMs / 1000)
   t.same(times({ n1: [failed(1), failed(2)], n2: [failed(3), failed(4)] }), [2, 1], 'a flap, heard late')
   t.same(times({ n1: [failed(1)], n2: [failed(100)] }), [100, 1], 'each fills the gap of the other')
   const leads = (second: number) => seen(second, 'leader-changed', { leader: 'n1', term: 4 })

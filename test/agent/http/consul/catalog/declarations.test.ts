@@ -208,7 +208,7 @@ t.test('registering the same again changes nothing for those who wait', async (t
 })
 
 t.test('a key below the prefix that holds no declaration is ignored, and the rest is shown', async (t) => {
-  const { app, consensus, declared, register, get } = await declaredHarness(t)
+  const { app, consensus, externalNodes, register, get } = await declaredHarness(t)
   await register({ ...PRINTER, Service: { Service: 'ipp' } })
   for (const [name, value] of [
     ['node/printer', '{'],
@@ -221,7 +221,7 @@ t.test('a key below the prefix that holds no declaration is ignored, and the res
     const key = `constellation/catalog/${name}`
     await consensus.propose({ type: 'kv.set', key, value: Buffer.from(value), flags: 0n })
   }
-  await declared.settled()
+  await externalNodes.settled()
   t.equal(await get('/v1/catalog/node/printer'), null, 'the node itself cannot be read any more')
   await register(PRINTER)
   t.match(await get('/v1/catalog/node/printer'), { Services: { ipp: { Service: 'ipp' } } })
