@@ -1,3 +1,5 @@
+import { CodedError } from '../runtime/errors.ts'
+
 /** Stable codes of every error that leaves consensus/. A code is never reused for another meaning. */
 export type ConsensusErrorCode =
   | 'CST_NO_LEADER'
@@ -17,8 +19,8 @@ export type ConsensusErrorCode =
   | 'CST_RECOVERY_REFUSED'
 
 /** An expected failure of consensus/. `retryable` says that the caller may repeat the same request unchanged. */
-export class ConsensusError extends Error {
-  readonly code: ConsensusErrorCode
+export class ConsensusError extends CodedError<ConsensusErrorCode> {
+  override name = 'ConsensusError'
   readonly retryable: boolean
 
   constructor(
@@ -26,9 +28,7 @@ export class ConsensusError extends Error {
     message: string,
     options: { retryable?: boolean; cause?: unknown } = {},
   ) {
-    super(message, options.cause === undefined ? undefined : { cause: options.cause })
-    this.name = 'ConsensusError'
-    this.code = code
+    super(code, message, options)
     this.retryable = options.retryable ?? false
   }
 }

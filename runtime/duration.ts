@@ -1,11 +1,7 @@
 /** Text that is not a Go duration. The message follows Go's `time.ParseDuration`, which clients show to their users. */
 export class DurationError extends Error {
   readonly code = 'HLT_BAD_DURATION'
-
-  constructor(message: string) {
-    super(message)
-    this.name = 'DurationError'
-  }
+  override name = 'DurationError'
 }
 
 // Beyond 104 days nanoseconds no longer fit a double exactly: hence bigint.

@@ -5,11 +5,7 @@ const SAVE = 'save the file as UTF-8'
 /** Bytes that are no text in an encoding this program can tell. The message completes "FILE: …" and says what to do. */
 export class EncodingError extends Error {
   readonly code = 'FIL_ENCODING'
-
-  constructor(message: string) {
-    super(message)
-    this.name = 'EncodingError'
-  }
+  override name = 'EncodingError'
 }
 
 /**

@@ -1,3 +1,5 @@
+import { CodedError } from '../../runtime/errors.ts'
+
 /** Stable codes of the errors of the command line. */
 export type CliErrorCode =
   | 'CLI_USAGE'
@@ -25,14 +27,12 @@ const EXIT_CODES: Readonly<Record<CliErrorCode, number>> = {
  * A command cannot continue. The message is one line for the operator. The program ends with `exitCode`: 64 usage, 75 a lock
  * that somebody else holds, 1 failed.
  */
-export class CliError extends Error {
-  readonly code: CliErrorCode
+export class CliError extends CodedError<CliErrorCode> {
+  override name = 'CliError'
   readonly exitCode: number
 
-  constructor(code: CliErrorCode, message: string, options: { cause?: unknown } = {}) {
-    super(message, options.cause === undefined ? undefined : { cause: options.cause })
-    this.name = 'CliError'
-    this.code = code
+  constructor(code: CliErrorCode, message: string, options?: ErrorOptions) {
+    super(code, message, options)
     this.exitCode = EXIT_CODES[code]
   }
 }

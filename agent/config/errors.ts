@@ -1,3 +1,5 @@
+import { CodedError } from '../../runtime/errors.ts'
+
 /** Stable codes of a refused configuration: the file cannot be read, is not YAML, or has an invalid setting. */
 type ConfigErrorCode = 'CFG_UNREADABLE' | 'CFG_SYNTAX' | 'CFG_INVALID'
 
@@ -17,8 +19,8 @@ export interface ConfigProblem {
  * The configuration was refused. `message` has one line per problem, each
  * `WHERE: KEY: what is wrong with VALUE; allowed: …`; `problems` has the same lines one by one.
  */
-export class ConfigError extends Error {
-  readonly code: ConfigErrorCode
+export class ConfigError extends CodedError<ConfigErrorCode> {
+  override name = 'ConfigError'
   /** EX_CONFIG of sysexits(3). systemd's RestartPreventExitStatus=78 keeps a bad configuration from looping. */
   readonly exitCode = 78
   readonly problems: readonly string[]
@@ -27,9 +29,7 @@ export class ConfigError extends Error {
 
   constructor(code: ConfigErrorCode, problems: readonly ConfigProblem[]) {
     const lines = problems.map(formatProblem)
-    super(lines.join('\n'))
-    this.name = 'ConfigError'
-    this.code = code
+    super(code, lines.join('\n'))
     this.problems = lines
     this.details = problems
   }

@@ -11,11 +11,7 @@ const slabs = { decoded: new Slab(), encoded: new Slab() }
 /** An entry whose checksum, index or type is wrong. */
 export class DamagedEntryError extends Error {
   readonly code = 'CST_DAMAGED_ENTRY'
-
-  constructor(message: string) {
-    super(message)
-    this.name = 'DamagedEntryError'
-  }
+  override name = 'DamagedEntryError'
 }
 
 /** Bytes of an encoded entry. */

@@ -30,11 +30,7 @@ const decoder = new TextDecoder()
 
 export class WireError extends Error {
   readonly code = 'CST_WIRE'
-
-  constructor(message: string) {
-    super(message)
-    this.name = 'WireError'
-  }
+  override name = 'WireError'
 }
 
 /**

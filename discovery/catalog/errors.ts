@@ -1,3 +1,5 @@
+import { CodedError } from '../../runtime/errors.ts'
+
 /** Stable codes of the errors of the catalogue. A code is never reused for another meaning. */
 export type CatalogErrorCode =
   | 'CAT_INVALID'
@@ -9,12 +11,6 @@ export type CatalogErrorCode =
   | 'CAT_FILE_FAILED'
 
 /** An expected failure of the catalogue; the message is a sentence for the operator. */
-export class CatalogError extends Error {
-  readonly code: CatalogErrorCode
-
-  constructor(code: CatalogErrorCode, message: string, options: { cause?: unknown } = {}) {
-    super(message, options.cause === undefined ? undefined : { cause: options.cause })
-    this.name = 'CatalogError'
-    this.code = code
-  }
+export class CatalogError extends CodedError<CatalogErrorCode> {
+  override name = 'CatalogError'
 }

@@ -1,15 +1,11 @@
+import { CodedError } from '../../runtime/errors.ts'
+
 /** Stable codes of the errors of discovery/dns. A code is never reused for another meaning. */
 type DnsErrorCode = 'DNS_PORT_IN_USE' | 'DNS_LISTEN_FAILED' | 'DNS_RECURSOR_IS_SELF'
 
 /** An expected failure of the DNS server; the message is a sentence for the operator. */
-class DnsError extends Error {
-  readonly code: DnsErrorCode
-
-  constructor(code: DnsErrorCode, message: string, options: { cause?: unknown } = {}) {
-    super(message, options.cause === undefined ? undefined : { cause: options.cause })
-    this.name = 'DnsError'
-    this.code = code
-  }
+class DnsError extends CodedError<DnsErrorCode> {
+  override name = 'DnsError'
 }
 
 /** The error for an address that cannot be listened on. `error` is Node's. */

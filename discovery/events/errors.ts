@@ -1,3 +1,5 @@
+import { CodedError } from '../../runtime/errors.ts'
+
 /** Stable codes of the errors of user events. A code is never reused for another meaning. */
 type EventErrorCode =
   /** The event exceeds a limit, or one of its filters is not a regular expression. */
@@ -6,12 +8,6 @@ type EventErrorCode =
   | 'EVT_BAD_MESSAGE'
 
 /** An invalid user event. */
-export class EventError extends Error {
-  readonly code: EventErrorCode
-
-  constructor(code: EventErrorCode, message: string, options?: ErrorOptions) {
-    super(message, options)
-    this.name = 'EventError'
-    this.code = code
-  }
+export class EventError extends CodedError<EventErrorCode> {
+  override name = 'EventError'
 }

@@ -1,3 +1,5 @@
+import { CodedError } from '../../runtime/errors.ts'
+
 /** Stable codes of the errors of the keyring. A code is never reused for another meaning. */
 export type KeyringErrorCode =
   /** The file cannot be read, is open to others, or is damaged. */
@@ -22,12 +24,6 @@ export type KeyringErrorCode =
   | 'KRG_BAD_MESSAGE'
 
 /** An expected failure of the keyring. The message is a sentence for the operator and never contains a key. */
-export class KeyringError extends Error {
-  readonly code: KeyringErrorCode
-
-  constructor(code: KeyringErrorCode, message: string, options: { cause?: unknown } = {}) {
-    super(message, options.cause === undefined ? undefined : { cause: options.cause })
-    this.name = 'KeyringError'
-    this.code = code
-  }
+export class KeyringError extends CodedError<KeyringErrorCode> {
+  override name = 'KeyringError'
 }

@@ -1,3 +1,5 @@
+import { CodedError } from '../../runtime/errors.ts'
+
 /** Stable codes of the errors of the membership. A code is never reused for another meaning. */
 type MembershipErrorCode =
   | 'MBR_META_TOO_LARGE'
@@ -10,12 +12,6 @@ type MembershipErrorCode =
   | 'MBR_SELF'
 
 /** An expected failure of the membership; the message is a sentence for the operator. */
-export class MembershipError extends Error {
-  readonly code: MembershipErrorCode
-
-  constructor(code: MembershipErrorCode, message: string, options: { cause?: unknown } = {}) {
-    super(message, options.cause === undefined ? undefined : { cause: options.cause })
-    this.name = 'MembershipError'
-    this.code = code
-  }
+export class MembershipError extends CodedError<MembershipErrorCode> {
+  override name = 'MembershipError'
 }

@@ -1,3 +1,5 @@
+import { CodedError } from '../../runtime/errors.ts'
+
 /** Stable codes of the errors of the mesh. A code is never reused for another meaning. */
 export type MeshErrorCode =
   | 'MSH_UNREACHABLE'
@@ -23,14 +25,8 @@ export type MeshErrorCode =
   | 'MSH_REVOKED'
 
 /** An expected failure of the mesh; the message is a sentence for the operator. */
-export class MeshError extends Error {
-  readonly code: MeshErrorCode
-
-  constructor(code: MeshErrorCode, message: string, options: { cause?: unknown } = {}) {
-    super(message, options.cause === undefined ? undefined : { cause: options.cause })
-    this.name = 'MeshError'
-    this.code = code
-  }
+export class MeshError extends CodedError<MeshErrorCode> {
+  override name = 'MeshError'
 }
 
 /** The machine refused the connection: nobody listens at this address. Every other failed dial proves nothing about the peer. */

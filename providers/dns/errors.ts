@@ -1,3 +1,5 @@
+import { CodedError } from '../../runtime/errors.ts'
+
 /**
  * Why a writer failed.
  * - `DNS_UNAVAILABLE`: no answer, or a broken one. Time may mend it.
@@ -8,15 +10,13 @@
 type DnsWriterErrorCode = 'DNS_UNAVAILABLE' | 'DNS_RATE_LIMITED' | 'DNS_DENIED' | 'DNS_FENCED'
 
 /** A failure of a writer. Its message is one sentence for the operator and holds no secret. */
-export class DnsWriterError extends Error {
-  readonly code: DnsWriterErrorCode
+export class DnsWriterError extends CodedError<DnsWriterErrorCode> {
+  override name = 'DnsWriterError'
   /** The pause that the service asked for, within a bound; null if it named none. */
   readonly retryAfterMs: number | null
 
   constructor(code: DnsWriterErrorCode, message: string, retryAfterMs: number | null = null) {
-    super(message)
-    this.name = 'DnsWriterError'
-    this.code = code
+    super(code, message)
     this.retryAfterMs = retryAfterMs
   }
 }

@@ -1,3 +1,5 @@
+import { CodedError } from '../../runtime/errors.ts'
+
 /** Stable codes of the errors of the Docker source. A code is never reused for another meaning. */
 export type DockerErrorCode =
   | 'DKR_UNREACHABLE'
@@ -11,12 +13,6 @@ export type DockerErrorCode =
   | 'DKR_GARBLED'
 
 /** An expected failure in the exchange with an engine. The message is a sentence for the operator. */
-export class DockerError extends Error {
-  readonly code: DockerErrorCode
-
-  constructor(code: DockerErrorCode, message: string, options: { cause?: unknown } = {}) {
-    super(message, options.cause === undefined ? undefined : { cause: options.cause })
-    this.name = 'DockerError'
-    this.code = code
-  }
+export class DockerError extends CodedError<DockerErrorCode> {
+  override name = 'DockerError'
 }

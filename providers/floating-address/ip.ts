@@ -1,14 +1,9 @@
 import { spawn } from 'node:child_process'
+import { CodedError } from '../../runtime/errors.ts'
 
 /** `ip` has failed, or this host cannot have the address. The message is for the operator. */
-export class AddressError extends Error {
-  readonly code: 'ADDRESS_FAILED' | 'ADDRESS_NO_NETWORK' | 'ADDRESS_TOO_SLOW'
-
-  constructor(code: AddressError['code'], message: string) {
-    super(message)
-    this.name = 'AddressError'
-    this.code = code
-  }
+export class AddressError extends CodedError<'ADDRESS_FAILED' | 'ADDRESS_NO_NETWORK' | 'ADDRESS_TOO_SLOW'> {
+  override name = 'AddressError'
 }
 
 interface IpOptions {

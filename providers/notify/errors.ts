@@ -1,3 +1,5 @@
+import { CodedError } from '../../runtime/errors.ts'
+
 /**
  * - `NTF_UNUSABLE`: a file with a secret is missing or wrong on this node.
  * - `NTF_UNREACHABLE`: no connection was made.
@@ -15,16 +17,14 @@ type DeliveryErrorCode =
   | 'NTF_GONE'
 
 /** A message was not delivered. The text is stored and logged, so it never holds a URL or another secret. */
-export class DeliveryError extends Error {
-  readonly code: DeliveryErrorCode
+export class DeliveryError extends CodedError<DeliveryErrorCode> {
   /** The pause that the receiver has asked for. */
   readonly pauseMs: number
   /** The recipients of a mail who got it in this attempt. */
   readonly reached: readonly string[]
 
   constructor(code: DeliveryErrorCode, message: string, pauseMs = 0, reached: readonly string[] = []) {
-    super(message)
-    this.code = code
+    super(code, message)
     this.pauseMs = pauseMs
     this.reached = reached
   }

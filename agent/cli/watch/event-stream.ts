@@ -14,11 +14,7 @@ const LINE_OVERHEAD_CHARS = 16
 /** The stream is not valid. */
 export class EventStreamError extends Error {
   readonly code = 'CLI_BAD_EVENT_STREAM'
-
-  constructor(message: string) {
-    super(message)
-    this.name = 'EventStreamError'
-  }
+  override name = 'EventStreamError'
 }
 
 /**

@@ -1,3 +1,5 @@
+import { CodedError } from '../../../runtime/errors.ts'
+
 const EXIT_CODES = {
   JON_REFUSED: 1,
   /** The token or a flag is malformed. */
@@ -7,14 +9,12 @@ const EXIT_CODES = {
 } as const
 
 /** `init`, `join` or `invite` cannot go on. The message tells the operator what to do, and never holds a secret. */
-export class JoinError extends Error {
-  readonly code: keyof typeof EXIT_CODES
+export class JoinError extends CodedError<keyof typeof EXIT_CODES> {
+  override name = 'JoinError'
   readonly exitCode: number
 
   constructor(code: keyof typeof EXIT_CODES, message: string) {
-    super(message)
-    this.name = 'JoinError'
-    this.code = code
+    super(code, message)
     this.exitCode = EXIT_CODES[code]
   }
 }

@@ -1,15 +1,11 @@
+import { CodedError } from '../../../runtime/errors.ts'
+
 /** Why an archive of keys cannot be used. A code is never reused for another meaning. */
 type ArchiveErrorCode = 'SNP_DAMAGED' | 'SNP_FOREIGN' | 'SNP_TOO_LARGE'
 
 /** An archive that is damaged, not ours or too large. The message completes "the snapshot …". Nothing was changed. */
-export class ArchiveError extends Error {
-  readonly code: ArchiveErrorCode
-
-  constructor(code: ArchiveErrorCode, message: string, options: { cause?: unknown } = {}) {
-    super(message, options.cause === undefined ? undefined : { cause: options.cause })
-    this.name = 'ArchiveError'
-    this.code = code
-  }
+export class ArchiveError extends CodedError<ArchiveErrorCode> {
+  override name = 'ArchiveError'
 }
 
 /** The archive differs from what was written. */

@@ -1,3 +1,5 @@
+import { CodedError } from '../../../runtime/errors.ts'
+
 /** Stable codes of the errors that the HTTP interface itself raises. A code is never reused for another meaning. */
 type HttpErrorCode =
   | 'HTTP_BAD_REQUEST'
@@ -15,14 +17,12 @@ type HttpErrorCode =
   | 'HTTP_UNAVAILABLE'
 
 /** A refusal, with the status and the text that the client gets. A feature may use codes of its own. */
-export class HttpError<Code extends string = HttpErrorCode> extends Error {
-  readonly code: Code
+export class HttpError<Code extends string = HttpErrorCode> extends CodedError<Code> {
+  override name = 'HttpError'
   readonly statusCode: number
 
   constructor(code: NoInfer<Code>, statusCode: number, message: string) {
-    super(message)
-    this.name = 'HttpError'
-    this.code = code
+    super(code, message)
     this.statusCode = statusCode
   }
 }

@@ -1,3 +1,5 @@
+import { CodedError } from '../../../runtime/errors.ts'
+
 /** Stable codes of what is wrong with a filter. A code is never reused for another meaning. */
 type FilterErrorCode =
   | 'FLT_SYNTAX'
@@ -9,12 +11,10 @@ type FilterErrorCode =
   | 'FLT_WORK'
 
 /** A filter expression that cannot be used. The message begins as Consul's does, because its clients show it. */
-export class FilterError extends Error {
-  readonly code: FilterErrorCode
+export class FilterError extends CodedError<FilterErrorCode> {
+  override name = 'FilterError'
 
   constructor(code: FilterErrorCode, reason: string) {
-    super(`Failed to create boolean expression evaluator: ${reason}`)
-    this.name = 'FilterError'
-    this.code = code
+    super(code, `Failed to create boolean expression evaluator: ${reason}`)
   }
 }

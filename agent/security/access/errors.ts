@@ -1,12 +1,8 @@
-/** A change of tokens, policies or roles is refused, and nothing has changed. The message never holds a secret. */
-export class AccessError extends Error {
-  readonly code: 'ACL_INVALID' | 'ACL_CONFLICT'
+import { CodedError } from '../../../runtime/errors.ts'
 
-  constructor(code: AccessError['code'], message: string) {
-    super(message)
-    this.name = 'AccessError'
-    this.code = code
-  }
+/** A change of tokens, policies or roles is refused, and nothing has changed. The message never holds a secret. */
+export class AccessError extends CodedError<'ACL_INVALID' | 'ACL_CONFLICT'> {
+  override name = 'AccessError'
 }
 
 /** What was asked for is wrong in itself. */

@@ -1,6 +1,7 @@
 /* What operators ask about the zones, and what they get. Both travel between nodes and over HTTP as JSON. */
 
 import { type Static, Type } from 'typebox'
+import { CodedError } from '../../../runtime/errors.ts'
 
 /** A question or an instruction of an operator. */
 export interface DnsRequest {
@@ -36,14 +37,8 @@ export interface DnsResponse<Zone = Answers[keyof Answers]> {
 export type PlanReport = Static<typeof PlanSchema>
 
 /** A request that is not carried out. Its message is a sentence for the operator. */
-export class DnsRequestError extends Error {
-  readonly code: 'DNS_NOT_FOUND' | 'DNS_REFUSED' | 'DNS_NO_ANSWER'
-
-  constructor(code: DnsRequestError['code'], message: string) {
-    super(message)
-    this.name = 'DnsRequestError'
-    this.code = code
-  }
+export class DnsRequestError extends CodedError<'DNS_NOT_FOUND' | 'DNS_REFUSED' | 'DNS_NO_ANSWER'> {
+  override name = 'DnsRequestError'
 }
 
 const textOrNull = (description: string) => Type.Union([Type.String(), Type.Null()], { description })
