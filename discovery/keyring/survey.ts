@@ -1,3 +1,4 @@
+import { messageOf } from '../../runtime/errors.ts'
 import type { Member, Membership } from '../membership/types.ts'
 import { MeshError } from '../mesh/errors.ts'
 import { askEach } from '../mesh/reports.ts'
@@ -90,7 +91,7 @@ export function nodeKeys(answer: Answer): NodeKeys {
 function problemOf(error: unknown): string {
   const silence: readonly unknown[] = ['MSH_UNREACHABLE', 'MSH_TIMEOUT', 'MSH_CLOSED']
   if (error instanceof MeshError && silence.includes(error.code)) return 'it does not answer'
-  return error instanceof Error ? error.message : String(error)
+  return messageOf(error)
 }
 
 function absence(status: NodeKeys['status']): string {

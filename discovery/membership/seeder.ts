@@ -1,6 +1,7 @@
 import { setTimeout as wait } from 'node:timers/promises'
 import type { Logger } from 'pino'
 import { backoffMs } from '../../runtime/backoff.ts'
+import { messageOf } from '../../runtime/errors.ts'
 import { MeshError, NobodyListensError } from '../mesh/errors.ts'
 import type { PeerId } from '../mesh/types.ts'
 
@@ -130,7 +131,7 @@ export class Seeder {
   /** Warns once per kind of failure, not once per attempt. */
   #report(address: string, isTold: boolean, error: unknown): void {
     const code = error instanceof Error && 'code' in error ? String(error.code) : 'unknown'
-    const text = error instanceof Error ? error.message : String(error)
+    const text = messageOf(error)
     if (!isTold || this.#logged.has(code)) {
       this.#with.log.debug({ address, code }, `cannot reach ${address}: ${text}`)
       return

@@ -8,6 +8,7 @@ import {
 } from '@libp2p/crypto/keys'
 import type { Ed25519PrivateKey } from '@libp2p/interface'
 import { replaceFile } from '../../runtime/atomic-file.ts'
+import { messageOf } from '../../runtime/errors.ts'
 import { MeshError } from './errors.ts'
 
 /** Name of the file in the data directory that holds the private key of the node. */
@@ -76,8 +77,4 @@ async function createIdentity(path: string): Promise<Ed25519PrivateKey> {
     })
   }
   return key
-}
-
-function messageOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error)
 }

@@ -4,6 +4,7 @@ import { tcp } from '@libp2p/tcp'
 import { yamux } from '@libp2p/yamux'
 import { createLibp2p } from 'libp2p'
 import type { Logger } from 'pino'
+import { messageOf } from '../../runtime/errors.ts'
 import { formatHostPort } from '../host-port.ts'
 import { resolveHost, toMultiaddr } from './address.ts'
 import { leanMuxer } from './channels/lean-muxer.ts'
@@ -133,7 +134,7 @@ export function listeningPort(host: MeshHost): number | undefined {
 
 /** The error for a host that did not start. */
 export function listenError(listen: HostOptions['listen'], cause: unknown): MeshError {
-  const why = explainListen(cause instanceof Error ? cause.message : String(cause))
+  const why = explainListen(messageOf(cause))
   return new MeshError('MSH_LISTEN', `cannot listen on mesh address ${formatHostPort(listen)}: ${why}`, {
     cause,
   })

@@ -1,5 +1,6 @@
 import type { ComponentLogger, Logger as Libp2pLogger } from '@libp2p/interface'
 import type { Logger } from 'pino'
+import { messageOf } from '../../runtime/errors.ts'
 
 /**
  * A cheap logger for libp2p: drops its traces and logs its errors at debug level. The mesh itself logs what an operator
@@ -23,9 +24,5 @@ function scope(log: Logger, name: string): Libp2pLogger {
 
 function render(formatter: unknown, args: unknown[]): string {
   let next = 0
-  return textOf(formatter).replaceAll(/%[a-zA-Z]/g, () => textOf(args[next++]))
-}
-
-function textOf(value: unknown): string {
-  return value instanceof Error ? value.message : String(value)
+  return messageOf(formatter).replaceAll(/%[a-zA-Z]/g, () => messageOf(args[next++]))
 }

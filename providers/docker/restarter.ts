@@ -2,6 +2,7 @@ import type { Logger } from 'pino'
 import { backoffMs } from '../../runtime/backoff.ts'
 import type { Timer, Timers } from '../../runtime/clock.ts'
 import { formatGoDuration } from '../../runtime/duration.ts'
+import { messageOf } from '../../runtime/errors.ts'
 import type { RestartWish } from './labels.ts'
 import type { DockerMetrics } from './metrics.ts'
 import type { ContainerFate, DockerSource } from './source.ts'
@@ -142,7 +143,7 @@ export class DockerRestarter {
     const { brake, source, timers } = this.#with
     const { container, service } = fate.translation
     const refusal = await brake.ask(service?.name ?? '', signal).catch((error: unknown) => {
-      return `the cluster cannot commit now: ${error instanceof Error ? error.message : String(error)}`
+      return `the cluster cannot commit now: ${messageOf(error)}`
     })
     if (signal.aborted) return
     if (refusal !== null) {
@@ -176,7 +177,7 @@ export class DockerRestarter {
       onEvent('container-restarted', { ...data, health: container.health?.output ?? '' })
     } catch (error) {
       if (signal.aborted) return
-      const reason = error instanceof Error ? error.message : String(error)
+      const reason = messageOf(error)
       metrics.restarted('failed')
       log.warn({ ...data, err: error }, `the unhealthy container ${container.name} could not be restarted`)
       onEvent('container-restart-failed', { ...data, reason })

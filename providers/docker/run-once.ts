@@ -1,6 +1,7 @@
 import type { Logger } from 'pino'
 import { backoffMs } from '../../runtime/backoff.ts'
 import type { Timer, Timers } from '../../runtime/clock.ts'
+import { messageOf } from '../../runtime/errors.ts'
 import type { Container } from './container.ts'
 import { DockerError, type DockerErrorCode } from './errors.ts'
 import type { DockerMetrics } from './metrics.ts'
@@ -381,7 +382,7 @@ export class DockerRunOnce {
       const isUnknown = signal.aborted || (error instanceof DockerError && UNKNOWN_OUTCOMES.has(error.code))
       if (step.kind === 'start' && isUnknown) this.#started.set(container.id, container.startedAt)
       if (signal.aborted) return
-      const reason = error instanceof Error ? error.message : String(error)
+      const reason = messageOf(error)
       metrics.ranOnce(step.kind, 'failed')
       log.warn({ ...data, err: error }, `container ${container.name} could not be made to ${step.kind}`)
       if (step.kind === 'start') {

@@ -1,5 +1,5 @@
 import t from 'tap'
-import { CodedError } from '../../runtime/errors.ts'
+import { asError, CodedError, messageOf } from '../../runtime/errors.ts'
 
 class SampleError extends CodedError<'SMP_FAILED'> {
   override name = 'SampleError'
@@ -12,4 +12,11 @@ t.test('an error shows its code and name, and has a cause only if there is one',
   t.equal(String(error), 'SampleError: it failed')
   t.equal(error.cause, cause)
   t.notOk('cause' in new SampleError('SMP_FAILED', 'it failed', { cause: undefined }))
+})
+
+t.test('a thrown value that is no Error has a message too', async (t) => {
+  const error = new TypeError('wrong')
+  t.strictSame([error, 'text', undefined].map(messageOf), ['wrong', 'text', 'undefined'])
+  t.equal(asError(error), error)
+  t.equal(asError(7).message, '7')
 })

@@ -1,5 +1,6 @@
 import type { Stream } from '@libp2p/interface'
 import type { Logger } from 'pino'
+import { asError, messageOf } from '../../../runtime/errors.ts'
 import type { MeshLimits } from '../limits.ts'
 import type { MeshMetrics } from '../metrics.ts'
 import type { PeerId } from '../types.ts'
@@ -65,7 +66,7 @@ export class InboundStream {
         }
       } catch (error) {
         this.#log.warn({ ...this.#where(), err: error }, 'a channel stream was closed')
-        this.#stream.abort(error instanceof Error ? error : new Error(String(error)))
+        this.#stream.abort(asError(error))
       }
     })
     this.#stream.addEventListener('remoteCloseWrite', () => this.#stream.abort(new Error('the peer is done')))
@@ -120,7 +121,7 @@ export class InboundStream {
     } catch (error) {
       if (controller.signal.aborted) return
       this.#log.debug({ ...this.#where(), err: error }, 'the handler of a request failed')
-      this.#fail(id, error instanceof Error ? error.message : String(error))
+      this.#fail(id, messageOf(error))
     } finally {
       this.#used()
       this.#running.delete(id)

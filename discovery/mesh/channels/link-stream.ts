@@ -1,4 +1,5 @@
 import type { Connection, Stream } from '@libp2p/interface'
+import { asError } from '../../../runtime/errors.ts'
 import type { MeshLimits } from '../limits.ts'
 import type { MeshMetrics } from '../metrics.ts'
 import type { FrameQueue } from './frame-queue.ts'
@@ -55,7 +56,7 @@ export class LinkStream {
           for (const frame of decoder.push(chunk)) this.#receive(frame, onFrame)
         }
       } catch (error) {
-        this.abort(error instanceof Error ? error : new Error(String(error)))
+        this.abort(asError(error))
       }
     })
     stream.addEventListener('remoteCloseWrite', () => this.abort(new Error('the peer closed the channel')))

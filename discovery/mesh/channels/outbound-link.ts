@@ -1,5 +1,6 @@
 import type { Connection, Stream } from '@libp2p/interface'
 import { Backoff } from '../../../runtime/backoff.ts'
+import { messageOf } from '../../../runtime/errors.ts'
 import type { Connections } from '../connections/connections.ts'
 import { MeshError } from '../errors.ts'
 import type { MeshLimits } from '../limits.ts'
@@ -340,8 +341,4 @@ export class OutboundLink {
   #unreachable(reason: string): MeshError {
     return new MeshError('MSH_UNREACHABLE', `${this.#options.peer} cannot be reached: ${reason}`)
   }
-}
-
-function messageOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error)
 }

@@ -1,6 +1,7 @@
 import type { Connection, Libp2p, MessageStream } from '@libp2p/interface'
 import type { Logger } from 'pino'
 import { Backoff } from '../../../runtime/backoff.ts'
+import { asError } from '../../../runtime/errors.ts'
 import { multiaddrToAddress, parseAddress } from '../address.ts'
 import { MeshError } from '../errors.ts'
 import type { MeshMetrics } from '../metrics.ts'
@@ -374,6 +375,6 @@ async function closeSoon(connection: Connection): Promise<void> {
     // Flushes first, so that the last message of a node that leaves arrives.
     await connection.close({ signal: AbortSignal.timeout(CLOSE_TIMEOUT_MS) })
   } catch (error) {
-    connection.abort(error instanceof Error ? error : new Error(String(error)))
+    connection.abort(asError(error))
   }
 }

@@ -1,5 +1,6 @@
 import type { Connection, Libp2p } from '@libp2p/interface'
 import type { Logger } from 'pino'
+import { messageOf } from '../../../runtime/errors.ts'
 import { formatHostPort } from '../../host-port.ts'
 import { type MeshAddress, resolveHost, toMultiaddr } from '../address.ts'
 import { MeshError, NobodyListensError } from '../errors.ts'
@@ -75,7 +76,7 @@ export class Dialer {
 
   #explain(address: string, failure: unknown, until: AbortSignal, deadline: DialDeadline): MeshError {
     if (this.#with.stopped.aborted) return new MeshError('MSH_STOPPED', 'the mesh is stopped')
-    const text = failure instanceof Error ? failure.message : String(failure)
+    const text = messageOf(failure)
     const unreachable = (reason: string) =>
       new MeshError('MSH_UNREACHABLE', `${address}: ${reason}`, { cause: failure })
     if (/this node itself|dial self/.test(text))

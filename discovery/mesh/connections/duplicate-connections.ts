@@ -1,6 +1,7 @@
 import type { Connection, Libp2p, Stream } from '@libp2p/interface'
 import { byteStream } from '@libp2p/utils'
 import type { Logger } from 'pino'
+import { asError } from '../../../runtime/errors.ts'
 import type { MeshMetrics } from '../metrics.ts'
 import type { PeerId } from '../types.ts'
 import type { Connections } from './connections.ts'
@@ -84,7 +85,7 @@ export class DuplicateConnections {
       (stream, connection) => {
         this.#answer(stream, connection).catch((error: unknown) => {
           this.#with.log.debug({ err: error }, 'a question about connections was not answered')
-          stream.abort(error instanceof Error ? error : new Error(String(error)))
+          stream.abort(asError(error))
         })
       },
       { maxInboundStreams: STREAMS_PER_CONNECTION_MAX, maxOutboundStreams: STREAMS_PER_CONNECTION_MAX },
@@ -261,7 +262,7 @@ async function askToKeep(connection: Connection): Promise<{ readonly others: num
     stream.close({ signal }).catch((error: unknown) => stream.abort(error as Error))
     return answer[0] === YES ? { others: answer[1] ?? 0 } : undefined
   } catch (error) {
-    stream.abort(error instanceof Error ? error : new Error(String(error)))
+    stream.abort(asError(error))
     throw error
   }
 }

@@ -1,6 +1,7 @@
 import { createHash, createHmac, randomBytes, timingSafeEqual } from 'node:crypto'
 import { readFile, stat } from 'node:fs/promises'
 import { decodeAscii } from '../../../runtime/encoding.ts'
+import { messageOf } from '../../../runtime/errors.ts'
 import { MeshError } from '../errors.ts'
 
 /** Length of a cluster key in bytes. */
@@ -48,19 +49,15 @@ export async function readClusterKey(path: string): Promise<Uint8Array> {
     text = decodeAscii(await readFile(path))
   } catch (cause) {
     if (cause instanceof MeshError) throw cause
-    const reason = cause instanceof Error ? cause.message : String(cause)
+    const reason = messageOf(cause)
     throw new MeshError('MSH_KEY_FILE', `cannot read the cluster key file ${path}: ${reason}`, { cause })
   }
   try {
     return parseClusterKey(text)
   } catch (cause) {
-    throw new MeshError(
-      'MSH_KEY_FILE',
-      `${path}: ${cause instanceof Error ? cause.message : String(cause)}`,
-      {
-        cause,
-      },
-    )
+    throw new MeshError('MSH_KEY_FILE', `${path}: ${messageOf(cause)}`, {
+      cause,
+    })
   }
 }
 

@@ -2,6 +2,7 @@ import { setTimeout as delay } from 'node:timers/promises'
 import type { Connection, Libp2p, MessageStream, MultiaddrConnection, Stream } from '@libp2p/interface'
 import { lpStream } from '@libp2p/utils'
 import type { Logger } from 'pino'
+import { asError } from '../../../runtime/errors.ts'
 import { multiaddrToAddress, parseAddress } from '../address.ts'
 import type { Connections } from '../connections/connections.ts'
 import { LineLimiter } from '../line-limiter.ts'
@@ -100,7 +101,7 @@ export class IdentityGuard {
       (stream) => {
         this.#answer(stream).catch((error: unknown) => {
           this.#log.debug({ err: error }, 'a question about the run of this node was not answered')
-          stream.abort(error instanceof Error ? error : new Error(String(error)))
+          stream.abort(asError(error))
         })
       },
       { maxInboundStreams: STREAMS_PER_CONNECTION_MAX, maxOutboundStreams: STREAMS_PER_CONNECTION_MAX },
@@ -226,7 +227,7 @@ async function ask(connection: Connection, other: string, signal: AbortSignal): 
     stream.close({ signal }).catch((error: unknown) => stream.abort(error as Error))
     return run
   } catch (error) {
-    stream.abort(error instanceof Error ? error : new Error(String(error)))
+    stream.abort(asError(error))
     throw error
   }
 }

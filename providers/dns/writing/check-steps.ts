@@ -1,3 +1,4 @@
+import { messageOf } from '../../../runtime/errors.ts'
 import { DnsWriterError } from '../errors.ts'
 import type { CheckStep } from '../writer.ts'
 
@@ -42,6 +43,6 @@ async function runTrial(step: Step, trial: () => Promise<string>): Promise<Check
     if (error instanceof Denial && STEPS.indexOf(error.step) > STEPS.indexOf(step)) {
       return { step, result: 'ok', detail: 'the service answers and does not object to this' }
     }
-    return { step, result: 'failed', detail: error instanceof Error ? error.message : String(error) }
+    return { step, result: 'failed', detail: messageOf(error) }
   }
 }
