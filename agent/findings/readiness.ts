@@ -3,7 +3,7 @@ import type { ConsensusClient } from '../../consensus/client.ts'
 import { isConsensusError } from '../../consensus/errors.ts'
 import type { Catalog } from '../../discovery/catalog/types.ts'
 import type { ForeignCluster } from '../cluster/lease-eligibility/foreign-cluster.ts'
-import { obstacles, type ReadinessState } from './rules/standing.ts'
+import { obstacles, type ReadinessState } from './rules/readiness.ts'
 
 /** Longest attempt to catch up with the leader. Milliseconds. */
 const CATCH_UP_MS = 2000

@@ -9,7 +9,7 @@ import type { Host, Schedule } from '../contract/host.ts'
 import type { FeatureInterfaces, FeatureViews, StatusField } from '../http/collaborators.ts'
 import type { RouteSpec } from '../http/route-table.ts'
 import type { Part } from '../process/parts.ts'
-import type { ConsensusParts } from './decisions.ts'
+import type { ConsensusParts } from './consensus.ts'
 import type { Facts } from './facts.ts'
 import type { Surface } from './surface.ts'
 

@@ -8,7 +8,7 @@ import { AuditLog } from '../security/audit/audit-log.ts'
 import { ClusterAudit } from '../security/audit/cluster-audit.ts'
 import { RequestLimits } from '../security/limits/request-limits.ts'
 import { Https } from '../security/tls/https.ts'
-import type { ConsensusParts } from './decisions.ts'
+import type { ConsensusParts } from './consensus.ts'
 import type { Facts } from './facts.ts'
 
 /** What protects the HTTP API beside access control. */

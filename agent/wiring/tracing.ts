@@ -5,7 +5,7 @@ import { MetricGroup } from '../../runtime/metrics.ts'
 import type { NodeSettings } from '../cluster/settings/node-settings.ts'
 import type { FeatureViews } from '../http/collaborators.ts'
 import { readHeadersFile } from '../telemetry/tracing/headers-file.ts'
-import type { ConsensusParts } from './decisions.ts'
+import type { ConsensusParts } from './consensus.ts'
 import type { Facts } from './facts.ts'
 
 /** The tracing of this node. */

@@ -117,7 +117,7 @@ t.test('lines of the log and reasons not to be ready are those of the program', 
 
 t.test('every reason not to be ready is explained', (t) => {
   const pushed = [
-    ...page('agent/findings/rules/standing.ts').matchAll(
+    ...page('agent/findings/rules/readiness.ts').matchAll(
       /reasons\.set\(\s*'[a-z-]+',\s*(?:'([^']+)'|`([^`$]+))/g,
     ),
   ]

@@ -15,7 +15,7 @@ import { clockFindings } from '../../findings/rules/host.ts'
 import { memberFindings } from '../../findings/rules/members.ts'
 import { answering, raftFindings } from '../../findings/rules/raft.ts'
 import { reachFindings } from '../../findings/rules/reach.ts'
-import { readinessFindings, strayFinding } from '../../findings/rules/standing.ts'
+import { readinessFindings, strayFinding } from '../../findings/rules/readiness.ts'
 import type { FindingSource } from '../../findings/source.ts'
 import type { Facts } from '../facts.ts'
 

@@ -7,7 +7,7 @@ import t, { type Test } from 'tap'
 import { ProgressLines } from '../../../../agent/cli/transfer/progress.ts'
 import { noLeader } from '../../../../consensus/errors.ts'
 import { textToKey } from '../../../../consensus/state/keys.ts'
-import { declaredHarness } from '../../http/declared-harness.ts'
+import { declaredHarness } from '../../http/external-harness.ts'
 import { type Harness, harness, listen } from '../../http/harness.ts'
 import { constellation, runInProcess } from '../run.ts'
 

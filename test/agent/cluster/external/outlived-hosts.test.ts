@@ -3,7 +3,7 @@ import { pino } from 'pino'
 import t, { type Test } from 'tap'
 import { OutlivedHosts } from '../../../../agent/cluster/external/outlived-hosts.ts'
 import { noLeader } from '../../../../consensus/errors.ts'
-import { declaredHarness } from '../../http/declared-harness.ts'
+import { declaredHarness } from '../../http/external-harness.ts'
 
 const PRINTER = { Node: 'n2', Address: '192.0.2.7', Service: { Service: 'ipp', Port: 631 } }
 

@@ -5,7 +5,7 @@ import { LocalRecord } from '../../../../discovery/catalog/local-record.ts'
 import { check, service } from '../../../discovery/catalog/fixtures.ts'
 import { tempDir } from '../../../discovery/temp-dir.ts'
 import { until } from '../../../until.ts'
-import { declaredHarness } from '../../http/declared-harness.ts'
+import { declaredHarness } from '../../http/external-harness.ts'
 
 const NODE = { Node: 'n3', SkipNodeUpdate: true }
 const PROMOTION = { ...NODE, Service: { Service: 'cache', Port: 1, Tags: ['primary'] } }

@@ -2,7 +2,7 @@ import t, { type Test } from 'tap'
 import type { Permission } from '../../../../../agent/http/base/permissions.ts'
 import { nodeUuid } from '../../../../../agent/http/consul/json.ts'
 import { allowing } from '../../../security/access/fixtures.ts'
-import { declaredHarness } from '../../declared-harness.ts'
+import { declaredHarness } from '../../external-harness.ts'
 
 const PRINTER = { Node: 'printer', Address: '192.0.2.7' }
 
