@@ -30,8 +30,12 @@ interface ApiStream {
 }
 
 /** Options of a request. Without any it is a plain GET. */
-interface ApiRequest {
+export interface ApiRequest {
   readonly method?: 'GET' | 'PUT' | 'DELETE'
+  /** Parameters for a path that has no query yet. `true` is a name without a value; `false` and `undefined` are left out. */
+  readonly query?: Readonly<Record<string, string | boolean | undefined>>
+  /** A value to send as the body, in place of `body`. */
+  readonly json?: unknown
   readonly body?: Uint8Array | { readonly length: number; readonly chunks: AsyncIterable<Uint8Array> }
   readonly headers?: Readonly<Record<string, string>>
   readonly timeoutMs?: number
@@ -72,7 +76,7 @@ export class ApiClient {
   }
 
   /**
-   * Sends one request to `path`, which includes the query and is already encoded. Resolves with the answer, whatever its
+   * Sends one request to `path`, which may include the query and is already encoded. Resolves with the answer, whatever its
    * status.
    * @throws CliError `CLI_FAILED` if no answer came, `CLI_ABORTED` if `signal` was aborted first
    */
@@ -118,14 +122,15 @@ export class ApiClient {
   }
 
   #open(path: string, options: ApiRequest, signal: AbortSignal): Promise<IncomingMessage> {
-    const { method = 'GET', body, headers } = options
+    const { method = 'GET', query = {}, json, headers } = options
+    const body = json === undefined ? options.body : Buffer.from(JSON.stringify(json))
     const base = this.#base
     const requestOptions: RequestOptions = {
       method,
       host: base.hostname.replace(/^\[|\]$/g, ''),
       port: base.port === '' ? (base.protocol === 'https:' ? 443 : 80) : base.port,
       // URL is not used here, because it would shorten a key such as "a/../b".
-      path: `${base.pathname.replace(/\/$/, '')}${path}`,
+      path: `${base.pathname.replace(/\/$/, '')}${path}${queryText(query)}`,
       headers: {
         host: base.host,
         ...(body === undefined ? {} : { 'content-length': body.length }),
@@ -152,6 +157,11 @@ export class ApiClient {
     const response = await this.send(path, options)
     if (response.status < 200 || response.status > 299) throw this.refusal(response)
     return response.body
+  }
+
+  /** Like `expect`, and reads the answer as `parse` does. */
+  async expectJson(path: string, options: ApiRequest = {}): Promise<unknown> {
+    return this.parse(await this.expect(path, options))
   }
 
   /** The error for an answer with an error status: `CLI_DENIED` if it was 403, else `CLI_FAILED`. */
@@ -228,6 +238,13 @@ export function readAll(incoming: IncomingMessage, bytesMax: number): Promise<Bu
 /** Encodes a key for a path. Its slashes stay. */
 export function encodeKey(key: string): string {
   return key.split('/').map(encodeURIComponent).join('/')
+}
+
+function queryText(query: NonNullable<ApiRequest['query']>): string {
+  const parts = Object.entries(query)
+    .filter(([, value]) => value !== undefined && value !== false)
+    .map(([name, value]) => (value === true ? name : `${name}=${encodeURIComponent(String(value))}`))
+  return parts.length === 0 ? '' : `?${parts.join('&')}`
 }
 
 function parseAddress(address: string, source: string, scheme: string): URL {

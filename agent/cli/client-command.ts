@@ -1,7 +1,7 @@
 import { Command } from 'commander'
 import { canOpenServiceSocket, SERVICE_SOCKET } from '../process/service-socket.ts'
 import { findSecret } from './access/secret.ts'
-import type { ApiClient } from './api-client.ts'
+import type { ApiClient, ApiRequest } from './api-client.ts'
 import type { TlsFlags } from './client-tls.ts'
 import type { CliIo } from './io.ts'
 
@@ -18,10 +18,14 @@ export interface ClientOptions extends TlsFlags {
   readonly json?: boolean
 }
 
-/** A command with `--http-addr` and examples in its help. */
+/** A command, or a group of commands, with examples in its help. */
+export function newCommand(name: string, description: string, examples: readonly string[]): Command {
+  return new Command(name).description(description).addHelpText('after', examplesText(examples))
+}
+
+/** A `newCommand` that talks to a running agent: it has the options of {@link ClientOptions}, except `--json`. */
 export function clientCommand(name: string, description: string, examples: readonly string[]): Command {
-  return new Command(name)
-    .description(description)
+  return newCommand(name, description, examples)
     .option(
       '--http-addr <address>',
       `agent to ask, HOST:PORT or URL (env ${ADDRESS_VARIABLES.join(' or ')}, default ${DEFAULT_ADDRESS})`,
@@ -33,7 +37,6 @@ export function clientCommand(name: string, description: string, examples: reado
       '--token-file <file>',
       'file with the secret of a token (or env CONSTELLATION_HTTP_TOKEN, CONSUL_HTTP_TOKEN)',
     )
-    .addHelpText('after', examplesText(examples))
 }
 
 /** The section of examples at the end of a command's help. */
@@ -63,6 +66,24 @@ async function clientFor(options: ClientOptions, io: CliIo): Promise<ApiClient> 
   const address =
     named ?? (!tls.isDefault && canOpenServiceSocket() ? `unix://${SERVICE_SOCKET}` : DEFAULT_ADDRESS)
   return new ApiClient(address, variable ?? '--http-addr', tls)
+}
+
+/**
+ * Sends one request to the agent and prints its JSON answer: unchanged with `--json`, else the lines that `render` makes of it.
+ * @param request a path, or a path with the options of `ApiClient.send`
+ * @throws CliError if the agent does not answer, or refuses
+ */
+export async function printAnswer<Answer = unknown>(
+  io: CliIo,
+  options: ClientOptions,
+  request: string | (ApiRequest & { readonly path: string }),
+  render: (answer: Answer) => string | readonly string[],
+): Promise<void> {
+  const { path, ...rest } = typeof request === 'string' ? { path: request } : request
+  const api = await connect(options, io)
+  const body = await api.expect(path, rest)
+  if (options.json === true) printBody(io, body)
+  else io.print(render(api.parse(body) as Answer))
 }
 
 /** Prints an answer unchanged, with a newline at its end. */

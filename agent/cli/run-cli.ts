@@ -1,10 +1,10 @@
-import { Command, CommanderError } from 'commander'
+import { type Command, CommanderError } from 'commander'
 import type { Feature } from '../contract/feature.ts'
 import { tablesOf } from '../contract/tables.ts'
 import { FEATURES } from '../features/all.ts'
 import { VERSION } from '../version.ts'
 import { stackLines } from '../visible-text.ts'
-import { examplesText } from './client-command.ts'
+import { newCommand } from './client-command.ts'
 import { childOf, didYouMean } from './command-tree.ts'
 import { completeCommand } from './commands/completion.ts'
 import { CORE_COMMANDS } from './core-commands.ts'
@@ -36,18 +36,16 @@ export async function runCli(
 
 /** The tree of all commands. */
 export function buildProgram(features: readonly Feature[], io: CliIo): Command {
-  const program = new Command('constellation')
-    .description('A cluster agent: membership, key-value store, locks, service discovery and leases.')
-    .version(VERSION, '--version', 'print the version')
-    .addHelpText(
-      'after',
-      examplesText([
-        'constellation dev                      # a cluster of three on this machine',
-        'sudo constellation init                # the first host of a real one',
-        'constellation kv put greeting hello',
-        'constellation help kv put              # more about a command',
-      ]),
-    )
+  const program = newCommand(
+    'constellation',
+    'A cluster agent: membership, key-value store, locks, service discovery and leases.',
+    [
+      'constellation dev                      # a cluster of three on this machine',
+      'sudo constellation init                # the first host of a real one',
+      'constellation kv put greeting hello',
+      'constellation help kv put              # more about a command',
+    ],
+  ).version(VERSION, '--version', 'print the version')
   addCommands(program, [...CORE_COMMANDS, ...features.flatMap(({ commands = [] }) => commands)], io)
   program.addCommand(completeCommand(io, program), { hidden: true })
   configure(program, io, [])

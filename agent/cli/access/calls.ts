@@ -11,9 +11,7 @@ export function accessSubcommand(name: string, description: string, ...examples:
 
 /** The answer to a GET, or with a body to a PUT. @throws CliError */
 export async function call(api: ApiClient, path: string, body?: object): Promise<Fields> {
-  const options =
-    body === undefined ? {} : ({ method: 'PUT', body: Buffer.from(JSON.stringify(body)) } as const)
-  return record(api.parse(await api.expect(path, options)))
+  return record(await api.expectJson(path, body === undefined ? {} : { method: 'PUT', json: body }))
 }
 
 /** A path of Consul's ACL API that also answers while access control is off. */

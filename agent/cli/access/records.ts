@@ -1,7 +1,7 @@
-import { Command } from 'commander'
+import type { Command } from 'commander'
 import type { ApiClient } from '../api-client.ts'
 import { duration, repeated } from '../argument-values.ts'
-import { type ClientOptions, connect, examplesText, type Fields, records } from '../client-command.ts'
+import { type ClientOptions, connect, type Fields, newCommand, records } from '../client-command.ts'
 import { CliError } from '../errors.ts'
 import { inputText, readInput } from '../input.ts'
 import type { CliIo } from '../io.ts'
@@ -67,9 +67,7 @@ export function recordCommand(io: CliIo, kind: Kind): Command {
     await api.expect(aclPath(kind, id), { method: 'DELETE' })
     show(io, options, true, `deleted: ${found.Name ?? id}`)
   })
-  const group = new Command(kind)
-    .description(`Manage ${plural}: ${what}.`)
-    .addHelpText('after', examplesText([`constellation access ${kind} list`]))
+  const group = newCommand(kind, `Manage ${plural}: ${what}.`, [`constellation access ${kind} list`])
     .addCommand(withEditOptions(create, kind))
     .addCommand(
       accessSubcommand('list', `List the ${plural}.`, `${kind} list`).action((options) =>

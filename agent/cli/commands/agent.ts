@@ -1,5 +1,5 @@
-import { Command } from 'commander'
-import { examplesText } from '../client-command.ts'
+import type { Command } from 'commander'
+import { newCommand } from '../client-command.ts'
 import { addConfigOptions, type ConfigOptions, configLoader } from '../config-options.ts'
 import type { CliIo } from '../io.ts'
 
@@ -8,28 +8,25 @@ const LINGER_MS = 3000
 
 /** `constellation agent`: the daemon. */
 export function agentCommand(io: CliIo): Command {
-  const command = new Command('agent')
-    .description('Run the agent of this host until SIGTERM or SIGINT. SIGHUP reloads the configuration.')
-    .option('--config <file>', 'YAML configuration (env CONSTELLATION_CONFIG)')
-  return addConfigOptions(command)
-    .addHelpText(
-      'after',
-      examplesText([
-        'constellation agent --config /etc/constellation/constellation.yaml',
-        'constellation agent --data-dir /tmp/c1',
-        'constellation agent --mesh 10.0.0.2:7946 --join 10.0.0.1:7946 --cluster-key-file cluster.key',
-      ]),
-    )
-    .action(async (options: ConfigOptions) => {
-      const fromEnv = io.env.CONSTELLATION_CONFIG
-      const file = options.config ?? (fromEnv === undefined || fromEnv === '' ? null : fromEnv)
-      const load = await configLoader(options, file, io)
-      const config = load()
-      if (io.env.CONSTELLATION_PARENT_PIPE === '1') stopWithParent(io)
-      const { runAgent } = await import('../../run.ts')
-      io.exitCode = await runAgent(config, { reload: load })
-      setTimeout(() => process.exit(io.exitCode), LINGER_MS).unref()
-    })
+  const command = newCommand(
+    'agent',
+    'Run the agent of this host until SIGTERM or SIGINT. SIGHUP reloads the configuration.',
+    [
+      'constellation agent --config /etc/constellation/constellation.yaml',
+      'constellation agent --data-dir /tmp/c1',
+      'constellation agent --mesh 10.0.0.2:7946 --join 10.0.0.1:7946 --cluster-key-file cluster.key',
+    ],
+  ).option('--config <file>', 'YAML configuration (env CONSTELLATION_CONFIG)')
+  return addConfigOptions(command).action(async (options: ConfigOptions) => {
+    const fromEnv = io.env.CONSTELLATION_CONFIG
+    const file = options.config ?? (fromEnv === undefined || fromEnv === '' ? null : fromEnv)
+    const load = await configLoader(options, file, io)
+    const config = load()
+    if (io.env.CONSTELLATION_PARENT_PIPE === '1') stopWithParent(io)
+    const { runAgent } = await import('../../run.ts')
+    io.exitCode = await runAgent(config, { reload: load })
+    setTimeout(() => process.exit(io.exitCode), LINGER_MS).unref()
+  })
 }
 
 /**

@@ -40,13 +40,13 @@ export function auditCommand(io: CliIo): Command {
 
 async function show(io: CliIo, options: AuditOptions): Promise<void> {
   const api = await connect(options, io)
-  const query = new URLSearchParams()
-  for (const name of FILTERS) if (options[name] !== undefined) query.set(name, options[name])
-  const body = await api.expect(`/api/v1/audit?${query}`, { timeoutMs: 60_000 })
+  const query = Object.fromEntries(FILTERS.map((name) => [name, options[name]]))
+  const body = await api.expect('/api/v1/audit', { query, timeoutMs: 60_000 })
   if (options.json === true) return printBody(io, body)
   const { entries, more, missing } = record(api.parse(body))
   const headers = ['TIME', 'NODE', 'WHO', 'FROM', 'OUTCOME', 'INDEX', 'WHAT']
-  io.print(renderTable(headers, records(entries).map(row), query.size === 0 ? NOTHING : 'no line matches'))
+  const isFiltered = FILTERS.some((name) => options[name] !== undefined)
+  io.print(renderTable(headers, records(entries).map(row), isFiltered ? 'no line matches' : NOTHING))
   if (more === true) io.note(`there are older lines: add --until ${cell(records(entries)[0]?.time)}`)
   for (const { node, why } of records(missing))
     io.note(`the lines of ${cell(node)} are missing: ${cell(why)}`)

@@ -1,23 +1,20 @@
 import { Argument, Command } from 'commander'
-import { examplesText } from '../client-command.ts'
+import { newCommand } from '../client-command.ts'
 import { SCRIPTS } from '../completion/scripts.ts'
 import type { CliIo } from '../io.ts'
 
 /** `constellation completion`: the script that makes Tab work in a shell. */
 export function completionCommand(io: CliIo): Command {
-  return new Command('completion')
-    .description(
-      'Print the completion script for a shell. It completes commands, options, and names of nodes, services, leases and keys.',
-    )
+  return newCommand(
+    'completion',
+    'Print the completion script for a shell. It completes commands, options, and names of nodes, services, leases and keys.',
+    [
+      'source <(constellation completion bash)    # in ~/.bashrc',
+      'source <(constellation completion zsh)     # in ~/.zshrc, after compinit',
+      'constellation completion fish > ~/.config/fish/completions/constellation.fish',
+    ],
+  )
     .addArgument(new Argument('<shell>', 'your shell').choices(Object.keys(SCRIPTS)))
-    .addHelpText(
-      'after',
-      examplesText([
-        'source <(constellation completion bash)    # in ~/.bashrc',
-        'source <(constellation completion zsh)     # in ~/.zshrc, after compinit',
-        'constellation completion fish > ~/.config/fish/completions/constellation.fish',
-      ]),
-    )
     .action((shell: keyof typeof SCRIPTS) => io.write(SCRIPTS[shell]))
 }
 

@@ -1,7 +1,7 @@
-import { Command } from 'commander'
+import type { Command } from 'commander'
 import type { SettingRow } from '../../cluster/settings/rows.ts'
 import { spoken, valueText } from '../../cluster/settings/value-text.ts'
-import { type ClientOptions, clientCommand, connect, examplesText } from '../client-command.ts'
+import { type ClientOptions, clientCommand, connect, newCommand } from '../client-command.ts'
 import { loadWithoutAgent } from '../config-options.ts'
 import type { CliIo } from '../io.ts'
 import { cell, renderTable } from '../table.ts'
@@ -34,15 +34,12 @@ export function configCommand(io: CliIo): Command {
       ])
       io.print(renderTable(['SETTING', 'FROM', 'VALUE'], cells, 'every setting has its default'))
     })
-  return new Command('config')
-    .description('Show the configuration of this node.')
-    .addCommand(show)
-    .addHelpText('after', examplesText(EXAMPLES))
+  return newCommand('config', 'Show the configuration of this node.', EXAMPLES).addCommand(show)
 }
 
 async function rowsOfAgent(options: ClientOptions, io: CliIo): Promise<readonly SettingRow[]> {
   const api = await connect(options, io)
-  return api.parse(await api.expect('/api/v1/config')) as SettingRow[]
+  return (await api.expectJson('/api/v1/config')) as SettingRow[]
 }
 
 async function rowsOfFile(file: string, io: CliIo): Promise<readonly SettingRow[]> {

@@ -1,5 +1,5 @@
 import type { Command } from 'commander'
-import { type ClientOptions, clientCommand, connect, printBody, record } from '../client-command.ts'
+import { type ClientOptions, clientCommand, printAnswer, record } from '../client-command.ts'
 import type { CliIo } from '../io.ts'
 import { cell } from '../table.ts'
 
@@ -31,18 +31,17 @@ export function uncordonCommand(io: CliIo): Command {
     .action((node: string, options: ClientOptions) => decide(io, options, node, 'uncordon'))
 }
 
-async function decide(
+function decide(
   io: CliIo,
   options: ClientOptions,
   node: string,
   action: 'cordon' | 'uncordon',
 ): Promise<void> {
-  const api = await connect(options, io)
   const path = `/api/v1/nodes/${encodeURIComponent(node)}/${action}`
-  const body = await api.expect(path, { method: 'PUT', timeoutMs: ORDER_TIMEOUT_MS })
-  if (options.json === true) return printBody(io, body)
-  const { name, role } = record(api.parse(body))
-  const votes = action === 'cordon' && (role === 'leader' || role === 'voter')
-  const more = votes ? ` (it is a ${cell(role)} until another node has taken its place)` : ''
-  io.print(`${action}ed: ${cell(name)}${more}`)
+  return printAnswer(io, options, { method: 'PUT', path, timeoutMs: ORDER_TIMEOUT_MS }, (answer) => {
+    const { name, role } = record(answer)
+    const votes = action === 'cordon' && (role === 'leader' || role === 'voter')
+    const more = votes ? ` (it is a ${cell(role)} until another node has taken its place)` : ''
+    return `${action}ed: ${cell(name)}${more}`
+  })
 }

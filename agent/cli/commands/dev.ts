@@ -1,5 +1,5 @@
-import { Command, InvalidArgumentError, Option } from 'commander'
-import { examplesText } from '../client-command.ts'
+import { type Command, InvalidArgumentError, Option } from 'commander'
+import { newCommand } from '../client-command.ts'
 import type { CliIo } from '../io.ts'
 
 /** Under npm one Ctrl-C arrives twice: from the terminal, and passed on by npm. */
@@ -14,8 +14,11 @@ interface DevFlags {
 
 /** `constellation dev`: a cluster of several agents on this machine, for trying things out. */
 export function devCommand(io: CliIo): Command {
-  return new Command('dev')
-    .description('Run a cluster of agents on loopback until Ctrl-C, each in its own process.')
+  return newCommand('dev', 'Run a cluster of agents on loopback until Ctrl-C, each in its own process.', [
+    'constellation dev',
+    'constellation dev --nodes 5 --http-port 18500',
+    'constellation dev --data-dir ./cluster --log-level info',
+  ])
     .option('--nodes <n>', 'how many nodes (default: 3, or as many as the folder holds)', wholeNumber(1, 100))
     .option('--data-dir <folder>', 'keep state and logs here (default: a temporary folder)')
     .option(
@@ -28,14 +31,6 @@ export function devCommand(io: CliIo): Command {
       new Option('--log-level <level>', 'lowest severity in the log files of the nodes')
         .choices(['fatal', 'error', 'warn', 'info', 'debug', 'trace'])
         .default('warn'),
-    )
-    .addHelpText(
-      'after',
-      examplesText([
-        'constellation dev',
-        'constellation dev --nodes 5 --http-port 18500',
-        'constellation dev --data-dir ./cluster --log-level info',
-      ]),
     )
     .action(async (flags: DevFlags) => {
       const { runDev } = await import('../dev/cluster.ts')

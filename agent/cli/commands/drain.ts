@@ -32,13 +32,13 @@ async function drain(
   const api = await connect(options, io)
   const path = `/api/v1/nodes/${encodeURIComponent(node)}/drain`
   const order = { method: 'PUT', timeoutMs: ORDER_TIMEOUT_MS } as const
-  const { id, name } = record(api.parse(await api.expect(path, order)))
+  const { id, name } = record(await api.expectJson(path, order))
   const who = cell(name)
   if (options.json !== true) io.print(`draining: ${who}`)
   const deadline = performance.now() + options.timeout * 1000
   let told = ''
   for (;;) {
-    const rows = records(api.parse(await api.expect('/api/v1/nodes')))
+    const rows = records(await api.expectJson('/api/v1/nodes'))
     const held = heldBy(rows.find((row) => row.id === id) ?? {})
     if (held === '') {
       if (options.json === true) return printBody(io, await api.expect(path, order))

@@ -1,11 +1,12 @@
-import { Command } from 'commander'
+import type { Command } from 'commander'
 import { nonEmpty } from '../argument-values.ts'
 import {
   type ClientOptions,
   clientCommand,
   connect,
-  examplesText,
   type Fields,
+  newCommand,
+  printAnswer,
   printBody,
   record,
   records,
@@ -20,23 +21,20 @@ const HEADERS = ['ID', 'NAME', 'LTIME', 'FOR', 'PAYLOAD']
 
 /** `constellation event`: user events. */
 export function eventCommand(io: CliIo): Command {
-  return new Command('event')
-    .description(
-      'Send an event to every agent, or those whose node or services match, and list those received. Subscribe with ' +
-        '`constellation watch --type event`. Events reach the agents that are there now; nothing keeps them for others.',
-    )
+  return newCommand(
+    'event',
+    'Send an event to every agent, or those whose node or services match, and list those received. Subscribe with ' +
+      '`constellation watch --type event`. Events reach the agents that are there now; nothing keeps them for others.',
+    [
+      'constellation event deploy v42',
+      "constellation event reload --service '^web$' --tag blue",
+      'constellation event list --name deploy',
+      'constellation event fire list      # an event that is called list',
+    ],
+  )
     .usage('[options] NAME [PAYLOAD] | list')
     .addCommand(fireCommand(io), { isDefault: true })
     .addCommand(listCommand(io))
-    .addHelpText(
-      'after',
-      examplesText([
-        'constellation event deploy v42',
-        "constellation event reload --service '^web$' --tag blue",
-        'constellation event list --name deploy',
-        'constellation event fire list      # an event that is called list',
-      ]),
-    )
 }
 
 interface FireOptions extends ClientOptions {
@@ -60,10 +58,11 @@ function fireCommand(io: CliIo): Command {
     .action(async (name: string, payload: string | undefined, options: FireOptions) => {
       const { node, service, tag } = options
       const api = await connect(options, io)
-      const filters = Object.entries({ node, service, tag }).filter((each) => each[1] !== undefined)
-      const query = new URLSearchParams(filters as [string, string][])
-      const path = `/v1/event/fire/${encodeURIComponent(name)}${query.size === 0 ? '' : `?${query}`}`
-      const body = await api.expect(path, { method: 'PUT', body: await payloadOf(payload ?? '', io) })
+      const body = await api.expect(`/v1/event/fire/${encodeURIComponent(name)}`, {
+        method: 'PUT',
+        query: { node, service, tag },
+        body: await payloadOf(payload ?? '', io),
+      })
       if (options.json === true) return printBody(io, body)
       io.print(`fired: ${name}  ${cell(record(api.parse(body)).ID)}`)
     })
@@ -82,14 +81,11 @@ function listCommand(io: CliIo): Command {
   ])
     .option('--name <name>', 'only events with this name', nonEmpty)
     .option('--json', 'print the API response as JSON')
-    .action(async (options: ClientOptions & { readonly name?: string }) => {
-      const { name } = options
-      const api = await connect(options, io)
-      const query = name === undefined ? '' : `?${new URLSearchParams({ name })}`
-      const body = await api.expect(`/v1/event/list${query}`)
-      if (options.json === true) return printBody(io, body)
-      io.print(renderTable(HEADERS, records(api.parse(body)).map(eventRow), 'no events'))
-    })
+    .action((options: ClientOptions & { readonly name?: string }) =>
+      printAnswer(io, options, { path: '/v1/event/list', query: { name: options.name } }, (events) =>
+        renderTable(HEADERS, records(events).map(eventRow), 'no events'),
+      ),
+    )
 }
 
 function eventRow(event: Fields): string[] {

@@ -1,7 +1,7 @@
-import { Command } from 'commander'
+import type { Command } from 'commander'
 import type { OwnAddress } from '../../cluster/joining/host/address.ts'
 import type { Places } from '../../cluster/joining/host/installation.ts'
-import { examplesText } from '../client-command.ts'
+import { newCommand } from '../client-command.ts'
 import { CliError } from '../errors.ts'
 import type { CliIo } from '../io.ts'
 import { printInvitation } from '../joining/invitation.ts'
@@ -11,12 +11,13 @@ const USES = 10
 
 /** `constellation init`: the first host of a cluster. */
 export function initCommand(io: CliIo): Command {
-  const command = new Command('init').description(
+  const command = newCommand(
+    'init',
     'Create a cluster on this host, start its agent, and print the line that the other hosts join with.',
+    ['constellation init', 'constellation init --advertise 10.0.0.1'],
   )
-  return addTermOptions(addHostOptions(command), USES)
-    .addHelpText('after', examplesText(['constellation init', 'constellation init --advertise 10.0.0.1']))
-    .action(async (options: Places & TermOptions & { readonly advertise?: string }) => {
+  return addTermOptions(addHostOptions(command), USES).action(
+    async (options: Places & TermOptions & { readonly advertise?: string }) => {
       const { initCluster } = await import('../../cluster/joining/host/init.ts')
       const hosts = await initCluster(
         { ...options, choose: (found) => choose(found, io) },
@@ -25,7 +26,8 @@ export function initCommand(io: CliIo): Command {
       if (hosts === null) return
       await printInvitation(options, io)
       if (hosts < 3) io.print('Two hosts survive no failure, three survive one.')
-    })
+    },
+  )
 }
 
 async function choose(found: readonly OwnAddress[], io: CliIo): Promise<string> {

@@ -1,11 +1,12 @@
 import { open } from 'node:fs/promises'
-import { Command } from 'commander'
+import type { Command } from 'commander'
 import { decodeAscii } from '../../../runtime/encoding.ts'
 import {
   type ClientOptions,
   clientCommand,
   connect,
-  examplesText,
+  newCommand,
+  printAnswer,
   printBody,
   record,
   records,
@@ -32,20 +33,17 @@ interface NamedOptions extends ClientOptions {
 
 /** `constellation keyring`: change the cluster key while everything runs. */
 export function keyringCommand(io: CliIo): Command {
-  return new Command('keyring')
-    .description(
-      'Change the cluster key while everything runs: install a new key everywhere, use it, remove the old one. ' +
-        'Keys are shown as fingerprints and never taken from the command line.',
-    )
-    .addHelpText(
-      'after',
-      examplesText([
-        'constellation keyring list',
-        'constellation keyring install --generate new.key    # makes the file, mode 600',
-        'constellation keyring use 1f2e3d4c5b6a7988',
-        'constellation keyring remove 8877665544332211',
-      ]),
-    )
+  return newCommand(
+    'keyring',
+    'Change the cluster key while everything runs: install a new key everywhere, use it, remove the old one. ' +
+      'Keys are shown as fingerprints and never taken from the command line.',
+    [
+      'constellation keyring list',
+      'constellation keyring install --generate new.key    # makes the file, mode 600',
+      'constellation keyring use 1f2e3d4c5b6a7988',
+      'constellation keyring remove 8877665544332211',
+    ],
+  )
     .addCommand(listCommand(io))
     .addCommand(installCommand(io))
     .addCommand(namedCommand(io, 'use'))
@@ -58,15 +56,13 @@ function listCommand(io: CliIo): Command {
     'constellation keyring list --json',
   ])
     .option('--json', 'print the API response as JSON')
-    .action(async (options: ClientOptions) => {
-      const api = await connect(options, io)
-      const body = await api.expect('/api/v1/keyring', { timeoutMs: ORDER_TIMEOUT_MS })
-      if (options.json === true) return printBody(io, body)
-      io.print(listText(record(api.parse(body))))
-    })
+    .action((options: ClientOptions) =>
+      printAnswer(io, options, { path: '/api/v1/keyring', timeoutMs: ORDER_TIMEOUT_MS }, listText),
+    )
 }
 
-function listText({ keys, nodes, primary }: Readonly<Record<string, unknown>>): readonly string[] {
+function listText(answer: unknown): readonly string[] {
+  const { keys, nodes, primary } = record(answer)
   const all = records(nodes)
   const keyRows = records(keys).map((key) => [
     cell(key.fingerprint),
@@ -158,12 +154,9 @@ async function change(
   action: 'install' | 'use' | 'remove',
   body: Readonly<Record<string, string>>,
 ): Promise<void> {
-  const path = `/api/v1/keyring/${action}${options.force === true ? '?force' : ''}`
-  const answer = await api.expect(path, {
-    method: 'PUT',
-    body: Buffer.from(JSON.stringify(body)),
-    timeoutMs: ORDER_TIMEOUT_MS,
-  })
+  const query = { force: options.force }
+  const request = { method: 'PUT', query, json: body, timeoutMs: ORDER_TIMEOUT_MS } as const
+  const answer = await api.expect(`/api/v1/keyring/${action}`, request)
   const { fingerprint, done, missing } = record(api.parse(answer))
   const absent = records(missing)
   const count = Array.isArray(done) ? done.length : 0

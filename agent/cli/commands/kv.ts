@@ -1,8 +1,7 @@
 import { readFile } from 'node:fs/promises'
-import { Command } from 'commander'
-import type { ApiClient } from '../api-client.ts'
+import type { Command } from 'commander'
 import { nonEmpty, uint64 } from '../argument-values.ts'
-import { type ClientOptions, clientCommand, connect, examplesText, printBody } from '../client-command.ts'
+import { type ClientOptions, clientCommand, connect, newCommand, printBody } from '../client-command.ts'
 import { CliError } from '../errors.ts'
 import { readStdin } from '../input.ts'
 import type { CliIo } from '../io.ts'
@@ -13,8 +12,10 @@ const STDIN_BYTES_MAX = 64 * 1024 * 1024
 
 /** `constellation kv`: the replicated key-value store. */
 export function kvCommand(io: CliIo): Command {
-  return new Command('kv')
-    .description('Read and write the key-value store.')
+  return newCommand('kv', 'Read and write the key-value store.', [
+    'constellation kv put greeting hello',
+    'constellation kv get greeting',
+  ])
     .addCommand(getCommand(io))
     .addCommand(putCommand(io))
     .addCommand(deleteCommand(io))
@@ -22,10 +23,6 @@ export function kvCommand(io: CliIo): Command {
     .addCommand(watchCommand(io))
     .addCommand(exportCommand(io))
     .addCommand(importCommand(io))
-    .addHelpText(
-      'after',
-      examplesText(['constellation kv put greeting hello', 'constellation kv get greeting']),
-    )
 }
 
 function getCommand(io: CliIo): Command {
@@ -37,8 +34,7 @@ function getCommand(io: CliIo): Command {
     .option('--json', 'print the API response as JSON: an array of one entry, with the value in base64')
     .action(async (key: string, options: ClientOptions) => {
       const api = await connect(options, io)
-      const path = await keyPath(key)
-      const response = await api.send(options.json === true ? path : `${path}?raw`)
+      const response = await api.send(await keyPath(key), { query: { raw: options.json !== true } })
       if (response.status === 404 && response.body.length === 0) throw noSuchKey(key)
       if (response.status !== 200) throw api.refusal(response)
       if (options.json === true) return printBody(io, response.body)
@@ -67,9 +63,9 @@ function putCommand(io: CliIo): Command {
     .action(async (key: string, value: string, options: ClientOptions & { cas?: string; flags?: string }) => {
       const api = await connect(options, io)
       const body = await readValue(value, io)
-      const query = queryText({ cas: options.cas, flags: options.flags })
-      const answer = await api.expect(`${await keyPath(key)}${query}`, { method: 'PUT', body })
-      requireTrue(api, answer, key, options.cas)
+      const query = { cas: options.cas, flags: options.flags }
+      const answer = await api.expectJson(await keyPath(key), { method: 'PUT', query, body })
+      requireTrue(answer, key, options.cas)
       io.print(`written: ${key}`)
     })
 }
@@ -87,9 +83,9 @@ function deleteCommand(io: CliIo): Command {
         throw new CliError('CLI_USAGE', '--recurse and --cas exclude each other')
       }
       const api = await connect(options, io)
-      const query = queryText({ recurse: options.recurse === true ? '' : undefined, cas: options.cas })
-      const answer = await api.expect(`${await keyPath(key)}${query}`, { method: 'DELETE' })
-      requireTrue(api, answer, key, options.cas)
+      const query = { recurse: options.recurse, cas: options.cas }
+      const answer = await api.expectJson(await keyPath(key), { method: 'DELETE', query })
+      requireTrue(answer, key, options.cas)
       io.print(`deleted: ${key}`)
     })
 }
@@ -125,13 +121,6 @@ async function keyPath(key: string): Promise<string> {
   return `/v1/kv/${encodeKey(key)}`
 }
 
-function queryText(parameters: Readonly<Record<string, string | undefined>>): string {
-  const parts = Object.entries(parameters)
-    .filter(([, value]) => value !== undefined)
-    .map(([name, value]) => (value === '' ? name : `${name}=${value}`))
-  return parts.length === 0 ? '' : `?${parts.join('&')}`
-}
-
 async function readValue(value: string, io: CliIo): Promise<Uint8Array> {
   if (value === '-') return readStdin(io, STDIN_BYTES_MAX)
   if (!value.startsWith('@')) return Buffer.from(value, 'utf8')
@@ -144,8 +133,8 @@ async function readValue(value: string, io: CliIo): Promise<Uint8Array> {
 }
 
 /** Consul's API answers 200 with `false` if a compare-and-set failed. */
-function requireTrue(api: ApiClient, answer: Buffer, key: string, cas: string | undefined): void {
-  if (api.parse(answer) === true) return
+function requireTrue(answer: unknown, key: string, cas: string | undefined): void {
+  if (answer === true) return
   const why =
     cas === undefined
       ? 'the agent refused'

@@ -1,5 +1,5 @@
 import type { Command } from 'commander'
-import { type ClientOptions, clientCommand, connect, printBody, record, records } from '../client-command.ts'
+import { type ClientOptions, clientCommand, printAnswer, record, records } from '../client-command.ts'
 import type { CliIo } from '../io.ts'
 import { cell, renderTable } from '../table.ts'
 
@@ -22,19 +22,16 @@ export function leasesCommand(io: CliIo): Command {
     .addCommand(moveCommand(io))
     .addCommand(releaseCommand(io))
     .addCommand(historyCommand(io))
-    .action(async (options: ClientOptions) => {
-      const api = await connect(options, io)
-      const body = await api.expect('/api/v1/leases')
-      if (options.json === true) return printBody(io, body)
-      const leases = records(api.parse(body))
-      const further = FURTHER_COLUMNS.filter(([, field]) => leases.some((lease) => field in lease))
-      const rows = leases.map((lease) =>
-        [lease.name, lease.holder, lease.fencingToken, ...further.map(([, field]) => lease[field])].map(cell),
-      )
-      io.print(
-        renderTable(['LEASE', 'HOLDER', 'TOKEN', ...further.map(([title]) => title)], rows, 'no leases'),
-      )
-    })
+    .action((options: ClientOptions) => printAnswer(io, options, '/api/v1/leases', leaseTable))
+}
+
+function leaseTable(answer: unknown): readonly string[] {
+  const leases = records(answer)
+  const further = FURTHER_COLUMNS.filter(([, field]) => leases.some((lease) => field in lease))
+  const rows = leases.map((lease) =>
+    [lease.name, lease.holder, lease.fencingToken, ...further.map(([, field]) => lease[field])].map(cell),
+  )
+  return renderTable(['LEASE', 'HOLDER', 'TOKEN', ...further.map(([title]) => title)], rows, 'no leases')
 }
 
 function moveCommand(io: CliIo): Command {
@@ -69,25 +66,28 @@ function historyCommand(io: CliIo): Command {
   ])
     .argument('[lease]', 'only this lease')
     .option('--json', 'print the API response as JSON')
-    .action(async (lease: string | undefined, _: unknown, command: Command) => {
-      const options = command.optsWithGlobals<ClientOptions>()
-      const api = await connect(options, io)
-      const query = lease === undefined ? '' : `?lease=${encodeURIComponent(lease)}`
-      const body = await api.expect(`/api/v1/leases/history${query}`)
-      if (options.json === true) return printBody(io, body)
-      const rows = records(api.parse(body)).map((each) =>
-        [each.since, each.lease, each.holder, each.fencingToken, each.reason].map(cell),
-      )
-      io.print(renderTable(['SINCE', 'LEASE', 'HOLDER', 'TOKEN', 'REASON'], rows, 'no history'))
-    })
+    .action((lease: string | undefined, _: unknown, command: Command) =>
+      printAnswer(
+        io,
+        command.optsWithGlobals(),
+        { path: '/api/v1/leases/history', query: { lease } },
+        historyTable,
+      ),
+    )
 }
 
-async function order(io: CliIo, command: Command, path: string): Promise<void> {
+function historyTable(answer: unknown): readonly string[] {
+  const rows = records(answer).map((each) =>
+    [each.since, each.lease, each.holder, each.fencingToken, each.reason].map(cell),
+  )
+  return renderTable(['SINCE', 'LEASE', 'HOLDER', 'TOKEN', 'REASON'], rows, 'no history')
+}
+
+function order(io: CliIo, command: Command, path: string): Promise<void> {
+  const request = { method: 'PUT', path: `/api/v1/leases/${path}`, timeoutMs: ORDER_TIMEOUT_MS } as const
   // `leases` has the same options and takes them first.
-  const options = command.optsWithGlobals<ClientOptions>()
-  const api = await connect(options, io)
-  const body = await api.expect(`/api/v1/leases/${path}`, { method: 'PUT', timeoutMs: ORDER_TIMEOUT_MS })
-  if (options.json === true) return printBody(io, body)
-  const { name, holder, fencingToken } = record(api.parse(body))
-  io.print(`${cell(holder)} holds ${cell(name)} with token ${cell(fencingToken)}`)
+  return printAnswer(io, command.optsWithGlobals(), request, (answer) => {
+    const { name, holder, fencingToken } = record(answer)
+    return `${cell(holder)} holds ${cell(name)} with token ${cell(fencingToken)}`
+  })
 }

@@ -30,8 +30,8 @@ export function forceLeaveCommand(io: CliIo): Command {
     .option('--prune', 'forget the member entirely, even if it has left already')
     .action(async (node: string, options: ClientOptions & { readonly prune?: boolean }) => {
       const api = await connect(options, io)
-      const path = `/v1/agent/force-leave/${encodeURIComponent(node)}${options.prune === true ? '?prune' : ''}`
-      await api.expect(path, { method: 'PUT' })
+      const path = `/v1/agent/force-leave/${encodeURIComponent(node)}`
+      await api.expect(path, { method: 'PUT', query: { prune: options.prune } })
       io.print(`${options.prune === true ? 'forgotten' : 'declared left'}: ${node}`)
     })
 }

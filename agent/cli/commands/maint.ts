@@ -7,7 +7,7 @@ import {
   clientCommand,
   connect,
   type Fields,
-  printBody,
+  printAnswer,
   records,
 } from '../client-command.ts'
 import type { CliIo } from '../io.ts'
@@ -41,12 +41,14 @@ export function maintCommand(io: CliIo): Command {
     .addCommand(switchCommand(io, 'disable'))
 }
 
-async function list(io: CliIo, options: ClientOptions): Promise<void> {
-  const api = await connect(options, io)
-  const body = await api.expect(`/v1/health/state/critical?filter=${encodeURIComponent(FILTER)}`)
-  if (options.json === true) return printBody(io, body)
-  const rows = records(api.parse(body)).map(row)
-  io.print(renderTable(['NODE', 'SERVICE', 'REASON'], rows, 'nothing is in maintenance'))
+function list(io: CliIo, options: ClientOptions): Promise<void> {
+  return printAnswer(
+    io,
+    options,
+    { path: '/v1/health/state/critical', query: { filter: FILTER } },
+    (checks) =>
+      renderTable(['NODE', 'SERVICE', 'REASON'], records(checks).map(row), 'nothing is in maintenance'),
+  )
 }
 
 function row({ Node, ServiceID, Notes }: Fields): string[] {
@@ -71,9 +73,8 @@ function switchCommand(io: CliIo, verb: 'enable' | 'disable'): Command {
     const options = command.optsWithGlobals() as MaintOptions
     const { service, reason } = options
     const path = service === undefined ? 'maintenance' : `service/maintenance/${encodeKey(service)}`
-    const query = new URLSearchParams({ enable: String(enable), ...(reason === undefined ? {} : { reason }) })
     const api = await connect(options, io)
-    await api.expect(`/v1/agent/${path}?${query}`, { method: 'PUT' })
+    await api.expect(`/v1/agent/${path}`, { method: 'PUT', query: { enable: String(enable), reason } })
     if (options.json === true) {
       io.writeJson({ maintenance: enable, service: service ?? null })
     } else {

@@ -1,17 +1,17 @@
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { Command } from 'commander'
+import type { Command } from 'commander'
 import { nonEmpty } from '../argument-values.ts'
-import { examplesText } from '../client-command.ts'
+import { newCommand } from '../client-command.ts'
 import { CliError } from '../errors.ts'
 import type { CliIo } from '../io.ts'
 
 /** `constellation man`: writes the help of all commands as man pages. */
 export function manCommand(io: CliIo, program: Command): Command {
-  return new Command('man')
-    .description('Write the man pages of this program into a folder.')
+  return newCommand('man', 'Write the man pages of this program into a folder.', [
+    'constellation man ~/.local/share/man/man1 && man constellation-kv',
+  ])
     .argument('<folder>', 'gets constellation.1 and a page for each command', nonEmpty)
-    .addHelpText('after', examplesText(['constellation man ~/.local/share/man/man1 && man constellation-kv']))
     .action(async (folder: string) => {
       const { manPages } = await import('../man-pages.ts')
       const pages = manPages(program)

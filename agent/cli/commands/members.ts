@@ -1,15 +1,9 @@
 import type { Command } from 'commander'
-import {
-  type ClientOptions,
-  clientCommand,
-  connect,
-  type Fields,
-  printBody,
-  records,
-} from '../client-command.ts'
+import { type ClientOptions, clientCommand, type Fields, printAnswer, records } from '../client-command.ts'
 import type { CliIo } from '../io.ts'
 import { cell, paragraphs, renderTable } from '../table.ts'
 
+type MembersOptions = ClientOptions & { readonly detailed?: boolean; readonly verbose?: boolean }
 type Column = readonly [header: string, read: (node: Fields) => unknown]
 
 const COLUMNS: readonly Column[] = [
@@ -40,21 +34,16 @@ export function membersCommand(io: CliIo): Command {
       'more columns: estimated round trip from the agent that is asked, HTTP address, incarnation, id',
     )
     .option('-v, --verbose', 'also the facts about each node: public addresses, Tailscale, WARP, networks')
-    .action(async (options: ClientOptions & { readonly detailed?: boolean; readonly verbose?: boolean }) => {
-      const api = await connect(options, io)
-      const body = await api.expect('/api/v1/nodes')
-      if (options.json === true) return printBody(io, body)
-      const columns = options.detailed === true ? [...COLUMNS, ...DETAILS] : COLUMNS
-      const nodes = records(api.parse(body))
-      const rows = nodes.map((node) => columns.map(([, read]) => cell(read(node))))
-      const headers = columns.map(([header]) => header)
-      io.print(
-        paragraphs([
-          renderTable(headers, rows, 'no members'),
-          options.verbose === true ? factTable(nodes) : [],
-        ]),
-      )
-    })
+    .action((options: MembersOptions) =>
+      printAnswer(io, options, '/api/v1/nodes', (nodes) => membersText(records(nodes), options)),
+    )
+}
+
+function membersText(nodes: readonly Fields[], { detailed, verbose }: MembersOptions): readonly string[] {
+  const columns = detailed === true ? [...COLUMNS, ...DETAILS] : COLUMNS
+  const rows = nodes.map((node) => columns.map(([, read]) => cell(read(node))))
+  const headers = columns.map(([header]) => header)
+  return paragraphs([renderTable(headers, rows, 'no members'), verbose === true ? factTable(nodes) : []])
 }
 
 function factTable(nodes: readonly Fields[]): readonly string[] {

@@ -1,6 +1,6 @@
-import { Command } from 'commander'
+import type { Command } from 'commander'
 import type { Finding, RecoveryDone } from '../../cluster/recovery/recover.ts'
-import { examplesText } from '../client-command.ts'
+import { newCommand } from '../client-command.ts'
 import type { CliIo } from '../io.ts'
 
 interface RecoverOptions {
@@ -15,11 +15,15 @@ interface RecoverOptions {
  * agent.
  */
 export function recoverCommand(io: CliIo): Command {
-  return new Command('recover')
-    .description(
-      'Make a new cluster from the data of one node, after a majority of the voters was lost for good. ' +
-        'Without --confirm it changes nothing, and shows what would be kept and what would be lost.',
-    )
+  return newCommand(
+    'recover',
+    'Make a new cluster from the data of one node, after a majority of the voters was lost for good. ' +
+      'Without --confirm it changes nothing, and shows what would be kept and what would be lost.',
+    [
+      'constellation raft recover --data-dir /var/lib/constellation',
+      'constellation raft recover --data-dir /var/lib/constellation --confirm 5afd5d9f-7eac-4577-8801-3913de5b7a48',
+    ],
+  )
     .requiredOption('--data-dir <folder>', 'data directory of a survivor whose agent is stopped')
     .option(
       '--confirm <cluster-id>',
@@ -27,13 +31,6 @@ export function recoverCommand(io: CliIo): Command {
     )
     .option('--force', 'do it even if other members answer at their old addresses')
     .option('--json', 'print the findings and the result as JSON')
-    .addHelpText(
-      'after',
-      examplesText([
-        'constellation raft recover --data-dir /var/lib/constellation',
-        'constellation raft recover --data-dir /var/lib/constellation --confirm 5afd5d9f-7eac-4577-8801-3913de5b7a48',
-      ]),
-    )
     .action(async (options: RecoverOptions) => {
       const { inspectSurvivor, recoverSurvivor } = await import('../../cluster/recovery/recover.ts')
       const { dataDir, confirm, force = false } = options

@@ -1,10 +1,10 @@
-import { Command } from 'commander'
+import type { Command } from 'commander'
 import {
   type ClientOptions,
   clientCommand,
-  connect,
-  examplesText,
-  printBody,
+  type Fields,
+  newCommand,
+  printAnswer,
   record,
 } from '../client-command.ts'
 import type { CliIo } from '../io.ts'
@@ -22,20 +22,18 @@ export function raftCommand(io: CliIo): Command {
     'constellation raft status --json --http-addr 10.0.0.2:8500',
   ])
     .option('--json', 'print the API response as JSON')
-    .action(async (options: ClientOptions) => {
-      const api = await connect(options, io)
-      const body = await api.expect('/api/v1/raft')
-      if (options.json === true) return printBody(io, body)
-      io.print(raftStatusText(record(api.parse(body))))
-    })
-  return new Command('raft')
-    .description('Inspect and change the consensus group.')
+    .action((options: ClientOptions) =>
+      printAnswer(io, options, '/api/v1/raft', (answer) => raftStatusText(record(answer))),
+    )
+  return newCommand('raft', 'Inspect and change the consensus group.', [
+    'constellation raft status',
+    'constellation raft transfer n2',
+  ])
     .addCommand(status)
     .addCommand(transferCommand(io))
     .addCommand(addCommand(io))
     .addCommand(removeCommand(io))
     .addCommand(recoverCommand(io))
-    .addHelpText('after', examplesText(['constellation raft status', 'constellation raft transfer n2']))
 }
 
 function transferCommand(io: CliIo): Command {
@@ -83,16 +81,14 @@ function removeCommand(io: CliIo): Command {
     })
 }
 
-async function order(
+function order(
   io: CliIo,
   options: ClientOptions,
   method: 'PUT' | 'DELETE',
   path: string,
-  sentence: (name: string, answer: Readonly<Record<string, unknown>>) => string,
+  sentence: (name: string, answer: Fields) => string,
 ): Promise<void> {
-  const api = await connect(options, io)
-  const body = await api.expect(path, { method, timeoutMs: ORDER_TIMEOUT_MS })
-  if (options.json === true) return printBody(io, body)
-  const answer = record(api.parse(body))
-  io.print(sentence(cell(answer.name), answer))
+  return printAnswer(io, options, { method, path, timeoutMs: ORDER_TIMEOUT_MS }, (answer) =>
+    sentence(cell(record(answer).name), record(answer)),
+  )
 }

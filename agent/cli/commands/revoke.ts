@@ -1,6 +1,14 @@
 import { existsSync } from 'node:fs'
 import type { Command } from 'commander'
-import { type ClientOptions, clientCommand, connect, printBody, record, records } from '../client-command.ts'
+import {
+  type ClientOptions,
+  clientCommand,
+  connect,
+  type Fields,
+  printAnswer,
+  record,
+  records,
+} from '../client-command.ts'
 import { CliError } from '../errors.ts'
 import type { CliIo } from '../io.ts'
 import { cell, renderTable } from '../table.ts'
@@ -32,7 +40,7 @@ export function revokeCommand(io: CliIo): Command {
     .option('--json', 'print JSON')
     .action(async (node: string | undefined, options: RevokeOptions) => {
       const { newKey, list = false } = options
-      if (list && node === undefined) return await showList(io, options)
+      if (list && node === undefined) return await printAnswer(io, options, '/api/v1/revoked', revokedTable)
       if (list || node === undefined || newKey === undefined)
         throw new CliError('CLI_USAGE', 'give a node and --new-key FILE, or only --list')
       if (newKey === '-' || existsSync(newKey))
@@ -41,14 +49,11 @@ export function revokeCommand(io: CliIo): Command {
     })
 }
 
-async function showList(io: CliIo, options: ClientOptions): Promise<void> {
-  const api = await connect(options, io)
-  const body = await api.expect('/api/v1/revoked')
-  if (options.json === true) return printBody(io, body)
-  const rows = records(api.parse(body)).map(({ name, id, since, keys }) =>
+function revokedTable(answer: unknown): readonly string[] {
+  const rows = records(answer).map(({ name, id, since, keys }) =>
     [name, id, since, String(keys) === '' ? 'changed' : 'still valid'].map(cell),
   )
-  io.print(renderTable(['NODE', 'ID', 'SINCE', 'ITS KEY'], rows, 'no host is revoked'))
+  return renderTable(['NODE', 'ID', 'SINCE', 'ITS KEY'], rows, 'no host is revoked')
 }
 
 async function revoke(
@@ -101,9 +106,7 @@ async function changeKey(api: Api, key: string, leftOut: readonly string[]) {
   }
   const { fingerprint } = await step('install', { key })
   await step('use', { fingerprint })
-  const { keys, nodes } = record(
-    api.parse(await api.expect('/api/v1/keyring', { timeoutMs: ORDER_TIMEOUT_MS })),
-  )
+  const { keys, nodes } = record(await api.expectJson('/api/v1/keyring', { timeoutMs: ORDER_TIMEOUT_MS }))
   for (const old of records(keys)) {
     if (old.fingerprint !== fingerprint) await step('remove', { fingerprint: old.fingerprint })
   }
@@ -111,11 +114,6 @@ async function changeKey(api: Api, key: string, leftOut: readonly string[]) {
   return { fingerprint: cell(fingerprint), nodes: holders.map(({ name }) => cell(name)) }
 }
 
-async function order(api: Api, path: string, body: object = {}): Promise<Readonly<Record<string, unknown>>> {
-  const request = {
-    method: 'PUT',
-    body: Buffer.from(JSON.stringify(body)),
-    timeoutMs: ORDER_TIMEOUT_MS,
-  } as const
-  return record(api.parse(await api.expect(`/api/v1/${path}`, request)))
+async function order(api: Api, path: string, json: object = {}): Promise<Fields> {
+  return record(await api.expectJson(`/api/v1/${path}`, { method: 'PUT', json, timeoutMs: ORDER_TIMEOUT_MS }))
 }

@@ -19,7 +19,7 @@ export function rttCommand(io: CliIo): Command {
     .option('--json', 'print JSON')
     .action(async (from: string, to: string | undefined, options: ClientOptions) => {
       const api = await connect(options, io)
-      const other = to ?? String(record(api.parse(await api.expect('/api/v1/status'))).node)
+      const other = to ?? String(record(await api.expectJson('/api/v1/status')).node)
       const rttMs = await estimate(api, from, other)
       if (options.json === true) io.writeJson({ from, to: other, rttMs })
       else io.print(`${from} <-> ${other}: ${rttMs.toFixed(3)} ms (estimated)`)
@@ -27,7 +27,7 @@ export function rttCommand(io: CliIo): Command {
 }
 
 async function estimate(api: ApiClient, from: string, to: string): Promise<number> {
-  const rows = records(api.parse(await api.expect('/v1/coordinate/nodes')))
+  const rows = records(await api.expectJson('/v1/coordinate/nodes'))
   const places = new Map(rows.map(({ Node, Coord }) => [String(Node), coordinateOf(record(Coord))]))
   const placeOf = (name: string): Coordinate => {
     const place = places.get(name)

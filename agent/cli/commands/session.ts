@@ -1,12 +1,13 @@
-import { Command, Option } from 'commander'
+import { type Command, Option } from 'commander'
 import { formatGoDuration } from '../../../runtime/duration.ts'
 import { duration, nonEmpty, repeated } from '../argument-values.ts'
 import {
   type ClientOptions,
   clientCommand,
   connect,
-  examplesText,
   type Fields,
+  newCommand,
+  printAnswer,
   printBody,
   record,
   records,
@@ -20,21 +21,20 @@ const HEADERS = ['ID', 'NAME', 'NODE', 'TTL', 'BEHAVIOR', 'LOCK DELAY', 'CHECKS'
 
 /** `constellation session`: the sessions that hold locks. */
 export function sessionCommand(io: CliIo): Command {
-  return new Command('session')
-    .description('Create, renew and end sessions. A session holds locks, which are released when it ends.')
+  return newCommand(
+    'session',
+    'Create, renew and end sessions. A session holds locks, which are released when it ends.',
+    [
+      'constellation session list',
+      'id=$(constellation session create --name deploy --ttl 30s)',
+      'constellation session renew $id',
+    ],
+  )
     .addCommand(listCommand(io))
     .addCommand(createCommand(io))
     .addCommand(renewCommand(io))
     .addCommand(destroyCommand(io))
     .addCommand(infoCommand(io))
-    .addHelpText(
-      'after',
-      examplesText([
-        'constellation session list',
-        'id=$(constellation session create --name deploy --ttl 30s)',
-        'constellation session renew $id',
-      ]),
-    )
 }
 
 function listCommand(io: CliIo): Command {
@@ -44,12 +44,9 @@ function listCommand(io: CliIo): Command {
   ])
     .option('--node <node>', 'only the sessions of this node', nonEmpty)
     .option('--json', 'print the API response as JSON')
-    .action(async (options: ClientOptions & { node?: string }) => {
-      const api = await connect(options, io)
+    .action((options: ClientOptions & { node?: string }) => {
       const path = options.node === undefined ? 'list' : `node/${encodeURIComponent(options.node)}`
-      const body = await api.expect(`/v1/session/${path}`)
-      if (options.json === true) return printBody(io, body)
-      io.print(renderTable(HEADERS, records(api.parse(body)).map(sessionRow), 'no sessions'))
+      return printAnswer(io, options, `/v1/session/${path}`, sessionTable)
     })
 }
 
@@ -94,13 +91,8 @@ function createCommand(io: CliIo): Command {
       if (!options.checks && options.check !== undefined) {
         throw new CliError('CLI_USAGE', '--check and --no-checks exclude each other')
       }
-      const api = await connect(options, io)
-      const body = await api.expect('/v1/session/create', {
-        method: 'PUT',
-        body: Buffer.from(JSON.stringify(createBody(options))),
-      })
-      if (options.json === true) return printBody(io, body)
-      io.print(cell(record(api.parse(body)).ID))
+      const request = { method: 'PUT', path: '/v1/session/create', json: createBody(options) } as const
+      await printAnswer(io, options, request, (created) => cell(record(created).ID))
     })
 }
 
@@ -108,15 +100,13 @@ const ttl = duration('1s', '24h')
 const lockDelay = duration('0s', '60s')
 
 function createBody(options: CreateOptions): Fields {
-  const { name, node, behavior } = options
-  const checks = options.checks ? options.check : []
   return {
-    ...(name === undefined ? {} : { Name: name }),
-    ...(node === undefined ? {} : { Node: node }),
-    ...(options.ttl === undefined ? {} : { TTL: formatGoDuration(options.ttl) }),
-    ...(options.lockDelay === undefined ? {} : { LockDelay: formatGoDuration(options.lockDelay) }),
-    ...(behavior === undefined ? {} : { Behavior: behavior }),
-    ...(checks === undefined ? {} : { Checks: checks }),
+    Name: options.name,
+    Node: options.node,
+    TTL: options.ttl === undefined ? undefined : formatGoDuration(options.ttl),
+    LockDelay: options.lockDelay === undefined ? undefined : formatGoDuration(options.lockDelay),
+    Behavior: options.behavior,
+    Checks: options.checks ? options.check : [],
   }
 }
 
@@ -166,8 +156,12 @@ function infoCommand(io: CliIo): Command {
       const sessions = records(api.parse(body))
       if (sessions.length === 0) throw noSuchSession(id)
       if (options.json === true) return printBody(io, body)
-      io.print(renderTable(HEADERS, sessions.map(sessionRow), 'no sessions'))
+      io.print(sessionTable(sessions))
     })
+}
+
+function sessionTable(sessions: unknown): readonly string[] {
+  return renderTable(HEADERS, records(sessions).map(sessionRow), 'no sessions')
 }
 
 function sessionRow(session: Fields): string[] {

@@ -1,8 +1,8 @@
-import { Command } from 'commander'
+import type { Command } from 'commander'
 import type { Change, Wishes } from '../../cluster/settings/edit.ts'
 import type { Deviation, Listing } from '../../cluster/settings/listing.ts'
 import { spoken, valueText } from '../../cluster/settings/value-text.ts'
-import { type ClientOptions, clientCommand, connect, examplesText } from '../client-command.ts'
+import { type ClientOptions, clientCommand, connect, newCommand } from '../client-command.ts'
 import { CliError } from '../errors.ts'
 import type { CliIo } from '../io.ts'
 import { cell, renderTable } from '../table.ts'
@@ -17,10 +17,11 @@ const NODES_SHOWN = 3
 
 /** `constellation settings`: what is decided once for all nodes. */
 export function settingsCommand(io: CliIo): Command {
-  return new Command('settings')
-    .description(
-      'Show and change the settings that apply to all nodes. They override the configuration files of the nodes.',
-    )
+  return newCommand(
+    'settings',
+    'Show and change the settings that apply to all nodes. They override the configuration files of the nodes.',
+    ['constellation settings list', SET_EXAMPLE],
+  )
     .addCommand(listCommand(io))
     .addCommand(getCommand(io))
     .addCommand(
@@ -52,7 +53,6 @@ export function settingsCommand(io: CliIo): Command {
         'constellation settings adopt',
       ]).action((options: ChangeOptions) => change(io, options, null)),
     )
-    .addHelpText('after', examplesText(['constellation settings list', SET_EXAMPLE]))
 }
 
 function listCommand(io: CliIo): Command {
@@ -62,7 +62,7 @@ function listCommand(io: CliIo): Command {
   ])
     .option('--json', 'print JSON')
     .action(async (options: ClientOptions) => {
-      const listing = await fetchListing(io, options, '')
+      const listing = await fetchListing(io, options)
       if (options.json === true) return io.writeJson(listing)
       const rows = listing.settings.map(({ name, value, from, setBy, setAt, deviations }) =>
         [name, valueText(value), from, setBy, setAt, deviationsText(deviations)].map(cell),
@@ -81,7 +81,7 @@ function getCommand(io: CliIo): Command {
     .argument('<setting>', 'path as in the configuration file')
     .option('--json', 'print JSON, with the origin of the value')
     .action(async (name: string, options: ClientOptions) => {
-      for (const row of (await fetchListing(io, options, `?${new URLSearchParams({ name })}`)).settings) {
+      for (const row of (await fetchListing(io, options, name)).settings) {
         if (options.json === true) io.writeJson(row)
         else io.print(valueText(row.value))
         if (row.deviations.length > 0) io.note(`warning: ${deviationsText(row.deviations)}`)
@@ -89,9 +89,9 @@ function getCommand(io: CliIo): Command {
     })
 }
 
-async function fetchListing(io: CliIo, options: ClientOptions, query: string): Promise<Listing> {
+async function fetchListing(io: CliIo, options: ClientOptions, name?: string): Promise<Listing> {
   const api = await connect(options, io)
-  const listing = api.parse(await api.expect(`/api/v1/settings${query}`)) as Listing
+  const listing = (await api.expectJson('/api/v1/settings', { query: { name } })) as Listing
   if (listing.stale) io.note('warning: no leader answers; these are the settings that this node saw last')
   if (listing.silent.length > 0) io.note(`warning: no answer from ${listing.silent.join(', ')}`)
   return listing
@@ -127,12 +127,13 @@ function pairs(words: readonly string[]): Wishes {
 async function change(io: CliIo, options: ChangeOptions, wishes: Wishes | null): Promise<void> {
   const { cas, dryRun } = options
   const api = await connect(options, io)
-  const query = new URLSearchParams({ ...(cas !== undefined && { cas }), ...(dryRun && { dry_run: 'true' }) })
-  const body = await api.expect(`/api/v1/settings${wishes === null ? '/adopt' : ''}?${query}`, {
+  const path = `/api/v1/settings${wishes === null ? '/adopt' : ''}`
+  const request = {
     method: 'PUT',
-    ...(wishes && { body: Buffer.from(JSON.stringify(wishes)) }),
-  })
-  const answer = api.parse(body) as { readonly changes: readonly Change[] }
+    query: { cas, dry_run: dryRun && 'true' },
+    json: wishes ?? undefined,
+  } as const
+  const answer = (await api.expectJson(path, request)) as { readonly changes: readonly Change[] }
   if (options.json === true) return io.writeJson(answer)
   if (answer.changes.length === 0) io.print('nothing to change')
   for (const { name, before, value, needsRestart } of answer.changes) {

@@ -1,21 +1,20 @@
-import { Command, Option } from 'commander'
+import { type Command, Option } from 'commander'
 import type { RestoreReport } from '../../cluster/snapshot/plan.ts'
-import { type ClientOptions, clientCommand, connect, examplesText } from '../client-command.ts'
+import { type ClientOptions, clientCommand, connect, newCommand } from '../client-command.ts'
 import type { CliIo } from '../io.ts'
 import { cell, renderTable } from '../table.ts'
 import type { CheckedFile, RestoreFlags } from '../transfer/snapshot-files.ts'
 
 /** `constellation snapshot`: backups of all keys. */
 export function snapshotCommand(io: CliIo): Command {
-  return new Command('snapshot')
-    .description('Save all keys to a file, inspect such a file, and restore the keys from it.')
+  return newCommand(
+    'snapshot',
+    'Save all keys to a file, inspect such a file, and restore the keys from it.',
+    ['constellation snapshot save keys.tgz', 'constellation snapshot restore keys.tgz'],
+  )
     .addCommand(saveCommand(io))
     .addCommand(restoreCommand(io))
     .addCommand(inspectCommand(io))
-    .addHelpText(
-      'after',
-      examplesText(['constellation snapshot save keys.tgz', 'constellation snapshot restore keys.tgz']),
-    )
 }
 
 function saveCommand(io: CliIo): Command {
@@ -66,17 +65,12 @@ function choice(flag: string, description: string): Option {
 }
 
 function inspectCommand(io: CliIo): Command {
-  return new Command('inspect')
-    .description('Check a snapshot file and print what it holds. Needs no agent.')
+  return newCommand('inspect', 'Check a snapshot file and print what it holds. Needs no agent.', [
+    'constellation snapshot inspect keys.tgz',
+    'constellation snapshot inspect --json keys.tgz | jq .keys',
+  ])
     .argument('<file>', 'file that `snapshot save` or the schedule wrote')
     .option('--json', 'print it as JSON')
-    .addHelpText(
-      'after',
-      examplesText([
-        'constellation snapshot inspect keys.tgz',
-        'constellation snapshot inspect --json keys.tgz | jq .keys',
-      ]),
-    )
     .action(async (file: string, options: { json?: boolean }) => {
       const { inspectFile } = await import('../transfer/snapshot-files.ts')
       show(io, options, await inspectFile(file), null)

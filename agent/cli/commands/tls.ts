@@ -1,9 +1,10 @@
-import { Command } from 'commander'
+import type { Command } from 'commander'
 import {
   type ClientOptions,
   clientCommand,
   connect,
-  examplesText,
+  newCommand,
+  printAnswer,
   printBody,
   record,
 } from '../client-command.ts'
@@ -19,7 +20,7 @@ export function tlsCommand(io: CliIo): Command {
     'constellation tls status',
   ])
     .option('--json', 'print the API response as JSON')
-    .action((options: ClientOptions) => showStatus(io, options))
+    .action((options: ClientOptions) => printAnswer(io, options, '/api/v1/tls', statusText))
   const ca = clientCommand('ca', 'Print the root certificate of the cluster, for clients to trust.', [
     SAVE_ROOT,
   ]).action(async (options: ClientOptions) =>
@@ -40,21 +41,16 @@ export function tlsCommand(io: CliIo): Command {
       }
       printBody(io, await (await connect(options, io)).expect('/api/v1/tls/rotate', { method: 'PUT' }))
     })
-  return new Command('tls')
-    .description('Certificates of the HTTP API.')
-    .addHelpText('after', examplesText(['constellation tls status', SAVE_ROOT]))
+  return newCommand('tls', 'Certificates of the HTTP API.', ['constellation tls status', SAVE_ROOT])
     .addCommand(status)
     .addCommand(ca)
     .addCommand(rotate)
 }
 
-async function showStatus(io: CliIo, options: ClientOptions): Promise<void> {
-  const api = await connect(options, io)
-  const body = await api.expect('/api/v1/tls')
-  if (options.json === true) return printBody(io, body)
-  const { source, address, certificate, problem } = record(api.parse(body))
-  if (source === 'off') return io.print('TLS is off on this node; tls.auto or tls.cert_file switches it on')
+function statusText(answer: unknown): string | readonly string[] {
+  const { source, address, certificate, problem } = record(answer)
+  if (source === 'off') return 'TLS is off on this node; tls.auto or tls.cert_file switches it on'
   const { subject, issuer, names, notAfter: expires, fingerprint } = record(certificate)
   const rows = Object.entries({ address, source, subject, issuer, names, expires, fingerprint, problem })
-  io.print(rows.filter(([, value]) => value).map(([name, value]) => `${name.padEnd(13)}${cell(value)}`))
+  return rows.filter(([, value]) => value).map(([name, value]) => `${name.padEnd(13)}${cell(value)}`)
 }

@@ -43,7 +43,7 @@ export async function namesFor(
   if (source === undefined) return []
   try {
     const api = await connect(options, io)
-    return source.names(api.parse(await api.expect(source.path(typed), LIMITS))).map(String)
+    return source.names(await api.expectJson(source.path(typed), LIMITS)).map(String)
   } catch {
     return []
   }

@@ -53,8 +53,7 @@ export class Collector {
    */
   async collect(intervalMs: number): Promise<void> {
     const { api, io, signal } = this.#with
-    const get = async (path: string): Promise<unknown> =>
-      api.parse(await api.expect(path, { signal, timeoutMs: NODE_MS }))
+    const get = (path: string): Promise<unknown> => api.expectJson(path, { signal, timeoutMs: NODE_MS })
     const own = String(record(await get('/api/v1/status')).node)
     const answering = await this.#round(this.#targets(records(await get('/api/v1/nodes'))), FILES)
     await this.#round([{ id: own, name: own, folder: '' }], { keys: 'keys.tsv' })
@@ -108,9 +107,7 @@ export class Collector {
     const pages: string[] = []
     try {
       for (let query: string | null = ''; query !== null; ) {
-        const { text, earlier, missing }: Fields = record(
-          api.parse(await api.expect(path + query, { signal })),
-        )
+        const { text, earlier, missing }: Fields = record(await api.expectJson(path + query, { signal }))
         if (typeof text !== 'string') throw new CliError('CLI_FAILED', String(missing))
         pages.unshift(text)
         query = typeof earlier === 'number' ? `?page=${earlier}` : null

@@ -207,7 +207,7 @@ async function askRoles(
     try {
       if (first !== undefined) {
         const api = clientOf(first)
-        const answer = records(api.parse(await api.expect('/api/v1/nodes', { timeoutMs: 2000 })))
+        const answer = records(await api.expectJson('/api/v1/nodes', { timeoutMs: 2000 }))
         roles = new Map(answer.map((node) => [String(record(node).name), record(node).role]))
       }
     } catch {

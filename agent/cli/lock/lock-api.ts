@@ -50,14 +50,8 @@ export class LockApi {
 
   /** Makes a session and answers its id. */
   async createSession(definition: Fields, signal: AbortSignal): Promise<string> {
-    const body = Buffer.from(JSON.stringify(definition))
-    const answer = await this.#api.expect('/v1/session/create', {
-      method: 'PUT',
-      body,
-      signal,
-      timeoutMs: REQUEST_MS_MAX,
-    })
-    const { ID: id } = record(this.#api.parse(answer))
+    const request = { method: 'PUT', json: definition, signal, timeoutMs: REQUEST_MS_MAX } as const
+    const { ID: id } = record(await this.#api.expectJson('/v1/session/create', request))
     if (typeof id !== 'string' || id === '') throw this.#unknownForm()
     return id
   }

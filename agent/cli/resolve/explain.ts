@@ -22,8 +22,7 @@ export async function explainMissing(name: string, domain: string, api: ApiClien
   const services = readings.filter(
     (reading): reading is ServiceReading => reading.kind === 'service' || reading.kind === 'onNode',
   )
-  const get = async (path: string): Promise<unknown> =>
-    api.parse(await api.expect(path, { timeoutMs: TIMEOUT_MS }))
+  const get = (path: string): Promise<unknown> => api.expectJson(path, { timeoutMs: TIMEOUT_MS })
 
   if (services.length > 0) {
     const known = Object.keys(record(await get('/v1/catalog/services')))

@@ -9,7 +9,7 @@ const TIMEOUT_MS = 2_000
 /** Asks an agent where it answers DNS. Never rejects: without an answer it is the usual address on this host. */
 export async function findDnsServer(api: ApiClient): Promise<HostPort> {
   try {
-    const { dns } = record(api.parse(await api.expect('/api/v1/status', { timeoutMs: TIMEOUT_MS })))
+    const { dns } = record(await api.expectJson('/api/v1/status', { timeoutMs: TIMEOUT_MS }))
     if (typeof dns !== 'string') return USUAL
     const { host, port } = parseHostPort(dns)
     return { host: host === '0.0.0.0' || host === '::' ? api.host : host, port }

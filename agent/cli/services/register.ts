@@ -101,11 +101,8 @@ async function register(
   definition: Fields,
   { replaceExistingChecks }: RegisterOptions,
 ): Promise<string> {
-  const query = replaceExistingChecks === true ? '?replace-existing-checks' : ''
-  const response = await api.send(`/v1/agent/service/register${query}`, {
-    method: 'PUT',
-    body: Buffer.from(JSON.stringify(definition)),
-  })
+  const query = { 'replace-existing-checks': replaceExistingChecks }
+  const response = await api.send('/v1/agent/service/register', { method: 'PUT', query, json: definition })
   const id = textField(definition, 'id') || textField(definition, 'name') || 'no name'
   if (response.status !== 200) {
     const refusal = api.refusal(response)

@@ -78,10 +78,7 @@ async function writeTogether(api: ApiClient, batch: readonly TransferEntry[]): P
   const operations = batch.map(({ key, flags, value }) => ({
     KV: { Verb: 'set', Key: key, Flags: JSON.rawJSON(`${BigInt(flags)}`), Value: value },
   }))
-  const { status, body } = await api.send('/v1/txn', {
-    method: 'PUT',
-    body: Buffer.from(JSON.stringify(operations)),
-  })
+  const { status, body } = await api.send('/v1/txn', { method: 'PUT', json: operations })
   return status === 200 && Array.isArray((api.parse(body) as { Results?: unknown } | null)?.Results)
 }
 

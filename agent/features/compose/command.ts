@@ -3,7 +3,7 @@ import { hostname } from 'node:os'
 import { basename } from 'node:path'
 import { Command } from 'commander'
 import { host, nonEmpty } from '../../cli/argument-values.ts'
-import { examplesText } from '../../cli/client-command.ts'
+import { examplesText, newCommand } from '../../cli/client-command.ts'
 import { loadWithoutAgent } from '../../cli/config-options.ts'
 import { CliError } from '../../cli/errors.ts'
 import { utf8Text } from '../../cli/input.ts'
@@ -30,15 +30,14 @@ const FILE_BYTES_MAX = 4 * 1024 * 1024
  * `constellation compose`: shows what a Compose file would publish, or makes service definitions from it. Needs no agent.
  */
 export function composeCommand(io: CliIo): Command {
-  return new Command('compose')
-    .description('Show what the agent would make of Compose files. Starts nothing and needs no Docker.')
-    .addHelpText(
-      'after',
-      examplesText([
-        'constellation compose lint compose.yaml',
-        'constellation compose import compose.yaml --output /etc/constellation/services/shop.yaml',
-      ]),
-    )
+  return newCommand(
+    'compose',
+    'Show what the agent would make of Compose files. Starts nothing and needs no Docker.',
+    [
+      'constellation compose lint compose.yaml',
+      'constellation compose import compose.yaml --output /etc/constellation/services/shop.yaml',
+    ],
+  )
     .addCommand(lintCommand(io))
     .addCommand(importCommand(io))
 }

@@ -1,12 +1,5 @@
 import type { Command } from 'commander'
-import {
-  type ClientOptions,
-  clientCommand,
-  connect,
-  printBody,
-  record,
-  records,
-} from '../../cli/client-command.ts'
+import { type ClientOptions, clientCommand, printAnswer, record, records } from '../../cli/client-command.ts'
 import type { CliIo } from '../../cli/io.ts'
 import { cell, renderTable } from '../../cli/table.ts'
 
@@ -18,20 +11,17 @@ export function dockerCommand(io: CliIo): Command {
     ['constellation docker', "constellation docker --json | jq '.containers[].problems'"],
   )
     .option('--json', 'print the API response as JSON')
-    .action(async (options: ClientOptions) => {
-      const api = await connect(options, io)
-      const body = await api.expect('/api/v1/docker')
-      if (options.json === true) return printBody(io, body)
-      const { engine, containers } = record(api.parse(body))
-      const { connected, error, address } = record(engine)
-      if (connected !== true) {
-        const why =
-          typeof error === 'string' ? error : `the Docker engine at ${cell(address)} has not answered yet`
-        io.print(`not connected: ${why}`)
-      }
-      const rows = records(containers).flatMap(containerRows)
-      io.print(renderTable(['CONTAINER', 'STATE', 'INSTANCE', 'STATUS', 'NOTES'], rows, 'no containers'))
-    })
+    .action((options: ClientOptions) => printAnswer(io, options, '/api/v1/docker', reportText))
+}
+
+function reportText(answer: unknown): readonly string[] {
+  const { engine, containers } = record(answer)
+  const { connected, error, address } = record(engine)
+  const rows = records(containers).flatMap(containerRows)
+  const table = renderTable(['CONTAINER', 'STATE', 'INSTANCE', 'STATUS', 'NOTES'], rows, 'no containers')
+  if (connected === true) return table
+  const why = typeof error === 'string' ? error : `the Docker engine at ${cell(address)} has not answered yet`
+  return [`not connected: ${why}`, ...table]
 }
 
 function containerRows(container: Readonly<Record<string, unknown>>): string[][] {

@@ -1,11 +1,12 @@
-import { Argument, Command } from 'commander'
+import { Argument, type Command } from 'commander'
 import { RECEIVERS } from '../../../providers/notify/options.ts'
 import type { QueueReport, Selection } from '../../../providers/notify/outbox/queue.ts'
 import {
   type ClientOptions,
   clientCommand,
   connect,
-  examplesText,
+  newCommand,
+  printAnswer,
   printBody,
   record,
   records,
@@ -33,7 +34,9 @@ export function notifyCommand(io: CliIo): Command {
       'constellation notify queue --all',
     ])
       .option('--all', 'also list the latest notifications that were sent')
-      .action((options: Options) => queue(io, options)),
+      .action((options: Options) =>
+        printAnswer(io, options, '/api/v1/notify', (report: QueueReport) => queueText(report, options)),
+      ),
     clientCommand('retry', 'Retry the notifications that are queued or were given up.', [
       'constellation notify retry',
       'constellation notify retry relay --id 3f9c2a7be01d4c58',
@@ -42,24 +45,22 @@ export function notifyCommand(io: CliIo): Command {
       .option('--id <id>', 'only this notification, even if it was sent')
       .action((receiver: string | undefined, options: Options) => retry(io, { ...options, receiver })),
   ]
-  const notify = new Command('notify')
-    .description('Test and inspect notifications about findings, and the relay of events.')
-    .addHelpText('after', examplesText(['constellation notify test', 'constellation notify queue']))
+  const notify = newCommand(
+    'notify',
+    'Test and inspect notifications about findings, and the relay of events.',
+    ['constellation notify test', 'constellation notify queue'],
+  )
   for (const command of commands)
     notify.addCommand(command.option('--json', 'print the API response as JSON'))
   return notify
 }
 
-function queryOf({ receiver, id }: Selection): URLSearchParams {
-  return new URLSearchParams({
-    ...(receiver === undefined ? {} : { receiver }),
-    ...(id === undefined ? {} : { id }),
-  })
-}
-
 async function test(io: CliIo, options: Options): Promise<void> {
   const api = await connect(options, io)
-  const body = await api.expect(`/api/v1/notify/test?${queryOf(options)}`, PUT_OPTIONS)
+  const body = await api.expect('/api/v1/notify/test', {
+    ...PUT_OPTIONS,
+    query: { receiver: options.receiver },
+  })
   const results = records(api.parse(body))
   if (results.some(({ error }) => error !== null)) io.exitCode = 1
   if (options.json === true) return printBody(io, body)
@@ -70,13 +71,8 @@ async function test(io: CliIo, options: Options): Promise<void> {
   )
 }
 
-async function queue(io: CliIo, options: Options): Promise<void> {
-  const api = await connect(options, io)
-  const answer = await api.expect('/api/v1/notify')
-  if (options.json === true) return printBody(io, answer)
-  const { sender, receivers, messages } = api.parse(answer) as QueueReport
-  if (receivers.length === 0)
-    return io.print('no node has a receiver; add one below notify in the configuration')
+function queueText({ sender, receivers, messages }: QueueReport, options: Options): readonly string[] {
+  if (receivers.length === 0) return ['no node has a receiver; add one below notify in the configuration']
   const short = (time: string | null) => time?.replace(/\.\d+/, '')
   const receiverRows = receivers.map(({ name, state, waiting, retryAt, error }) =>
     [name, state, waiting, short(retryAt), error].map(cell),
@@ -94,23 +90,21 @@ async function queue(io: CliIo, options: Options): Promise<void> {
         error,
       ].map(cell),
     )
-  io.print(
-    paragraphs([
-      [`sender: ${sender ?? 'none'}`],
-      renderTable(['RECEIVER', 'STATE', 'WAITING', 'NEXT TRY', 'ERROR'], receiverRows, ''),
-      renderTable(
-        ['ID', 'RECEIVER', 'STATE', 'TRIES', 'WRITTEN', 'MESSAGE', 'ERROR'],
-        rows,
-        'no notification is queued',
-      ),
-    ]),
-  )
+  return paragraphs([
+    [`sender: ${sender ?? 'none'}`],
+    renderTable(['RECEIVER', 'STATE', 'WAITING', 'NEXT TRY', 'ERROR'], receiverRows, ''),
+    renderTable(
+      ['ID', 'RECEIVER', 'STATE', 'TRIES', 'WRITTEN', 'MESSAGE', 'ERROR'],
+      rows,
+      'no notification is queued',
+    ),
+  ])
 }
 
-async function retry(io: CliIo, options: Options): Promise<void> {
-  const api = await connect(options, io)
-  const body = await api.expect(`/api/v1/notify/retry?${queryOf(options)}`, PUT_OPTIONS)
-  if (options.json === true) return printBody(io, body)
-  const due = Number(record(api.parse(body)).due)
-  io.print(due === 0 ? 'nothing to retry' : `${counted(due, 'message')} will be tried now`)
+function retry(io: CliIo, options: Options): Promise<void> {
+  const query = { receiver: options.receiver, id: options.id }
+  return printAnswer(io, options, { ...PUT_OPTIONS, path: '/api/v1/notify/retry', query }, (answer) => {
+    const due = Number(record(answer).due)
+    return due === 0 ? 'nothing to retry' : `${counted(due, 'message')} will be tried now`
+  })
 }

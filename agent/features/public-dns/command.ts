@@ -1,10 +1,10 @@
-import { Command } from 'commander'
+import type { Command } from 'commander'
 import type { Answers, DnsResponse, PlanReport } from '../../../providers/dns/keeper/requests.ts'
 import {
   type ClientOptions,
   clientCommand,
   connect,
-  examplesText,
+  newCommand,
   printBody,
   record,
 } from '../../cli/client-command.ts'
@@ -46,12 +46,11 @@ export function dnsCommand(io: CliIo): Command {
   ).action(async (zone: Zone, options: ClientOptions) => {
     await call(io, options, 'GET', '/export', { zone }, exportText)
   })
-  return new Command('dns')
-    .description('Keep the names of the cluster in public DNS zones. Any node may be asked.')
-    .addHelpText(
-      'after',
-      examplesText(['constellation dns check', 'constellation dns plan', 'constellation dns apply']),
-    )
+  return newCommand('dns', 'Keep the names of the cluster in public DNS zones. Any node may be asked.', [
+    'constellation dns check',
+    'constellation dns plan',
+    'constellation dns apply',
+  ])
     .addCommand(status, { isDefault: true })
     .addCommand(plan)
     .addCommand(apply)
@@ -134,17 +133,11 @@ async function call<Answer>(
   options: ClientOptions,
   method: 'GET' | 'PUT',
   path: string,
-  parameters: Readonly<Record<string, string | undefined>>,
+  query: Readonly<Record<string, string | undefined>>,
   text: (report: DnsResponse<Answer>) => readonly string[],
 ): Promise<DnsResponse<Answer>> {
   const api = await connect(options, io)
-  const given = Object.entries(parameters).filter(
-    (entry): entry is [string, string] => entry[1] !== undefined,
-  )
-  const response = await api.send(`/api/v1/dns${path}?${new URLSearchParams(given)}`, {
-    method,
-    timeoutMs: TIMEOUT_MS,
-  })
+  const response = await api.send(`/api/v1/dns${path}`, { method, query, timeoutMs: TIMEOUT_MS })
   const body = response.status === 200 || response.status === 409 ? api.parse(response.body) : null
   if (!Array.isArray(record(body).zones)) throw api.refusal(response)
   const report = body as DnsResponse<Answer>

@@ -1,9 +1,9 @@
-import { Command } from 'commander'
+import type { Command } from 'commander'
 import {
   type ClientOptions,
   clientCommand,
   connect,
-  examplesText,
+  newCommand,
   printBody,
   record,
 } from '../../cli/client-command.ts'
@@ -15,16 +15,15 @@ const FILE_BYTES_MAX = 16 * 1024 * 1024
 
 /** `constellation traefik`: the document that Traefik's HTTP provider polls, and explanations of it. */
 export function traefikCommand(io: CliIo): Command {
-  return new Command('traefik')
-    .description('Show and explain the document that Traefik polls, and check configuration files.')
-    .addHelpText(
-      'after',
-      examplesText([
-        'constellation traefik show',
-        'constellation traefik explain web',
-        'constellation traefik check dynamic.yaml --traefik 3.4',
-      ]),
-    )
+  return newCommand(
+    'traefik',
+    'Show and explain the document that Traefik polls, and check configuration files.',
+    [
+      'constellation traefik show',
+      'constellation traefik explain web',
+      'constellation traefik check dynamic.yaml --traefik 3.4',
+    ],
+  )
     .addCommand(showCommand(io), { isDefault: true })
     .addCommand(explainCommand(io))
     .addCommand(checkCommand(io))
@@ -44,8 +43,7 @@ function showCommand(io: CliIo): Command {
     .option('--local <node>', 'the document for a Traefik that runs on this node')
     .action(async (options: ShowOptions) => {
       const api = await connect(options, io)
-      const query = options.local === undefined ? '' : `?local=${encodeURIComponent(options.local)}`
-      const body = await api.expect(`/api/v1/traefik${query}`)
+      const body = await api.expect('/api/v1/traefik', { query: { local: options.local } })
       if (options.json === true) return printBody(io, body)
       io.writeJson(api.parse(body), 2)
     })
@@ -65,8 +63,7 @@ function explainCommand(io: CliIo): Command {
     .option('--json', 'print the API response as JSON')
     .action(async (service: string | undefined, options: ClientOptions) => {
       const api = await connect(options, io)
-      const query = service === undefined ? '' : `?service=${encodeURIComponent(service)}`
-      const body = await api.expect(`/api/v1/traefik/explain${query}`)
+      const body = await api.expect('/api/v1/traefik/explain', { query: { service } })
       if (options.json === true) return printBody(io, body)
       const answer = record(api.parse(body))
       if (Array.isArray(answer.instances) && answer.instances.length === 0) {
@@ -83,18 +80,13 @@ interface CheckOptions {
 }
 
 function checkCommand(io: CliIo): Command {
-  return new Command('check')
-    .description('Check a dynamic configuration by the rules of Traefik. Needs no agent.')
+  return newCommand('check', 'Check a dynamic configuration by the rules of Traefik. Needs no agent.', [
+    'constellation traefik check dynamic.yaml',
+    'constellation traefik check dynamic.yaml --traefik 3.4',
+  ])
     .argument('<file>', 'YAML or JSON; - = standard input')
     .option('--traefik <release>', 'release of Traefik', '3.0')
     .option('--json', 'print the findings as JSON')
-    .addHelpText(
-      'after',
-      examplesText([
-        'constellation traefik check dynamic.yaml',
-        'constellation traefik check dynamic.yaml --traefik 3.4',
-      ]),
-    )
     .action(async (file: string, options: CheckOptions) => {
       if (!/^3\.[0-9]{1,3}(\.[0-9]{1,4})?$/.test(options.traefik)) {
         throw new CliError('CLI_USAGE', `--traefik: ${options.traefik} is not a release such as 3.4`)
