@@ -155,7 +155,7 @@ export class Agent {
       mayNameServices: () => surface.access.status === 'off',
     })
     followAccess(config, facts, { ...surface, client: replicated.consensus.client, log: logger('access') })
-    await this.#startInOrder(facts, replicated, surface, http)
+    await this.#launch(facts, replicated, surface, http)
     const { self, mesh } = facts
     this.#log.info(
       { http: self.http, mesh: mesh.advertise, id: mesh.id, dataDir: config.dataDir },
@@ -190,12 +190,7 @@ export class Agent {
     return this.#stopping
   }
 
-  async #startInOrder(
-    facts: Facts,
-    replicated: ConsensusParts,
-    surface: Surface,
-    http: Listeners,
-  ): Promise<void> {
+  async #launch(facts: Facts, replicated: ConsensusParts, surface: Surface, http: Listeners): Promise<void> {
     const { consensus } = replicated
     const config = this.#config
     const parts = this.#parts
@@ -221,7 +216,7 @@ export class Agent {
     const { https, auditLog } = surface.protection
     await parts.start('https', https)
     await parts.start('keyring', surface.keyring)
-    // Before the catalogue, so that the first record of this run has the facts.
+    // Before the catalog, so that the first record of this run has the facts.
     await parts.start('facts about this node', facts.monitor)
     await parts.start('catalog', facts.catalog)
     await parts.start('health', facts.health)
@@ -238,7 +233,7 @@ export class Agent {
     await parts.start('dns', surface.dns)
     const { access, peerNames } = surface
     const joining = { ...facts, client, access, peerNames, log: this.#logger('joining') }
-    parts.add('reception', openJoinServer(config, joining))
+    parts.add('the join server', openJoinServer(config, joining))
     await parts.start('consensus', consensus)
     // Writes under way need consensus to end. A client that is slow to send or read must not keep it from stopping.
     parts.add('requests', () => Promise.race([closeHttp(), sleep(LEADER_WAIT_MS, undefined, { ref: false })]))

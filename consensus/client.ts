@@ -264,7 +264,7 @@ export interface RenewOptions extends CallOptions {
 }
 
 /**
- * The door into consensus/ for the rest of the program. Only where the agent is put together does anybody use more of
+ * The interface of consensus/ for the rest of the program. Only where the agent is put together does anybody use more of
  * it. A caller writes with `propose`, reads a view at a stated consistency with `read`, and learns of changes with
  * `watch`. It may ask any node: each has a copy of the state, answers stale reads and watches from it, and forwards
  * writes and the confirmation of reads to the leader. Our own Raft or etcd stands behind it.

@@ -234,7 +234,7 @@ export interface TlsConfig {
   readonly clientRoles: Readonly<Record<string, string>>
 }
 
-/** Where the audit record goes. */
+/** Where the audit log goes. */
 export interface AuditConfig {
   /** `auto`: to the file while access control is on. */
   readonly to: 'auto' | 'file' | 'journal' | 'off'

@@ -10,8 +10,8 @@ const CATCH_UP_MS = 2000
 /** The event loop counts as hung after this long without a beat. Milliseconds. */
 const STALL_MS_MAX = 10_000
 /**
- * How long after its start a node without a leader holds back its catalogue, which may lack recent decisions. After that an
- * incomplete catalogue is better than none: a host that comes back alone must still find its own services. Milliseconds.
+ * How long after its start a node without a leader holds back its catalog, which may lack recent commits. After that an
+ * incomplete catalog is better than none: a host that comes back alone must still find its own services. Milliseconds.
  */
 const ALONE_MS = 10_000
 /** Interval at which `whenComplete` looks again. Milliseconds. */
@@ -40,7 +40,7 @@ export class AgentReadiness {
     consensus: ConsensusClient
     catalog: Catalog
     mesh: { readonly identityInUseAt: string | null }
-    /** Brings what is declared into the catalogue. */
+    /** Brings the external nodes into the catalog. */
     externalNodes: { settled(): Promise<void> }
     foreign: ForeignCluster
     membership: { readonly refusal: string | null }
@@ -106,7 +106,7 @@ export class AgentReadiness {
   }
 
   /**
-   * True once this node knows all that it can of the catalogue and the declared nodes. Until then, an unknown service may
+   * True once this node knows all that it can of the catalog and the external nodes. Until then, an unknown service may
    * exist.
    */
   get complete(): boolean {

@@ -81,7 +81,7 @@ interface Readiness {
   ready(): boolean
   /** One short sentence for each reason why it is not ready; empty when it is. */
   reasons(): readonly string[]
-  /** True once this node knows the catalogue as far as it can. */
+  /** True once this node knows the catalog as far as it can. */
   readonly complete: boolean
   /** Waits until `complete`, at most `ms`. Resolves with false if it is not complete by then. */
   whenComplete(ms: number, signal: AbortSignal): Promise<boolean>
@@ -101,10 +101,10 @@ interface Operations {
   join(address: string): Promise<void>
 }
 
-/** What became of the order to move to another engine. */
+/** What became of the request to move to another consensus backend. */
 export interface Migrated {
   readonly outcome: 'moved' | 'possible' | 'already'
-  /** How long this node could not decide anything; 0 without a move. */
+  /** How long this node could not commit anything; 0 without a move. */
   readonly pauseMs: number
   /** Names of the nodes that were not asked because they are down. */
   readonly absent: readonly string[]
@@ -120,14 +120,14 @@ export interface HttpCollaborators {
   readonly peerNames?: Pick<PeerNames, 'get'>
   readonly catalog: Catalog & DigestedCatalog
   readonly local: LocalCatalog
-  /** Copies declarations into the catalogue. `settled` resolves when the catalogue shows all that this node has applied. */
+  /** Copies declarations into the catalog. `settled` resolves when the catalog shows all that this node has applied. */
   readonly externalNodes: { settled(): Promise<void> }
   readonly health: HealthRunner
   readonly events: UserEvents
   readonly settings: ClusterSettings
   readonly keyring: Keys
   readonly https: Pick<Https, 'report' | 'authority'>
-  /** The audit record of this node. */
+  /** The audit log of this node. */
   readonly auditLog: AuditLog
   /** Reads the records of all nodes. */
   readonly audit: Pick<ClusterAudit, 'search'>
@@ -179,5 +179,5 @@ export interface HttpContext extends HttpCollaborators {
   readonly quota: StoreQuota
 }
 
-/** What the routes of a group that only reads the catalogue get. */
+/** What the routes of a group that only reads the catalog get. */
 export type CatalogContext = Omit<HttpContext, 'catalog'> & { readonly catalog: Catalog }

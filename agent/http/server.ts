@@ -82,7 +82,7 @@ const PARAM_LENGTH_MAX = 64 * 1024
 /**
  * Builds the HTTP interface; the caller listens and closes. Closing makes every blocking query answer.
  *
- * `lean/` answers plain reads and writes of one key before any hook runs. A check for all requests belongs there too.
+ * `fast-path/` answers plain reads and writes of one key before any hook runs. A check for all requests belongs there too.
  *
  * What happens to any other request: `Connections` answers it if it is not valid HTTP. Otherwise the hooks below check, in the order in
  * which they are installed, its host and whether a web page sent it (`base/web-pages.ts`), whether there is room for its connection
@@ -133,7 +133,7 @@ export function buildHttpServer(options: HttpOptions, collaborators: HttpCollabo
   joinSmallAnswers(app)
   const counts = new RequestCounts(collaborators.metrics)
   countRequests(app, counts)
-  // The lean path makes no spans.
+  // The fast path makes no spans.
   if (!collaborators.traceRequests) installFastPath(app, limits, { context, connections: open, counts })
   installBodyReader(app)
   installConsulParams(app)

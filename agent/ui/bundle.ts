@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { gzipSync } from 'node:zlib'
 import { build } from 'esbuild'
 
-/** The page as one document, with its script and styles inside. */
+/** The web UI as one document, with its script and styles inside. */
 export interface BuiltPage {
   readonly gzipBase64: string
   /** Its Content-Security-Policy. */
@@ -16,7 +16,7 @@ export interface BuiltPage {
 const ICON = `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 16 16" fill="#4a7fcb"><path d="M3 12 7 3l6 7z" fill="none" stroke="#4a7fcb"/><circle cx="3" cy="12" r="2"/><circle cx="7" cy="3" r="2"/><circle cx="13" cy="10" r="2"/></svg>`
 
 /**
- * Builds the page from `page/`. An agent that runs from source does this at the first visit. For a release, `scripts/build.ts`
+ * Builds the web UI from `page/`. An agent that runs from source does this at the first visit. For a release, `scripts/build.ts`
  * replaces this module by its result.
  */
 export async function buildPage(): Promise<BuiltPage> {

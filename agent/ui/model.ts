@@ -1,6 +1,6 @@
 /* What the agent tells its page. Both sides import this file, so it imports nothing. Times are Unix milliseconds. */
 
-/** The stream says something at least this often, so that the page notices a node that hangs. */
+/** The stream says something at least this often, so that the web UI notices a node that hangs. */
 export const BEAT_MS = 2000
 
 /** The steps from a label to a router. The last step, the poll of Traefik, is the same for all services. */
@@ -83,7 +83,7 @@ export interface Lease {
   readonly address?: string
 }
 
-/** What the page shows of a finding. */
+/** What the web UI shows of a finding. */
 export interface Trouble {
   readonly id: string
   readonly code: string
@@ -112,7 +112,7 @@ export interface Overview {
   readonly findings: readonly Trouble[] | null
   /** The latest answered poll of a Traefik at any node. `isCurrent`: the routes have not changed since. */
   readonly poll: { readonly at: number; readonly node: string; readonly isCurrent: boolean } | null
-  /** These two rise with each write and each event, and tell the page when to read its other data again. */
+  /** These two rise with each write and each event, and tell the web UI when to read its other data again. */
   readonly storeIndex: number
   readonly eventCount: number
 }

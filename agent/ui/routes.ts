@@ -8,7 +8,7 @@ import type { BuiltPage } from './bundle.ts'
 import { OverviewFeed } from './overview/feed.ts'
 import { addStoreRoutes } from './store-routes.ts'
 
-/** The page, /ui, and what only it reads, /api/v1/ui. */
+/** The web UI, /ui, and what only it reads, /api/v1/ui. */
 export function addPageRoutes(routes: RouteTable, context: HttpContext): void {
   let page: Promise<BuiltPage> | undefined
   for (const url of ['/ui', '/ui/']) {

@@ -13,7 +13,7 @@ import type { KeyLevel, LockHolder } from './model.ts'
 
 const LEVEL_ENTRIES_MAX = 1000
 
-/** Keys and locks without their values, from the copy of this node. With Consul's API the page would have to load the whole store. */
+/** Keys and locks without their values, from the copy of this node. With Consul's API the web UI would have to load the whole store. */
 export function addStoreRoutes(routes: RouteTable, { consensus }: HttpContext): void {
   routes.add({
     method: 'GET',

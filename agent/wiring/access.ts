@@ -34,7 +34,7 @@ export function composeAccess(
   return new AccessControl(options, { client, membership, log, wall: Date.now })
 }
 
-/** Makes gossip, the catalogue, DNS, the findings and the log follow access control. Call it before that starts. */
+/** Makes gossip, the catalog, DNS, the findings and the log follow access control. Call it before that starts. */
 export function followAccess(
   config: Config,
   facts: Facts,

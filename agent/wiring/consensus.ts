@@ -14,7 +14,7 @@ import type { Facts } from './facts.ts'
 import { Migration } from './migration.ts'
 import { eraOf, peerDirectory } from './peer-directory.ts'
 
-/** The parts that agree with the other nodes on decisions. None is started. */
+/** The parts that agree with the other nodes on the replicated state. None is started. */
 export interface ConsensusParts {
   readonly replicaMetrics: ReplicaMetrics
   readonly consensus: EngineHost

@@ -1,7 +1,7 @@
 import type { PeerDirectory, PeerInfo } from '../../consensus/members/formation.ts'
 import type { Member, Membership } from '../../discovery/membership/types.ts'
 
-/** The era that a member tells; null for a release that knows only Raft. */
+/** The epoch (`era`) that a member tells; null for a release that knows only Raft. */
 export function eraOf({ meta }: Member): number | null {
   return /^\d{1,4}$/.test(meta.era ?? '') ? Number(meta.era) : null
 }

@@ -19,7 +19,7 @@ export interface Protection {
   readonly requestLimits: RequestLimits
 }
 
-/** Builds HTTPS, the audit record and the limits. */
+/** Builds HTTPS, the audit log and the limits. */
 export function composeProtection(
   config: Config,
   { ring, reports, membership }: Facts,

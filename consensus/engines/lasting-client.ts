@@ -24,7 +24,7 @@ interface Watch {
   stop: () => void
 }
 
-/** The door that outlasts a move: watches go on, and a call that met the sealed log is made again on the next engine. */
+/** The client that outlasts a move: watches go on, and a call that met the sealed log is made again on the next engine. */
 export class LastingClient implements ConsensusClient {
   readonly #deadlines: Deadlines
   readonly #listeners: StatusListeners

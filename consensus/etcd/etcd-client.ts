@@ -13,7 +13,7 @@ function refuseVoter(): Promise<never> {
   )
 }
 
-/** The door on etcd. Reads and most writes go straight to etcd; what depends on time goes to the leader, as with Raft. */
+/** The consensus client on etcd. Reads and most writes go straight to etcd; what depends on time goes to the leader, as with Raft. */
 export class EtcdClient extends RaftClient {
   readonly #replica: EtcdReplica
   readonly #deadlines: Deadlines

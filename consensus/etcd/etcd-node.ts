@@ -90,7 +90,7 @@ export class EtcdNode implements Engine {
     this.#replica.clusterId = this.identity?.clusterId ?? null
   }
 
-  /** Does not wait for etcd: the catalogue and DNS work without it. */
+  /** Does not wait for etcd: the catalog and DNS work without it. */
   async start(): Promise<void> {
     if (this.#replica.ended !== null) return
     for (const loop of [this.#following, ...this.#chores]) loop.start()

@@ -265,7 +265,7 @@ export class Members {
 
   /**
    * True if the cluster relies on what `id` has stored: it votes, or it has acknowledged entries to this leader. If its
-   * storage is lost, its votes are forgotten too, so it must not take part again under the same id (catalogue B13,
+   * storage is lost, its votes are forgotten too, so it must not take part again under the same id (failure catalog B13,
    * B24).
    * @throws ConsensusError `CST_NOT_LEADER` on a leader so new that the voters may have changed without its knowledge
    */

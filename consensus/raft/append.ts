@@ -10,7 +10,7 @@ export function answerAppend(log: RaftLog, message: Message): Partial<Message> {
   const matched = log.tryAppend(message.index, message.logTerm, message.entries)
   if (matched !== undefined) {
     log.commitTo(Math.min(message.commit, matched))
-    // Exactly what was compared with the leader's log, never lastIndex (catalogue B9).
+    // Exactly what was compared with the leader's log, never lastIndex (failure catalog B9).
     return { index: matched }
   }
   const hint = log.findConflict(Math.min(message.index, log.lastIndex), message.logTerm)

@@ -33,7 +33,7 @@ export function askForVotes(
   }
   for (const id of allNodes(configuration)) {
     if (!isVoter(configuration, id)) continue
-    // This node's own vote counts only once it is durable (catalogue B5).
+    // This node's own vote counts only once it is durable (failure catalog B5).
     if (id === self) outgoing.sendAfterPersist(pre ? 'preVoteResponse' : 'voteResponse', id, { term })
     else if (pre) outgoing.send(type, id, request)
     // The others may not elect it before that either. Example: three of five nodes vote for it. It leads, sends entry

@@ -132,7 +132,7 @@ export class Leadership {
     return this.#log.termAt(this.#log.committedIndex) === this.#node.term
   }
 
-  /** Commits what a quorum has, but only up to an entry of this leader's own term (paper §5.4.2, catalogue B1). */
+  /** Commits what a quorum has, but only up to an entry of this leader's own term (paper §5.4.2, failure catalog B1). */
   #maybeCommit(): boolean {
     const log = this.#log
     const index = this.replication.quorumIndex(this.#node.configuration)

@@ -15,7 +15,7 @@ export class RaftLog {
   applyingIndex: number
   stableIndex: number
   takenIndex: number
-  /** Counts truncations: a write that began before one says nothing about what is durable after it (catalogue B19). */
+  /** Counts truncations: a write that began before one says nothing about what is durable after it (failure catalog B19). */
   epoch = 0
   #entries: Entry[]
   /** Bytes of the data of the entries. */
@@ -109,7 +109,7 @@ export class RaftLog {
 
   /**
    * Appends the entries that follow (`index`, `term`) in the leader's log, if this log has that entry. Truncates only
-   * from the first real conflict on, so that a late, shorter append never removes newer matching entries (catalogue
+   * from the first real conflict on, so that a late, shorter append never removes newer matching entries (failure catalog
    * B8). Answers the last index that now surely matches, or undefined if the logs do not match at `index`.
    */
   tryAppend(index: number, term: number, entries: readonly Entry[]): number | undefined {

@@ -165,7 +165,7 @@ export class Raft {
 
   /**
    * Proposes a change of the configuration. Refused while another change is under way, and until an entry of this
-   * leader's term is committed (catalogue B2, B3).
+   * leader's term is committed (failure catalog B2, B3).
    * @throws InvariantError for a change that makes no sense
    */
   proposeChange(change: ConfigChange): ProposeResult {
@@ -323,7 +323,7 @@ export class Raft {
 
   /**
    * Answers a message of an older term. Without these two answers a node with a higher term could never rejoin
-   * (catalogue B15).
+   * (failure catalog B15).
    */
   #stepOldTerm(message: Message): void {
     if (message.type === 'append' || message.type === 'heartbeat') {
@@ -443,7 +443,7 @@ export class Raft {
       if (this.role === 'pre-candidate') this.#campaign('vote')
       else this.#becomeLeader()
     } else if (result === 'lost') {
-      // The vote of this term stays: clearing it on a step-down within the term would elect two leaders (catalogue B7).
+      // The vote of this term stays: clearing it on a step-down within the term would elect two leaders (failure catalog B7).
       this.#becomeFollower(this.term, '')
     }
   }

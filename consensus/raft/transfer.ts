@@ -17,7 +17,7 @@ export class Transfer {
 
   /**
    * True if this leader may no longer hold a lease in this term. It has asked another node to take over, and that
-   * request may arrive at any later time (catalogue B25).
+   * request may arrive at any later time (failure catalog B25).
    */
   get leaseForfeited(): boolean {
     return this.#leaseForfeited

@@ -1,6 +1,6 @@
 /**
  * Identity of a Raft node. It is unique for all time, never empty, and never reused after the storage of the node was
- * lost (catalogue B13, B24).
+ * lost (failure catalog B13, B24).
  */
 export type NodeId = string
 
@@ -153,7 +153,7 @@ export class InvariantError extends Error {
 /**
  * The leader counts entries as acknowledged by this node that its log does not have. The node must stop. It must not
  * have them sent again either: its acknowledgement was counted for a quorum, and until it has them again, its vote
- * could elect a leader without a committed entry (catalogue B24).
+ * could elect a leader without a committed entry (failure catalog B24).
  */
 export class LostEntriesError extends InvariantError {
   readonly commit: number

@@ -35,7 +35,7 @@ function forget(entry: Origin, acknowledged: number): void {
 
 /**
  * Results of proposals that may be repeated, so that a repeated one is applied once and gets the same answer (thesis
- * §6.3, catalogue B28). They are part of the replicated state and the same on every node.
+ * §6.3, failure catalog B28). They are part of the replicated state and the same on every node.
  */
 export class Deduplication {
   readonly #origins = new Map<string, Origin>()

@@ -140,7 +140,7 @@ async function lookForDamage(directory: string): Promise<string | null> {
 
 /**
  * Reads every file of a closed LevelDB database and compares the checksums. LevelDB does not do that for its tables: a
- * flipped bit could make it find nothing where term and vote were (catalogue B23), or crash. Answers what is damaged;
+ * flipped bit could make it find nothing where term and vote were (failure catalog B23), or crash. Answers what is damaged;
  * null if nothing is. If another process works on the database, intact files may look damaged for a moment. So damage
  * counts only if a second check finds it too.
  * @throws what reading the files throws

@@ -30,7 +30,7 @@ interface StoredSnapshot {
 
 /**
  * A LogStore on LevelDB. One synced batch holds term, vote, entries, truncation and the last index, so a crash leaves
- * all of a step or nothing (catalogue B5, B6, B10). Every batch is synced, because LevelDB sometimes starts a new
+ * all of a step or nothing (failure catalog B5, B6, B10). Every batch is synced, because LevelDB sometimes starts a new
  * write-ahead log, and a sync reaches only the new one. Every record has its own CRC, because LevelDB does not check
  * those of its tables. With a gap or a damaged record the store refuses to open, rather than lose what was
  * acknowledged.

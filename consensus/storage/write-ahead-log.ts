@@ -70,7 +70,7 @@ function beginsBatch(fragment: Fragment | null): boolean {
  * Where a write-ahead log is damaged before its end; null if it is intact or only its last write is torn. Every batch
  * is synced before the next is written. So a batch that begins after a damaged fragment proves that the damaged one was
  * durable once. It is no torn write, and its content may have been acknowledged. LevelDB skips such a fragment, and the
- * rest of its block, without a word (catalogue B23).
+ * rest of its block, without a word (failure catalog B23).
  */
 export function findDamage(bytes: Uint8Array): number | null {
   const { end } = readFragments(bytes)

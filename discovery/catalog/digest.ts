@@ -7,7 +7,7 @@ export interface DigestEntry extends RecordVersion {
   readonly id: string
 }
 
-/** Identifies everything this node holds of the catalogue with one value. */
+/** Identifies everything this node holds of the catalog with one value. */
 export interface CatalogDigest {
   /** SHA-256 in hex over the ids and versions of the records. Two nodes with equal digests hold the same versions of the same records. */
   readonly digest: string
@@ -15,7 +15,7 @@ export interface CatalogDigest {
   readonly records: number
 }
 
-/** A catalogue that can be compared with those of other nodes. */
+/** A catalog that can be compared with those of other nodes. */
 export interface DigestedCatalog {
   digest(): CatalogDigest
 }

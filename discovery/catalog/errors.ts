@@ -1,6 +1,6 @@
 import { CodedError } from '../../runtime/errors.ts'
 
-/** Stable codes of the errors of the catalogue. A code is never reused for another meaning. */
+/** Stable codes of the errors of the catalog. A code is never reused for another meaning. */
 export type CatalogErrorCode =
   | 'CAT_INVALID'
   | 'CAT_TOO_LARGE'
@@ -10,7 +10,7 @@ export type CatalogErrorCode =
   | 'CAT_FILE_DAMAGED'
   | 'CAT_FILE_FAILED'
 
-/** An expected failure of the catalogue; the message is a sentence for the operator. */
+/** An expected failure of the catalog; the message is a sentence for the operator. */
 export class CatalogError extends CodedError<CatalogErrorCode> {
   override name = 'CatalogError'
 }

@@ -37,7 +37,7 @@ interface GossipCatalogCollaborators {
 }
 
 /**
- * The catalogue of one agent: its own record, the read model of all records, and their synchronization.
+ * The catalog of one agent: its own record, the read model of all records, and their synchronization.
  *
  * Each node writes only its own record (`local-record.ts`). Every change gets the next version, and the node signs a stamp: the
  * version with a digest of the whole record (`stamp.ts`). It gossips the stamp with the change alone, the delta. The others

@@ -16,7 +16,7 @@ export type RejectReason =
   | 'too-large'
   | 'no-room'
 
-/** The metrics of the catalogue. Without a registry they are not published. */
+/** The metrics of the catalog. Without a registry they are not published. */
 export class CatalogMetrics {
   readonly rejected: Counter<'reason'>
   readonly deltas: Counter

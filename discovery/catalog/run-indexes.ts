@@ -12,7 +12,7 @@ const STEP = 1024
 const EPOCH_MS = Date.UTC(2024)
 
 /**
- * Chooses the indexes of a run. Every agent has its own view of the catalogue and its own indexes, but clients take an index to
+ * Chooses the indexes of a run. Every agent has its own view of the catalog and its own indexes, but clients take an index to
  * the next run of the agent and to other agents. So the indexes of a run start from the time of day, which makes them greater
  * than those of earlier runs as long as there is less than one change per millisecond on average. A random remainder tells them
  * apart from the indexes of other agents.

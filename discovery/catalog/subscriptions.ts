@@ -13,7 +13,7 @@ interface Touched {
   readonly serviceNames: ReadonlySet<string>
 }
 
-/** Notifies listeners of changes of the catalogue. A subscription fires once per change, however much it affected. */
+/** Notifies listeners of changes of the catalog. A subscription fires once per change, however much it affected. */
 export class Subscriptions {
   readonly #log: Logger
   readonly #byTopic = new Map<string, Listeners>()

@@ -334,7 +334,7 @@ export class CatalogSync {
   }
 
   /**
-   * Marks the catalogue as synchronized if this node is the only living member for long enough. Otherwise it could never answer
+   * Marks the catalog as synchronized if this node is the only living member for long enough. Otherwise it could never answer
    * that something does not exist. Counts checks instead of time, so that a stalled process does not decide too early.
    */
   #lookForOthers(): void {

@@ -71,7 +71,7 @@ export interface ServiceInstance {
   readonly source?: InstanceSource
   /** Registered as speaking the protocol of Consul's service mesh. Only shown in answers. */
   readonly connectNative?: true
-  /** The tags it was registered with, while `tags` are those that somebody set through the catalogue. */
+  /** The tags it was registered with, while `tags` are those that somebody set through the catalog. */
   readonly registeredTags?: readonly string[]
   readonly locality?: Locality
 }
@@ -140,13 +140,13 @@ export interface DeclaredNode {
   readonly checks: ReadonlyMap<string, HealthCheck>
 }
 
-/** Create and modify index of an object in this node's catalogue. Local to the node and to one run of its agent. */
+/** Create and modify index of an object in this node's catalog. Local to the node and to one run of its agent. */
 export interface Indexed {
   readonly createIndex: number
   readonly modifyIndex: number
 }
 
-/** A node of the catalogue, with the verdict of the membership (`alive` includes suspect). */
+/** A node of the catalog, with the verdict of the membership (`alive` includes suspect). */
 export interface CatalogNode extends Indexed {
   readonly record: NodeRecord
   /** True for a node without an agent: nobody watches it. */
@@ -168,7 +168,7 @@ export interface CatalogInstance extends Indexed {
 }
 
 /**
- * The part of the catalogue a reader depends on; only changes of it wake the reader. `nodes`: the list of nodes and their own data;
+ * The part of the catalog a reader depends on; only changes of it wake the reader. `nodes`: the list of nodes and their own data;
  * `services`: names and tags; `checks`: every check; `node` and `service`: everything about one.
  */
 export type CatalogSelector =

@@ -46,7 +46,7 @@ const NOTHING: Sections = { answers: [], additionals: [] }
 const META_TYPES: readonly string[] = ['TYPE249', 'TYPE250', 'TYPE251', 'TYPE252', 'TYPE253', 'TYPE254']
 
 /**
- * Answers questions from the catalogue. A pure view, except that `random` (in [0, 1)) shuffles the instances. Instances with a
+ * Answers questions from the catalog. A pure view, except that `random` (in [0, 1)) shuffles the instances. Instances with a
  * critical check, their own or one of their node, are left out.
  */
 export class DnsView {

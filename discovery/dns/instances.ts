@@ -12,7 +12,7 @@ interface Found {
 const NONE: Found = { healthy: [], all: [], aboveTag: false }
 
 /**
- * Chooses instances by service and tag. A choice is cached until the service changes: until then the catalogue returns the same
+ * Chooses instances by service and tag. A choice is cached until the service changes: until then the catalog returns the same
  * list, which is the key of the cache. Only choices that found something are cached, so there are at most as many as tags.
  */
 export class InstanceChooser {

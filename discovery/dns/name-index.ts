@@ -2,7 +2,7 @@ import type { Catalog, CatalogNode, NodeRecord } from '../catalog/types.ts'
 import { addressToHex } from './address.ts'
 
 /**
- * Indexes that the catalogue lacks: nodes and services by parts of their names and by address. They are updated on a lookup,
+ * Indexes that the catalog lacks: nodes and services by parts of their names and by address. They are updated on a lookup,
  * from the records that have changed.
  */
 export class NameIndex {

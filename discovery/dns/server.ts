@@ -48,7 +48,7 @@ export interface DnsServerOptions extends DnsSettings {
 /** `random`, in [0, 1), shuffles the instances. */
 export interface DnsServerCollaborators {
   readonly catalog: Catalog
-  /** Whether the data is complete, so that a missing name does not exist. Default: once the catalogue is synced. */
+  /** Whether the data is complete, so that a missing name does not exist. Default: once the catalog is synced. */
   readonly complete?: () => boolean
   readonly log: Logger
   readonly metrics?: Registry
@@ -59,7 +59,7 @@ export interface DnsServerCollaborators {
 const PORT_ATTEMPTS = 5
 
 /**
- * Answers DNS queries about services and nodes from the catalogue, over UDP and TCP on one port.
+ * Answers DNS queries about services and nodes from the catalog, over UDP and TCP on one port.
  *
  * A query is read (`reader.ts`), and its name is parsed into possible interpretations, such as "service web with the tag v1"
  * (`name.ts`). The first one that exists gives the records (`answer.ts`), which are written within the client's maximum length
@@ -105,7 +105,7 @@ export class DnsServer {
     this.#apply(settings)
   }
 
-  /** Answers from this catalogue from now on. */
+  /** Answers from this catalog from now on. */
   show(catalog: Catalog): void {
     this.#catalog = catalog
     this.#view = this.#viewOf(this.#settings)

@@ -6,10 +6,10 @@ import type { CheckKind } from './types.ts'
 /** An alias check. */
 export type AliasKind = Extract<CheckKind, { type: 'alias' }>
 
-/** The parts of the catalogue that an alias reads. */
+/** The parts of the catalog that an alias reads. */
 export type AliasSource = Pick<Catalog, 'node' | 'instancesOn' | 'checksOn' | 'synced' | 'onChange'>
 
-/** Follows the health of another service or node in this node's catalogue. Evaluated again after every change of the catalogue. */
+/** Follows the health of another service or node in this node's catalog. Evaluated again after every change of the catalog. */
 export class AliasCheck {
   readonly #kind: AliasKind
   readonly #state: CheckState
@@ -39,7 +39,7 @@ export class AliasCheck {
     this.#stopWatching = null
   }
 
-  /** Evaluates after the current change and not within it, because the result changes the catalogue too. */
+  /** Evaluates after the current change and not within it, because the result changes the catalog too. */
   #lookSoon(): void {
     if (this.#looking) return
     this.#looking = true
@@ -57,7 +57,7 @@ export class AliasCheck {
 
 /**
  * The health of an alias's target: the worst of its checks, including those of its node and a cordon (Consul's alias check), or
- * critical if it does not exist. Null while the catalogue is incomplete and the target may still appear. Pure.
+ * critical if it does not exist. Null while the catalog is incomplete and the target may still appear. Pure.
  * @param self the alias itself, which is ignored: otherwise one that follows its own service would stay critical for ever
  */
 export function aliasResult(

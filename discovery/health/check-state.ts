@@ -15,11 +15,11 @@ interface CheckStateCollaborators {
   readonly onCriticalTooLong: (definition: CheckDefinition) => void
 }
 
-/** A new output without a new status is written to the catalogue at most this often, since each write is gossiped. */
+/** A new output without a new status is written to the catalog at most this often, since each write is gossiped. */
 const OUTPUT_WRITE_MS = 60_000
 const REAP_SLICE_MS = 10_000
 
-/** The newest result of a check. Writes a new status to the catalogue at once, and a new output within a minute. */
+/** The newest result of a check. Writes a new status to the catalog at once, and a new output within a minute. */
 export class CheckState {
   readonly definition: CheckDefinition
   readonly #shared: CheckStateCollaborators
@@ -48,12 +48,12 @@ export class CheckState {
     return this.#hasResult
   }
 
-  /** The newest output. The catalogue may show an older one for up to a minute. */
+  /** The newest output. The catalog may show an older one for up to a minute. */
   get output(): string {
     return this.#output
   }
 
-  /** Adds the check to the catalogue. @throws CatalogError if there is no room for it */
+  /** Adds the check to the catalog. @throws CatalogError if there is no room for it */
   begin(): void {
     this.#write()
     // So that the output of the first result does not wait for a minute.
@@ -62,7 +62,7 @@ export class CheckState {
     this.#watchCritical()
   }
 
-  /** Stops writing to the catalogue. */
+  /** Stops writing to the catalog. */
   end(): void {
     this.#live = false
     this.#outputTimer?.cancel()
@@ -131,7 +131,7 @@ export class CheckState {
   }
 }
 
-/** The catalogue entry for a check and its result. */
+/** The catalog entry for a check and its result. */
 export function catalogCheck(definition: CheckDefinition, result: ProbeResult): HealthCheck {
   return {
     id: definition.id,

@@ -17,7 +17,7 @@ export interface Registry {
 }
 
 /**
- * Registers an instance with its checks, or replaces it. The catalogue accepts a check only after its service, so both are
+ * Registers an instance with its checks, or replaces it. The catalog accepts a check only after its service, so both are
  * added in one turn of the event loop; no reader sees the instance without its checks. Known checks keep their last result,
  * and registering the same again changes nothing.
  * @param options.replaceChecks whether to remove checks of the instance that are not in the registration
@@ -75,7 +75,7 @@ export function sourceName({ source }: ServiceInstance): string | null {
   return source.kind === 'file' ? `the file ${source.name}` : `the container ${source.name}`
 }
 
-/** A file is read again at every start. That must not undo tags set through the catalogue, unless its own tags have changed. */
+/** A file is read again at every start. That must not undo tags set through the catalog, unless its own tags have changed. */
 function withOverriddenTags(
   service: ServiceInstance,
   previous: ServiceInstance | undefined,

@@ -27,7 +27,7 @@ interface CheckRunnerCollaborators {
   readonly catalog: AliasSource
   readonly log: Logger
   readonly metrics?: Registry
-  /** Shared with the catalogue, whose record starts with the results of the last run. Default: a separate store. */
+  /** Shared with the catalog, whose record starts with the results of the last run. Default: a separate store. */
   readonly results?: ResultStore
   /** Whether a check of the last run runs again. If not, its service keeps the last result. Default: all do. */
   readonly mayResume?: (definition: CheckDefinition, service: ServiceInstance | undefined) => boolean
@@ -51,7 +51,7 @@ interface Entry {
  * A registered check gets a driver: `PolledCheck` for those that ask a target, `TtlCheck` for those that a program reports to,
  * `AliasCheck` for those that follow another service. At every interval a polled check waits for a place in the queue
  * (`probe-queue.ts`), and a prober asks its target once (`probes/`, one file per kind). Thresholds decide whether the result
- * counts. `CheckState` holds the newest result and writes it to this node's catalogue record, from where it is gossiped. Runs of
+ * counts. `CheckState` holds the newest result and writes it to this node's catalog record, from where it is gossiped. Runs of
  * one check never overlap, and one that hangs ends with its timeout and delays no other.
  */
 export class CheckRunner implements HealthRunner {
@@ -118,7 +118,7 @@ export class CheckRunner implements HealthRunner {
   }
 
   /**
-   * Adds or replaces a check and runs it at once. Its service must already be in the catalogue. A replaced check keeps its last
+   * Adds or replaces a check and runs it at once. Its service must already be in the catalog. A replaced check keeps its last
    * status until the new definition has a result.
    */
   put(definition: CheckDefinition): void {

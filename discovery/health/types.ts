@@ -68,7 +68,7 @@ export interface CheckDefinition {
   readonly outputMax: number
 }
 
-/** Runs the checks of this node and writes their results into the local catalogue record. Definitions survive a restart. */
+/** Runs the checks of this node and writes their results into the local catalog record. Definitions survive a restart. */
 export interface HealthRunner {
   start(): Promise<void>
   stop(): Promise<void>
@@ -78,7 +78,7 @@ export interface HealthRunner {
   definitions(): readonly CheckDefinition[]
   /** Takes the result of a ttl check from the program it watches. */
   report(id: string, status: CheckStatus, output: string): 'ok' | 'unknown' | 'not-ttl'
-  /** The newest output of a check; undefined if the check is unknown. The catalogue may show an older one for up to a minute. */
+  /** The newest output of a check; undefined if the check is unknown. The catalog may show an older one for up to a minute. */
   output(id: string): string | undefined
   /** Resolves when every definition so far is on disk. @throws HealthError `HLT_FILE_FAILED` */
   flush(): Promise<void>

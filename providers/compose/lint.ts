@@ -44,7 +44,7 @@ export interface LintedService {
   /** Address at which others reach the host of the service. */
   readonly address: string
   readonly replicas: number
-  /** Its name in the catalogue; null if it would not be there. */
+  /** Its name in the catalog; null if it would not be there. */
   readonly service: string | null
   /** Why it would be there or not. */
   readonly reason: string
@@ -220,7 +220,7 @@ function routesOf(instance: ServiceInstance, options: LintOptions, traefik: Rend
   })
 }
 
-/** A catalogue of one healthy host with these instances. */
+/** A catalog of one healthy host with these instances. */
 function catalogOf(instances: readonly ServiceInstance[], { node, address }: LintOptions) {
   const record = {
     id: node,

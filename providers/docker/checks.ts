@@ -13,7 +13,7 @@ const PORT = 'docker-port:'
 /** How the port of a container is probed while the engine is away. */
 const PORT_CHECK = { intervalMs: 5_000, timeoutMs: 2_000, failures: 1 }
 
-/** The engine's verdict on an instance, as a check of the catalogue. */
+/** The engine's verdict on an instance, as a check of the catalog. */
 export function engineCheck(
   service: Pick<ServiceInstance, 'id' | 'source'>,
   result: { readonly status: CheckStatus; readonly output: string },

@@ -1,7 +1,7 @@
 import { DockerError } from './errors.ts'
 import { registratorVariables } from './registrator-variables.ts'
 
-/** Transports of ports that the catalogue can hold. */
+/** Transports of ports that the catalog can hold. */
 export type PortProtocol = 'tcp' | 'udp'
 
 /** A port on which a container listens. */
@@ -152,7 +152,7 @@ export function byPort(a: ContainerPort, b: ContainerPort): number {
   return a.port - b.port || (a.protocol < b.protocol ? -1 : a.protocol > b.protocol ? 1 : 0)
 }
 
-/** Reads `80/tcp`; null for a port that the catalogue cannot hold, such as SCTP. */
+/** Reads `80/tcp`; null for a port that the catalog cannot hold, such as SCTP. */
 function readPort(key: string): ContainerPort | null {
   const [, digits, protocol = 'tcp'] = /^([0-9]{1,5})(?:\/(tcp|udp))?$/.exec(key) ?? []
   const port = Number(digits)

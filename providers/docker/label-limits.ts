@@ -13,7 +13,7 @@ interface LabelTexts {
 const META = 'constellation.meta.'
 
 /**
- * Leaves out the texts that the catalogue would refuse. Without one of its labels a router could lose its authentication. So a
+ * Leaves out the texts that the catalog would refuse. Without one of its labels a router could lose its authentication. So a
  * label of an object of Traefik leaves a mark if it is too long, which the view takes for a mistake in that object. If any other
  * text for Traefik is left out, all for Traefik are.
  */

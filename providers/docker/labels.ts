@@ -32,7 +32,7 @@ export interface RestartWish {
 export interface Wishes {
   /** Null if no label says so. */
   readonly enabled: boolean | null
-  /** The label of registrator that keeps it out of the catalogue unless `enabled` is true. */
+  /** The label of registrator that keeps it out of the catalog unless `enabled` is true. */
   readonly ignoredBy: string | null
   /** Ports of the container that are no endpoints. */
   readonly ignoredPorts: readonly number[]

@@ -1,6 +1,6 @@
 import type { ServiceInstance } from '../../discovery/catalog/types.ts'
 
-/** A container that needs an id in the catalogue. */
+/** A container that needs an id in the catalog. */
 interface Nameless {
   readonly containerId: string
   readonly containerName: string
@@ -10,7 +10,7 @@ interface Nameless {
 /**
  * Gives instances their ids: `service@node`, then `service@node#2` and so on if a node has several. A container keeps its
  * id. One that was created anew takes over the id of the container with the same name.
- * @param known the instances that the node already has in its catalogue, from any source
+ * @param known the instances that the node already has in its catalog, from any source
  * @returns ids by id of the container
  */
 export function nameInstances(

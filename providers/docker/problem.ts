@@ -1,7 +1,7 @@
 /**
  * Why a container is not what its labels ask for. `unknown`: there is no such label. `value`: a label has an invalid value.
  * `unused`: a label has no effect here. `policy`: the engine acts against a label. `unreachable`: no other host can reach a
- * port. `refused`: the catalogue did not accept the instance.
+ * port. `refused`: the catalog did not accept the instance.
  */
 type DockerProblemCode = 'unknown' | 'value' | 'unused' | 'policy' | 'unreachable' | 'refused'
 

@@ -6,7 +6,7 @@ interface Settled {
   /** In ascending order. */
   readonly ports: readonly ContainerPort[]
   readonly mainPort: number | null
-  /** A label asks for the catalogue. */
+  /** A label asks for the catalog. */
   readonly isEnabled: boolean
   /** It has labels for Traefik, whose routes must keep their ports. */
   readonly isRouted: boolean
@@ -17,7 +17,7 @@ interface Settled {
 interface RegistratorWishes {
   /** Our labels that mean the same, without their prefix. A later one takes precedence. */
   readonly same: readonly (readonly [name: string, value: string, label: string])[]
-  /** The label that keeps the container out of the catalogue, if any. */
+  /** The label that keeps the container out of the catalog, if any. */
   readonly ignoredBy: string | null
   readonly ignoredPorts: readonly number[]
   readonly problems: readonly DockerProblem[]

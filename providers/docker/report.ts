@@ -23,7 +23,7 @@ export interface DockerReport {
   readonly containers: readonly ContainerReport[]
 }
 
-/** A container and its place in the catalogue. */
+/** A container and its place in the catalog. */
 interface ContainerReport {
   readonly id: string
   readonly name: string
@@ -32,12 +32,12 @@ interface ContainerReport {
   readonly health: string | null
   /** Name of its service; null if it is no instance of one. */
   readonly service: string | null
-  /** Id of its instance in the catalogue; null if it has none. */
+  /** Id of its instance in the catalog; null if it has none. */
   readonly instance: string | null
   readonly status: string | null
   /** Output of the engine's check; null if it has no instance. */
   readonly output: string | null
-  /** Why it is in the catalogue, or why not. */
+  /** Why it is in the catalog, or why not. */
   readonly reason: string
   /** Set on a copy of a service that runs once in the cluster. */
   readonly runOnce: {

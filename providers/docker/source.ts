@@ -58,7 +58,7 @@ export interface ContainerFate {
   readonly translation: Translation
   /** Id of its instance; null if it has none. */
   readonly instance: string | null
-  /** All known problems, including those reported by the catalogue. */
+  /** All known problems, including those reported by the catalog. */
   readonly problems: readonly DockerProblem[]
   readonly stopping: boolean
 }
@@ -271,7 +271,7 @@ export class DockerSource {
     if (place !== null) this.#run(portProbeDefinition(instance.id, place))
   }
 
-  /** Where this host reaches the main port. Null if the engine has not told yet and the address in the catalogue is that of a label. */
+  /** Where this host reaches the main port. Null if the engine has not told yet and the address in the catalog is that of a label. */
   #placeOf({ id, labels, address, port }: ServiceInstance): Place | null {
     const fate = this.#fates.find(({ instance }) => instance === id)
     if (fate !== undefined) return fate.translation.place

@@ -7,9 +7,9 @@ import { type ProbeReach, type ProbeTarget, probeTarget } from './probe-target.t
 import type { DockerProblem } from './problem.ts'
 import { unreadVariables } from './registrator.ts'
 
-/** Settings that decide what a container becomes in the catalogue. */
+/** Settings that decide what a container becomes in the catalog. */
 export interface TranslateOptions extends ProbeReach, LabelOptions {
-  /** Whether containers without a label about it are in the catalogue. */
+  /** Whether containers without a label about it are in the catalog. */
   readonly exposeByDefault: boolean
   /** Whether this agent may restart containers. */
   readonly mayRestart: boolean
@@ -17,14 +17,14 @@ export interface TranslateOptions extends ProbeReach, LabelOptions {
   readonly mayRunOnce: boolean
 }
 
-/** What a container becomes in the catalogue. */
+/** What a container becomes in the catalog. */
 export interface Translation {
   readonly container: Container
-  /** Its instance, without the id, which depends on the other containers; null if it does not belong in the catalogue. */
+  /** Its instance, without the id, which depends on the other containers; null if it does not belong in the catalog. */
   readonly service: Omit<ServiceInstance, 'id'> | null
   /** False if a container in this state does not show all of `service`. What was known before then stays valid. */
   readonly isComplete: boolean
-  /** Why it is in the catalogue, or why not, in words. */
+  /** Why it is in the catalog, or why not, in words. */
   readonly reason: string
   /** Its health as the engine reports it. */
   readonly status: CheckStatus
@@ -171,7 +171,7 @@ function notEnabled(container: Container, wishes: Wishes): string {
   return 'it does not say constellation.enable=true or traefik.enable=true'
 }
 
-/** Problems of a container outside the catalogue: only those of labels that were surely meant for this agent. */
+/** Problems of a container outside the catalog: only those of labels that were surely meant for this agent. */
 function mistakes({ problems }: Wishes): readonly DockerProblem[] {
   return problems.filter(({ about }) => about.toLowerCase().startsWith('constellation.'))
 }

@@ -3,10 +3,10 @@ import { CodedError } from '../../runtime/errors.ts'
 /**
  * - `NTF_UNUSABLE`: a file with a secret is missing or wrong on this node.
  * - `NTF_UNREACHABLE`: no connection was made.
- * - `NTF_FAILED`: a later attempt may work. The message may have arrived.
+ * - `NTF_FAILED`: a later attempt may work. The notification may have arrived.
  * - `NTF_DEFERRED`: the mail server has put off some recipients, or all.
- * - `NTF_REJECTED`: the receiver will never take this message.
- * - `NTF_GONE`: the receiver wants no more messages.
+ * - `NTF_REJECTED`: the receiver will never take this notification.
+ * - `NTF_GONE`: the receiver wants no more notifications.
  */
 type DeliveryErrorCode =
   | 'NTF_UNUSABLE'
@@ -16,7 +16,7 @@ type DeliveryErrorCode =
   | 'NTF_REJECTED'
   | 'NTF_GONE'
 
-/** A message was not delivered. The text is stored and logged, so it never holds a URL or another secret. */
+/** A notification was not delivered. The text is stored and logged, so it never holds a URL or another secret. */
 export class DeliveryError extends CodedError<DeliveryErrorCode> {
   /** The pause that the receiver has asked for. */
   readonly pauseMs: number

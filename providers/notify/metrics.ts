@@ -2,7 +2,7 @@ import type { Counter, Registry } from 'prom-client'
 import { MetricGroup } from '../../runtime/metrics.ts'
 import type { ReceiverReport } from './outbox/queue.ts'
 
-/** Metrics of messages. The counters rise on the node that sends; the gauges are the same on every node. */
+/** Metrics of notifications. The counters rise on the node that sends; the gauges are the same on every node. */
 export class NotifyMetrics {
   readonly attempts: Counter<'receiver' | 'result'>
   readonly dropped: Counter<'receiver'>

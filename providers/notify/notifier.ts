@@ -143,7 +143,7 @@ export class Notifier {
     )
   }
 
-  /** Makes messages due now, and answers how many. @throws ConsensusError */
+  /** Makes notifications due now, and answers how many. @throws ConsensusError */
   async retry(selection: Selection, options?: CallOptions): Promise<number> {
     const { changes, count } = retryOf(await this.#store.read(), selection, this.#with.clock.wall())
     for (const change of changes) await this.#store.write([change], options)

@@ -26,7 +26,7 @@ export function senders(membership: Pick<Membership, 'members'>): readonly Membe
 }
 
 /**
- * Delivers from this node, and asks another one if the message surely did not leave: the uplink of the sender may be what broke.
+ * Delivers from this node, and asks another one if the notification surely did not leave: the uplink of the sender may be what broke.
  * The other node uses its own secrets. From now on this node does the same for others.
  */
 export function deliverWithPeers(

@@ -69,7 +69,7 @@ export class Relay {
       this.#buffer.filter((event) => held !== null || isOwn(event)),
       options().relay.batchMax,
     )) {
-      // Only a holder with a relay gives up old messages, and there may be none.
+      // Only a holder with a relay gives up old notifications, and there may be none.
       if (held === null && waiting++ >= WAITING_MAX) return FULL_LOOK_MS
       const now = clock.wall()
       const message = {

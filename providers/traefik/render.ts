@@ -50,7 +50,7 @@ export interface Rendered {
 }
 
 /**
- * Renders the dynamic configuration for Traefik's HTTP provider from the labels of every instance in the catalogue. Pure:
+ * Renders the dynamic configuration for Traefik's HTTP provider from the labels of every instance in the catalog. Pure:
  * the same records and options give the same bytes on every node. The document contains only what labels ask for, and the
  * strict decoder accepts it. It is never empty: `{}` would remove every route, so there is always a sentinel middleware.
  */
@@ -63,7 +63,7 @@ export function renderTraefik(
   return renderContributions(contributions, options, variant)
 }
 
-/** Every instance of the catalogue. The order does not depend on the order in which services were registered. */
+/** Every instance of the catalog. The order does not depend on the order in which services were registered. */
 export function instancesOf(catalog: Pick<Catalog, 'services' | 'instances'>): readonly CatalogInstance[] {
   return [...catalog.services().keys()].flatMap((service) => catalog.instances(service))
 }

@@ -53,7 +53,7 @@ interface Variant {
 type Served = TraefikDocument & { readonly document: Rendered['trace']['document'] }
 
 /**
- * The document that Traefik polls, rendered again only when a poll comes after a change. From the catalogue to the document
+ * The document that Traefik polls, rendered again only when a poll comes after a change. From the catalog to the document
  * there are six steps. `instance/` turns the labels of each instance into its contribution. `guard.ts` holds back a mass
  * disappearance of servers. `link.ts` and `merge.ts` join those of the whole cluster. `document.ts` adds the servers and the
  * routes of single nodes. `gate.ts` removes what Traefik would reject. `settling.ts` joins changes in quick succession.
@@ -68,7 +68,7 @@ export class TraefikView {
   #texts = new WeakMap<readonly CatalogInstance[], string | null>()
   #cache = new RenderCache()
   #generation = 0
-  /** The versions of settings, catalogue and memory that were read last. */
+  /** The versions of settings, catalog and memory that were read last. */
   #versions = ''
   #given: readonly Contribution[] | null = null
   /** Counts the changes of `#guarded`. */
@@ -100,7 +100,7 @@ export class TraefikView {
   }
 
   /**
-   * The document for the current catalogue. If nothing has changed since the last poll, this only costs a comparison.
+   * The document for the current catalog. If nothing has changed since the last poll, this only costs a comparison.
    * @param local name of the poller's node; an unknown name has no effect
    */
   document(local?: string): TraefikDocument {
@@ -163,7 +163,7 @@ export class TraefikView {
   }
 
   /**
-   * Texts by which to remember services, by name of the service, for those in the catalogue that have routes. Returns the
+   * Texts by which to remember services, by name of the service, for those in the catalog that have routes. Returns the
    * same map while nothing has changed.
    */
   toRemember(): ReadonlyMap<string, string> {
@@ -178,7 +178,7 @@ export class TraefikView {
     return texts
   }
 
-  /** @param instances the catalogue's list, which is the same object while the service has not changed */
+  /** @param instances the catalog's list, which is the same object while the service has not changed */
   #textOf(instances: readonly CatalogInstance[]): string | null {
     const known = this.#texts.get(instances)
     if (known !== undefined) return known
@@ -188,7 +188,7 @@ export class TraefikView {
   }
 
   /**
-   * Names of services that should be in the catalogue but are not, if they are more than may vanish at once. Right after a
+   * Names of services that should be in the catalog but are not, if they are more than may vanish at once. Right after a
    * start this means that the node has not heard from all others yet.
    */
   missing(): readonly string[] {
@@ -200,7 +200,7 @@ export class TraefikView {
     return tooMany ? missing.map(({ name }) => name) : []
   }
 
-  /** Reads the catalogue if it has changed, or if a hold is over. */
+  /** Reads the catalog if it has changed, or if a hold is over. */
   #refresh(): void {
     const versions = this.#versionsNow()
     if (versions === this.#versions && !this.#guard.isDue) return
@@ -243,7 +243,7 @@ export class TraefikView {
       cache: this.#cache,
     })
     yield
-    // Most changes of the catalogue do not affect the document, so the tag is computed only for new bytes.
+    // Most changes of the catalog do not affect the document, so the tag is computed only for new bytes.
     const etag = rendered.body === before?.body ? before.etag : entityTag(rendered.body)
     return { ...rendered, etag, held, document: rendered.trace.document }
   }

@@ -6,7 +6,7 @@ import type {
   NodeCheck,
 } from '../../discovery/catalog/types.ts'
 
-/** The methods of a catalogue that can be derived from the others, for catalogues written by a test. */
+/** The methods of a catalog that can be derived from the others, for catalogs written by a test. */
 export abstract class DerivedCatalog {
   abstract readonly index: number
   abstract instances(service: string): readonly CatalogInstance[]

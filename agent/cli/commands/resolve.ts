@@ -83,7 +83,7 @@ one line says why, and the exit code is 1.`,
     })
 }
 
-/** One line on why there is no answer: from the catalogue, else from the server. */
+/** One line on why there is no answer: from the catalog, else from the server. */
 async function whyNot(
   { message }: DnsReply,
   { name, type }: { readonly name: string; readonly type: string },

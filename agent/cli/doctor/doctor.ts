@@ -107,7 +107,7 @@ function merged(
   }
 }
 
-/** Prints the entry of the catalogue. @throws CliError `CLI_USAGE` for an unknown code */
+/** Prints the entry of the catalog. @throws CliError `CLI_USAGE` for an unknown code */
 export function explainCode(code: string, { json }: DoctorOptions, io: CliIo): void {
   const kind = io.tables.codes.get(code)
   if (kind === undefined) {

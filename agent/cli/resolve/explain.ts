@@ -12,7 +12,7 @@ const TIMEOUT_MS = 3_000
 type ServiceReading = Extract<Reading, { kind: 'service' | 'onNode' }>
 
 /**
- * Explains in one line why a name does not exist, by the catalogue of the agent; null if the name does not have the form of a
+ * Explains in one line why a name does not exist, by the catalog of the agent; null if the name does not have the form of a
  * service or node. `domain` is the zone that gave the answer. @throws CliError `CLI_FAILED` if the agent does not answer
  */
 export async function explainMissing(name: string, domain: string, api: ApiClient): Promise<string | null> {

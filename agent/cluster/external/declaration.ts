@@ -24,7 +24,7 @@ export interface Retraction {
 
 /**
  * The operations of the transaction that makes a declaration. It fails if a check names a service that is neither declared nor
- * known. `isKnownService`: whether the catalogue has this service on the node.
+ * known. `isKnownService`: whether the catalog has this service on the node.
  */
 export function declareOperations(
   { node, host, service, checks }: Declaration,
@@ -67,7 +67,7 @@ function retractService(view: StateView, node: string, id: string): KvOperation[
   ]
 }
 
-/** The service that a declared check belongs to, "" for a check of the node; null if there is no such check. */
+/** The service that an external check belongs to, "" for a check of the node; null if there is no such check. */
 export function externalServiceOf(view: StateView, node: string, checkId: string): string | null {
   const entry = view.kvGet(partKey('check', node, checkId))
   return entry === undefined ? null : serviceOf(entry.value)

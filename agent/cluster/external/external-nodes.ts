@@ -24,9 +24,9 @@ interface Parts {
 type Put = (parts: Parts) => void
 
 /**
- * Copies declarations into the catalogue of this node. A declaration describes a node without an agent, or a service or check
- * that no agent reports. It is a decision: /v1/catalog/register writes it to keys of the store (`declaration.ts`, `keys.ts`).
- * Every node follows these keys in its own copy of the state and shows them in its catalogue, so declared services are found
+ * Copies declarations into the catalog of this node. A declaration describes a node without an agent, or a service or check
+ * that no agent reports. It is replicated state: /v1/catalog/register writes it to keys of the store (`declaration.ts`, `keys.ts`).
+ * Every node follows these keys in its own copy of the state and shows them in its catalog, so external services are found
  * without a leader too.
  */
 export class ExternalNodes {
@@ -62,7 +62,7 @@ export class ExternalNodes {
     return this.#records.stop()
   }
 
-  /** Resolves when the catalogue shows everything that this node has applied by now. */
+  /** Resolves when the catalog shows everything that this node has applied by now. */
   settled(): Promise<void> {
     return this.#records.refresh('stale')
   }

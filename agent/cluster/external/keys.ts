@@ -10,17 +10,17 @@ export type ExternalKey =
   | { readonly kind: 'node'; readonly node: string }
   | { readonly kind: 'service' | 'check'; readonly node: string; readonly id: string }
 
-/** The key of a declared node. @throws URIError if the name is not well-formed Unicode */
+/** The key of an external node. @throws URIError if the name is not well-formed Unicode */
 export function nodeKey(node: string): ByteKey {
   return textToKey(`${CATALOG_PREFIX}node/${encodeURIComponent(node)}`)
 }
 
-/** The key of a declared service or check. @throws URIError if a name is not well-formed Unicode */
+/** The key of an external service or check. @throws URIError if a name is not well-formed Unicode */
 export function partKey(kind: 'service' | 'check', node: string, id: string): ByteKey {
   return textToKey(`${CATALOG_PREFIX}${kind}/${encodeURIComponent(node)}/${encodeURIComponent(id)}`)
 }
 
-/** The prefix of all declared services, or checks, of one node. @throws URIError as `nodeKey` */
+/** The prefix of all external services, or checks, of one node. @throws URIError as `nodeKey` */
 export function partPrefix(kind: 'service' | 'check', node: string): ByteKey {
   return textToKey(`${CATALOG_PREFIX}${kind}/${encodeURIComponent(node)}/`)
 }

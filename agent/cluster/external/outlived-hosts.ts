@@ -13,7 +13,7 @@ const LEFT_MS = 60_000
 /** `now`: a monotonic clock in milliseconds. */
 interface OutlivedHostsCollaborators {
   readonly client: Pick<ConsensusClient, 'read' | 'propose' | 'status'>
-  /** Names of the declared nodes whose agent left or was forgotten. */
+  /** Names of the external nodes whose agent left or was forgotten. */
   readonly catalog: { readonly outlived: ReadonlySet<string> }
   readonly now: () => number
   readonly log: Logger
@@ -56,7 +56,7 @@ export class OutlivedHosts {
     }
   }
 
-  /** Resolves with false if the cluster cannot decide it now. */
+  /** Resolves with false if the cluster cannot commit it now. */
   async #takeBack(node: string, signal: AbortSignal): Promise<boolean> {
     const { client, log } = this.#with
     const { view } = await client.read('stale')

@@ -15,7 +15,7 @@ export type ExternalHost = Pick<
   'name' | 'uuid' | 'address' | 'taggedAddresses' | 'meta' | 'locality'
 >
 
-/** A declared service. With `tagsOnly` it is never shown: it asks the agent that has this service to take its tags. */
+/** An external service. With `tagsOnly` it is never shown: it asks the agent that has this service to take its tags. */
 export type ExternalService = ServiceInstance & { readonly tagsOnly?: true }
 
 /** A declaration as the value of its key (JSON). */
@@ -23,12 +23,12 @@ export function encodeDeclaration(value: ExternalHost | ExternalService | Health
   return Buffer.from(JSON.stringify(value))
 }
 
-/** Reads the value of a declared node. @throws CatalogError `CAT_INVALID`, SyntaxError */
+/** Reads the value of an external node. @throws CatalogError `CAT_INVALID`, SyntaxError */
 export function decodeHost(value: Uint8Array): ExternalHost {
   return readHost(parse(value))
 }
 
-/** Checks the bounds of a declared node. @throws CatalogError `CAT_INVALID` naming the field */
+/** Checks the bounds of an external node. @throws CatalogError `CAT_INVALID` naming the field */
 export function readHost(value: unknown): ExternalHost {
   const fields = readFields(value, 'a node')
   return {
@@ -41,19 +41,19 @@ export function readHost(value: unknown): ExternalHost {
   }
 }
 
-/** Reads the value of a declared service. @throws CatalogError `CAT_INVALID`, SyntaxError */
+/** Reads the value of an external service. @throws CatalogError `CAT_INVALID`, SyntaxError */
 export function decodeService(value: Uint8Array): ExternalService {
   const fields = readFields(parse(value), 'a service')
   const service = readService(fields)
   return fields.tagsOnly === true ? { ...service, tagsOnly: true } : service
 }
 
-/** Reads the value of a declared check. @throws CatalogError `CAT_INVALID`, SyntaxError */
+/** Reads the value of an external check. @throws CatalogError `CAT_INVALID`, SyntaxError */
 export function decodeCheck(value: Uint8Array): HealthCheck {
   return readExternalCheck(parse(value))
 }
 
-/** Checks the bounds of a declared check. @throws CatalogError `CAT_INVALID` naming the field */
+/** Checks the bounds of an external check. @throws CatalogError `CAT_INVALID` naming the field */
 export function readExternalCheck(value: unknown): HealthCheck {
   const check = readCheck(value)
   const { definition } = readFields(value, 'a check')

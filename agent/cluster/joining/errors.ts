@@ -4,7 +4,7 @@ const EXIT_CODES = {
   JON_REFUSED: 1,
   /** The token or a flag is malformed. */
   JON_USAGE: 64,
-  /** Nobody answered, or the cluster cannot decide now. The same command may work later. */
+  /** Nobody answered, or the cluster cannot commit now. The same command may work later. */
   JON_LATER: 75,
 } as const
 

@@ -45,7 +45,7 @@ export interface Invitation extends Omit<Terms, 'ttlMs'> {
   readonly usedBy: readonly Use[]
 }
 
-/** How an agent stands in its cluster. */
+/** The status of an agent in its cluster. */
 export interface MemberStatus {
   /** The tag of its cluster; null before it has one. */
   readonly cluster: string | null
@@ -60,7 +60,7 @@ export type OperatorRequest =
   | ({ readonly order: 'invite' } & Terms)
   | { readonly order: 'revoke'; readonly id: string }
 
-/** The answer to each order. */
+/** The answer to each request. */
 export interface OperatorResults {
   readonly standing: MemberStatus
   readonly list: readonly Invitation[]
@@ -82,7 +82,7 @@ export interface Application {
 
 /** What a member answers to a newcomer whose invitation and name are good. */
 export interface Reply {
-  /** The cluster decides in etcd, for which the host needs settings of its own. */
+  /** The cluster keeps its replicated state in etcd, for which the host needs settings of its own. */
   readonly isOnEtcd?: boolean
   /** Name of the member. */
   readonly member: string

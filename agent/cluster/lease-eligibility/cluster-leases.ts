@@ -34,7 +34,7 @@ interface LeaseCollaborators extends Pick<EligibilityCollaborators, 'membership'
 
 /** The leases that always have a holder in the cluster. Features define them. */
 export class ClusterLeases extends LeaseKeeper {
-  readonly #eligibility: EligibilityCollaborators
+  readonly #cluster: EligibilityCollaborators
   readonly #client: ConsensusClient
   readonly #policies = new Map<string, LeasePolicy>()
   readonly #annotators: ((lease: LeaseInfo) => LeaseInfo)[] = []
@@ -44,14 +44,14 @@ export class ClusterLeases extends LeaseKeeper {
       {
         node,
         names: [],
-        rank: (name) => this.#placement(name)?.rank(name) ?? leaseRank(this.#eligibility, this.#among(name)),
+        rank: (name) => this.#placement(name)?.rank(name) ?? leaseRank(this.#cluster, this.#among(name)),
         mayHold: (name) => this.mayHold(name),
         whyYield: (name, wasChosen) => this.#placement(name)?.whyYield(name, wasChosen) ?? null,
       },
       collaborators,
     )
     const { membership, client } = collaborators
-    this.#eligibility = { membership, status: () => client.status() }
+    this.#cluster = { membership, status: () => client.status() }
     this.#client = client
   }
 
@@ -80,7 +80,7 @@ export class ClusterLeases extends LeaseKeeper {
     await this.#client.read('default', options)
     const holder = this.list().find((lease) => lease.name === name)?.holder
     const hasHeir = (): boolean =>
-      this.#eligibility.membership
+      this.#cluster.membership
         .members()
         .some((member) => member.name !== holder && this.#whyNot(name, member.name) === null)
     const reason = to !== null ? this.#whyNot(name, to) : hasHeir() ? null : 'no other node can hold it'
@@ -93,9 +93,7 @@ export class ClusterLeases extends LeaseKeeper {
     const placement = this.#placement(name)
     if (placement !== undefined) return placement.rank(name) >= 0
     const among = this.#among(name)
-    return (
-      among?.has(this.#eligibility.membership.local().id) !== false && mayHoldLeases(this.#eligibility, among)
-    )
+    return among?.has(this.#cluster.membership.local().id) !== false && mayHoldLeases(this.#cluster, among)
   }
 
   #placement(name: string): Placement | undefined {
@@ -108,7 +106,7 @@ export class ClusterLeases extends LeaseKeeper {
   }
 
   #whyNot(name: string, node: string): string | null {
-    const { membership, status } = this.#eligibility
+    const { membership, status } = this.#cluster
     const member = membership.members().find((each) => each.name === node && each.status === 'alive')
     if (member === undefined) return `${node} is not alive`
     if (status().draining.includes(member.id)) return `${node} is drained`

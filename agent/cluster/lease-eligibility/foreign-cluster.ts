@@ -24,8 +24,8 @@ export function rejoinAdvice(strays: readonly string[], staying: readonly string
 
 /**
  * Notices when nodes of two clusters gossip with each other: they have the same name and key, but each side has its own log and
- * leader. This happens when a node was started alone before it was told whom to join. Their decisions never merge,
- * so the smaller side must stand back until its operator joins its hosts to the other. If one cluster was
+ * leader. This happens when a node was started alone before it was told whom to join. Their replicated states never merge,
+ * so the smaller side must yield until its operator joins its hosts to the other. If one cluster was
  * recovered from the other, the recovered one stays whatever its size, because an operator decided that.
  */
 export class ForeignCluster {
@@ -50,12 +50,12 @@ export class ForeignCluster {
     this.#now = collaborators.now
   }
 
-  /** Why this node must stand back, as of the last `check`; null if it need not. */
+  /** Why this node must yield, as of the last `check`; null if it need not. */
   get reason(): string | null {
     return this.#reason
   }
 
-  /** The names on the side before which this node stands back, as of the last `check`. */
+  /** The names on the side to which this node yields, as of the last `check`. */
   get staying(): readonly string[] {
     return this.#staying
   }

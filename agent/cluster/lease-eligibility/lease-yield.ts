@@ -2,12 +2,12 @@ import type { Logger } from 'pino'
 import type { Part } from '../../process/parts.ts'
 
 /**
- * How long there must be no reason to stand back before a node takes part again. The other cluster has taken over meanwhile, and
+ * How long there must be no reason to yield before a node takes part again. The other cluster has taken over meanwhile, and
  * must see first that the two have parted.
  */
 const AGAIN_MS = 30_000
 
-/** Stops what only one cluster may do while this node must stand back (see `ForeignCluster`), and then starts it again. */
+/** Stops what only one cluster may do while this node must yield (see `ForeignCluster`), and then starts it again. */
 export class LeaseYield {
   readonly #parts: readonly Part[]
   readonly #log: Logger
@@ -24,13 +24,13 @@ export class LeaseYield {
     this.#now = now
   }
 
-  /** Call it regularly, with whether there is a reason to stand back now. */
+  /** Call it regularly, with whether there is a reason to yield now. */
   check(hasReason: boolean): void {
     if (hasReason) this.#reasonAt = this.#now()
-    const mustYield = hasReason || (this.#isYielding && this.#now() - this.#reasonAt < AGAIN_MS)
-    if (mustYield === this.#isYielding || this.#switching !== null || this.#over) return
-    this.#isYielding = mustYield
-    this.#switching = this.#switch(mustYield).finally(() => {
+    const yields = hasReason || (this.#isYielding && this.#now() - this.#reasonAt < AGAIN_MS)
+    if (yields === this.#isYielding || this.#switching !== null || this.#over) return
+    this.#isYielding = yields
+    this.#switching = this.#switch(yields).finally(() => {
       this.#switching = null
     })
   }
@@ -41,14 +41,12 @@ export class LeaseYield {
     await this.#switching
   }
 
-  async #switch(mustYield: boolean): Promise<void> {
-    if (!mustYield) this.#log.info('no other cluster is in sight any more: this node may hold leases again')
-    const results = await Promise.allSettled(
-      this.#parts.map((part) => (mustYield ? part.stop() : part.start())),
-    )
-    for (const result of results) {
+  async #switch(yields: boolean): Promise<void> {
+    if (!yields) this.#log.info('no other cluster is in sight any more: this node may hold leases again')
+    const ended = await Promise.allSettled(this.#parts.map((part) => (yields ? part.stop() : part.start())))
+    for (const result of ended) {
       if (result.status === 'rejected')
-        this.#log.warn({ err: result.reason }, `yielding ${mustYield ? 'failed' : 'could not be ended'}`)
+        this.#log.warn({ err: result.reason }, `yielding ${yields ? 'failed' : 'could not be ended'}`)
     }
   }
 }

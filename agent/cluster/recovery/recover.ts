@@ -2,7 +2,7 @@
  * Recovery from the loss of a majority: `constellation raft recover` makes a new cluster of the data of one survivor, whose agent
  * is stopped. `inspectSurvivor` shows what the data holds and who else may still be alive. `recoverSurvivor` copies the log aside
  * and rewrites it with the survivor as the only voter and a new cluster id (`consensus/members/recovery.ts`). Once the agent runs
- * and leads, it deletes the copy (`recovery-backup.ts`). Nodes of the old cluster that come back stand back
+ * and leads, it deletes the copy (`recovery-backup.ts`). Nodes of the old cluster that come back yield
  * (`foreign-cluster.ts`).
  */
 

@@ -7,7 +7,7 @@ type CheckedSession = Pick<SessionSpec, 'node' | 'nodeChecks' | 'serviceChecks'>
 
 /** Why a session may not begin, or may not go on. `check`: its id. */
 export type SessionFault =
-  /** The catalogue does not show the node: nobody knows it, or it left. */
+  /** The catalog does not show the node: nobody knows it, or it left. */
   | { readonly kind: 'node-missing' }
   /** The membership says that the node failed. So `serfHealth` is critical, and nobody runs its other checks. */
   | { readonly kind: 'node-failed' }
@@ -20,7 +20,7 @@ export function checkIds(session: CheckedSession): readonly string[] {
 }
 
 /**
- * The first fault in what a session depends on, according to this node's catalogue; null if there is none. A session that names
+ * The first fault in what a session depends on, according to this node's catalog; null if there is none. A session that names
  * no checks only needs its node to exist.
  */
 export function sessionFault(

@@ -9,7 +9,7 @@ export interface SessionEnd {
   readonly fault: SessionFault
 }
 
-/** One start of an agent, identified by its catalogue record, and when this node first saw it. */
+/** One start of an agent, identified by its catalog record, and when this node first saw it. */
 interface Start {
   readonly key: string
   readonly since: number

@@ -34,7 +34,7 @@ const PAUSE_RUNS = 10
 
 /**
  * Ends sessions that have lost what they depend on. A session holds locks, and it names a node and checks (`session-checks.ts`).
- * Every node regularly compares the sessions with its catalogue (`session-faults.ts`). The leader alone acts on it: it destroys
+ * Every node regularly compares the sessions with its catalog (`session-faults.ts`). The leader alone acts on it: it destroys
  * the session through the log, which releases its locks on every node. Sessions whose TTL runs out are ended elsewhere, by
  * `consensus/expiry`.
  */

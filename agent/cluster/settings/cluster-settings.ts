@@ -15,8 +15,8 @@ interface SettingsCollaborators extends SurveyCollaborators {
   readonly wall: () => number
 }
 
-/** An order to change settings. */
-interface ChangeRequest {
+/** A request to change settings. */
+interface Request {
   readonly wishes: Wishes
   readonly setBy: string
   /** Only if this is the index of the record. */
@@ -57,10 +57,7 @@ export class ClusterSettings {
   }
 
   /** Changes all these settings or none. @throws SettingsError, ConsensusError as `ConsensusClient.propose` */
-  async change(
-    { wishes, setBy, cas, dryRun }: ChangeRequest,
-    options: CallOptions,
-  ): Promise<readonly Change[]> {
+  async change({ wishes, setBy, cas, dryRun }: Request, options: CallOptions): Promise<readonly Change[]> {
     let made: readonly Change[] = []
     const isDone = await this.#record.update(async (old) => {
       if (cas !== undefined && cas !== old.index) throw changedMeanwhile()

@@ -2,16 +2,16 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { SETTINGS_KEY, type StateView } from '../../../consensus/client.ts'
 
-/** One value that the cluster has decided. */
+/** One value that the cluster has committed. */
 interface CommittedSetting {
   /** In the form of `config/written.ts`. */
   readonly value: unknown
   readonly setBy: string
-  /** ISO 8601, by the clock of the node that took the order. */
+  /** ISO 8601, by the clock of the node that took the request. */
   readonly setAt: string
 }
 
-/** What the cluster has decided, by the path of the setting. It may have names and fields of a later release. */
+/** What the cluster has committed, by the path of the setting. It may have names and fields of a later release. */
 export type SettingsRecord = Readonly<Record<string, CommittedSetting>>
 
 /** The record as a node saw it last. The node needs it before its store is open, and a client stores no log at all. */

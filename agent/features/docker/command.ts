@@ -3,7 +3,7 @@ import { type ClientOptions, clientCommand, printAnswer, record, records } from 
 import type { CliIo } from '../../cli/io.ts'
 import { cell, renderTable } from '../../cli/table.ts'
 
-/** `constellation docker`: the containers of a host, and what they are in the catalogue. */
+/** `constellation docker`: the containers of a host, and what they are in the catalog. */
 export function dockerCommand(io: CliIo): Command {
   return clientCommand(
     'docker',

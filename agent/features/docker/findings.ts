@@ -27,7 +27,7 @@ const ENGINE_REMEDIES: Partial<Record<DockerErrorCode, string>> = {
     'Let systemd pass the socket on to the agent: see "Podman and rootless engines" in docs/reference/docker.md.',
 }
 
-/** An engine that cannot be used, and mistakes in labels. Ports are judged from the catalogue. */
+/** An engine that cannot be used, and mistakes in labels. Ports are judged from the catalog. */
 export function dockerFindings(node: string, { error, containers }: Engine): readonly Finding[] {
   const labels = containers.flatMap(({ name, service, problems }) =>
     problems

@@ -4,7 +4,7 @@ import { type EligibilityCollaborators, priority } from '../../cluster/lease-eli
 
 /**
  * What a node announces as `lb` in its meta, the best first. With `floating` it can take all its floating addresses; `down` means that
- * its entry check fails. A node that announces nothing comes last.
+ * its ingress health check fails. A node that announces nothing comes last.
  */
 const FITNESS = ['floating', 'floating-down', 'up', 'down'] as const
 export type Fitness = (typeof FITNESS)[number]
@@ -15,7 +15,7 @@ interface Candidate {
   readonly fitness: number
   readonly cordoned: boolean
   readonly priority: number
-  /** How many of the earlier entry leases it has. */
+  /** How many of the earlier ingress leases it has. */
   readonly load: number
 }
 
@@ -26,7 +26,7 @@ interface IngressPlacementCollaborators extends EligibilityCollaborators {
 }
 
 /**
- * Decides where the entry leases belong: `lb_leader`, and one for each further floating address. Nodes are compared by fitness,
+ * Decides where the ingress leases belong: `lb_leader`, and one for each further floating address. Nodes are compared by fitness,
  * cordon, load and priority, in this order. No fitness excludes a node, so the leases always have a holder. The load counts only
  * leases that come earlier in the list: the place of a lease never depends on later ones, so they cannot chase each other.
  */

@@ -27,7 +27,7 @@ interface Cluster {
   readonly membership: Pick<Membership, 'members'>
 }
 
-/** The findings as a sender of messages needs them. @param toldBefore set without a quorum: what the cluster had told */
+/** The findings as a sender of notifications needs them. @param toldBefore set without a quorum: what the cluster had told */
 export function alertSource(cluster: Cluster, toldBefore: readonly Told[] | null): AlertSource {
   const isNews = newsAfter(toldBefore ?? [])
   let latest: Diagnosis | null = null

@@ -20,7 +20,7 @@ const PUT_OPTIONS = { method: 'PUT', timeoutMs: 30_000 } as const
 
 type Options = ClientOptions & Selection & { readonly all?: boolean }
 
-/** `constellation notify`: try the receivers of messages, and look after the outbox. */
+/** `constellation notify`: try the receivers of notifications, and look after the outbox. */
 export function notifyCommand(io: CliIo): Command {
   const only = () => new Argument('[receiver]', 'only this receiver').choices(RECEIVERS)
   const commands = [

@@ -38,7 +38,7 @@ const REFUSALS = {
   404: 'There is no such receiver or notification',
 }
 
-/** The outbox of messages, and what operators do with it. */
+/** The outbox of notifications, and what operators do with it. */
 export function addNotifyRoutes(routes: Routes, notifier: Pick<Notifier, 'queue' | 'test' | 'retry'>): void {
   routes.add({
     method: 'GET',

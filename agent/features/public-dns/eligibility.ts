@@ -3,12 +3,9 @@ import type { LeasePolicy } from '../../cluster/lease-eligibility/cluster-leases
 import type { EligibilityCollaborators } from '../../cluster/lease-eligibility/eligibility.ts'
 
 /** Who may hold `dns_writer`. */
-export function writerPolicy(eligibility: EligibilityCollaborators): LeasePolicy {
+export function writerPolicy(cluster: EligibilityCollaborators): LeasePolicy {
   return {
-    among: {
-      ids: () => bestDnsWriters(eligibility),
-      otherwise: 'can write fewer DNS zones than another node',
-    },
+    among: { ids: () => bestDnsWriters(cluster), otherwise: 'can write fewer DNS zones than another node' },
   }
 }
 

@@ -13,11 +13,11 @@ interface ConditionsCollaborators {
   readonly health: Pick<CheckRunner, 'definitions' | 'put' | 'withoutResult'>
   readonly leases: { list(): readonly LeaseInfo[] }
   readonly readiness: { reasons(): readonly string[] }
-  /** False while the catalogue may show containers that no longer run. */
+  /** False while the catalog may show containers that no longer run. */
   readonly knowsContainers: () => boolean
 }
 
-/** What each step of a turn waits for. The answers are sentences for the operator; none means that it can go on. */
+/** What each step of a reboot waits for. The answers are sentences for the operator; none means that it can go on. */
 export class RebootConditions {
   readonly #with: ConditionsCollaborators
 
@@ -27,7 +27,7 @@ export class RebootConditions {
 
   /**
    * Why the cluster cannot do without this node.
-   * @param absent ids of the nodes that have not finished their turn
+   * @param absent ids of the nodes that have not finished their reboot
    * @param ignored names of the nodes that need not be well
    * @throws ConsensusError without a leader
    */

@@ -6,7 +6,7 @@ import type { CliIo } from '../../cli/io.ts'
 import type { Phase } from './lock-keys.ts'
 import type { RebootLockState } from './reboot-lock.ts'
 
-/** The pause between two orders is a tenth of the time waited, within these bounds. */
+/** The pause between two requests is a tenth of the time waited, within these bounds. */
 const PAUSE_MS = { min: 100, max: 2000 }
 
 interface RebootLockClientOptions {
@@ -15,7 +15,7 @@ interface RebootLockClientOptions {
   readonly ignore?: readonly string[]
 }
 
-/** Asks an agent for one turn. */
+/** Asks an agent for the reboot lock, for one reboot. */
 export class RebootLockClient {
   readonly #api: ApiClient
   readonly #io: CliIo
@@ -42,7 +42,7 @@ export class RebootLockClient {
   }
 
   /**
-   * Asks for a phase, or with null only prolongs the turn. It answers a failure that may pass instead of throwing it,
+   * Asks for a phase, or with null only prolongs the lock. It answers a failure that may pass instead of throwing it,
    * because the command may restart the agent or the network.
    * @throws CliError if the agent refuses
    */
@@ -55,7 +55,7 @@ export class RebootLockClient {
       )
   }
 
-  /** Like `request('draining')`. While that cannot succeed it only looks, so that a long wait does not fill the audit record. */
+  /** Like `request('draining')`. While that cannot succeed it only looks, so that a long wait does not fill the audit log. */
   async take(): Promise<RebootLockState | CliError> {
     const state = await this.look().catch(() => null)
     const mustWait = state instanceof CliError || (state?.phase === null && state.waitingFor.length > 0)

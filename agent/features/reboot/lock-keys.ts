@@ -1,5 +1,5 @@
 /*
- * Two kinds of keys make hosts go one at a time. The turn is one key that expires, so a host that never returns loses it. An
+ * Two kinds of keys make hosts go one at a time. The lock is one key that expires, so a host that never returns loses it. An
  * absence is a key of one node that does not expire, so a host that returns late still knows how to finish.
  */
 
@@ -18,10 +18,10 @@ import type { ServiceCount } from './own-services.ts'
 
 const LOCK_KEY = `${REBOOT_PREFIX}turn`
 const ABSENCE_PREFIX = `${REBOOT_PREFIX}node/`
-/** The flags of a cordon that a turn has set. An operator who cordons or drains the node overwrites them. */
+/** The flags of a cordon that a reboot has set. An operator who cordons or drains the node overwrites them. */
 const BY_REBOOT = 1n
 
-/** The steps of a turn, in order. `running` lasts over the reboot. */
+/** The steps of a reboot, in order. `running` lasts while the host is down. */
 export const PHASES = ['draining', 'running', 'returning'] as const
 export type Phase = (typeof PHASES)[number]
 
@@ -29,10 +29,10 @@ type NodeName = Pick<Member, 'id' | 'name'>
 
 /** What a node has to remember until it is back in service. */
 export interface Absence {
-  /** Chosen by the client that asked for the turn. */
+  /** Chosen by the client that asked for the lock. */
   readonly ticket: string
   readonly phase: Phase
-  /** The boot in which the turn began; null if the agent cannot know it. */
+  /** The boot in which the lock was taken; null if the agent cannot know it. */
   readonly bootId: string | null
   /** What an operator had decided about the node before. */
   readonly before: 'serving' | 'cordoned' | 'drained'
@@ -43,10 +43,10 @@ export interface Absence {
 type Stored<T> = T & Pick<KvEntry, 'modifyIndex'>
 
 /** The keys of one moment as one node sees them, and the commands that change them. Each command fails if they have changed. */
-export class RebootLockKeys {
+export class LockKeys {
   readonly holder: Stored<NodeName> | null
   readonly absence: Stored<Absence> | null
-  /** Ids of the other nodes that have not finished a turn. */
+  /** Ids of the other nodes that have not finished a reboot. */
   readonly absent: readonly string[]
   /** Absences that an operator has ended with `uncordon`. Their nodes may be gone, so the next holder deletes them. */
   readonly #abandoned: readonly ByteKey[]
@@ -83,7 +83,7 @@ export class RebootLockKeys {
     return this.#cordonIndex > 0
   }
 
-  /** Takes the free turn, or prolongs the own one. */
+  /** Takes the lock if it is free, or prolongs it if this node holds it. */
   hold(ttlMs: number): Command {
     const cas = this.holder !== null && this.holdsLock ? this.holder.modifyIndex : 0
     return { type: 'kv.set', key: LOCK_KEY, value: encode(this.#self), flags: 0n, cas, ttlMs }
@@ -99,7 +99,7 @@ export class RebootLockKeys {
     return { type: 'kv.txn', operations: [this.#note(absence)] }
   }
 
-  /** Gives the turn back and puts the cordon back as it was, unless an operator has changed it since. */
+  /** Gives the lock back and puts the cordon back as it was, unless an operator has changed it since. */
   finish(): Command {
     const { absence, holder } = this
     const { id } = this.#self

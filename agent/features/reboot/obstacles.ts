@@ -19,7 +19,7 @@ export interface Surroundings {
   /** All other nodes but those that the operator wants ignored. */
   readonly others: readonly NodeStatus[]
   readonly servers: readonly Pick<ServerReport, 'id' | 'voter' | 'healthy'>[]
-  /** Ids of the nodes that have not finished their turn. */
+  /** Ids of the nodes that have not finished their reboot. */
   readonly absent: readonly string[]
   readonly draining: readonly string[]
   readonly catalog: Pick<Catalog, 'instances' | 'instancesOn'>

@@ -9,17 +9,17 @@ import {
 import type { Membership } from '../../../discovery/membership/types.ts'
 import { Loop } from '../../../runtime/loop.ts'
 import type { RebootConditions } from './conditions.ts'
-import { type Absence, type Phase, RebootLockKeys } from './lock-keys.ts'
+import { type Absence, LockKeys, type Phase } from './lock-keys.ts'
 
-/** How often a node looks whether it can finish its turn. Without a turn it does not look. */
+/** How often a node looks whether it can finish its reboot. Without one it does not look. */
 const LOOK_MS = 500
 
-/** What a client wants of the turn. It repeats the order until the phase is reached; that also prolongs the turn. */
-export interface RebootLockRequest {
+/** What a client wants of the lock. It repeats the request until the phase is reached; that also prolongs the lock. */
+export interface LockRequest {
   readonly ticket: string
-  /** Null only prolongs the turn. */
+  /** Null only prolongs the lock. */
   readonly phase: Phase | null
-  /** The turn is lost this long after the last order. */
+  /** The lock is lost this long after the last request. */
   readonly timeoutMs: number
   /** Names of the nodes that need not be well. */
   readonly ignored: readonly string[]
@@ -34,9 +34,9 @@ interface RebootLockOptions {
 /** Where a node stands. */
 export interface RebootLockState extends RebootLockOptions {
   readonly node: string
-  /** Name of the node that has the turn. */
+  /** Name of the node that holds the lock. */
   readonly holder: string | null
-  /** Null if this node has no turn to finish, or none with the ticket of the order. */
+  /** Null if this node has no reboot to finish, or none with the ticket of the request. */
   readonly phase: Phase | null
   /** What keeps it from its next step. */
   readonly waitingFor: readonly string[]
@@ -53,7 +53,7 @@ interface RebootLockCollaborators {
 }
 
 /**
- * Lets this node take the cluster's turn to be out of service. A client begins the turn and runs its command. The agent finishes
+ * Lets this node take the cluster's reboot lock to be out of service. A client takes the lock and runs its command. The agent releases
  * it, because a reboot ends the client.
  */
 export class RebootLock {
@@ -71,7 +71,7 @@ export class RebootLock {
       failed: (err) => this.#with.log.debug({ err }, 'the reboot cannot be finished yet'),
     },
   )
-  /** Orders under way. Between its two writes, one of them holds the turn without an absence. */
+  /** Requests under way. Between its two writes, one of them holds the lock without an absence. */
   #requestsUnderWay = 0
 
   constructor(options: RebootLockOptions, collaborators: RebootLockCollaborators) {
@@ -103,12 +103,12 @@ export class RebootLock {
     }
   }
 
-  /** Goes to the phase of the order if nothing stands in the way. @throws ConsensusError; the order can then be repeated */
-  async request(request: RebootLockRequest): Promise<RebootLockState> {
+  /** Goes to the phase of the request if nothing stands in the way. @throws ConsensusError; the request can then be repeated */
+  async request(request: LockRequest): Promise<RebootLockState> {
     this.#requestsUnderWay++
     try {
       const keys = await this.#read()
-      if (keys.absence?.ticket === request.ticket) await this.#advance(keys, keys.absence, request)
+      if (keys.absence?.ticket === request.ticket) await this.#step(keys, keys.absence, request)
       else if (request.phase === 'draining') await this.#begin(keys, request)
     } finally {
       this.#requestsUnderWay--
@@ -116,13 +116,13 @@ export class RebootLock {
     return this.state(request.ignored, request.ticket)
   }
 
-  /** What this node still waits for although its turn has run out. Needs no leader. */
+  /** What this node still waits for although its lock has run out. Needs no leader. */
   async overdue(): Promise<readonly string[]> {
     const { absence, holdsLock } = await this.#read('stale')
     return absence?.phase === 'returning' && !holdsLock ? this.#toReturn(absence) : []
   }
 
-  async #begin(keys: RebootLockKeys, { ticket, timeoutMs, ignored }: RebootLockRequest): Promise<void> {
+  async #begin(keys: LockKeys, { ticket, timeoutMs, ignored }: LockRequest): Promise<void> {
     if ((await this.#waitingFor(keys, null, ignored)).length > 0) return
     if (!(await this.#write(keys.hold(timeoutMs)))) return
     const { id, draining } = this.#with.client.status()
@@ -131,11 +131,7 @@ export class RebootLock {
     if (await this.#write(keys.begin(absence))) this.#with.log.info('this node holds the reboot lock')
   }
 
-  async #advance(
-    keys: RebootLockKeys,
-    absence: Absence,
-    { phase, timeoutMs, ignored }: RebootLockRequest,
-  ): Promise<void> {
+  async #step(keys: LockKeys, absence: Absence, { phase, timeoutMs, ignored }: LockRequest): Promise<void> {
     if (phase === 'returning' || this.#isOver(keys, absence)) return this.#return(keys, absence)
     if (!(await this.#write(keys.hold(timeoutMs)))) return
     if (phase !== 'running' || absence.phase !== 'draining') return
@@ -144,7 +140,7 @@ export class RebootLock {
     await this.#write(keys.update({ ...absence, phase, services: this.#with.conditions.services() }))
   }
 
-  async #return(keys: RebootLockKeys, absence: Absence): Promise<void> {
+  async #return(keys: LockKeys, absence: Absence): Promise<void> {
     if (absence.phase === 'running') {
       this.#with.conditions.checkAgain()
       await this.#write(keys.update({ ...absence, phase: 'returning' }))
@@ -154,7 +150,7 @@ export class RebootLock {
   }
 
   /** True if the node has nothing more to expect of its client. */
-  #isOver(keys: RebootLockKeys, absence: Absence): boolean {
+  #isOver(keys: LockKeys, absence: Absence): boolean {
     const isCalledOff = absence.phase === 'draining' && !keys.isCordoned
     return absence.phase === 'returning' || isCalledOff || !keys.holdsLock || this.#hasBooted(absence)
   }
@@ -168,7 +164,7 @@ export class RebootLock {
   }
 
   async #waitingFor(
-    keys: RebootLockKeys,
+    keys: LockKeys,
     absence: Absence | null,
     ignored: readonly string[],
   ): Promise<readonly string[]> {
@@ -195,9 +191,9 @@ export class RebootLock {
     return true
   }
 
-  async #read(consistency: Consistency = 'default'): Promise<RebootLockKeys> {
+  async #read(consistency: Consistency = 'default'): Promise<LockKeys> {
     const { view } = await this.#with.client.read(consistency)
-    return new RebootLockKeys(view, this.#with.membership.local())
+    return new LockKeys(view, this.#with.membership.local())
   }
 
   async #write(command: Command): Promise<boolean> {

@@ -5,7 +5,7 @@ import { sendJson } from '../../http/base/replies.ts'
 import { nullable, query } from '../../http/base/schemas.ts'
 import type { Routes } from '../../http/route-table.ts'
 import { PHASES } from './lock-keys.ts'
-import type { RebootLock, RebootLockRequest } from './reboot-lock.ts'
+import type { LockRequest, RebootLock } from './reboot-lock.ts'
 
 const TIMEOUT_S_MAX = 86_400
 const IGNORE = 'Name of a node that need not be well; repeatable'
@@ -22,7 +22,7 @@ const RebootLockSchema = Type.Object({
 })
 const ANSWERS = { 200: { description: 'Where this node stands', json: RebootLockSchema } }
 
-/** The turn that lets one host at a time go out of service. Both routes are about the node that is asked. */
+/** The lock that lets one host at a time go out of service. Both routes are about the node that is asked. */
 export function addRebootRoutes(routes: Routes, lock: Pick<RebootLock, 'state' | 'request'>): void {
   routes.add({
     method: 'GET',
@@ -47,12 +47,11 @@ export function addRebootRoutes(routes: Routes, lock: Pick<RebootLock, 'state' |
       ignore: IGNORE,
     }),
     responses: { ...ANSWERS, 400: 'A parameter is wrong' },
-    handler: async (request, reply) =>
-      sendJson(request, reply, await lock.request(lockRequestOf(request.query))),
+    handler: async (request, reply) => sendJson(request, reply, await lock.request(requestOf(request.query))),
   })
 }
 
-function lockRequestOf(parameters: unknown): RebootLockRequest {
+function requestOf(parameters: unknown): LockRequest {
   const ticket = firstParam(parameters, 'ticket') ?? ''
   const wanted = firstParam(parameters, 'phase')
   const phase = wanted === undefined ? null : PHASES.find((each) => each === wanted)

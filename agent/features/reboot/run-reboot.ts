@@ -23,7 +23,7 @@ export interface RebootOptions {
   readonly httpAddr?: string
 }
 
-/** One run of `constellation reboot`, from the wait for the turn until the host is back or goes down. */
+/** One run of `constellation reboot`, from the wait for the lock until the host is back or goes down. */
 export class RebootRun {
   readonly #program: string
   readonly #args: readonly string[]
@@ -172,7 +172,7 @@ export class RebootRun {
     return this.#lock.until(() => this.#lock.request(phase), isDone, limits)
   }
 
-  /** An order that may get lost: the turn then runs out, and the agent finishes it. */
+  /** A request that may get lost: the lock then runs out, and the agent finishes the reboot. */
   async #tell(phase: Phase | null): Promise<void> {
     await this.#lock.request(phase).catch(() => {})
   }

@@ -23,7 +23,7 @@ export function traefikSources(
     },
     {
       isShared: true,
-      // The first rendering of a large catalogue can take more time than `find` has.
+      // The first rendering of a large catalog can take more time than `find` has.
       probe: () => traefik.latest().then(() => []),
       find: async (views) => {
         const { problems, counts } = await traefik.latest()

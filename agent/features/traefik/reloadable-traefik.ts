@@ -22,8 +22,8 @@ interface TraefikCollaborators {
 }
 
 /**
- * Serves the document that Traefik polls at /api/v1/traefik. `providers/traefik` renders it from the catalogue. This class adds
- * what needs the cluster: the memory of routes (`route-memory.ts`), the wait after a start until the catalogue is complete, and
+ * Serves the document that Traefik polls at /api/v1/traefik. `providers/traefik` renders it from the catalog. This class adds
+ * what needs the cluster: the memory of routes (`route-memory.ts`), the wait after a start until the catalog is complete, and
  * settings that can change while the agent runs.
  */
 export class ReloadableTraefik {

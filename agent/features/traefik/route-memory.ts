@@ -24,10 +24,10 @@ interface RouteMemoryCollaborators {
   readonly client: Pick<ConsensusClient, 'read' | 'watch' | 'propose'>
   /**
    * The text to remember for each service with routes, by its name. It is the same map while nothing has changed, and null while
-   * the catalogue is incomplete.
+   * the catalog is incomplete.
    */
   readonly wanted: () => ReadonlyMap<string, string> | null
-  /** Whether the catalogue has an instance of the service. */
+  /** Whether the catalog has an instance of the service. */
   readonly isPresent: (service: string) => boolean
   readonly leases: Leases
   readonly log: Logger

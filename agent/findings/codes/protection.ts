@@ -1,4 +1,4 @@
-/** What can be wrong with HTTPS and the audit record. */
+/** What can be wrong with HTTPS and the audit log. */
 export const PROTECTION_CODES = {
   'certificate-expiring': {
     check: 'tls',

@@ -3,7 +3,7 @@ import { explained, type Finding, finding, ok } from '../finding.ts'
 
 const FILLING_SHARE = 0.75
 
-/** What is wrong with single endpoints of etcd. `standing.ts` has what keeps the node from being ready. */
+/** What is wrong with single endpoints of etcd. `readiness.ts` has what keeps the node from being ready. */
 export function etcdFindings(node: string, etcd: EtcdStatus | undefined): readonly Finding[] {
   return (etcd?.endpoints ?? []).flatMap(({ url: subject, problem, bytes, bytesMax, isQuotaAssumed }) => {
     if (problem !== null)

@@ -34,7 +34,7 @@ export function certificateFindings(
   return found
 }
 
-/** What is wrong with the audit record of a node, which cannot be written because of `problem`. */
+/** What is wrong with the audit log of a node, which cannot be written because of `problem`. */
 export function auditFindings(
   node: string,
   { file, whenFull }: AuditConfig,

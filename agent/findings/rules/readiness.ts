@@ -3,7 +3,7 @@ import { rejoinAdvice, type Stray } from '../../cluster/lease-eligibility/foreig
 import type { Code } from '../catalog.ts'
 import { type Finding, finding } from '../finding.ts'
 
-/** How a node stands in its cluster. */
+/** What the readiness of a node depends on. */
 export interface ReadinessState {
   readonly status: Pick<
     ConsensusStatus,
@@ -15,7 +15,7 @@ export interface ReadinessState {
   readonly identityInUseAt: string | null
   /** Why a member did not admit this node. */
   readonly refusal: string | null
-  /** Why this node stands back from a second cluster. */
+  /** Why this node yields to a second cluster. */
   readonly foreign: string | null
 }
 
@@ -56,7 +56,7 @@ export function obstacles(state: ReadinessState): ReadonlyMap<Code, string> {
 
 /**
  * The obstacles as findings.
- * @param staying the nodes of the cluster before which this node stands back
+ * @param staying the nodes of the cluster to which this node yields
  * @param known all nodes that it knows. Once its cluster is over, it is no matter that they are silent.
  */
 export function readinessFindings(

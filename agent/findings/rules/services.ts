@@ -11,7 +11,7 @@ import { explained, type Finding, finding } from '../finding.ts'
 
 const OUTPUT_CHARS_MAX = 200
 
-/** The checks of the cluster that do not pass. Its cost grows with their number, not with the catalogue. */
+/** The checks of the cluster that do not pass. Its cost grows with their number, not with the catalog. */
 export function checkFindings(catalog: Pick<Catalog, 'checksIn' | 'instances'>): readonly Finding[] {
   const down = new Map<string, boolean>()
   const isDown = (service: string): boolean => {

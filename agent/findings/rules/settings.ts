@@ -28,7 +28,7 @@ export function ownSettingFindings(
   return found
 }
 
-/** What gossip shows about the settings of the living members. `isAnySet`: the cluster has decided a setting. */
+/** What gossip shows about the settings of the living members. `isAnySet`: the cluster has committed a setting. */
 export function deviationFindings(
   schema: Schema,
   members: readonly Pick<Member, 'name' | 'status' | 'meta'>[],

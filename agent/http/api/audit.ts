@@ -19,7 +19,7 @@ const AuditSchema = Type.Object({
   missing: Type.Array(Type.Object({ node: Type.String(), why: Type.String() })),
 })
 
-/** The audit record of the cluster: /api/v1/audit. */
+/** The audit log of the cluster: /api/v1/audit. */
 export function addAuditRoutes(routes: RouteTable, { audit, membership }: HttpContext): void {
   routes.add({
     method: 'GET',

@@ -19,7 +19,7 @@ export function addRemoteMaintenance(routes: RouteTable, context: HttpContext): 
   const { reports, local, catalog } = context
   reports.offer(REPORT, async (question) => {
     const { serviceId, serviceName, enable, reason } = Object(question)
-    // The asking node has checked the right on this name, and its catalogue may be behind.
+    // The asking node has checked the right on this name, and its catalog may be behind.
     if (local.record().services.get(serviceId)?.name !== serviceName)
       throw new Error('the instance has changed')
     await setMaintenance(context, String(serviceId), { enable: enable === true, reason: String(reason) })

@@ -37,7 +37,7 @@ const CONSENSUS_ANSWERS: Readonly<Record<ConsensusErrorCode, string | null>> = {
   CST_RECOVERY_REFUSED: null,
 }
 
-/** Errors of the catalogue that the client caused and can read about. Any other is an internal error. */
+/** Errors of the catalog that the client caused and can read about. Any other is an internal error. */
 const CATALOG_STATUS: Readonly<Partial<Record<CatalogErrorCode, number>>> = {
   CAT_INVALID: 400,
   CAT_TOO_LARGE: 400,

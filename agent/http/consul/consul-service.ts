@@ -18,7 +18,7 @@ export const CONSUL_SERVICE = 'consul'
 const SEVERITY: Readonly<Record<CheckStatus, number>> = { passing: 0, warning: 1, critical: 2 }
 
 /**
- * The catalogue as Consul's clients expect it: every agent is also an instance of the service `consul`. Its port is that of the
+ * The catalog as Consul's clients expect it: every agent is also an instance of the service `consul`. Its port is that of the
  * mesh listener, as in `/v1/status/leader` and `/v1/agent/members`. These instances exist only in this view: no record has them,
  * and neither DNS nor Traefik's document shows them. If a node has registered a service of its own with that id, that one is
  * shown.
@@ -26,7 +26,7 @@ const SEVERITY: Readonly<Record<CheckStatus, number>> = { passing: 0, warning: 1
 export class ConsulCatalog implements Catalog {
   readonly #catalog: Catalog
   readonly #membership: Pick<Membership, 'get'>
-  /** The instances shown last, and the index of the catalogue when they were first seen. */
+  /** The instances shown last, and the index of the catalog when they were first seen. */
   #seen = { shown: '', index: 1 }
 
   constructor(catalog: Catalog, membership: Pick<Membership, 'get'>) {

@@ -87,7 +87,7 @@ export function agentServiceJson(service: ServiceInstance) {
   return { ...serviceJson(service), ...native, Datacenter: DATACENTER }
 }
 
-/** A service in the catalogue. */
+/** A service in the catalog. */
 export function nodeServiceJson(service: ServiceInstance, indexed: Indexed) {
   return {
     ...serviceJson(service),
@@ -154,7 +154,7 @@ export function agentCheckJson(record: NodeRecord, check: HealthCheck) {
   return checkJson(record, check, { createIndex: 0, modifyIndex: 0 })
 }
 
-/** A check of a node of the catalogue, or of one of its instances. */
+/** A check of a node of the catalog, or of one of its instances. */
 export function nodeCheckJson(node: CatalogNode, check: HealthCheck) {
   return checkJson(node.record, check, node.checkIndexes?.get(check.id) ?? node)
 }

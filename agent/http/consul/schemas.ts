@@ -18,7 +18,7 @@ export const FILTER_QUERY = {
   filter: 'Expression that the objects must match, in the filter language of Consul',
 } as const
 
-/** Parameters of reads from the catalogue. */
+/** Parameters of reads from the catalog. */
 export const CATALOG_QUERY = {
   ...READ_QUERY,
   ...FILTER_QUERY,
@@ -133,7 +133,7 @@ export const SessionSchema = Type.Object({
   ...indexes,
 })
 
-/** A node of the catalogue. */
+/** A node of the catalog. */
 export const NodeSchema = Type.Object({
   ID: Type.String(),
   Node: Type.String(),
@@ -168,7 +168,7 @@ export const AgentServiceSchema = Type.Object({
   ContentHash: Type.Optional(Type.String()),
 })
 
-/** A service in the catalogue. */
+/** A service in the catalog. */
 export const NodeServiceSchema = Type.Object({
   ...serviceFields,
   Proxy: Type.Object({ Mode: Type.String(), MeshGateway: Type.Object({}), Expose: Type.Object({}) }),
@@ -358,7 +358,7 @@ const declaredCheckFields = {
   Definition: Type.Optional(Type.Object({}, { description: 'Kept for whoever runs the check' })),
 }
 
-/** Body of a catalogue registration. */
+/** Body of a catalog registration. */
 export const CatalogRegistrationSchema = Type.Object({
   Datacenter: Type.Optional(Type.String({ description: 'There is but one' })),
   Node: Type.String(),
@@ -386,7 +386,7 @@ export const CatalogRegistrationSchema = Type.Object({
   Checks: Type.Optional(Type.Array(Type.Object(declaredCheckFields))),
 })
 
-/** Body of a catalogue deregistration. */
+/** Body of a catalog deregistration. */
 export const CatalogDeregistrationSchema = Type.Object({
   Datacenter: Type.Optional(Type.String({ description: 'There is but one' })),
   Node: Type.String(),

@@ -64,7 +64,7 @@ export function parseCheck(
   }
 }
 
-/** The check as the catalogue shows it before its first result. */
+/** The check as the catalog shows it before its first result. */
 export function initialCheck(definition: CheckDefinition): HealthCheck {
   return catalogCheck(definition, { status: definition.initialStatus, output: '' })
 }

@@ -11,7 +11,7 @@ export interface Sender {
   readonly from: string
 }
 
-/** Adds the write of one key to the record when its proposal ends, before anybody who waits for it later. */
+/** Adds the write of one key to the audit log when its proposal ends, before anybody who waits for it later. */
 export function recordWrite(
   auditLog: AuditLog,
   { caller, from }: Sender,

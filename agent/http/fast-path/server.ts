@@ -13,12 +13,12 @@ import { type FastPathClient, FastPathConnection, type FastPathHost } from './co
 import { answerKey, type KeyAnswer } from './keys.ts'
 import type { PlainRequest } from './request.ts'
 
-interface FastPathOptions {
+interface Options {
   readonly checkIntervalMs: number
   readonly keepAliveTimeoutMs: number
 }
 
-interface FastPathCollaborators {
+interface Collaborators {
   readonly context: HttpContext
   readonly connections: OpenConnections
   readonly counts: RequestCounts
@@ -30,11 +30,7 @@ const ROUTE = '/v1/kv/*'
  * Answers plain reads and writes of one key on the bare socket, because the objects and streams of Node and fastify cost more than
  * such a request itself. The answers are those of the general server; `test/agent/http/fast-path` compares them.
  */
-export function installFastPath(
-  app: FastifyInstance,
-  options: FastPathOptions,
-  collaborators: FastPathCollaborators,
-): void {
+export function installFastPath(app: FastifyInstance, options: Options, collaborators: Collaborators): void {
   const { server } = app
   // The first listener is Node's own, which gives a socket its parser.
   const parse = server.listeners('connection')[0] as (socket: Socket) => void
@@ -45,18 +41,14 @@ export function installFastPath(
 
 class FastPathServer implements FastPathHost {
   isClosing = false
-  readonly #options: FastPathOptions
-  readonly #with: FastPathCollaborators
+  readonly #options: Options
+  readonly #with: Collaborators
   readonly #parse: (socket: Socket) => void
   readonly #connections = new Map<Socket, FastPathConnection>()
   #timer: NodeJS.Timeout | undefined
   #shared = { second: 0, lines: '' }
 
-  constructor(
-    options: FastPathOptions,
-    collaborators: FastPathCollaborators,
-    parse: (socket: Socket) => void,
-  ) {
+  constructor(options: Options, collaborators: Collaborators, parse: (socket: Socket) => void) {
     this.#options = options
     this.#with = collaborators
     this.#parse = parse

@@ -12,7 +12,7 @@ import { namesInBody, namesInCommand, recordedPath } from './names.ts'
 
 declare module 'fastify' {
   interface FastifyRequest {
-    /** Null unless the record covers this request. */
+    /** Null unless the audit log covers this request. */
     trail: Trail | null
   }
 }
@@ -23,7 +23,7 @@ const NO_WRITE = /^\/v1\/(session\/renew\/|txn$)/
 const ACCESS = /^\/(v1\/acl|api\/v1\/access)\//
 const HANDS_OUT_SECRETS: readonly string[] = ['/v1/snapshot', '/v1/operator/keyring']
 
-/** Collects what the audit record says about one request, and adds the line when it is answered. */
+/** Collects what the audit log says about one request, and adds the line when it is answered. */
 export class Trail {
   readonly #request: FastifyRequest
   readonly #auditLog: AuditLog
@@ -35,7 +35,7 @@ export class Trail {
   #applied: { readonly command: Command; readonly result: CommandResult } | undefined
   #failure: ErrorAnswer | undefined
 
-  /** The trail of a new request; null if the record does not cover it. */
+  /** The trail of a new request; null if the audit log does not cover it. */
   static of(request: FastifyRequest, auditLog: AuditLog): Trail | null {
     const caller = callerOf(request)
     return auditLog.covers(caller, changesAccess(request)) ? new Trail(request, caller, auditLog) : null

@@ -1,7 +1,7 @@
 import { compareInstances } from '../../../discovery/catalog/service-index.ts'
 import type { Catalog, CatalogInstance, CatalogNode } from '../../../discovery/catalog/types.ts'
 
-/** The instances of a service, sorted by node, then id. As in Consul's catalogue, the case of the name does not matter. */
+/** The instances of a service, sorted by node, then id. As in Consul's catalog, the case of the name does not matter. */
 export function instancesOf(
   catalog: Pick<Catalog, 'spellings' | 'instances'>,
   service: string,

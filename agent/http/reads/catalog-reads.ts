@@ -13,9 +13,9 @@ import { markFiltered } from './readable.ts'
 import type { Rendering } from './shared-renders.ts'
 
 /**
- * Waits a moment for the catalogue of a node that has just started and has not heard from another one. An empty list would make
+ * Waits a moment for the catalog of a node that has just started and has not heard from another one. An empty list would make
  * clients believe that there are no services.
- * @throws HttpError 500 if the catalogue is not known by then, so that clients ask again
+ * @throws HttpError 500 if the catalog is not known by then, so that clients ask again
  */
 export async function catalogKnown(
   { readiness }: Pick<CatalogContext, 'readiness'>,
@@ -27,7 +27,7 @@ export async function catalogKnown(
 }
 
 /**
- * Answers a blocking read of the catalogue. The catalogue is this node's own view, so it needs no leader, and the header says
+ * Answers a blocking read of the catalog. The catalog is this node's own view, so it needs no leader, and the header says
  * `stale` whatever consistency was asked for. A change that leaves the body as it was does not wake the client. A query does not
  * block on an index from another agent, or from an earlier run of this one.
  */
@@ -37,7 +37,7 @@ export async function sendCatalogRead(
   reply: FastifyReply,
   read: {
     readonly selector: CatalogSelector
-    /** It gets the part of the catalogue that the caller may read, and must use no other. */
+    /** It gets the part of the catalog that the caller may read, and must use no other. */
     readonly value: (catalog: Catalog) => unknown
   },
 ): Promise<FastifyReply> {
@@ -55,7 +55,7 @@ export async function sendCatalogRead(
     const text = renderJson(request, read.value(visible))
     return { text, isFiltered }
   }
-  // The order of a list that is sorted by distance can change although the catalogue does not.
+  // The order of a list that is sorted by distance can change although the catalog does not.
   const isShared = !hasParam(request.query, 'near')
   const answer = await context.parking.answerRequest(
     { index, waitMs: options.waitMs },

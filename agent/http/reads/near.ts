@@ -5,7 +5,7 @@ import { firstParam } from '../base/query.ts'
 import type { CatalogContext } from '../collaborators.ts'
 import { nodeNamed } from './catalog-lookups.ts'
 
-/** Something on a node of the catalogue. */
+/** Something on a node of the catalog. */
 type Placed = { readonly node: CatalogNode }
 
 /**

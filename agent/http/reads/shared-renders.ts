@@ -43,7 +43,7 @@ const IMMATERIAL = [
 ]
 
 /**
- * Bodies of catalogue reads. Clients that wait for the same list share one rendering and its memory. Otherwise a hundred clients
+ * Bodies of catalog reads. Clients that wait for the same list share one rendering and its memory. Otherwise a hundred clients
  * of a list of 15,000 checks would block everything else for half a minute each time one of the checks changes.
  */
 export class SharedRenders {

@@ -156,7 +156,7 @@ export class AccessControl implements Callers {
     return this.directory.onSince('access') !== null && this.directory.onSince('services') !== null
   }
 
-  /** Whether the catalogue shows a service that this node announces. */
+  /** Whether the catalog shows a service that this node announces. */
   mayAnnounce(node: string, service: string): boolean {
     return !this.restrictsServices || this.forPurpose('agent', node).may('service:write', service)
   }
@@ -206,7 +206,7 @@ export class AccessControl implements Callers {
       .filter(
         ({ id: other, meta }) => other !== id && meta.cluster && meta.cluster === (clusterId ?? meta.cluster),
       )
-    // Gossip brings the catalogue sooner than the log brings the rules, so it also says that there are rules.
+    // Gossip brings the catalog sooner than the log brings the rules, so it also says that there are rules.
     const knownIndex = Math.max(this.#copy.seenIndex, directory.index)
     if (others.some((member) => announced(member).onSince > knownIndex)) return 'behind'
     const hasHeard = basis === 'leader' || others.some(({ status }) => status === 'alive')

@@ -5,7 +5,7 @@ import type { PeerId } from '../../../discovery/mesh/types.ts'
 import { announced, isClosed } from './announcement.ts'
 
 /**
- * Nodes find each other and join a cluster through these. Consensus compares cluster ids itself. Records of the catalogue are
+ * Nodes find each other and join a cluster through these. Consensus compares cluster ids itself. Records of the catalog are
  * relayed by third nodes, so `sharesFacts` is asked where they are shown.
  */
 const OPEN_CHANNELS: ReadonlySet<string> = new Set(['swim', 'swim-sync', 'raft', 'consensus', 'catalog'])

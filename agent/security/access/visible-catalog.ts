@@ -3,7 +3,7 @@ import type { Catalog, CatalogInstance, CatalogNode, NodeCheck } from '../../../
 import type { Caller } from './caller.ts'
 
 /**
- * The catalogue as a caller may read it. As in Consul, an instance or a check needs the right on its node and on its service.
+ * The catalog as a caller may read it. As in Consul, an instance or a check needs the right on its node and on its service.
  * `onHidden` is called when something is left out of an answer.
  */
 export function visibleCatalog(catalog: Catalog, caller: Caller, onHidden: () => void = () => {}): Catalog {
@@ -50,7 +50,7 @@ export function visibleCatalog(catalog: Catalog, caller: Caller, onHidden: () =>
   }
 }
 
-/** DNS keeps its own work for as long as the catalogue answers with the same objects. */
+/** DNS keeps its own work for as long as the catalog answers with the same objects. */
 function remembering<T extends object>(make: (from: T) => T): (from: T) => T {
   const made = new WeakMap<T, T>()
   return (from) => {

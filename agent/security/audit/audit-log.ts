@@ -26,7 +26,7 @@ const NAME_CHARS_MAX = 256
 const NAMES_MAX = 128
 const NEEDS_ESCAPES = /[^ !#-[\]-~]/
 
-/** The record of who did what on this node. Adding a line never waits and never throws. */
+/** The log of who did what on this node. Adding a line never waits and never throws. */
 export class AuditLog {
   readonly #options: AuditOptions
   readonly #wall: () => number
@@ -61,7 +61,7 @@ export class AuditLog {
     return this.problem()
   }
 
-  /** Why the record cannot be written; null if it can, or is not used. */
+  /** Why the audit log cannot be written; null if it can, or is not used. */
   problem(): string | null {
     return this.#isUsed ? this.#sink.problem() : null
   }

@@ -29,7 +29,7 @@ export class ClusterAudit {
     )
   }
 
-  /** Searches the record of the node with this name, or of all nodes. */
+  /** Searches the audit log of the node with this name, or of all nodes. */
   async search(wanted: Search, node: string | undefined, signal: AbortSignal): Promise<ClusterFound> {
     const { membership, reports } = this.#with
     const members = membership.members().filter(({ name }) => node === undefined || name === node)

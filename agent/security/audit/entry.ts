@@ -41,7 +41,7 @@ interface GapEntry extends Pick<RequestEntry, 'time' | 'node'> {
   readonly lost: number
 }
 
-/** One line of the audit record. */
+/** One line of the audit log. */
 export type Entry = RequestEntry | GapEntry
 
 /** Where the lines go. */

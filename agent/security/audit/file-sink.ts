@@ -21,7 +21,7 @@ const WAITING_CHARS_MAX = 1024 * 1024
 const RESERVE_BYTES = 1024 * 1024
 
 /**
- * Writes the record to a file. With `stop_record`, lines are written in batches. With `stop_writes`, a line is written before its
+ * Writes the audit log to a file. With `stop_record`, lines are written in batches. With `stop_writes`, a line is written before its
  * request is answered, and a reserve file holds room on the disk. A full disk shows only when a line fails, and by then its write
  * has happened. So the reserve is deleted to make room for the writes under way, and writes stop until it can be made again.
  */

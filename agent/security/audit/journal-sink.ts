@@ -2,7 +2,7 @@ import type { Sink } from './entry.ts'
 
 const GENERATION_CHARS = 1024 * 1024
 
-/** Writes the record to a stream that the journal reads. The agent may not read the journal, so it remembers the latest lines. */
+/** Writes the audit log to a stream that the journal reads. The agent may not read the journal, so it remembers the latest lines. */
 export function journalSink(stream: { write(text: string): unknown }): Sink {
   let [newer, older] = ['', '']
   return {

@@ -61,7 +61,7 @@ export class RevokedList {
     return this.#hosts
   }
 
-  /** Makes the decision, unless it was made before. @throws ConsensusError as `propose` */
+  /** Commits the revocation, unless that was done before. @throws ConsensusError as `propose` */
   async add(host: RevokedHost, call: CallOptions): Promise<void> {
     await this.#records.at(host.id).write(host, call, 0)
   }

@@ -33,10 +33,10 @@ interface Seen {
 }
 
 /**
- * Turns changes of membership, catalogue, leases, cordons and leadership into events. From its start it keeps what it saw last of
+ * Turns changes of membership, catalog, leases, cordons and leadership into events. From its start it keeps what it saw last of
  * each. When one of them reports a change, it compares and adds an event for every difference to the {@link ClusterEventLog},
  * which /api/v1/events streams. Every node does this for itself; nothing is replicated. A node that has just started learns much
- * that the others have known for long. So decisions that it catches up with, and services that it hears of in its first exchange,
+ * that the others have known for long. So commits that it catches up with, and services that it hears of in its first exchange,
  * make no events.
  */
 export class ClusterEventSource {

@@ -62,7 +62,7 @@ export function Shell(): VNode {
   )
 }
 
-/** The page and its stream belong to one release. An open question is answered first, so that no typed text is lost. */
+/** The web UI and its stream belong to one release. An open question is answered first, so that no typed text is lost. */
 function useReloadAfterUpgrade(): void {
   const { live, question } = useApp()
   const version = live.cluster.value?.self.version

@@ -34,7 +34,7 @@ export interface ReconcilerCollaborators {
   readonly client: ConsensusClient
   readonly catalog: Catalog
   readonly leases: Leases
-  /** Whether this node has exchanged the catalogue with others since its start. */
+  /** Whether this node has exchanged the catalog with others since its start. */
   readonly isComplete: () => boolean
   /** As in `ClusterPicture`. */
   readonly silent: () => Promise<readonly string[]>
@@ -102,7 +102,7 @@ export class Reconciler {
     return this.#note
   }
 
-  /** What the cluster wants now, as far as this node knows. @throws DnsRequestError while the catalogue is incomplete */
+  /** What the cluster wants now, as far as this node knows. @throws DnsRequestError while the catalog is incomplete */
   async desired(signal: AbortSignal): Promise<Desired> {
     const remembered = await this.#memory.load('stale', signal)
     return withAllowedWildcards(await this.#desired(remembered), this.#options.policy, remembered.wildcards)

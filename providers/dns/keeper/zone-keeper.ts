@@ -113,7 +113,7 @@ export class ZoneKeeper {
     })
   }
 
-  /** @throws DnsRequestError if too many requests wait, or for `export` while the catalogue is incomplete */
+  /** @throws DnsRequestError if too many requests wait, or for `export` while the catalog is incomplete */
   async answer(request: DnsRequest, signal: AbortSignal): Promise<Answers[keyof Answers]> {
     const { name: zone, writer } = this.options
     const about = { zone, provider: writer.kind }

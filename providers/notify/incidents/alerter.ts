@@ -65,7 +65,7 @@ function wants(receiver: ReceiverOptions, { severity, findings }: Notice): boole
   return takesNotices(receiver) && !isAboutItself && (severity === 'fail' || receiver.severity === 'warn')
 }
 
-/** Nobody should be woken by a problem that ended before its message left. */
+/** Nobody should be woken by a problem that ended before its notification left. */
 function replaces({ type, thread }: Notice, { body }: Message): boolean {
   return type !== 'update' && body.type === 'problem' && body.thread === thread
 }

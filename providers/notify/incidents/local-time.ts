@@ -1,6 +1,6 @@
 import type { Policy } from '../options.ts'
 
-/** "2026-03-01 22:05 CET". A message may arrive late, so it names times and never says "now". */
+/** "2026-03-01 22:05 CET". A notification may arrive late, so it names times and never says "now". */
 export function localTime({ timeZone }: Pick<Policy, 'timeZone'>, wallMs: number): string {
   const parts = new Intl.DateTimeFormat('en-GB', {
     ...(timeZone === 'local' ? {} : { timeZone }),

@@ -58,7 +58,7 @@ export class Tracker {
         causes.map((each) => Math.max(delayMs, each.lagMs) - ageOf(each)),
         delayMs,
       )
-      // A message goes out anyway, so it takes along what is younger and would soon need its own.
+      // A notification goes out anyway, so it takes along what is younger and would soon need its own.
       const sure = causes.filter((each) => ageOf(each) >= each.lagMs)
       return waitMs > 0 ? waitMs : () => this.#begin(sure.slice(0, FINDINGS_MAX), look)
     })

@@ -10,7 +10,7 @@ export function pauseAfter(failures: number): number {
 }
 
 /**
- * The breaker after an attempt; null after a success. A message that is refused for itself does not hold up the others.
+ * The breaker after an attempt; null after a success. A notification that is refused for itself does not hold up the others.
  * @param isPartlySent some recipients have this mail, and must not wait for the full mailbox of another
  */
 export function afterAttempt(

@@ -17,13 +17,13 @@ export interface QueueReport {
   readonly messages: readonly (Omit<Entry, 'message' | 'since' | 'partly'> & Omit<Message, 'cluster'>)[]
 }
 
-/** Narrows a retry. With an id, a message that was sent is sent again. */
+/** Narrows a retry. With an id, a notification that was sent is sent again. */
 export interface Selection {
   readonly receiver?: string | undefined
   readonly id?: string | undefined
 }
 
-/** The receivers of these names and their messages, oldest first. */
+/** The receivers of these names and their notifications, oldest first. */
 export function queueOf(records: Records, names: readonly string[]): Omit<QueueReport, 'sender'> {
   const receivers = names.map((name): ReceiverReport => {
     const waiting = entriesOf(records, name).filter(isWaiting).length
@@ -53,7 +53,7 @@ export function queueOf(records: Records, names: readonly string[]): Omit<QueueR
   return { receivers, messages }
 }
 
-/** What makes the selected messages due now, and how many they are. The pauses end last, so that the order is kept. */
+/** What makes the selected notifications due now, and how many they are. The pauses end last, so that the order is kept. */
 export function retryOf(
   { outbox, breakers }: Records,
   { receiver, id }: Selection,

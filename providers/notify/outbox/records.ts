@@ -1,6 +1,6 @@
 import type { Message, Severity } from '../message.ts'
 
-/** A message for one receiver. */
+/** A notification for one receiver. */
 export interface Entry {
   readonly receiver: string
   readonly message: Message
@@ -34,7 +34,7 @@ export interface Told {
   readonly seen: string
 }
 
-/** Findings that were told in one message and whose end is still to be told. */
+/** Findings that were told in one notification and whose end is still to be told. */
 export interface Incident {
   readonly thread: string
   readonly severity: Severity

@@ -6,9 +6,9 @@ import type { ReceiverOptions } from '../options.ts'
 import { afterAttempt, pauseAfter, pausedMs } from './breaker.ts'
 import { type Change, type Entry, entriesOf, fresh, isWaiting, keyOf, put, remove } from './records.ts'
 
-/** Most messages that wait for one receiver. */
+/** Most notifications that wait for one receiver. */
 export const WAITING_MAX = 500
-/** So many sent messages stay to be looked at and replayed, and as many that were given up. */
+/** So many sent notifications stay to be looked at and replayed, and as many that were given up. */
 const KEPT_MAX = 100
 const GIVE_UP_MS = 86_400_000
 /** Keeps a transaction small. */
@@ -16,11 +16,11 @@ const CHANGES_MAX = 16
 /** The rates that these services allow for one channel. */
 const GAPS_MS: Readonly<Record<string, number>> = { slack: 1000, discord: 1000, telegram: 3000 }
 
-/** Takes the messages of one receiver out of the outbox, one at a time and in order, and notes what became of each. */
+/** Takes the notifications of one receiver out of the outbox, one at a time and in order, and notes what became of each. */
 export class Sender {
   readonly #receiver: ReceiverOptions
   readonly #context: NotifyContext
-  /** An attempt that is not noted yet. If the store fails, the note is repeated and not the message. */
+  /** An attempt that is not noted yet. If the store fails, the note is repeated and not the notification. */
   #attempt: { readonly entry: Entry; readonly error: DeliveryError | null } | null = null
   #nextAt = 0
 
@@ -74,7 +74,7 @@ export class Sender {
     this.#attempt = null
   }
 
-  /** After the quiet hours, what has waited becomes one message. Answers whether it changed something. */
+  /** After the quiet hours, what has waited becomes one notification. Answers whether it changed something. */
   async #release(entries: readonly Entry[]): Promise<boolean> {
     const { store, clock, options } = this.#context
     const now = clock.wall()

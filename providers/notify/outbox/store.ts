@@ -87,7 +87,7 @@ export class MemoryOutboxStore implements OutboxStore {
     return () => this.#listeners.delete(listener)
   }
 
-  /** Moves the messages and the open incidents, so that the holder of the lease sends what is left and tells the ends. */
+  /** Moves the notifications and the open incidents, so that the holder of the lease sends what is left and tells the ends. */
   async moveTo(store: OutboxStore): Promise<void> {
     for (const table of ['outbox', 'incidents'] as const) {
       for (const [name, record] of this.#tables[table]) {

@@ -11,7 +11,7 @@ import { webhook } from './webhook.ts'
 /** The time for one attempt. */
 export const ATTEMPT_MS = 15_000
 
-/** Makes one attempt, and answers null if the receiver took the message. Never rejects. */
+/** Makes one attempt, and answers null if the receiver took the notification. Never rejects. */
 export type Deliver = (
   receiver: ReceiverOptions,
   message: Message,

@@ -20,7 +20,7 @@ export interface Request {
   readonly json?: object
   /** A secret within `json`. */
   readonly secret?: string
-  /** Reads the body of a 2xx, and answers why the message was not taken after all. */
+  /** Reads the body of a 2xx, and answers why the notification was not taken after all. */
   readonly objection?: (body: string) => string | undefined
   /** Reads the body of a refusal. If the recipient has moved, it answers the JSON for the new one, and what to change. */
   readonly moved?: (body: string) => { readonly json: object; readonly advice: string } | undefined
@@ -41,7 +41,7 @@ export async function send({ moved, ...request }: Request, signal: AbortSignal):
     bytesMax: ANSWER_BYTES_MAX,
     signal,
   }).catch(({ code, message, partial }: HttpRequestError) => {
-    // The status tells whether the message was taken, even if the body is too long or breaks off.
+    // The status tells whether the notification was taken, even if the body is too long or breaks off.
     if (partial !== undefined) return partial
     if (code === 'HTTP_ABORTED' || code === 'HTTP_TIMEOUT')
       throw new DeliveryError('NTF_FAILED', 'it did not answer in time')

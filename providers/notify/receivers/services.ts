@@ -5,7 +5,7 @@ import { subjectOf, textOf, titleOf, urgencyOf, wholeOf } from './layout.ts'
 import type { Request } from './request.ts'
 import { mustHold, readToken, readUrl } from './secrets.ts'
 
-/** Reads the secrets of a service, and answers how a message becomes its request. */
+/** Reads the secrets of a service, and answers how a notification becomes its request. */
 type Service = (options: ReceiverOptions) => Promise<(message: Message<Notice>) => Request>
 
 const DISCORD_FLAGS = { noEmbeds: 1 << 2, silent: 1 << 12 }

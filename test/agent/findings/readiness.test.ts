@@ -66,7 +66,7 @@ t.test('without a leader it is not ready, but its views go on once they were com
 })
 
 t.test(
-  'what it knows is complete with the catalogue of another and what was decided, or with the catalogue after ten seconds alone',
+  'what it knows is complete with the catalog of another and what was decided, or with the catalog after ten seconds alone',
   async (t) => {
     const signal = new AbortController().signal
     const one = bench()

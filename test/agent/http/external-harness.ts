@@ -7,8 +7,8 @@ import { FakeMembership, record, service } from '../../discovery/catalog/fixture
 import { FakeConsensus } from './fake-consensus.ts'
 import { harness } from './harness.ts'
 
-/** A server over the real catalogue, with the real `ExternalNodes`. `n2` is a member that runs `web`. */
-export async function declaredHarness(t: Test, overrides: Partial<HttpCollaborators> = {}) {
+/** A server over the real catalog, with the real `ExternalNodes`. `n2` is a member that runs `web`. */
+export async function externalHarness(t: Test, overrides: Partial<HttpCollaborators> = {}) {
   const log = pino({ level: 'silent' })
   const membership = new FakeMembership('n1')
   const store = new CatalogStore({ membership, log })

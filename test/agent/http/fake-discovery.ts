@@ -19,7 +19,7 @@ import { DerivedCatalog } from '../../discovery/derived-catalog.ts'
 
 const SEVERITY: Readonly<Record<CheckStatus, number>> = { passing: 0, warning: 1, critical: 2 }
 
-/** A catalogue of this node (`n1`, writable) and one other (`n2`). */
+/** A catalog of this node (`n1`, writable) and one other (`n2`). */
 export class FakeCatalog extends DerivedCatalog implements Catalog, DigestedCatalog, LocalCatalog {
   index = 20
 

@@ -6,7 +6,7 @@ import { harness, listen } from '../http/harness.ts'
 import { closedServer } from '../security/access/fixtures.ts'
 import { routed, scene } from './scene.ts'
 
-t.test('the page is one small document under a strict policy', async (t) => {
+t.test('the web UI is one small document under a strict policy', async (t) => {
   const { app } = harness()
   t.teardown(() => app.close())
   const get = (headers: Record<string, string>) => app.inject({ url: '/ui', headers })
@@ -22,7 +22,7 @@ t.test('the page is one small document under a strict policy', async (t) => {
   t.equal((await get({ 'if-none-match': String(headers.etag) })).statusCode, 304)
 })
 
-t.test('the stream tells all, then only what changes, and ends its work with the page', async (t) => {
+t.test('the stream tells all, then only what changes, and ends its work with the web UI', async (t) => {
   const { app, run, subscribers } = scene(1)
   t.teardown(() => app.close())
   run('n1', [routed('stays'), routed('goes')])

@@ -26,7 +26,7 @@ export function failing(id: string, output: string): HealthCheck {
   return check(`service:${id}`, id, { name: 'HTTP check', status: 'critical', output })
 }
 
-/** The real HTTP server, catalogue, Traefik view and rules of n1, over hosts n1, n2, … that only the test knows. */
+/** The real HTTP server, catalog, Traefik view and rules of n1, over hosts n1, n2, … that only the test knows. */
 export function scene(hosts: number, overrides: Partial<HttpCollaborators> = {}) {
   const membership = new FakeMembership('n1')
   const catalog = new CatalogStore({ membership, log })

@@ -144,7 +144,7 @@ const PROMISES: Record<string, (t: Test, scene: Scene) => Promise<void>> = {
 
 for (const engine of ['raft', 'etcd'] as const) {
   void t.test(
-    `the door on ${engine}`,
+    `the consensus client on ${engine}`,
     { skip: engine === 'etcd' && etcdUnavailable(), timeout: 100_000 },
     async (t) => {
       const servers = engine === 'etcd' ? await EtcdServers.start() : null

@@ -78,7 +78,7 @@ t.test(
     await b.mesh.stop()
 
     await forget(a, 'b', clock)
-    // A node that kept everything tells both the membership and the catalogue of it again.
+    // A node that kept everything tells both the membership and the catalog of it again.
     const ghost = await liar(net, 'ghost', (asked) =>
       encodeMessage(
         asked === 'fetch'

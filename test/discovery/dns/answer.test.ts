@@ -498,7 +498,7 @@ t.test('why there is no answer', (t) => {
   t.end()
 })
 
-t.test('a node that has not exchanged its catalogue yet does not say that a name does not exist', (t) => {
+t.test('a node that has not exchanged its catalog yet does not say that a name does not exist', (t) => {
   const fresh = new FakeCatalog([{ name: 'n1', address: '10.0.0.1', services: [{ name: 'web' }] }])
   fresh.synced = false
   const view = new DnsView(fresh, zone, () => 0)

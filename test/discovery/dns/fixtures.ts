@@ -18,7 +18,7 @@ interface NodeSpec {
   readonly services?: readonly (Partial<ServiceInstance> & { readonly status?: CheckStatus })[]
 }
 
-/** A fixed catalogue. */
+/** A fixed catalog. */
 export class FakeCatalog extends DerivedCatalog implements Catalog {
   readonly index = 42
   synced = true

@@ -54,7 +54,7 @@ export class FakeLocal implements LocalCatalog {
   }
 }
 
-/** A catalogue that knows nobody. */
+/** A catalog that knows nobody. */
 export const EMPTY_CATALOG: AliasSource = {
   synced: true,
   node: () => undefined,

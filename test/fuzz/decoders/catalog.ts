@@ -163,7 +163,7 @@ const UNCHANGED = new Witness().state()
 /** Properties of the messages of the catalogue. */
 export const CATALOG_PROPERTIES: readonly NamedProperty[] = [
   {
-    name: 'catalogue: whatever is gossiped, nothing is taken but what the owner signed as a whole',
+    name: 'catalog: whatever is gossiped, nothing is taken but what the owner signed as a whole',
     property: fc.property(
       fc.array(fc.tuple(hostile([...GOSSIP.good, ...GOSSIP.bad], 'json'), sender), {
         minLength: 1,
@@ -177,7 +177,7 @@ export const CATALOG_PROPERTIES: readonly NamedProperty[] = [
     ),
   },
   {
-    name: 'catalogue: whatever is answered, nothing is taken but what the owner signed as a whole',
+    name: 'catalog: whatever is answered, nothing is taken but what the owner signed as a whole',
     property: fc.property(
       fc.array(fc.tuple(hostile([...ANSWERS.good, ...ANSWERS.bad], 'json'), sender), {
         minLength: 1,
@@ -191,7 +191,7 @@ export const CATALOG_PROPERTIES: readonly NamedProperty[] = [
     ),
   },
   {
-    name: 'catalogue: what another signed, was said before, or is of a node that left changes nothing',
+    name: 'catalog: what another signed, was said before, or is of a node that left changes nothing',
     property: fc.property(
       fc.array(
         fc.oneof(
@@ -208,7 +208,7 @@ export const CATALOG_PROPERTIES: readonly NamedProperty[] = [
     ),
   },
   {
-    name: 'catalogue: a step of which one bit is another leads nowhere',
+    name: 'catalog: a step of which one bit is another leads nowhere',
     property: fc.property(
       fc.constantFrom(...GOSSIP.good.slice(0, 1)),
       fc.nat(),
@@ -224,7 +224,7 @@ export const CATALOG_PROPERTIES: readonly NamedProperty[] = [
     ),
   },
   {
-    name: 'catalogue: requests are read, or refused with one code',
+    name: 'catalog: requests are read, or refused with one code',
     property: fc.property(
       fc.oneof(hostile(OTHERS, 'json'), spoiledJson(OTHERS), damaged(OTHERS)),
       (bytes) => {

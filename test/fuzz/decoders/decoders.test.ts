@@ -45,7 +45,7 @@ t.test('a leader refuses spoiled proposals and goes on', async () => {
   await hurtLeader({ seed: SEED, numRuns: RUNS })
 })
 
-t.test('a catalogue goes on beside a member that says whatever it likes', async () => {
+t.test('a catalog goes on beside a member that says whatever it likes', async () => {
   await hurtCatalog({ seed: SEED, numRuns: RUNS_SIGNED })
 })
 

@@ -58,14 +58,14 @@ async function answersOf(host: (visit: Visit) => Promise<void>, ...said: unknown
 function member() {
   const [client, membership, keys] = [new FakeConsensus(), new FakeMembership('n1'), () => [KEY]]
   const parts = { client, membership, peerNames: new Map(), ring: { keys }, log: silent }
-  const reception = new JoinServer(
+  const server = new JoinServer(
     { node: 'n1', clusterName: 'home' },
     parts as unknown as JoinServerCollaborators,
   )
   return {
     invitations: new Invitations({ node: 'n1' }, { client, keys, now: Date.now }),
-    operator: (visit: Visit) => reception.operator(visit),
-    newcomer: (visit: Visit) => reception.newcomer(visit),
+    operator: (visit: Visit) => server.operator(visit),
+    newcomer: (visit: Visit) => server.newcomer(visit),
     probed: (visit: Visit) => answerProbe(visit, { clusterName: 'home', keys: new Keyring(keys()) }),
   }
 }

@@ -28,7 +28,7 @@ t.test('an inspection of Podman 4.3 and one of Docker 20.10 read the same', asyn
   t.equal(readContainer(inspection({ status: 'configured' })).state, 'created')
 })
 
-t.test('ports: exposed, published, not yet chosen, and those the catalogue cannot hold', async (t) => {
+t.test('ports: exposed, published, not yet chosen, and those the catalog cannot hold', async (t) => {
   const { ports, bindings } = readContainer(
     inspection({
       exposed: ['53/udp', '53/tcp', '9/sctp', '0/tcp', '99999/tcp', 'x'],

@@ -293,7 +293,7 @@ t.test('a check of a label runs once, changes with the label and ends with the c
   t.same(health.definitions(), [])
 })
 
-t.test('what the catalogue does not take is a problem of that container alone', async (t) => {
+t.test('what the catalog does not take is a problem of that container alone', async (t) => {
   class FullLocal extends FakeLocal {
     override putService(service: ServiceInstance): void {
       if (service.name === 'big') throw new CatalogError('CAT_TOO_LARGE', 'too large')

@@ -138,7 +138,7 @@ t.test('a container without ports is an instance without one', async (t) => {
   t.equal(status, 'passing')
 })
 
-t.test('who is in the catalogue', async (t) => {
+t.test('who is in the catalog', async (t) => {
   const isIn = (texts: Record<string, string>, options = {}) =>
     made({ labels: texts }, options).service !== null
   t.notOk(isIn({}))
@@ -432,36 +432,33 @@ const anyContainer = fc.record({
   }),
 })
 
-t.test(
-  'whatever a container looks like, the catalogue takes it and nothing of it is on loopback',
-  async () => {
-    fc.assert(
-      fc.property(anyContainer, fc.boolean(), (any, routable) => {
-        const ports: Record<string, string[]> = {}
-        for (const { port, protocol, host, hostPort } of any.bindings) {
-          const key = `${port}/${protocol}`
-          ports[key] = [...(ports[key] ?? []), `${host}:${hostPort}`]
-        }
-        const texts = Object.fromEntries(any.labels.map(({ prefix, name, value }) => [prefix + name, value]))
-        const options = {
-          ...OPTIONS,
-          exposeByDefault: true,
-          routableNetworks: new Set(routable ? ['net', 'bridge'] : []),
-          suggest,
-        }
-        const { name, status, mode, networks } = any
-        const parts = { name, status, mode, networks, ports, labels: texts }
-        const result = translate(container(parts), options)
-        if (!isDeepStrictEqual(translate(container(parts), options), result)) return false
-        if (result.service === null) return true
-        const service = readService({ ...result.service, id: 'x' })
-        const wanted = texts['constellation.address'] ?? ''
-        return (service.endpoints ?? []).every(
-          ({ address, port, problem }) =>
-            (problem === undefined) === port > 0 && (!isLoopback(address) || address === wanted),
-        )
-      }),
-      { numRuns: 500 },
-    )
-  },
-)
+t.test('whatever a container looks like, the catalog takes it and nothing of it is on loopback', async () => {
+  fc.assert(
+    fc.property(anyContainer, fc.boolean(), (any, routable) => {
+      const ports: Record<string, string[]> = {}
+      for (const { port, protocol, host, hostPort } of any.bindings) {
+        const key = `${port}/${protocol}`
+        ports[key] = [...(ports[key] ?? []), `${host}:${hostPort}`]
+      }
+      const texts = Object.fromEntries(any.labels.map(({ prefix, name, value }) => [prefix + name, value]))
+      const options = {
+        ...OPTIONS,
+        exposeByDefault: true,
+        routableNetworks: new Set(routable ? ['net', 'bridge'] : []),
+        suggest,
+      }
+      const { name, status, mode, networks } = any
+      const parts = { name, status, mode, networks, ports, labels: texts }
+      const result = translate(container(parts), options)
+      if (!isDeepStrictEqual(translate(container(parts), options), result)) return false
+      if (result.service === null) return true
+      const service = readService({ ...result.service, id: 'x' })
+      const wanted = texts['constellation.address'] ?? ''
+      return (service.endpoints ?? []).every(
+        ({ address, port, problem }) =>
+          (problem === undefined) === port > 0 && (!isLoopback(address) || address === wanted),
+      )
+    }),
+    { numRuns: 500 },
+  )
+})

@@ -74,7 +74,7 @@ export function instance(spec: InstanceSpec): CatalogInstance {
   }
 }
 
-/** A catalogue with these instances, in the given order. `set` replaces them and raises the index. */
+/** A catalog with these instances, in the given order. `set` replaces them and raises the index. */
 export class FakeCatalog extends DerivedCatalog implements Catalog {
   index = 1
   readonly synced = true

@@ -36,7 +36,7 @@ function setUp(specs: readonly InstanceSpec[], options: Partial<TraefikViewOptio
   return { catalog, view, time, lines, memory, priorities, set, remember, services }
 }
 
-t.test('renders once per change of the catalogue', (t) => {
+t.test('renders once per change of the catalog', (t) => {
   const { view, catalog, set, time } = setUp([{ labels }])
   const first = view.document()
   t.equal(view.document(), first)
@@ -270,7 +270,7 @@ t.test('what is to be remembered is the same map while nothing has changed', (t)
 })
 
 t.test(
-  'what is remembered follows the lists of the catalogue, which are others when something has changed',
+  'what is remembered follows the lists of the catalog, which are others when something has changed',
   (t) => {
     const { view, catalog, set } = setUp([{ labels }, { service: 'api', labels, node: 'n2' }])
     const lists = new Map<string, ReturnType<FakeCatalog['instances']>>()

@@ -14,7 +14,7 @@ import type { Installation } from './installation.ts'
 const MEMBER_WAIT_MS = 60_000
 const PAUSE_MS = 250
 
-/** Gives an order to the agent of this host. Whoever can read its cluster key may do that. @throws JoinError */
+/** Sends a request to the agent of this host. Whoever can read its cluster key may do that. @throws JoinError */
 export async function askOwnAgent<Given extends OperatorRequest>(
   installation: Installation,
   request: Given,

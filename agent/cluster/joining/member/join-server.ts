@@ -32,7 +32,7 @@ interface JoinServerOptions {
   readonly clusterName: string
 }
 
-/** What the reception works with. */
+/** What the join server works with. */
 export interface JoinServerCollaborators extends RosterSources {
   readonly ring: RingStore
   readonly access: Pick<AccessControl, 'status'>
@@ -152,7 +152,7 @@ export class JoinServer {
     }
   }
 
-  /** Says why the cluster cannot decide now, and which voters are silent. */
+  /** Says why the cluster cannot commit now, and which voters are silent. */
   async #explained<T>(work: Promise<T>): Promise<T> {
     try {
       return await work

@@ -40,7 +40,7 @@ export function addForceLeaveRoute(routes: RouteTable, { membership }: HttpConte
 }
 
 /**
- * Declares a failed member left when its node is deregistered, because tools clear the catalogue of dead nodes that way. A member
+ * Declares a failed member left when its node is deregistered, because tools clear the catalog of dead nodes that way. A member
  * that is alive stays. So does a failed one if the request lacks the permission.
  */
 export function leaveIfFailed(

@@ -37,7 +37,7 @@ const FORMAT = query({ format: 'text for the status alone; default json, unless 
 /** The health of this node's services: /v1/agent/health/service/id|name (Consul agent service API). */
 export function addAgentHealthRoutes(routes: RouteTable, context: HttpContext): void {
   const { local, catalog } = context
-  /** The cordon of this node as a check, from the catalogue: the node's own record does not have it. */
+  /** The cordon of this node as a check, from the catalog: the node's own record does not have it. */
   const cordon = (): readonly HealthCheck[] => {
     const { id, name } = local.record()
     return catalog

@@ -152,7 +152,7 @@ function deregister(context: HttpContext, id: string): void {
   }
 }
 
-/** The registration would succeed, and no catalogue would show the service. */
+/** The registration would succeed, and no catalog would show the service. */
 function refuseUnannounced({ access }: HttpContext, { name }: ServiceInstance): void {
   if (access.mayAnnounce(access.node, name)) return
   const why = `the token of the node ${access.node} lacks permission 'service:write' on ${JSON.stringify(name)}`

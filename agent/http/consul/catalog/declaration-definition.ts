@@ -24,7 +24,7 @@ const TYPES: readonly (readonly [field: string, type: string])[] = [
 const UUID = /^[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}$/i
 
 /**
- * Reads the body of a catalogue registration (Consul catalog API, structs.RegisterRequest).
+ * Reads the body of a catalog registration (Consul catalog API, structs.RegisterRequest).
  * @throws HttpError 400 for what cannot be decoded, 500 with Consul's texts for what is not allowed.
  */
 export function parseDeclaration(fields: Fields): Declaration {

@@ -103,7 +103,7 @@ function serverJson(
   }
 }
 
-/** Id, name and address of a server. The id is the one that agent/self, agent/members and the catalogue show for the node. */
+/** Id, name and address of a server. The id is the one that agent/self, agent/members and the catalog show for the node. */
 export function serverIdentity(context: Names, id: string) {
   const member = knownNode(context, id)
   return { ID: nodeUuid(id), Node: member?.name ?? UNKNOWN_NODE, Address: member?.address ?? '' }

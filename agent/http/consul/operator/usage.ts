@@ -22,7 +22,7 @@ const UsageSchema = Type.Object({
   KnownLeader: Type.Boolean(),
 })
 
-/** How much there is: /v1/operator/usage (Consul operator API), as this node's catalogue has it. */
+/** How much there is: /v1/operator/usage (Consul operator API), as this node's catalog has it. */
 export function addUsageRoutes(routes: RouteTable, context: CatalogContext): void {
   const { catalog, consensus } = context
   routes.add({

@@ -75,7 +75,7 @@ function plainSet(item: { readonly KV?: Readonly<Record<string, unknown>> } | nu
   return whyNotWritten(key) === null ? { verb: 'set', key, value: base64(Value), flags: 0n } : null
 }
 
-/** An operation for the audit record, without its value; nothing for one that is impossible. */
+/** An operation for the audit log, without its value; nothing for one that is impossible. */
 export function describeOperation(operation: ParsedOperation): readonly string[] {
   if ('what' in operation) return []
   return [

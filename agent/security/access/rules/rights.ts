@@ -98,7 +98,7 @@ class Table {
   readonly allowsAll: boolean
   readonly allowsSome: boolean
   readonly #writes: boolean
-  /** The catalogue and DNS find `DB` under `db`, so a rule about one must cover the other. */
+  /** The catalog and DNS find `DB` under `db`, so a rule about one must cover the other. */
   readonly #ignoresCase: boolean
   readonly #exact = new Map<string, Rule>()
   readonly #prefixes = new Map<string, Rule>()

@@ -13,7 +13,7 @@ export class ApiError extends Error {
   }
 }
 
-/** Asks the agent that served the page. Paths are relative to `base`, so that a proxy may put the agent below a path. */
+/** Asks the agent that served the web UI. Paths are relative to `base`, so that a proxy may put the agent below a path. */
 export class Api {
   readonly #base: string
   readonly #secret: string | null

@@ -5,7 +5,7 @@ import type { Api } from './api.ts'
 import type { Live } from './live.ts'
 import type { ServiceRow } from './services.ts'
 
-/** What the page asks before it changes something. */
+/** What the web UI asks before it changes something. */
 export interface Question {
   readonly title: string
   /** What will happen. */

@@ -44,7 +44,7 @@ export class Live {
       let who = ''
       try {
         who = await (await api.send('api/v1/access/whoami', { signal: watchdog.signal })).text()
-        // Each denial is a line in the audit record, so the page tries again only with other rights.
+        // Each denial is a line in the audit log, so the web UI tries again only with other rights.
         if (who !== deniedTo || this.denial.value === null) await this.#read(api, JSON.parse(who), watchdog)
         this.#heard()
         this.storeIndex.value++

@@ -60,7 +60,7 @@ function reasonOf({ culprit, finding }: ServiceRow): VNode | undefined {
   )
 }
 
-/** The containers of these hosts that are not in the catalogue, and why. */
+/** The containers of these hosts that are not in the catalog, and why. */
 export function IdleContainers({
   hosts,
   search = '',

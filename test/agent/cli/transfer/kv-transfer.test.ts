@@ -7,7 +7,7 @@ import t, { type Test } from 'tap'
 import { ProgressLines } from '../../../../agent/cli/transfer/progress.ts'
 import { noLeader } from '../../../../consensus/errors.ts'
 import { textToKey } from '../../../../consensus/state/keys.ts'
-import { declaredHarness } from '../../http/external-harness.ts'
+import { externalHarness } from '../../http/external-harness.ts'
 import { type Harness, harness, listen } from '../../http/harness.ts'
 import { constellation, runInProcess } from '../run.ts'
 
@@ -149,7 +149,7 @@ t.test('an agent of version 0.1.0 lists its own keys, and they are left out all 
 })
 
 t.test('an export of version 0.1.0 holds declared nodes, and they are declared again', async (t) => {
-  const { app, consensus } = await declaredHarness(t)
+  const { app, consensus } = await externalHarness(t)
   const at = ['--http-addr', `127.0.0.1:${await listen(app)}`]
   const file = join(import.meta.dirname, 'export-0.1.0.json')
   const { code, out, err } = await runInProcess(['kv', 'import', file, ...at])

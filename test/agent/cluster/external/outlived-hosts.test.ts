@@ -3,12 +3,12 @@ import { pino } from 'pino'
 import t, { type Test } from 'tap'
 import { OutlivedHosts } from '../../../../agent/cluster/external/outlived-hosts.ts'
 import { noLeader } from '../../../../consensus/errors.ts'
-import { declaredHarness } from '../../http/external-harness.ts'
+import { externalHarness } from '../../http/external-harness.ts'
 
 const PRINTER = { Node: 'n2', Address: '192.0.2.7', Service: { Service: 'ipp', Port: 631 } }
 
 async function fixture(t: Test) {
-  const made = await declaredHarness(t)
+  const made = await externalHarness(t)
   let now = 0
   const lines: string[] = []
   const hosts = new OutlivedHosts({

@@ -5,14 +5,14 @@ import { LocalRecord } from '../../../../discovery/catalog/local-record.ts'
 import { check, service } from '../../../discovery/catalog/fixtures.ts'
 import { tempDir } from '../../../discovery/temp-dir.ts'
 import { until } from '../../../until.ts'
-import { declaredHarness } from '../../http/external-harness.ts'
+import { externalHarness } from '../../http/external-harness.ts'
 
 const NODE = { Node: 'n3', SkipNodeUpdate: true }
 const PROMOTION = { ...NODE, Service: { Service: 'cache', Port: 1, Tags: ['primary'] } }
 
 /** The server of n1, and the agent of n3, which runs `cache`. Its `OwnIds` is not started. */
 async function setUp(t: Test) {
-  const made = await declaredHarness(t)
+  const made = await externalHarness(t)
   const { store, consensus, membership } = made
   const log = pino({ level: 'silent' })
   const local = new LocalRecord({ dataDir: tempDir(t) }, { log })
@@ -32,7 +32,7 @@ async function setUp(t: Test) {
   return { ...made, local, ids, keys, swept, shown }
 }
 
-t.test('EnableTagOverride lets the catalogue set the tags, and nothing else', async (t) => {
+t.test('EnableTagOverride lets the catalog set the tags, and nothing else', async (t) => {
   const { ids, local, register, shown, swept } = await setUp(t)
   await ids.start()
   t.equal((await register(PROMOTION)).body, 'true')

@@ -25,7 +25,7 @@ export function node(
   return { record, alive, cordoned: false, createIndex: 1, modifyIndex: 1 }
 }
 
-/** A catalogue of these nodes. As in the real one, the last of several with one name is found by it. */
+/** A catalog of these nodes. As in the real one, the last of several with one name is found by it. */
 export function catalogOf(...nodes: CatalogNode[]) {
   return { nodes: () => nodes, node: (name: string) => nodes.findLast(({ record }) => record.name === name) }
 }

@@ -74,7 +74,7 @@ t.test('whoever does not lead ends nothing, and a new leader settles first', asy
   t.same(ended(), ['serf'])
 })
 
-t.test('nothing is done on a catalogue that is not complete', async (t) => {
+t.test('nothing is done on a catalog that is not complete', async (t) => {
   const { catalog, step, ended, sees } = await leader(t)
   catalog.synced = false
   sees(N1, N2_FAILED)

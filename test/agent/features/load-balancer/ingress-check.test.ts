@@ -13,15 +13,15 @@ function checking(checks: string[] | null, registered: Registered = {}) {
     status: open.includes(probeTarget(kind)) ? 'passing' : 'critical',
     output: 'refused',
   })
-  const entry = new IngressCheck(checks, {
+  const ingress = new IngressCheck(checks, {
     probe,
     registered: () => new Map(Object.entries(registered)),
     log: silent,
   })
   return async (...targets: string[]): Promise<string | null> => {
     open = targets
-    await entry.check()
-    return entry.problem
+    await ingress.check()
+    return ingress.problem
   }
 }
 

@@ -93,7 +93,7 @@ const SCENARIOS: Record<string, (t: Test, nodes: Record<'n1' | 'n2' | 'n3', Loca
       t.match(await run, { code: 0, err: /released the reboot lock and is in service\n$/ })
   },
 
-  async 'a command that fails gives the turn back, also one that was to reboot'(t, { n1 }) {
+  async 'a command that fails gives the lock back, also one that was to reboot'(t, { n1 }) {
     t.match(await reboot(n1, 'exit 3', '--reboots'), { code: 3, err: /sh ended with 3\n/ })
     t.has(await stateOf(n1), FREE)
   },
@@ -108,7 +108,7 @@ const SCENARIOS: Record<string, (t: Test, nodes: Record<'n1' | 'n2' | 'n3', Loca
     await t.rejects(n1.put('/api/v1/reboot?ticket=a&phase=draining&timeout=0'), /timeout must be 1 to/)
   },
 
-  async 'the cordon of an operator stays, from before the turn or from within it'(t, { n1, n2 }) {
+  async 'the cordon of an operator stays, from before the reboot or from within it'(t, { n1, n2 }) {
     await n1.run('cordon', 'n1')
     t.match(await reboot(n1, 'true'), { code: 0, err: /stays cordoned/ })
     t.match((await n1.run('members')).out, /^n1 .*, cordoned/m)
@@ -123,7 +123,7 @@ const SCENARIOS: Record<string, (t: Test, nodes: Record<'n1' | 'n2' | 'n3', Loca
     await n1.run('uncordon', 'n1')
   },
 
-  async 'Ctrl-C gives the turn back, before the command and within it'(t, { n1 }) {
+  async 'Ctrl-C gives the lock back, before the command and within it'(t, { n1 }) {
     for (const [pause, line] of [
       ['1m', 'drained:'],
       ['0s', 'running:'],
@@ -147,7 +147,7 @@ const SCENARIOS: Record<string, (t: Test, nodes: Record<'n1' | 'n2' | 'n3', Loca
     }
   },
 
-  async 'the turn outlives a restart of the agent, and ends after a boot when checks have passed again'(
+  async 'the lock outlives a restart of the agent, and ends after a boot when checks have passed again'(
     t,
     { n3 },
   ) {
@@ -171,7 +171,7 @@ const SCENARIOS: Record<string, (t: Test, nodes: Record<'n1' | 'n2' | 'n3', Loca
     t.has(await stateOf(n3), FREE)
   },
 
-  async 'a long command keeps the turn; a service that it breaks stops the other hosts'(t, { n1, n3 }) {
+  async 'a long command keeps the lock; a service that it breaks stops the other hosts'(t, { n1, n3 }) {
     const service = await web(t, n3)
     service.hangs = true
     const command = gate(t)
@@ -191,7 +191,7 @@ const SCENARIOS: Record<string, (t: Test, nodes: Record<'n1' | 'n2' | 'n3', Loca
     await until(async () => (await stateOf(n3)).phase === null)
   },
 
-  async 'a host that stays away loses the turn, and finishes when it comes after all'(t, { n1, n3 }) {
+  async 'a host that stays away loses the lock, and finishes when it comes after all'(t, { n1, n3 }) {
     t.match(await reboot(n3, 'true', '--reboots', '--timeout', '2s'), { code: 0 })
     await n3.stop()
     await until(async () => (await stateOf(n1)).holder === null)
@@ -211,7 +211,7 @@ t.test('three hosts', { timeout: 110_000 }, async (t) => {
     await t.test(sentence, (t) => scenario(t, nodes))
 })
 
-t.test('one host finishes its own turn, once a TTL check has a report from after the boot', async (t) => {
+t.test('one host finishes its own reboot, once a TTL check has a report from after the boot', async (t) => {
   const { solo } = await localCluster(t, ['solo'])
   await solo.put('/v1/agent/service/register', { Name: 'job', Check: { TTL: '1h', Status: 'passing' } })
   t.match(await reboot(solo, 'true'), { code: 0 })
@@ -223,7 +223,7 @@ t.test('one host finishes its own turn, once a TTL check has a report from after
   await inService(solo)
 })
 
-t.test('each of two hosts gets its turn', async (t) => {
+t.test('each of two hosts gets the lock', async (t) => {
   const { a, b } = await localCluster(t, ['a', 'b'])
   await Promise.all(
     [a, b].map(async (node) => {

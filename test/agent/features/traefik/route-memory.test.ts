@@ -93,7 +93,7 @@ t.test('the one node that writes remembers services, and lets them go when their
 
   wanted = null
   await rounds()
-  t.equal(writes(), 1, 'while the catalogue is not to be trusted nothing has gone')
+  t.equal(writes(), 1, 'while the catalog is not to be trusted nothing has gone')
   wanted = new Map()
   await rounds()
   t.match(client.proposals[1], { command: { type: 'kv.set', ttlMs: 600_000 } })

@@ -167,7 +167,7 @@ t.test('no more than the bound may wait', async (t) => {
   t.equal((await first).status, 200)
 })
 
-t.test('the catalogue: wakes for a change of the body only', async (t) => {
+t.test('the catalog: wakes for a change of the body only', async (t) => {
   const { h, port } = await running(t)
   const service = (tags: string[]) =>
     put(h, '/v1/agent/service/register', JSON.stringify({ Name: 'web', Tags: tags }))

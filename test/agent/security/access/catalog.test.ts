@@ -40,7 +40,7 @@ t.test('a token for one service takes over nothing of another, and runs no progr
   }
 })
 
-t.test('the catalogue is read and declared by the names of nodes and services', async (t) => {
+t.test('the catalog is read and declared by the names of nodes and services', async (t) => {
   const consensus = new FakeConsensus()
   const catalog = new CatalogStore({ membership: new FakeMembership('n1'), log })
   const externalNodes = new ExternalNodes({ client: consensus, catalog, log })

@@ -99,12 +99,12 @@ t.test('every route lets in exactly whom it declares', async (t) => {
   const followerId = ids.find((id) => id !== leaderId) ?? ''
   const { app, grant, secret } = await closedServer(t, { consensus: cluster.client(leaderId) })
   /** Its handlers never run: those of an operator would end the cluster. */
-  const door = async (id: string) => {
+  const appOf = async (id: string) => {
     const made = await openServer(t, { consensus: cluster.client(id) })
     made.app.addHook('preParsing', (_request, reply) => void reply.code(ADMITTED).send())
     return made.app
   }
-  const [leader, follower, routes] = [await door(leaderId), await door(followerId), await routesOf(app)]
+  const [leader, follower, routes] = [await appOf(leaderId), await appOf(followerId), await routesOf(app)]
   const holder = async (name: string, rights: readonly Right[]) => ({
     name,
     rights,

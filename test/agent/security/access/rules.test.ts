@@ -86,5 +86,5 @@ t.test('a right on a prefix or on everything needs every name there', async (t) 
     [true, false, false, true, false],
   )
   t.notOk(mayBelow('node:write', 'n1'))
-  t.notOk(may('service:read', 'DB'), 'the catalogue finds DB under db')
+  t.notOk(may('service:read', 'DB'), 'the catalog finds DB under db')
 })

@@ -10,7 +10,7 @@ import { tempDir } from '../../../discovery/temp-dir.ts'
 
 type Line = Readonly<Record<string, unknown>>
 
-/** An audit record in a temporary folder. Each line is one millisecond later than the one before. */
+/** An audit log in a temporary folder. Each line is one millisecond later than the one before. */
 export function recording(t: Test, settings: Partial<AuditConfig> = {}) {
   const folder = tempDir(t)
   const { file = join(folder, 'audit.jsonl') } = settings

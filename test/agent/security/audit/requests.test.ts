@@ -9,7 +9,7 @@ import { recording } from './recording.ts'
 
 const VALUE = 'c2VjcmV0'
 
-/** A server on a real socket, so that requests take the lean path where they can. */
+/** A server on a real socket, so that requests take the fast path where they can. */
 async function serve(t: Test, settings: Partial<AuditConfig> = {}, burst = 1000) {
   const { auditLog, found } = recording(t, settings)
   const requestLimits = new RequestLimits(

@@ -44,10 +44,10 @@ async function serve(t: Test, settings: (root: PairFiles) => Partial<TlsConfig> 
   const { app } = harness({ https })
   const peers: Peer[] = []
   app.access.vouch = (_socket, peer) => void peers.push(peer)
-  const entrances = new Listeners({ ...config, connectionsMax: 64 }, { http: app, https })
+  const listeners = new Listeners({ ...config, connectionsMax: 64 }, { http: app, https })
   await https.start()
-  const address = await entrances.open()
-  t.teardown(() => entrances.close())
+  const address = await listeners.open()
+  t.teardown(() => listeners.close())
   const port = Number(https.address?.split(':')[1])
   const ca = readFileSync(root.cert)
   const open = async (client?: PairFiles, more: ConnectionOptions = {}): Promise<TLSSocket> => {
@@ -56,7 +56,7 @@ async function serve(t: Test, settings: (root: PairFiles) => Partial<TlsConfig> 
     await once(socket, 'secureConnect')
     return socket
   }
-  return { folder, root, files, config, https, entrances, address, port, peers, open }
+  return { folder, root, files, config, https, listeners, address, port, peers, open }
 }
 
 async function ask(opening: TLSSocket | Promise<TLSSocket>): Promise<string> {
@@ -96,13 +96,13 @@ t.test('plain HTTP is told to use HTTPS, unless HTTPS has a port of its own', NE
 })
 
 t.test('silent connections make room for clients, and do not hold up the stop', NEEDS, async (t) => {
-  const { port, open, entrances } = await serve(t)
+  const { port, open, listeners } = await serve(t)
   const oldest = readAll(await dial(port, ''))
   const started = performance.now()
   for (let i = 0; i < 3; i++) await dial(port, '\x16')
   t.match(await ask(open()), /^HTTP\/1.1 200/)
   t.equal(await oldest, '')
-  await entrances.close()
+  await listeners.close()
   t.ok(performance.now() - started < 9000, 'before the deadline of a handshake')
 })
 
@@ -146,7 +146,7 @@ t.test('a client loses its connection with its role or its authority', NEEDS, as
 })
 
 t.test('the unix socket is for its owner, and takes the place of nothing else', NEEDS, async (t) => {
-  const { config, peers, entrances, https } = await serve(t)
+  const { config, peers, listeners, https } = await serve(t)
   const { socket } = config
   const another = () => {
     const second = new Listeners(
@@ -160,7 +160,7 @@ t.test('the unix socket is for its owner, and takes the place of nothing else', 
   t.match(out, `address      ${https.address}\nsource       files\nsubject      CN=first`)
   t.match(peers, [{ isOperator: true }])
   await t.rejects(another(), /another process uses it; choose another with http.socket/)
-  await entrances.close()
+  await listeners.close()
   t.notOk(existsSync(socket))
   writeFileSync(socket, 'mine')
   await t.rejects(another(), /is no socket/)

@@ -6,7 +6,7 @@ import { FakeMembership, record } from '../../../../discovery/catalog/fixtures.t
 import { FakeLocal, service } from '../../../../discovery/health/fixtures.ts'
 import { harness } from '../../harness.ts'
 
-/** A catalogue of this node, n1, and the node n2, each with an instance of `web`. */
+/** A catalog of this node, n1, and the node n2, each with an instance of `web`. */
 function catalogOfTwo() {
   const membership = new FakeMembership('peer-1')
   membership.set('peer-1', { name: 'n1' })

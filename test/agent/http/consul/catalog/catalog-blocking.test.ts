@@ -11,7 +11,7 @@ const SERVICES = 50
 const WAITERS = 250
 const nameOf = (i: number) => `svc${String(i % SERVICES).padStart(2, '0')}`
 
-/** A server over the real catalogue of the members n1 and n2. */
+/** A server over the real catalog of the members n1 and n2. */
 function running(t: Test, options: Parameters<typeof harness>[1] = {}) {
   const membership = new FakeMembership('n1')
   const store = new CatalogStore({ membership, log: pino({ level: 'silent' }) })
@@ -165,7 +165,7 @@ t.test('an index from another store is answered at once, with one that is smalle
   }
 })
 
-t.test('how long a read of the catalogue waits', async (t) => {
+t.test('how long a read of the catalog waits', async (t) => {
   const { app, store } = running(t, { random: () => 0.999 })
   const startedAt = performance.now()
   const answer = await app.inject(`/v1/catalog/services?index=${store.index}&wait=320ms`)
@@ -247,7 +247,7 @@ t.test('who goes from one agent to another learns at once what is known there', 
 })
 
 t.test(
-  'a node that has just started answers once it knows the catalogue, and says so if that takes long',
+  'a node that has just started answers once it knows the catalog, and says so if that takes long',
   async (t) => {
     let complete = false
     const waits: number[] = []

@@ -24,7 +24,7 @@ function stocked() {
   return h
 }
 
-t.test('reads of the catalogue', async (t) => {
+t.test('reads of the catalog', async (t) => {
   const { app, catalog } = stocked()
   t.teardown(() => app.close())
   const json = async (url: string) => (await app.inject(url)).json()
@@ -121,7 +121,7 @@ t.test('health', async (t) => {
   })
 })
 
-t.test('the catalogue answers without a leader', async (t) => {
+t.test('the catalog answers without a leader', async (t) => {
   const { app, consensus } = stocked()
   t.teardown(() => app.close())
   consensus.loseLeader()

@@ -2,12 +2,12 @@ import t, { type Test } from 'tap'
 import type { Permission } from '../../../../../agent/http/base/permissions.ts'
 import { nodeUuid } from '../../../../../agent/http/consul/json.ts'
 import { allowing } from '../../../security/access/fixtures.ts'
-import { declaredHarness } from '../../external-harness.ts'
+import { externalHarness } from '../../external-harness.ts'
 
 const PRINTER = { Node: 'printer', Address: '192.0.2.7' }
 
 t.test('a registered node, service and check are found at once by everybody who asks', async (t) => {
-  const { register, get } = await declaredHarness(t)
+  const { register, get } = await externalHarness(t)
   const done = await register({
     ...PRINTER,
     ID: '40E4A748-2192-161A-0510-9BF59FE950B5',
@@ -49,7 +49,7 @@ t.test('a registered node, service and check are found at once by everybody who 
 })
 
 t.test('a check without a status is critical, and belongs to the service it names', async (t) => {
-  const { register, get } = await declaredHarness(t)
+  const { register, get } = await externalHarness(t)
   await register({
     ...PRINTER,
     Service: { Service: 'ipp' },
@@ -63,7 +63,7 @@ t.test('a check without a status is critical, and belongs to the service it name
 })
 
 t.test('what may not be registered is refused in the words of Consul, and nothing is written', async (t) => {
-  const { register, consensus } = await declaredHarness(t)
+  const { register, consensus } = await externalHarness(t)
   const cases: [body: unknown, status: number, text: string | RegExp][] = [
     [{}, 500, 'Must provide node'],
     [{ Node: 'a' }, 500, 'Must provide address if SkipNodeUpdate is not set'],
@@ -122,7 +122,7 @@ t.test('what may not be registered is refused in the words of Consul, and nothin
 t.test(
   'a service can be declared on a node with an agent, and a check on a service the agent runs',
   async (t) => {
-    const { register, deregister, get, store } = await declaredHarness(t)
+    const { register, deregister, get, store } = await externalHarness(t)
     const done = await register({
       Node: 'n2',
       SkipNodeUpdate: true,
@@ -141,7 +141,7 @@ t.test(
 )
 
 t.test('deregistering a failed member declares it left; a living one stays', async (t) => {
-  const { deregister, get, membership } = await declaredHarness(t)
+  const { deregister, get, membership } = await externalHarness(t)
   t.equal((await deregister({ Node: 'n2' })).body, 'true')
   t.equal(membership.get('n2')?.status, 'alive')
   membership.set('n2', { status: 'failed' })
@@ -157,7 +157,7 @@ t.test('deregistering a failed member declares it left; a living one stays', asy
 t.test(
   'deregistering takes a check, a service with its checks, or the node with all, and is idempotent',
   async (t) => {
-    const { register, deregister, get } = await declaredHarness(t)
+    const { register, deregister, get } = await externalHarness(t)
     const all = {
       ...PRINTER,
       Service: { Service: 'ipp' },
@@ -196,7 +196,7 @@ t.test(
 )
 
 t.test('registering the same again changes nothing for those who wait', async (t) => {
-  const { register, app } = await declaredHarness(t)
+  const { register, app } = await externalHarness(t)
   const body = { ...PRINTER, Service: { Service: 'ipp' }, Check: { Name: 'x', Status: 'passing' } }
   const index = async () => (await app.inject('/v1/health/service/ipp')).headers['x-consul-index']
   await register(body)
@@ -208,7 +208,7 @@ t.test('registering the same again changes nothing for those who wait', async (t
 })
 
 t.test('a key below the prefix that holds no declaration is ignored, and the rest is shown', async (t) => {
-  const { app, consensus, externalNodes, register, get } = await declaredHarness(t)
+  const { app, consensus, externalNodes, register, get } = await externalHarness(t)
   await register({ ...PRINTER, Service: { Service: 'ipp' } })
   for (const [name, value] of [
     ['node/printer', '{'],
@@ -242,7 +242,7 @@ const ping = (Verb: string, more: object = {}) => ({
 })
 
 t.test('a transaction declares a node, a service, a check and a key at once', async (t) => {
-  const { txn, get } = await declaredHarness(t)
+  const { txn, get } = await externalHarness(t)
   const done = await txn([
     printer('set', { Meta: { floor: '2' } }),
     ipp('set'),
@@ -266,7 +266,7 @@ t.test('a transaction declares a node, a service, a check and a key at once', as
 })
 
 t.test('compare-and-set goes by the index of the thing, and one failure undoes all', async (t) => {
-  const { txn, get } = await declaredHarness(t)
+  const { txn, get } = await externalHarness(t)
   const made = (await txn([printer('set'), ipp('cas', { ModifyIndex: 0 })])).json().Results
   const index = made[1].Service.ModifyIndex
   const stale = await txn([ipp('set', { Port: 1 }), ipp('cas', { Port: 2, ModifyIndex: index - 1 })])
@@ -282,7 +282,7 @@ t.test('compare-and-set goes by the index of the thing, and one failure undoes a
 })
 
 t.test('what a transaction names and is not there', async (t) => {
-  const { txn, get } = await declaredHarness(t)
+  const { txn, get } = await externalHarness(t)
   const what = async (...operations: unknown[]) => (await txn(operations)).json().Errors?.[0]?.What
   t.equal(await what(printer('get')), 'node "printer" doesn\'t exist')
   t.equal(await what(ipp('get')), 'service "ipp1" on node "printer" doesn\'t exist')
@@ -305,7 +305,7 @@ t.test('what a transaction names and is not there', async (t) => {
 })
 
 t.test('what is meant for another datacenter is not taken back here', async (t) => {
-  const { register, deregister, get } = await declaredHarness(t)
+  const { register, deregister, get } = await externalHarness(t)
   t.equal((await register({ ...PRINTER, Datacenter: 'dc1' })).body, 'true')
   const refused = await deregister({ ...PRINTER, Datacenter: 'dc9' })
   t.equal(refused.statusCode, 500)
@@ -314,7 +314,7 @@ t.test('what is meant for another datacenter is not taken back here', async (t) 
 })
 
 t.test('durations of how to check are text or nanoseconds, and shown as text', async (t) => {
-  const { register, get } = await declaredHarness(t)
+  const { register, get } = await externalHarness(t)
   const Definition = {
     TCP: 'a:1',
     interval: 10e9,
@@ -337,7 +337,7 @@ t.test('durations of how to check are text or nanoseconds, and shown as text', a
 })
 
 t.test('a declared node comes back as it was registered', async (t) => {
-  const { register, get, txn } = await declaredHarness(t)
+  const { register, get, txn } = await externalHarness(t)
   const Locality = { Region: 'eu', Zone: 'eu-1' }
   await register({ ...PRINTER, Locality, Service: { Service: 'ipp', Locality } })
   const [entry] = await get('/v1/health/service/ipp')
@@ -352,7 +352,7 @@ t.test('a declared node comes back as it was registered', async (t) => {
 })
 
 t.test('weights of zero mean that none were given', async (t) => {
-  const { register, get, txn } = await declaredHarness(t)
+  const { register, get, txn } = await externalHarness(t)
   const Weights = { Passing: 0, Warning: 0 }
   await register({ ...PRINTER, Service: { Service: 'ipp', Weights } })
   await txn([ipp('set', { Weights }), ipp('set', { ID: 'ipp2', Weights: { Passing: 3, Warning: 0 } })])
@@ -367,7 +367,7 @@ t.test('weights of zero mean that none were given', async (t) => {
 })
 
 t.test('SkipNodeUpdate makes a node that is not there, and changes none', async (t) => {
-  const { register, get } = await declaredHarness(t)
+  const { register, get } = await externalHarness(t)
   const add = (Service: string, Address: string) =>
     register({ Node: 'printer', Address, SkipNodeUpdate: true, Service: { Service } })
   await Promise.all([add('a', '192.0.2.7'), add('b', '192.0.2.8')])
@@ -377,7 +377,7 @@ t.test('SkipNodeUpdate makes a node that is not there, and changes none', async 
 })
 
 t.test('a declared check has the type of its definition, and no name unless it got one', async (t) => {
-  const { register, get } = await declaredHarness(t)
+  const { register, get } = await externalHarness(t)
   const Checks = [
     { CheckID: 'a', Definition: { HTTP: '', TCP: 'printer:631' } },
     { CheckID: 'b', Name: 'Page', Definition: { HTTP: 'http://printer/' } },
@@ -397,7 +397,7 @@ const IPP = { Service: 'ipp', Port: 631 }
 /** The harness with a policy that allows what is in `allowed`. */
 async function setUp(t: Test) {
   const allowed = new Set<Permission>()
-  const made = await declaredHarness(t, { access: allowing((right) => allowed.has(right)) })
+  const made = await externalHarness(t, { access: allowing((right) => allowed.has(right)) })
   const allow = (...permissions: readonly Permission[]) => {
     allowed.clear()
     for (const permission of permissions) allowed.add(permission)

@@ -5,7 +5,7 @@ import { check, FakeMembership, record, service } from '../../../../discovery/ca
 import { until } from '../../../../until.ts'
 import { harness } from '../../harness.ts'
 
-/** A server over the real catalogue: `Node-B` runs `CaseSvc`, `node-c` runs `casesvc` and `other`. */
+/** A server over the real catalog: `Node-B` runs `CaseSvc`, `node-c` runs `casesvc` and `other`. */
 function running(t: Test) {
   const membership = new FakeMembership('n1')
   const store = new CatalogStore({ membership, log: pino({ level: 'silent' }) })
