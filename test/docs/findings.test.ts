@@ -1,5 +1,5 @@
 import t from 'tap'
-import { withCodes } from '../../scripts/findings-page.ts'
+import { withCodes } from '../../scripts/reference/findings.ts'
 import { TABLES } from '../agent/tables.ts'
 import { page } from './pages.ts'
 
