@@ -3,7 +3,7 @@ import { lasting } from '../../agent/findings/words.ts'
 
 const BEGIN = '<!-- codes: the rest is written by scripts/docs.ts -->'
 
-/** The text of docs/reference/findings.md with a section for each code of the catalogue. */
+/** The text of docs/reference/findings.md with a section for each code. */
 export function withCodes(text: string, codes: Codes): string {
   const link = (code: string): string => `[${code}](#${code})`
   const checks = checksOf(codes)
@@ -12,8 +12,7 @@ export function withCodes(text: string, codes: Codes): string {
     kinds.length === 0 ? [] : `| \`${checks[i]}\` | ${kinds.map(([code]) => link(code)).join(', ')} |`,
   )
   const sections = groups.flat().map(([code, { severity, meaning, remedy, afterMs }]) => {
-    const delay =
-      afterMs === undefined ? '' : ` Subscribers hear of it after ${lasting(afterMs).replace('.0', '')}.`
+    const delay = afterMs === undefined ? '' : ` Reported after ${lasting(afterMs).replace('.0', '')}.`
     return `### ${code}\n\n\`${severity === 'fail' ? 'FAIL' : severity}\` ${meaning}${delay}\n\n${remedy}\n`
   })
   return [

@@ -47,7 +47,7 @@ export function addDockerRoutes(routes: Routes, docker: (() => DockerReport) | n
     url: '/api/v1/docker',
     permission: 'agent:read',
     resource: 'own-node',
-    summary: 'Every container of this host: whether it is a service in the catalogue, and why.',
+    summary: 'Every container of this host: whether it is a service in the catalog, and why.',
     responses: {
       200: { description: 'The engine and its containers', json: DockerSchema },
       404: 'The Docker source is off on this node',

@@ -40,7 +40,7 @@ const TABLE = {
   'lb.check': {
     kind: list(text('HOST:PORT, an http or https URL, or check:ID', ingressCheck)),
     default: 'port 80 or 443 of 127.0.0.1',
-    doc: `Up to ${ITEMS_MAX} checks that all pass while the entry point of this host answers. \`lb_leader\` goes to such a node.`,
+    doc: `Up to ${ITEMS_MAX} ingress health checks, which all pass while the proxy of this host answers. \`lb_leader\` goes to such a node.`,
     read: (lb) => lb.checks,
   },
   'lb.min_hold': {

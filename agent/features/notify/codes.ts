@@ -5,14 +5,14 @@ export const NOTIFY_CODES = {
   'receiver-failing': {
     check: 'messages',
     severity: 'warn',
-    meaning: 'A receiver of messages has failed twice in a row, or has refused a message.',
-    remedy: 'Mend it until `constellation notify test` passes, then run `constellation notify retry`.',
+    meaning: 'A receiver has failed twice in a row, or has refused a notification.',
+    remedy: 'Fix it until `constellation notify test` passes, then run `constellation notify retry`.',
   },
   'receiver-unusable': {
     check: 'messages',
     severity: 'warn',
     meaning: 'The file with the URL, token or password of a receiver is missing or wrong on a node.',
-    remedy: 'Mend the file, and run `constellation notify test` on that node.',
+    remedy: 'Fix the file, and run `constellation notify test` on that node.',
   },
   'receivers-differ': {
     check: 'messages',

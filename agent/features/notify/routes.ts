@@ -45,7 +45,7 @@ export function addNotifyRoutes(routes: Routes, notifier: Pick<Notifier, 'queue'
     url: '/api/v1/notify',
     permission: 'operator:read',
     andPermissions: QUOTED_IN_MESSAGES,
-    summary: 'The receivers of messages, and the outbox.',
+    summary: 'The receivers of notifications, and the outbox.',
     responses: { 200: { description: 'OK', json: QueueSchema } },
     handler: async (request, reply) => sendJson(request, reply, await notifier.queue()),
   })

@@ -55,13 +55,18 @@ function of(
 }
 
 const mute = (codes: readonly string[]) =>
-  shared(list(findingCode(codes)), 'none', 'Findings that are never told.', ({ policy }) => policy.mute)
+  shared(
+    list(findingCode(codes)),
+    'none',
+    'Findings that cause no notification.',
+    ({ policy }) => policy.mute,
+  )
 const urlFile = (name: ReceiverName, what: string) =>
   of(name, path(), `File with the URL of ${what}.`, (each) => each.urlFile)
 const secretFile = (name: ReceiverName, what: string) =>
   of(name, path(), `File with ${what}.`, (each) => each.secretFile)
 const least = (name: ReceiverName) =>
-  of(name, severity, 'The least that this receiver is told.', (each) => each.severity, 'warn')
+  of(name, severity, 'The lowest severity that this receiver gets.', (each) => each.severity, 'warn')
 /** `receiverOf` checks it, because the error of a kind would quote a token in it. */
 const server = (name: ReceiverName, doc: string, shown?: string) =>
   of(name, text('a URL without login and query', String), doc, (each) => each.url, shown)
@@ -70,7 +75,7 @@ const TABLE = {
   'notify.after': shared(
     duration('100ms', '24h'),
     '30s',
-    'How long something must be wrong before it is told.',
+    'How long something must be wrong before a notification is sent.',
     ({ policy }) => policy.afterMs,
   ),
   'notify.host_after': shared(
@@ -82,14 +87,14 @@ const TABLE = {
   'notify.end_after': shared(
     duration('100ms', '1h'),
     '1m',
-    'How long it must be well again before the end is told.',
+    'How long it must be well again before it is reported as resolved.',
     ({ policy }) => policy.endAfterMs,
   ),
   'notify.mute': mute([]),
   'notify.quiet_hours': shared(
     quietHours,
     'off',
-    'The time of day in which messages wait.',
+    'The time of day in which notifications wait.',
     ({ policy }) => policy.quietHours,
   ),
   'notify.quiet_severity': shared(
@@ -101,7 +106,7 @@ const TABLE = {
   'notify.time_zone': shared(
     timeZone,
     'local',
-    'Zone of the quiet hours and of the times in messages.',
+    'Zone of the quiet hours and of the times in notifications.',
     ({ policy }) => policy.timeZone,
   ),
   'notify.ntfy.url_file': urlFile('ntfy', 'the topic'),
@@ -146,7 +151,7 @@ const TABLE = {
   'notify.email.from': of('email', mailAddress, 'The sender.', ({ from }) => from),
   'notify.email.to': of('email', list(mailAddress), 'The recipients.', ({ to }) => to),
   'notify.email.severity': least('email'),
-  'notify.webhook.url_file': urlFile('webhook', 'a program that takes the messages as JSON'),
+  'notify.webhook.url_file': urlFile('webhook', 'a program that takes the notifications as JSON'),
   'notify.webhook.secret_file': secretFile('webhook', 'the signing secrets, one on each line'),
   'notify.webhook.severity': least('webhook'),
   'notify.relay.url_file': urlFile('relay', 'a program that takes the events of the cluster'),

@@ -8,7 +8,7 @@ export const REBOOT_CODES = {
     afterMs: 30_000,
     meaning:
       'The services of a host did not pass in time after `constellation reboot`. It stays drained, and no other host reboots.',
-    remedy: 'Mend the services, or accept them as they are with `constellation uncordon NAME`.',
+    remedy: 'Fix the services, or accept them as they are with `constellation uncordon NAME`.',
   },
 } as const
 

@@ -28,7 +28,7 @@ export function addRebootRoutes(routes: Routes, lock: Pick<RebootLock, 'state' |
     method: 'GET',
     url: '/api/v1/reboot',
     permission: 'operator:read',
-    summary: 'Who has the turn to reboot, and what this node waits for.',
+    summary: 'Who holds the reboot lock, and what this node waits for.',
     query: query({ ignore: IGNORE }),
     responses: ANSWERS,
     handler: async (request, reply) =>
@@ -38,8 +38,7 @@ export function addRebootRoutes(routes: Routes, lock: Pick<RebootLock, 'state' |
     method: 'PUT',
     url: '/api/v1/reboot',
     permission: 'operator:write',
-    summary:
-      'Take the turn to reboot, prolong it, or go to its next phase. The agent itself reboots nothing.',
+    summary: 'Take the reboot lock, extend it, or go to its next phase. The agent itself reboots nothing.',
     query: query({
       ticket: 'A name that the client chooses for this reboot',
       phase: `${PHASES.join(', ')}; without it the lock is only renewed`,

@@ -24,7 +24,7 @@ export const ACCESS_CODES = {
   'service-not-allowed': {
     check: 'services',
     severity: 'warn',
-    meaning: 'A node has a service that its token may not register, so the catalogue leaves it out.',
+    meaning: 'A node has a service that its token may not register, so the catalog leaves it out.',
     remedy:
       'Give the token of that node `service:write` on it; `constellation access nodes` shows the token.',
   },

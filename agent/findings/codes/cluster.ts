@@ -122,7 +122,7 @@ export const CLUSTER_CODES = {
     severity: 'fail',
     afterMs: 10_000,
     dependsOn: [...OUTSIDE, ...OUT_OF_RAFT, 'no-quorum', 'slow-disk'],
-    meaning: 'The node is new or was away, and does not have all decisions yet.',
+    meaning: 'The node is new or was away, and does not have all of the replicated state yet.',
     remedy: 'Wait. `constellation raft status` on the leader shows how far behind it is.',
   },
   'catalogue-incomplete': {

@@ -27,13 +27,13 @@ export const ENGINE_CODES = {
     afterMs: 30_000,
     dependsOn: ['etcd-unusable'],
     meaning: 'The node cannot use one of the endpoints of etcd, and goes on with another.',
-    remedy: 'Mend that member of etcd, or take it out of `etcd.endpoints`.',
+    remedy: 'Repair that member of etcd, or take it out of `etcd.endpoints`.',
   },
   'engine-moving': {
     check: 'leader',
     severity: 'fail',
     afterMs: 10_000,
     meaning: 'After `constellation engine migrate` the old log is sealed, and the new one is not open yet.',
-    remedy: 'Mend what it waits for. The move then ends by itself.',
+    remedy: 'Fix what it waits for. The move then ends by itself.',
   },
 } as const

@@ -31,8 +31,8 @@ export const PROTECTION_CODES = {
     check: 'audit',
     severity: 'fail',
     meaning:
-      'The audit record cannot be written. The node refuses writes or drops lines, as `audit.when_full` says.',
+      'The audit log cannot be written. The node refuses writes or drops lines, as `audit.when_full` says.',
     remedy:
-      'Make room on the disk of `audit.file`, and check that the agent may write there. The record resumes by itself.',
+      'Make room on the disk of `audit.file`, and check that the agent may write there. The log resumes by itself.',
   },
 } as const

@@ -20,7 +20,7 @@ export const SETTINGS_CODES = {
     afterMs: 60_000,
     meaning: 'A node has other values than most nodes for settings that have to be equal.',
     remedy:
-      '`constellation settings list` shows them. Decide them for all nodes with `constellation settings set`.',
+      '`constellation settings list` shows them. Set them for all nodes with `constellation settings set`.',
   },
   'settings-ignored': {
     check: 'settings',
