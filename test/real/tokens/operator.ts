@@ -32,7 +32,7 @@ export class Operator {
     for (const agent of this.#agents) agent.secret = secret ?? agent.secret
   }
 
-  /** The lines of the audit record with these outcomes. Clients hide some failures by trying again. */
+  /** The lines of the audit log with these outcomes. Clients hide some failures by trying again. */
   async recorded(...outcomes: readonly string[]): Promise<readonly unknown[]> {
     const lines: unknown[] = []
     for (const outcome of outcomes)
