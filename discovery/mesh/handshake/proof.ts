@@ -17,7 +17,6 @@ import { allowBytes } from './byte-allowance.ts'
 import type { Keyring } from './cluster-key.ts'
 import type { HandshakeTurns } from './handshake-turns.ts'
 import { type Candidate, describe, type InUse, readAddress, TWIN_ADVICE } from './identity-guard.ts'
-import { decodeLengthsQuietly } from './length-decoder.ts'
 import {
   decodeHello,
   encodeHello,
@@ -156,7 +155,7 @@ export class MembershipProof implements ConnectionEncrypter {
     const remote = secured.remotePeer.toString()
     const timeout = AbortSignal.timeout(this.#options.timeoutMs)
     const signal = options?.signal === undefined ? timeout : AbortSignal.any([options.signal, timeout])
-    const wire = lpStream(decodeLengthsQuietly(secured.connection), {
+    const wire = lpStream(secured.connection, {
       maxDataLength: MESSAGE_BYTES_MAX,
       maxBufferSize: BUFFER_BYTES_MAX,
     })
