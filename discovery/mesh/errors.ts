@@ -23,6 +23,8 @@ export type MeshErrorCode =
   | 'MSH_IDENTITY_IN_USE'
   /** One of the two ends has revoked the identity of the other. */
   | 'MSH_REVOKED'
+  /** A package of libp2p lacks a private field that the mesh needs. */
+  | 'MSH_LIBRARY'
 
 /** An expected failure of the mesh; the message is a sentence for the operator. */
 export class MeshError extends CodedError<MeshErrorCode> {

@@ -1,9 +1,10 @@
 import type { GossipSub } from '@libp2p/gossipsub'
 import type { Connection, PeerId, Stream } from '@libp2p/interface'
+import { withPrivateFields } from './private-fields.ts'
 
 /** The parts of gossipsub used here: its outbound stream to each peer, and the method that opens one. */
 interface StreamKeeper {
-  readonly streamsOutbound: Map<string, WrittenStream>
+  readonly streamsOutbound: Map<string, unknown>
   createOutboundStream(peer: PeerId, connection: Connection): Promise<void>
 }
 
@@ -12,6 +13,7 @@ interface WrittenStream {
   close(options?: { readonly signal: AbortSignal }): Promise<void>
 }
 
+const PACKAGE = '@libp2p/gossipsub'
 const FLUSH_TIMEOUT_MS = 5_000
 
 /**
@@ -20,20 +22,28 @@ const FLUSH_TIMEOUT_MS = 5_000
  * once it is flushed.
  */
 export class GossipMove {
-  readonly #gossip: GossipSub
+  readonly #keeper: StreamKeeper
   readonly #moving = new Set<string>()
 
+  /** @throws MeshError `MSH_LIBRARY` */
   constructor(gossip: GossipSub) {
-    this.#gossip = gossip
+    this.#keeper = withPrivateFields(PACKAGE, gossip, {
+      'streamsOutbound.get': 'function',
+      createOutboundStream: 'function',
+    })
   }
 
-  /** Moves the gossip stream to `to` if it is on one of the `from`. Does nothing while a move to this peer is under way. */
+  /**
+   * Moves the gossip stream to `to` if it is on one of the `from`. Does nothing while a move to this peer is under way.
+   * @throws MeshError `MSH_LIBRARY`
+   */
   async move(to: Connection, from: readonly Connection[]): Promise<void> {
-    const keeper: unknown = this.#gossip
+    const keeper = this.#keeper
     const peer = to.remotePeer.toString()
-    if (!keepsStreams(keeper) || this.#moving.has(peer)) return
-    const old = keeper.streamsOutbound.get(peer)
-    if (old === undefined || !from.some(({ streams }) => streams.includes(old.rawStream))) return
+    const found = keeper.streamsOutbound.get(peer)
+    if (found === undefined || this.#moving.has(peer)) return
+    const old = withPrivateFields<WrittenStream>(PACKAGE, found, { rawStream: 'object', close: 'function' })
+    if (!from.some(({ streams }) => streams.includes(old.rawStream))) return
     this.#moving.add(peer)
     try {
       // Gossipsub opens no second stream while it knows of one. It checks only at the start of the call.
@@ -48,9 +58,4 @@ export class GossipMove {
       this.#moving.delete(peer)
     }
   }
-}
-
-function keepsStreams(gossip: unknown): gossip is StreamKeeper {
-  const { streamsOutbound, createOutboundStream } = (gossip ?? {}) as Partial<StreamKeeper>
-  return streamsOutbound instanceof Map && typeof createOutboundStream === 'function'
 }

@@ -8,6 +8,7 @@ import { messageOf } from '../../runtime/errors.ts'
 import { formatHostPort } from '../host-port.ts'
 import { resolveHost, toMultiaddr } from './address.ts'
 import { leanMuxer } from './channels/lean-muxer.ts'
+import { withShortcut } from './channels/shortcut.ts'
 import { MeshError } from './errors.ts'
 import { gossipsubOptions } from './gossip.ts'
 import { GuestDoor, type GuestHandler } from './guests/guest-door.ts'
@@ -70,6 +71,10 @@ export async function createHost(
     { refusals },
   )
   const turns = new HandshakeTurns(INBOUND_HANDSHAKES, collaborators)
+  const muxer = yamux({
+    keepAliveInterval: MUXER_PING_MS,
+    streamOptions: { maxStreamWindowSize: STREAM_WINDOW_BYTES },
+  })
   return await createLibp2p({
     start: false,
     privateKey: options.privateKey,
@@ -95,14 +100,7 @@ export async function createHost(
           { components, refusals, turns },
         ),
     ],
-    streamMuxers: [
-      leanMuxer(
-        yamux({
-          keepAliveInterval: MUXER_PING_MS,
-          streamOptions: { maxStreamWindowSize: STREAM_WINDOW_BYTES },
-        }),
-      ),
-    ],
+    streamMuxers: [withShortcut(leanMuxer(muxer))],
     connectionGater: gate.gater(),
     // It would end connections that it finds too slow. Only the membership decides who is dead.
     connectionMonitor: { enabled: false },

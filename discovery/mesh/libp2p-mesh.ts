@@ -22,6 +22,7 @@ import { IdleConnections } from './idle-connections.ts'
 import { createHost, listenError, listeningPort, type MeshHost } from './libp2p-host.ts'
 import { DEFAULT_LIMITS, type MeshLimits } from './limits.ts'
 import { MeshMetrics } from './metrics.ts'
+import { isMissingField } from './private-fields.ts'
 import { Refusals } from './refusals.ts'
 import { Signing } from './signing.ts'
 import type { Mesh, PeerEvent, PeerId, RequestOptions } from './types.ts'
@@ -154,7 +155,7 @@ export class Libp2pMesh implements Mesh {
     return this.#identityGuard.inUseAt
   }
 
-  /** Listens, unless there is no cluster key. @throws MeshError `MSH_LISTEN` naming the address that cannot be used. */
+  /** Listens, unless there is no cluster key. @throws MeshError `MSH_LISTEN` naming the address that cannot be used, or `MSH_LIBRARY`. */
   start(): Promise<void> {
     return this.#next(async () => {
       if (this.#running !== undefined || !this.#keys.usable) return
@@ -360,7 +361,8 @@ export class Libp2pMesh implements Mesh {
     const move = (peer: PeerId, kept: Connection, surplus: readonly Connection[]) => {
       this.#channels.move(peer)
       gossipMove.move(kept, surplus).catch((error: unknown) => {
-        this.#log.debug({ peer, err: error }, 'gossip could not be moved to another connection')
+        const level = isMissingField(error) ? 'error' : 'debug'
+        this.#log[level]({ peer, err: error }, 'gossip could not be moved to another connection')
       })
     }
     return new DuplicateConnections(

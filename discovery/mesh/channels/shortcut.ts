@@ -1,9 +1,11 @@
 import type { Socket } from 'node:net'
-import { type MessageStream, StreamMessageEvent, type StreamMuxer } from '@libp2p/interface'
+import { type MessageStream, type Stream, StreamMessageEvent, type StreamMuxer } from '@libp2p/interface'
+import { type FieldTypes, withPrivateFields } from '../private-fields.ts'
+import { hookStreams, type MuxerInit } from './stream-hook.ts'
 
 type Bytes = Parameters<MessageStream['send']>[0]
 
-// These interfaces name members that libp2p keeps to itself. Its versions are pinned, and a test fails if the shortcut is not taken.
+// These interfaces name members that libp2p keeps to itself. The tables below them must list each one.
 interface Layer extends MessageStream {
   readonly readStatus: string
   readonly writeStatus: string
@@ -23,7 +25,7 @@ interface Tcp extends Layer {
 }
 
 interface Noise extends Layer, Decoding {
-  readonly stream: Tcp
+  readonly stream: MessageStream
   readonly handshake: {
     encrypt(plain: Uint8Array): Uint8Array
     decrypt(sealed: Uint8Array, into: Uint8Array): Uint8Array
@@ -42,6 +44,32 @@ interface Yamux extends Decoding {
   readonly streams: readonly YamuxStream[]
 }
 
+const LAYER: FieldTypes = {
+  readStatus: 'string',
+  writeStatus: 'string',
+  remoteWriteStatus: 'string',
+  sendingData: 'boolean',
+  onData: 'function',
+  onMuxerNeedsDrain: 'function',
+}
+const DECODING: FieldTypes = { 'decoder.buffer.byteLength': 'number' }
+const TCP: FieldTypes = { ...LAYER, socket: 'object' }
+const NOISE: FieldTypes = {
+  ...LAYER,
+  ...DECODING,
+  stream: 'object',
+  'handshake.encrypt': 'function',
+  'handshake.decrypt': 'function',
+}
+const YAMUX_STREAM: FieldTypes = {
+  ...LAYER,
+  streamId: 'number',
+  state: 'number',
+  sendWindowCapacity: 'number',
+  recvWindowCapacity: 'number',
+  sendWindowUpdate: 'function',
+}
+
 const LENGTH_BYTES = 2
 const TAG_BYTES = 16
 /** Version, type and flags, which are all 0 for plain data; the id of the stream; the length. Each has four bytes. */
@@ -50,42 +78,47 @@ const DATA_BYTES_MAX = 0xffff - TAG_BYTES - HEADER_BYTES
 const ESTABLISHED = 3
 
 /**
+ * A muxer whose streams take the {@link Shortcut}. It must be yamux, on noise over TCP. A connection or a stream fails with
+ * MeshError `MSH_LIBRARY` if one of these lacks a field for this.
+ */
+export function withShortcut(make: MuxerInit): MuxerInit {
+  return hookStreams(make, (connection, muxer) => {
+    const shortcut = new Shortcut(connection, muxer)
+    return (stream) => shortcut.add(stream)
+  })
+}
+
+/**
  * Passes data straight between a yamux stream and the socket. TCP, noise and yamux each queue what they get in a list of buffers and
  * announce it with events, which costs a small message more than its encryption does.
  *
  * The bytes on the wire stay the same, and noise keeps its keys and nonces. The shortcut is only taken while no layer holds
  * anything back, so nothing is overtaken. All else goes through the libraries: opening, closing, full windows and split packets.
  */
-export class Shortcut {
+class Shortcut {
   readonly #tcp: Tcp
   readonly #noise: Noise
   readonly #yamux: Yamux
 
-  /** Takes over what a connection receives. Undefined unless the connection is noise over TCP. */
-  static of(connection: MessageStream, muxer: StreamMuxer): Shortcut | undefined {
-    const { stream, handshake } = connection as Partial<Noise>
-    if (stream?.socket === undefined || handshake === undefined) return undefined
-    return new Shortcut(connection as Noise, muxer as unknown as Yamux)
-  }
-
-  private constructor(noise: Noise, yamux: Yamux) {
-    this.#tcp = noise.stream
-    this.#noise = noise
-    this.#yamux = yamux
+  /** Takes over what a connection receives. */
+  constructor(connection: MessageStream, muxer: StreamMuxer) {
+    this.#noise = withPrivateFields('@libp2p/noise', connection, NOISE)
+    this.#tcp = withPrivateFields('@libp2p/tcp', this.#noise.stream, TCP)
+    this.#yamux = withPrivateFields('@libp2p/yamux', muxer, DECODING)
     const receive = this.#tcp.onData.bind(this.#tcp)
     this.#tcp.onData = (chunk: Buffer) => {
       try {
         const taken = this.#receive(chunk)
         if (taken < chunk.length) receive(chunk.subarray(taken))
       } catch (error) {
-        noise.abort(error as Error)
+        connection.abort(error as Error)
       }
     }
   }
 
   /** Takes over what a stream of this connection sends. */
-  add(made: unknown): void {
-    const stream = made as YamuxStream
+  add(made: Stream): void {
+    const stream = withPrivateFields<YamuxStream>('@libp2p/yamux', made, YAMUX_STREAM)
     const send = stream.send.bind(stream)
     stream.send = (data) => (this.#maySend(stream, data) ? this.#send(stream, data.subarray()) : send(data))
   }

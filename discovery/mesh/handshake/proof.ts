@@ -12,6 +12,7 @@ import { hostOf, multiaddrToAddress } from '../address.ts'
 import { ANSWERED } from '../connections/dial-deadline.ts'
 import { MeshError } from '../errors.ts'
 import type { RefusalReason } from '../metrics.ts'
+import { withPrivateFields } from '../private-fields.ts'
 import type { Refusals } from '../refusals.ts'
 import { allowBytes } from './byte-allowance.ts'
 import type { Keyring } from './cluster-key.ts'
@@ -351,10 +352,12 @@ function inUse(
 
 /** Reports to the dial that the peer has answered. libp2p passes the options of the dial on, with its progress listener. */
 function answered(options: SecureConnectionOptions | undefined): void {
-  const { onProgress } = (options ?? {}) as {
-    readonly onProgress?: (event: { readonly type: string }) => void
-  }
-  onProgress?.({ type: ANSWERED })
+  const { onProgress } = withPrivateFields<{ onProgress(event: { readonly type: string }): void }>(
+    'libp2p',
+    options,
+    { onProgress: 'function' },
+  )
+  onProgress({ type: ANSWERED })
 }
 
 /**
