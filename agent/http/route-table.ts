@@ -3,6 +3,7 @@ import { type TSchema, Type } from 'typebox'
 import { type Dialect, dialectOf } from './base/dialect.ts'
 import { refuseOtherMethods } from './base/other-methods.ts'
 import type { RouteAccess } from './base/permissions.ts'
+import { sendJson } from './base/replies.ts'
 
 /**
  * An answer in the API description: with a JSON body, with a body of another type, or with none. A text alone describes an
@@ -22,8 +23,8 @@ export type ResponseSpec =
     }
   | { readonly description: string }
 
-/** One route: its description, the permission it requires, and its handler. */
-export interface RouteSpec extends RouteAccess {
+/** A route as the API description shows it, and the permission it requires. */
+export interface RouteDescription extends RouteAccess {
   readonly method: 'GET' | 'PUT' | 'DELETE' | readonly ('GET' | 'PUT' | 'POST' | 'DELETE')[]
   /** It may end in `*`, which stands for the rest of the path, slashes included. */
   readonly url: string
@@ -41,8 +42,13 @@ export interface RouteSpec extends RouteAccess {
   readonly bodyLimit?: number
   /** The handler reads the body with `streamBody`, and bounds the memory for it. */
   readonly streamsBody?: boolean
-  readonly handler: (request: FastifyRequest, reply: FastifyReply) => unknown
 }
+
+/** Deals with a request. It may return a promise, and throws `HttpError` to refuse. */
+export type Handler = (request: FastifyRequest, reply: FastifyReply) => unknown
+
+/** One route. A `handler` sends the reply itself; what `answer` returns is sent as JSON. */
+export type RouteSpec = RouteDescription & ({ readonly handler: Handler } | { readonly answer: Handler })
 
 /** Where routes are added. */
 export interface Routes {
@@ -110,7 +116,10 @@ export class RouteTable implements Routes {
       // Consul reads parameters and bodies leniently (names in any case, unknown fields ignored). So below /v1 the schemas only
       // describe them, and the handlers validate.
       ...(consul ? { validatorCompiler: () => () => true } : {}),
-      handler: spec.handler,
+      handler:
+        'handler' in spec
+          ? spec.handler
+          : async (request, reply) => sendJson(request, reply, await spec.answer(request, reply)),
     })
   }
 

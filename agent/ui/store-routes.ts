@@ -3,7 +3,6 @@ import type { StateView } from '../../consensus/client.ts'
 import { knownCaller } from '../http/base/permissions.ts'
 import { firstParam } from '../http/base/query.ts'
 import { keyText } from '../http/base/raw-path.ts'
-import { sendJson } from '../http/base/replies.ts'
 import { query } from '../http/base/schemas.ts'
 import type { HttpContext } from '../http/collaborators.ts'
 import { isUserKey } from '../http/reads/user-keys.ts'
@@ -24,10 +23,10 @@ export function addStoreRoutes(routes: RouteTable, { consensus }: HttpContext): 
     summary: 'One level of the tree of keys.',
     query: query({ prefix: 'What the keys begin with' }),
     responses: { 200: { description: 'OK', json: Type.Object({}) } },
-    handler: async (request, reply) => {
+    answer: async (request) => {
       const { view } = await consensus.read('stale')
       const prefix = Buffer.from(firstParam(request.query, 'prefix') ?? '').toString('latin1')
-      return sendJson(request, reply, levelOf(view, prefix, knownCaller(request)))
+      return levelOf(view, prefix, knownCaller(request))
     },
   })
   routes.add({
@@ -38,9 +37,9 @@ export function addStoreRoutes(routes: RouteTable, { consensus }: HttpContext): 
     tag: 'ui',
     summary: 'Sessions with the keys that they have locked.',
     responses: { 200: { description: 'OK', json: Type.Array(Type.Object({})) } },
-    handler: async (request, reply) => {
+    answer: async (request) => {
       const { view } = await consensus.read('stale')
-      return sendJson(request, reply, holdersOf(view, knownCaller(request)))
+      return holdersOf(view, knownCaller(request))
     },
   })
 }

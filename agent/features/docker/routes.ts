@@ -1,7 +1,6 @@
 import { Type } from 'typebox'
 import type { DockerReport } from '../../../providers/docker/report.ts'
 import { notFound } from '../../http/base/errors.ts'
-import { sendJson } from '../../http/base/replies.ts'
 import { nullable } from '../../http/base/schemas.ts'
 import type { Routes } from '../../http/route-table.ts'
 
@@ -52,9 +51,9 @@ export function addDockerRoutes(routes: Routes, docker: (() => DockerReport) | n
       200: { description: 'The engine and its containers', json: DockerSchema },
       404: 'The Docker source is off on this node',
     },
-    handler: (request, reply) => {
+    answer: () => {
       if (docker === null) throw notFound('the Docker source is off on this node: see providers.docker')
-      return sendJson(request, reply, docker())
+      return docker()
     },
   })
 }

@@ -47,7 +47,7 @@ export function addNotifyRoutes(routes: Routes, notifier: Pick<Notifier, 'queue'
     andPermissions: QUOTED_IN_MESSAGES,
     summary: 'The receivers of notifications, and the outbox.',
     responses: { 200: { description: 'OK', json: QueueSchema } },
-    handler: async (request, reply) => sendJson(request, reply, await notifier.queue()),
+    answer: () => notifier.queue(),
   })
   routes.add({
     method: 'PUT',

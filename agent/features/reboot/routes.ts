@@ -1,7 +1,6 @@
 import { Type } from 'typebox'
 import { badRequest } from '../../http/base/errors.ts'
 import { allParams, firstParam } from '../../http/base/query.ts'
-import { sendJson } from '../../http/base/replies.ts'
 import { nullable, query } from '../../http/base/schemas.ts'
 import type { Routes } from '../../http/route-table.ts'
 import { PHASES } from './lock-keys.ts'
@@ -31,8 +30,7 @@ export function addRebootRoutes(routes: Routes, lock: Pick<RebootLock, 'state' |
     summary: 'Who holds the reboot lock, and what this node waits for.',
     query: query({ ignore: IGNORE }),
     responses: ANSWERS,
-    handler: async (request, reply) =>
-      sendJson(request, reply, await lock.state(allParams(request.query, 'ignore'))),
+    answer: (request) => lock.state(allParams(request.query, 'ignore')),
   })
   routes.add({
     method: 'PUT',
@@ -46,7 +44,7 @@ export function addRebootRoutes(routes: Routes, lock: Pick<RebootLock, 'state' |
       ignore: IGNORE,
     }),
     responses: { ...ANSWERS, 400: 'A parameter is wrong' },
-    handler: async (request, reply) => sendJson(request, reply, await lock.request(requestOf(request.query))),
+    answer: (request) => lock.request(requestOf(request.query)),
   })
 }
 

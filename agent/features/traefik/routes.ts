@@ -1,7 +1,7 @@
 import type { FastifyReply, FastifyRequest } from 'fastify'
 import { Type } from 'typebox'
 import { HttpError, notFound } from '../../http/base/errors.ts'
-import { sendJson, sendJsonText } from '../../http/base/replies.ts'
+import { sendJsonText } from '../../http/base/replies.ts'
 import { nullable } from '../../http/base/schemas.ts'
 import type { StatusField } from '../../http/collaborators.ts'
 import type { Routes } from '../../http/route-table.ts'
@@ -100,11 +100,11 @@ export function addTraefikRoutes(routes: Routes, node: string, view: TraefikView
       'What could not be turned into routes, and why; for one service, what became of each instance and label.',
     query: Type.Object({ service: Type.Optional(Type.String()) }),
     responses: { 200: { description: 'OK', json: TraefikExplainSchema }, 404: NOT_CONFIGURED },
-    handler: (request, reply) => {
+    answer: (request) => {
       const traefik = configured()
       const { service } = request.query as { service?: string }
       const reason = traefik.reason()
-      return sendJson(request, reply, { ready: reason === null, reason, ...traefik.explain(service) })
+      return { ready: reason === null, reason, ...traefik.explain(service) }
     },
   })
 }

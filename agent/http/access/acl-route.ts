@@ -5,14 +5,14 @@ import type { Changes, Plan } from '../../security/access/state/changes.ts'
 import type { Directory } from '../../security/access/state/directory.ts'
 import { HttpError } from '../base/errors.ts'
 import { leaderCall } from '../base/leader-call.ts'
-import { type RouteAccess, refusalOf } from '../base/permissions.ts'
+import { refusalOf } from '../base/permissions.ts'
 import { hasParam } from '../base/query.ts'
 import { sendEmpty, sendJson } from '../base/replies.ts'
 import { query } from '../base/schemas.ts'
 import type { HttpContext } from '../collaborators.ts'
 import { READ_QUERY } from '../consul/schemas.ts'
 import { readDecisions } from '../reads/decision-reads.ts'
-import type { RouteTable } from '../route-table.ts'
+import type { Handler, RouteDescription, RouteTable } from '../route-table.ts'
 
 /** What the routes of access control get. */
 export interface AccessContext extends HttpContext {
@@ -20,22 +20,15 @@ export interface AccessContext extends HttpContext {
 }
 
 /** A route that answers JSON. */
-export interface JsonRoute extends RouteAccess {
-  readonly method: 'GET' | 'PUT' | 'DELETE'
-  readonly url: string
-  readonly summary: string
+export interface JsonRoute extends Omit<RouteDescription, 'query' | 'responses'> {
   readonly parameters?: Readonly<Record<string, string>>
-  readonly body?: TSchema
   /** Absent for an empty answer. */
   readonly json?: TSchema
-  readonly answer: (request: FastifyRequest, reply: FastifyReply) => unknown
+  readonly answer: Handler
 }
 
 /** Adds a route of Consul's ACL API. */
-export function addAclRoute(
-  routes: RouteTable,
-  { parameters, json, answer, ...spec }: JsonRoute & { readonly wildcard?: string },
-): void {
+export function addAclRoute(routes: RouteTable, { parameters, json, answer, ...spec }: JsonRoute): void {
   routes.add({
     ...spec,
     tag: 'acl',

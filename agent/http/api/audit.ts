@@ -3,7 +3,7 @@ import { KINDS, LINES_MAX, OUTCOMES } from '../../security/audit/entry.ts'
 import type { Search } from '../../security/audit/search.ts'
 import { badRequest, notFound } from '../base/errors.ts'
 import { firstParam } from '../base/query.ts'
-import { clientSignal, sendJson } from '../base/replies.ts'
+import { clientSignal } from '../base/replies.ts'
 import { query } from '../base/schemas.ts'
 import type { HttpContext } from '../collaborators.ts'
 import type { RouteTable } from '../route-table.ts'
@@ -40,13 +40,13 @@ export function addAuditRoutes(routes: RouteTable, { audit, membership }: HttpCo
       200: { description: 'The lines, and the nodes that did not answer', json: AuditSchema },
       404: 'No such node',
     },
-    handler: async (request, reply) => {
+    answer: (request, reply) => {
       const wanted = parseSearch(request.query)
       const node = firstParam(request.query, 'node')
       if (node !== undefined && !membership.members().some(({ name }) => name === node)) {
         throw notFound(`no node is called ${JSON.stringify(node)}`)
       }
-      return sendJson(request, reply, await audit.search(wanted, node, clientSignal(reply)))
+      return audit.search(wanted, node, clientSignal(reply))
     },
   })
 }

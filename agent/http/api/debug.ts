@@ -3,7 +3,6 @@ import { MeshError } from '../../../discovery/mesh/errors.ts'
 import { badRequest, notFound } from '../base/errors.ts'
 import { operationCall } from '../base/leader-call.ts'
 import { firstParam } from '../base/query.ts'
-import { sendJson } from '../base/replies.ts'
 import { query } from '../base/schemas.ts'
 import type { HttpContext } from '../collaborators.ts'
 import type { RouteTable } from '../route-table.ts'
@@ -35,12 +34,12 @@ export function addDebugRoutes(routes: RouteTable, context: HttpContext): void {
       400: 'The page is no number, or several nodes have the name',
       404: 'No such node or part',
     },
-    handler: async (request, reply) => {
+    answer: (request, reply) => {
       const { node, part } = request.params as { node: string; part: string }
       const page = firstParam(request.query, 'page')
       if (!DEBUG_PARTS.has(part)) throw notFound(`there is no such part; there are ${names}`)
       if (page !== undefined && !/^\d{1,15}$/.test(page)) throw badRequest('?page must be a whole number')
-      const answer = await context.reports
+      return context.reports
         .ask(
           nodeId(context, node),
           `debug/${part}`,
@@ -48,7 +47,6 @@ export function addDebugRoutes(routes: RouteTable, context: HttpContext): void {
           operationCall(reply),
         )
         .catch(whyMissing)
-      return sendJson(request, reply, answer)
     },
   })
 }

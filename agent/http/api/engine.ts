@@ -1,7 +1,6 @@
 import { type Static, Type } from 'typebox'
 import { badRequest } from '../base/errors.ts'
 import { firstParam } from '../base/query.ts'
-import { sendJson } from '../base/replies.ts'
 import { nullable, query } from '../base/schemas.ts'
 import type { HttpContext } from '../collaborators.ts'
 import type { RouteTable } from '../route-table.ts'
@@ -41,14 +40,10 @@ export function addEngineRoutes(routes: RouteTable, context: HttpContext): void 
     summary: 'The consensus backend of the cluster, and how this node sees the endpoints of etcd.',
     responses: { 200: { description: 'The consensus backend', json: EngineSchema } },
     omitsCommonErrors: true,
-    handler: (request, reply) => {
+    answer: () => {
       const { etcd, moving } = context.consensus.status()
       const problem = moving ?? etcd?.problem ?? null
-      return sendJson(request, reply, {
-        engine: etcd ? 'etcd' : 'raft',
-        problem,
-        endpoints: etcd?.endpoints ?? [],
-      })
+      return { engine: etcd ? 'etcd' : 'raft', problem, endpoints: etcd?.endpoints ?? [] }
     },
   })
   routes.add({
@@ -62,14 +57,10 @@ export function addEngineRoutes(routes: RouteTable, context: HttpContext): void 
       400: 'No such consensus backend',
       409: 'A node cannot move; nothing was changed',
     },
-    handler: async (request, reply) => {
+    answer: (request) => {
       const to = firstParam(request.query, 'to')
       if (to !== 'raft' && to !== 'etcd') throw badRequest('to must be raft or etcd')
-      return sendJson(
-        request,
-        reply,
-        await context.migration.run(to, firstParam(request.query, 'dry-run') !== undefined),
-      )
+      return context.migration.run(to, firstParam(request.query, 'dry-run') !== undefined)
     },
   })
 }

@@ -2,7 +2,7 @@ import { Type } from 'typebox'
 import { badRequest } from '../base/errors.ts'
 import { eventText, KEEP_ALIVE_MS, KEEP_ALIVE_TEXT, sendEventStream, WakeUp } from '../base/event-stream.ts'
 import { firstParam, parseBoolean } from '../base/query.ts'
-import { clientSignal, sendJson } from '../base/replies.ts'
+import { clientSignal } from '../base/replies.ts'
 import { nullable } from '../base/schemas.ts'
 import type { HttpContext } from '../collaborators.ts'
 import type { RouteTable } from '../route-table.ts'
@@ -51,10 +51,10 @@ export function addFindingRoutes(routes: RouteTable, context: HttpContext): void
       ),
     }),
     responses: { 200: { description: 'OK', json: FindingsSchema }, 400: 'A parameter is wrong' },
-    handler: async (request, reply) => {
+    answer: (request) => {
       const probe = parseBoolean((firstParam(request.query, 'probe') ?? 'false') || 'true')
       if (probe === null) throw badRequest('probe must be true or false')
-      return sendJson(request, reply, await context.findings.examine({ probe }))
+      return context.findings.examine({ probe })
     },
   })
   routes.add({

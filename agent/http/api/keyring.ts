@@ -2,7 +2,6 @@ import type { FastifyRequest } from 'fastify'
 import { Type } from 'typebox'
 import { bodyObject } from '../base/body.ts'
 import { badRequest } from '../base/errors.ts'
-import { sendJson } from '../base/replies.ts'
 import { nullable, query } from '../base/schemas.ts'
 import type { HttpContext } from '../collaborators.ts'
 import { clusterKeyOf, fingerprintOf, KEYRING_BODY_BYTES_MAX } from '../definitions/cluster-key.ts'
@@ -47,7 +46,7 @@ export function addKeyringRoutes(routes: RouteTable, { keyring }: HttpContext): 
     permission: 'keyring:read',
     summary: 'Fingerprints of the cluster keys, and which node has which.',
     responses: { 200: { description: 'Keys', json: KeyringSchema } },
-    handler: async (request, reply) => sendJson(request, reply, await keyring.list()),
+    answer: () => keyring.list(),
   })
   const changes = {
     install: 'Give every node one more cluster key. The body holds it: `{"key"}`, base64.',
@@ -66,14 +65,12 @@ export function addKeyringRoutes(routes: RouteTable, { keyring }: HttpContext): 
         ...REFUSALS,
       },
       bodyLimit: KEYRING_BODY_BYTES_MAX,
-      handler: async (request, reply) => {
+      answer: (request) => {
         const force = isForced(request)
         const { key, fingerprint } = bodyObject(request)
-        if (action === 'install')
-          return sendJson(request, reply, await keyring.install(clusterKeyOf(key), { force }))
+        if (action === 'install') return keyring.install(clusterKeyOf(key), { force })
         const which = fingerprintOf(fingerprint ?? key)
-        const result = action === 'use' ? keyring.use(which, { force }) : keyring.remove(which, { force })
-        return sendJson(request, reply, await result)
+        return action === 'use' ? keyring.use(which, { force }) : keyring.remove(which, { force })
       },
     })
   }

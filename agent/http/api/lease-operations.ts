@@ -3,7 +3,6 @@ import { Type } from 'typebox'
 import { badRequest, notFound } from '../base/errors.ts'
 import { operationCall } from '../base/leader-call.ts'
 import { firstParam } from '../base/query.ts'
-import { sendJson } from '../base/replies.ts'
 import { nullable, query } from '../base/schemas.ts'
 import type { HttpContext } from '../collaborators.ts'
 import type { RouteTable } from '../route-table.ts'
@@ -40,9 +39,9 @@ const MOVED = {
 
 /** How leases have moved, and how an operator moves them. Any node may be asked. */
 export function addLeaseOperations(routes: RouteTable, context: HttpContext): void {
-  const move = async (request: FastifyRequest, reply: FastifyReply, to: string | null) => {
+  const move = (request: FastifyRequest, reply: FastifyReply, to: string | null) => {
     const name = knownLease(context, (request.params as { lease: string }).lease)
-    return sendJson(request, reply, await context.leaseMoves.move(name, to, operationCall(reply)))
+    return context.leaseMoves.move(name, to, operationCall(reply))
   }
   routes.add({
     method: 'GET',
@@ -51,15 +50,11 @@ export function addLeaseOperations(routes: RouteTable, context: HttpContext): vo
     summary: 'The latest holders of the leases, oldest first, and why each lease moved.',
     query: query({ lease: 'Only this lease' }),
     responses: { 200: { description: 'OK', json: HistorySchema }, ...UNKNOWN },
-    handler: async (request, reply) => {
+    answer: async (request) => {
       const only = firstParam(request.query, 'lease')
       if (only !== undefined) knownLease(context, only)
       const history = await context.leaseMoves.history()
-      return sendJson(
-        request,
-        reply,
-        only === undefined ? history : history.filter(({ lease }) => lease === only),
-      )
+      return only === undefined ? history : history.filter(({ lease }) => lease === only)
     },
   })
   routes.add({
@@ -69,7 +64,7 @@ export function addLeaseOperations(routes: RouteTable, context: HttpContext): vo
     summary: 'Have the holder pass a lease to a node, and wait until that node holds it.',
     query: query({ to: 'Name or id of the node' }),
     responses: MOVED,
-    handler: async (request, reply) => {
+    answer: (request, reply) => {
       const to = firstParam(request.query, 'to')
       if (to === undefined || to === '') throw badRequest('name the next holder with ?to=NODE')
       return move(request, reply, nodeName(context, nodeId(context, to)))
@@ -81,7 +76,7 @@ export function addLeaseOperations(routes: RouteTable, context: HttpContext): vo
     permission: 'operator:write',
     summary: 'Have the holder give a lease back, and wait until another node holds it.',
     responses: MOVED,
-    handler: (request, reply) => move(request, reply, null),
+    answer: (request, reply) => move(request, reply, null),
   })
 }
 

@@ -4,7 +4,6 @@ import { HttpError, notFound } from '../base/errors.ts'
 import { operationCall } from '../base/leader-call.ts'
 import { demand } from '../base/permissions.ts'
 import { firstParam } from '../base/query.ts'
-import { sendJson } from '../base/replies.ts'
 import { query } from '../base/schemas.ts'
 import type { HttpContext } from '../collaborators.ts'
 import { maintenanceOrder, setMaintenance } from '../consul/agent/maintenance.ts'
@@ -40,7 +39,7 @@ export function addRemoteMaintenance(routes: RouteTable, context: HttpContext): 
       404: 'No such node or instance',
       503: 'The node has not confirmed it',
     },
-    handler: async (request, reply) => {
+    answer: async (request, reply) => {
       const order = maintenanceOrder(request)
       const instance = firstParam(request.query, 'instance')
       const serviceId = instance ?? ''
@@ -58,7 +57,7 @@ export function addRemoteMaintenance(routes: RouteTable, context: HttpContext): 
           const message = `${record.name} has not confirmed it (${error.message}): run "constellation maint" on that host`
           throw new HttpError('HTTP_UNAVAILABLE', 503, message)
         })
-      return sendJson(request, reply, { maintenance: order.enable })
+      return { maintenance: order.enable }
     },
   })
 }

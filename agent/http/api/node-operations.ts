@@ -1,6 +1,5 @@
 import { Type } from 'typebox'
 import { operationCall } from '../base/leader-call.ts'
-import { sendJson } from '../base/replies.ts'
 import type { HttpContext } from '../collaborators.ts'
 import type { ResponseSpec, RouteTable } from '../route-table.ts'
 import { nodeId, nodeName } from './node-names.ts'
@@ -37,21 +36,21 @@ export function addNodeOperations(routes: RouteTable, context: HttpContext): voi
       permission: 'operator:write',
       summary: SUMMARIES[action],
       responses: { 200: { description: 'The node', json: CordonSchema }, ...REFUSALS },
-      handler: async (request, reply) => {
+      answer: async (request, reply) => {
         const id = nodeId(context, (request.params as { node: string }).node)
         const name = nodeName(context, id) ?? id
         const options = operationCall(reply)
         if (action === 'uncordon') await consensus.uncordon(id, options)
         else await consensus[action](id, name, options)
         const peer = consensus.status().peers.find((peer) => peer.id === id)
-        return sendJson(request, reply, {
+        return {
           name,
           id,
           cordoned: action !== 'uncordon',
           draining: action === 'drain',
           leases: leasesOf(context, name),
           role: peerRole(peer),
-        })
+        }
       },
     })
   }

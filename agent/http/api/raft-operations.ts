@@ -3,7 +3,6 @@ import { isConsensusError, refused } from '../../../consensus/errors.ts'
 import { operationCall } from '../base/leader-call.ts'
 import { firstParam } from '../base/query.ts'
 import { textTail } from '../base/raw-path.ts'
-import { sendJson } from '../base/replies.ts'
 import { query } from '../base/schemas.ts'
 import type { HttpContext } from '../collaborators.ts'
 import type { ResponseSpec, RouteTable } from '../route-table.ts'
@@ -34,7 +33,7 @@ export function addRaftOperations(routes: RouteTable, context: HttpContext): voi
     summary: 'Hand leadership over and wait until the other node leads.',
     query: query({ to: 'Name or id of a voter; default: the one with the longest log' }),
     responses: { 200: { description: 'Who leads now', json: RaftNodeSchema }, ...REFUSALS },
-    handler: async (request, reply) => {
+    answer: async (request, reply) => {
       const to = firstParam(request.query, 'to')
       const wanted = to === undefined ? undefined : peerId(context, to)
       const id = await withName(
@@ -42,7 +41,7 @@ export function addRaftOperations(routes: RouteTable, context: HttpContext): voi
         wanted ?? '',
         consensus.transferLeadership(wanted, operationCall(reply)),
       )
-      return sendJson(request, reply, { name: nodeName(context, id), id })
+      return { name: nodeName(context, id), id }
     },
   })
   routes.add({
@@ -52,10 +51,10 @@ export function addRaftOperations(routes: RouteTable, context: HttpContext): voi
     permission: 'operator:write',
     summary: 'Make a living node a voter now.',
     responses: { 200: { description: 'What it is now', json: NewVoterSchema }, ...REFUSALS },
-    handler: async (request, reply) => {
+    answer: async (request, reply) => {
       const id = nodeId(context, textTail(request))
       const role = await withName(context, id, consensus.addVoter(id, operationCall(reply)))
-      return sendJson(request, reply, { name: nodeName(context, id), id, role })
+      return { name: nodeName(context, id), id, role }
     },
   })
   routes.add({
@@ -65,11 +64,11 @@ export function addRaftOperations(routes: RouteTable, context: HttpContext): voi
     permission: 'operator:write',
     summary: 'Take a dead node out of the Raft group.',
     responses: { 200: { description: 'Who was removed', json: RaftNodeSchema }, ...REFUSALS },
-    handler: async (request, reply) => {
+    answer: async (request, reply) => {
       const id = deadPeerId(context, textTail(request))
       const name = nodeName(context, id)
       await withName(context, id, consensus.removePeer(id, operationCall(reply)))
-      return sendJson(request, reply, { name, id })
+      return { name, id }
     },
   })
 }

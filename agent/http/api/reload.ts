@@ -1,7 +1,6 @@
 import { Type } from 'typebox'
 import { warningsOf } from '../../cluster/settings/effective.ts'
 import { HttpError } from '../base/errors.ts'
-import { sendJson } from '../base/replies.ts'
 import type { HttpContext } from '../collaborators.ts'
 import type { RouteTable } from '../route-table.ts'
 
@@ -25,17 +24,12 @@ export function addReloadRoute(routes: RouteTable, { operations, files, settings
       200: { description: 'Reloaded', json: ReloadSchema },
       409: 'The configuration has mistakes, one in each line; nothing was changed',
     },
-    handler: async (request, reply) => {
+    answer: async () => {
       const { changed, needsRestart } = await operations.reload().catch((error: Error) => {
         throw new HttpError('HTTP_REFUSED', 409, error.message)
       })
       const warnings = warningsOf(settings.node.effective)
-      return sendJson(request, reply, {
-        changed,
-        needsRestart,
-        warnings,
-        problems: files?.()?.problems ?? [],
-      })
+      return { changed, needsRestart, warnings, problems: files?.()?.problems ?? [] }
     },
   })
 }

@@ -2,7 +2,6 @@ import { Type } from 'typebox'
 import { HttpError } from '../base/errors.ts'
 import { operationCall } from '../base/leader-call.ts'
 import { textTail } from '../base/raw-path.ts'
-import { sendJson } from '../base/replies.ts'
 import type { HttpContext } from '../collaborators.ts'
 import type { RouteTable } from '../route-table.ts'
 import { nodeId } from './node-names.ts'
@@ -30,7 +29,7 @@ export function addRevokedRoutes(routes: RouteTable, context: HttpContext): void
     permission: 'keyring:read',
     summary: 'The revoked identities.',
     responses: { 200: { description: 'OK', json: Type.Array(RevokedSchema) } },
-    handler: (request, reply) => sendJson(request, reply, revocations.list()),
+    answer: () => revocations.list(),
   })
   routes.add({
     method: 'PUT',
@@ -43,9 +42,9 @@ export function addRevokedRoutes(routes: RouteTable, context: HttpContext): void
       404: 'No such node',
       409: 'Refused, with the reason',
     },
-    handler: async (request, reply) => {
+    answer: (request, reply) => {
       const id = identityOf(context, textTail(request))
-      return sendJson(request, reply, await revocations.revoke(id, operationCall(reply)))
+      return revocations.revoke(id, operationCall(reply))
     },
   })
 }

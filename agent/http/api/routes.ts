@@ -1,8 +1,6 @@
-import type { FastifyReply } from 'fastify'
-import { type TSchema, Type } from 'typebox'
+import { Type } from 'typebox'
 import { visibleCatalog } from '../../security/access/visible-catalog.ts'
-import { knownCaller, type RouteAccess } from '../base/permissions.ts'
-import { sendJson } from '../base/replies.ts'
+import { knownCaller } from '../base/permissions.ts'
 import type { HttpContext } from '../collaborators.ts'
 import { catalogKnown } from '../reads/catalog-reads.ts'
 import { markFiltered, readable } from '../reads/readable.ts'
@@ -29,62 +27,56 @@ import { statusJson, statusSchema } from './status.ts'
 import { addTimelineRoute } from './timeline.ts'
 import { addTlsRoutes } from './tls.ts'
 
-/** A GET that shows one thing as this node knows it. */
-interface View extends RouteAccess {
-  readonly path: string
-  readonly summary: string
-  readonly json: TSchema
-  readonly value: (reply: FastifyReply) => unknown
-}
-
 /** Our own interface: /api/v1/* with JSON errors. Its views answer with or without a leader. */
 export function addApiRoutes(routes: RouteTable, context: HttpContext): void {
-  const views: readonly View[] = [
-    {
-      path: 'status',
-      permission: 'agent:read',
-      resource: 'own-node',
-      summary: 'This node at a glance.',
-      json: statusSchema(context.features.status),
-      value: () => statusJson(context),
+  routes.add({
+    method: 'GET',
+    url: '/api/v1/status',
+    permission: 'agent:read',
+    resource: 'own-node',
+    summary: 'This node at a glance.',
+    responses: { 200: { description: 'OK', json: statusSchema(context.features.status) } },
+    answer: () => statusJson(context),
+  })
+  routes.add({
+    method: 'GET',
+    url: '/api/v1/nodes',
+    permission: 'node:read',
+    resource: 'demanded',
+    summary: 'Every node and its part in Raft.',
+    responses: { 200: { description: 'OK', json: NodesSchema } },
+    answer: (_request, reply) => readable(reply, nodesJson(context), ({ name }) => ['node:read', name]),
+  })
+  routes.add({
+    method: 'GET',
+    url: '/api/v1/services',
+    permission: 'service:read',
+    resource: 'demanded',
+    summary: 'Every service.',
+    responses: { 200: { description: 'OK', json: ServicesSchema } },
+    answer: async (request, reply) => {
+      await catalogKnown(context, reply)
+      return servicesJson({
+        catalog: visibleCatalog(context.catalog, knownCaller(request), () => markFiltered(reply)),
+      })
     },
-    {
-      path: 'nodes',
-      permission: 'node:read',
-      resource: 'demanded',
-      summary: 'Every node and its part in Raft.',
-      json: NodesSchema,
-      value: (reply) => readable(reply, nodesJson(context), ({ name }) => ['node:read', name]),
-    },
-    {
-      path: 'services',
-      permission: 'service:read',
-      resource: 'demanded',
-      summary: 'Every service.',
-      json: ServicesSchema,
-      value: async (reply) => {
-        await catalogKnown(context, reply)
-        return servicesJson({
-          catalog: visibleCatalog(context.catalog, knownCaller(reply.request), () => markFiltered(reply)),
-        })
-      },
-    },
-    {
-      path: 'leases',
-      permission: 'operator:read',
-      summary: 'Leases and who holds them.',
-      json: Type.Array(LeaseSchema),
-      value: () => context.leases.list(),
-    },
-    {
-      path: 'raft',
-      permission: 'operator:read',
-      summary: 'State of Raft on this node.',
-      json: RaftSchema,
-      value: () => raftJson(context),
-    },
-  ]
-  for (const view of views) addView(routes, view)
+  })
+  routes.add({
+    method: 'GET',
+    url: '/api/v1/leases',
+    permission: 'operator:read',
+    summary: 'Leases and who holds them.',
+    responses: { 200: { description: 'OK', json: Type.Array(LeaseSchema) } },
+    answer: () => context.leases.list(),
+  })
+  routes.add({
+    method: 'GET',
+    url: '/api/v1/raft',
+    permission: 'operator:read',
+    summary: 'State of Raft on this node.',
+    responses: { 200: { description: 'OK', json: RaftSchema } },
+    answer: () => raftJson(context),
+  })
   addFindingRoutes(routes, context)
   addNodeOperations(routes, context)
   addRemoteMaintenance(routes, context)
@@ -103,15 +95,4 @@ export function addApiRoutes(routes: RouteTable, context: HttpContext): void {
   addClusterEventRoutes(routes, context)
   addTimelineRoute(routes, context)
   for (const route of context.features.routes) routes.add(route)
-}
-
-function addView(routes: RouteTable, { path, summary, json, value, ...access }: View): void {
-  routes.add({
-    method: 'GET',
-    url: `/api/v1/${path}`,
-    ...access,
-    summary,
-    responses: { 200: { description: 'OK', json } },
-    handler: async (request, reply) => sendJson(request, reply, await value(reply)),
-  })
 }

@@ -8,7 +8,6 @@ import { badRequest } from '../base/errors.ts'
 import { leaderCall } from '../base/leader-call.ts'
 import { callerOf } from '../base/permissions.ts'
 import { firstParam } from '../base/query.ts'
-import { sendJson } from '../base/replies.ts'
 import { query } from '../base/schemas.ts'
 import type { HttpContext } from '../collaborators.ts'
 import type { RouteTable } from '../route-table.ts'
@@ -62,8 +61,7 @@ export function addSettingsRoutes(routes: RouteTable, context: HttpContext): voi
         json: Type.Array(Type.Object({ ...ROW, untilRestart: Type.Optional(Type.Unknown()) })),
       },
     },
-    handler: async (request, reply) =>
-      sendJson(request, reply, settingRows(node.own, node.record, node.running)),
+    answer: () => settingRows(node.own, node.record, node.running),
   })
   routes.add({
     method: 'GET',
@@ -72,7 +70,7 @@ export function addSettingsRoutes(routes: RouteTable, context: HttpContext): voi
     summary: 'The settings of the cluster, and the nodes that deviate.',
     query: query({ name: 'Only this setting' }),
     responses: { 200: { description: 'OK', json: Listing }, ...INVALID },
-    handler: async (request, reply) => {
+    answer: async (request, reply) => {
       const name = firstParam(request.query, 'name')
       const only =
         name === undefined || Object.hasOwn(node.record, name)
@@ -80,7 +78,7 @@ export function addSettingsRoutes(routes: RouteTable, context: HttpContext): voi
           : requireClusterSetting(node.own.origin.schema, name).path
       const listing = await settings.list(leaderCall(reply))
       const rows = listing.settings.filter((row) => only === undefined || row.name === only)
-      return sendJson(request, reply, { ...listing, settings: rows })
+      return { ...listing, settings: rows }
     },
   })
   addChange(routes, context, {
@@ -117,11 +115,11 @@ function addChange(
       413: 'The body is too large',
       ...INVALID,
     },
-    handler: async (request, reply) => {
+    answer: async (request, reply) => {
       const caller = callerOf(request)
       const setBy = `${caller.kind === 'open' ? (request.ip ?? caller.name) : caller.name} on ${config.node.name}`
       const order = { ...conditionsOf(request), wishes: wishesOf(request), setBy }
-      return sendJson(request, reply, { changes: await settings.change(order, leaderCall(reply)) })
+      return { changes: await settings.change(order, leaderCall(reply)) }
     },
   })
 }

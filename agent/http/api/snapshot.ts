@@ -11,7 +11,6 @@ import { badRequest, type HttpError } from '../base/errors.ts'
 import { operationCall } from '../base/leader-call.ts'
 import { admitted } from '../base/permissions.ts'
 import { firstParam } from '../base/query.ts'
-import { sendJson } from '../base/replies.ts'
 import { query } from '../base/schemas.ts'
 import type { HttpContext } from '../collaborators.ts'
 import type { RouteTable } from '../route-table.ts'
@@ -49,8 +48,7 @@ export function addRestoreRoute(routes: RouteTable, context: HttpContext): void 
       409: 'Refused, with what to choose or do first',
       413: 'The archive is too large',
     },
-    handler: async (request, reply) =>
-      sendJson(request, reply, await restoreFrom(reply, context, badRequest)),
+    answer: (_request, reply) => restoreFrom(reply, context, badRequest),
   })
 }
 

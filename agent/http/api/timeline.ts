@@ -5,7 +5,7 @@ import type { TimelineEvent } from '../../telemetry/timeline/merge.ts'
 import { badRequest } from '../base/errors.ts'
 import { knownCaller } from '../base/permissions.ts'
 import { firstParam } from '../base/query.ts'
-import { clientSignal, sendJson } from '../base/replies.ts'
+import { clientSignal } from '../base/replies.ts'
 import { nullable, query } from '../base/schemas.ts'
 import type { HttpContext } from '../collaborators.ts'
 import { markFiltered } from '../reads/readable.ts'
@@ -47,7 +47,7 @@ export function addTimelineRoute(routes: RouteTable, { timeline }: HttpContext):
       kind: EventsQuery.properties.type,
     }),
     responses: { 200: { description: 'OK', json: TimelineSchema } },
-    handler: async (request, reply) => {
+    answer: async (request, reply) => {
       const limit = Number(firstParam(request.query, 'limit') || 100)
       if (!Number.isInteger(limit) || limit < 1 || limit > LIMIT_MAX)
         throw badRequest(`limit must be a whole number 1-${LIMIT_MAX}`)
@@ -63,10 +63,10 @@ export function addTimelineRoute(routes: RouteTable, { timeline }: HttpContext):
       const caller = knownCaller(request)
       const shown = entries.filter((entry) => maySee(caller, entry))
       if (shown.length < entries.length) markFiltered(reply)
-      return sendJson(request, reply, {
+      return {
         entries: shown.slice(0, limit).map((entry) => entryJson(caller, entry)),
         missing: missing.filter((name) => caller.may('node:read', name)),
-      })
+      }
     },
   })
 }

@@ -2,7 +2,7 @@ import { Type } from 'typebox'
 import type { ClusterAuthority } from '../../security/tls/cluster-authority.ts'
 import { HttpError, notFound } from '../base/errors.ts'
 import { leaderCall } from '../base/leader-call.ts'
-import { sendJson, sendText } from '../base/replies.ts'
+import { sendText } from '../base/replies.ts'
 import { nullable } from '../base/schemas.ts'
 import type { HttpContext } from '../collaborators.ts'
 import type { RouteTable } from '../route-table.ts'
@@ -42,7 +42,7 @@ export function addTlsRoutes(routes: RouteTable, { https }: HttpContext): void {
     resource: 'own-node',
     summary: 'The certificate that this node serves.',
     responses: { 200: { description: 'OK', json: TlsSchema } },
-    handler: (request, reply) => sendJson(request, reply, https.report()),
+    answer: () => https.report(),
   })
   routes.add({
     method: 'GET',

@@ -100,7 +100,7 @@ export const TransactionRequestSchema = Type.Array(
 
 /** The answer to a transaction: one of the two is null. */
 export const TransactionSchema = Type.Object({
-  Results: Type.Union([
+  Results: nullable(
     Type.Array(
       Type.Object({
         KV: Type.Optional(KvEntryObject),
@@ -109,12 +109,10 @@ export const TransactionSchema = Type.Object({
         Check: Type.Optional(Type.Object({})),
       }),
     ),
-    Type.Null(),
-  ]),
-  Errors: Type.Union([
+  ),
+  Errors: nullable(
     Type.Array(Type.Object({ OpIndex: Type.Integer({ description: 'Counts from 0' }), What: Type.String() })),
-    Type.Null(),
-  ]),
+  ),
 })
 
 /** A session. */
@@ -126,10 +124,7 @@ export const SessionSchema = Type.Object({
   Behavior: Type.Union([Type.Literal('release'), Type.Literal('delete')]),
   TTL: Type.String({ description: 'As it was given; empty for none' }),
   NodeChecks: Type.Array(Type.String()),
-  ServiceChecks: Type.Union([
-    Type.Array(Type.Object({ ID: Type.String(), Namespace: Type.String() })),
-    Type.Null(),
-  ]),
+  ServiceChecks: nullable(Type.Array(Type.Object({ ID: Type.String(), Namespace: Type.String() }))),
   ...indexes,
 })
 
@@ -257,15 +252,14 @@ export const SelfSchema = Type.Object({
     SessionTTLMin: Type.Integer({ description: 'Nanoseconds' }),
   }),
   DebugConfig: Type.Object({}),
-  Coord: Type.Union([
+  Coord: nullable(
     Type.Object({
       Adjustment: Type.Number(),
       Error: Type.Number(),
       Height: Type.Number(),
       Vec: Type.Array(Type.Number()),
     }),
-    Type.Null(),
-  ]),
+  ),
   Member: MemberSchema,
   Stats: Type.Record(Type.String(), Type.Record(Type.String(), Type.String())),
   Meta,

@@ -7,10 +7,23 @@ import { knownCaller } from '../base/permissions.ts'
 import { hasParam } from '../base/query.ts'
 import { clientSignal, renderJson, sendJsonBytes } from '../base/replies.ts'
 import type { CatalogContext } from '../collaborators.ts'
+import type { RouteDescription, Routes } from '../route-table.ts'
 import { instancesOf } from './catalog-lookups.ts'
 import { readOptions, setOwnViewHeaders } from './read-options.ts'
 import { markFiltered } from './readable.ts'
 import type { Rendering } from './shared-renders.ts'
+
+/** What a request reads of the catalog. */
+export interface CatalogRead {
+  readonly selector: CatalogSelector
+  /** It gets the part of the catalog that the caller may read, and must use no other. */
+  readonly value: (catalog: Catalog) => unknown
+}
+
+interface CatalogRoute extends Omit<RouteDescription, 'method' | 'resource'> {
+  /** Parses the request, once, however often a blocking query then reads. */
+  readonly read: (request: FastifyRequest) => CatalogRead
+}
 
 /**
  * Waits a moment for the catalog of a node that has just started and has not heard from another one. An empty list would make
@@ -26,20 +39,31 @@ export async function catalogKnown(
   throw new HttpError('HTTP_UNAVAILABLE', 500, `No catalog: ${why}`)
 }
 
+/** Adds a GET that reads the catalog, and leaves out what the caller may not read. */
+export function addCatalogRead(
+  routes: Routes,
+  context: CatalogContext,
+  { read, ...spec }: CatalogRoute,
+): void {
+  routes.add({
+    ...spec,
+    method: 'GET',
+    resource: 'filtered',
+    summary: `${spec.summary} Blocks with ?index.`,
+    handler: (request, reply) => sendCatalogRead(context, request, reply, read(request)),
+  })
+}
+
 /**
  * Answers a blocking read of the catalog. The catalog is this node's own view, so it needs no leader, and the header says
  * `stale` whatever consistency was asked for. A change that leaves the body as it was does not wake the client. A query does not
  * block on an index from another agent, or from an earlier run of this one.
  */
-export async function sendCatalogRead(
+async function sendCatalogRead(
   context: CatalogContext,
   request: FastifyRequest,
   reply: FastifyReply,
-  read: {
-    readonly selector: CatalogSelector
-    /** It gets the part of the catalog that the caller may read, and must use no other. */
-    readonly value: (catalog: Catalog) => unknown
-  },
+  read: CatalogRead,
 ): Promise<FastifyReply> {
   const options = readOptions(request)
   const { catalog } = context

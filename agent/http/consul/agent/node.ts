@@ -2,7 +2,7 @@ import type { FastifyReply } from 'fastify'
 import { Type } from 'typebox'
 import { refused } from '../../base/errors.ts'
 import { hasParam } from '../../base/query.ts'
-import { sendEmpty, sendJson } from '../../base/replies.ts'
+import { sendEmpty } from '../../base/replies.ts'
 import { query } from '../../base/schemas.ts'
 import type { HttpContext } from '../../collaborators.ts'
 import { requestFilter } from '../../filter/request-filter.ts'
@@ -34,7 +34,7 @@ export function addAgentNodeRoutes(routes: RouteTable, context: HttpContext): vo
     resource: 'own-node',
     summary: 'Configuration and state of this node.',
     responses: { 200: { description: 'This node', json: SelfSchema } },
-    handler: (request, reply) => sendJson(request, reply, selfJson(context)),
+    answer: () => selfJson(context),
   })
   routes.add({
     method: 'GET',
@@ -44,10 +44,10 @@ export function addAgentNodeRoutes(routes: RouteTable, context: HttpContext): vo
     summary: 'Every member of the cluster.',
     query: query({ ...FILTER_QUERY, wan: 'Name them with the datacenter, as n1.dc1' }),
     responses: { 200: { description: 'Members', json: Type.Array(MemberSchema) } },
-    handler: (request, reply) => {
+    answer: (request, reply) => {
       const matches = requestFilter(request, MEMBER)
       const members = membersJson(context, reply, { wan: hasParam(request.query, 'wan') })
-      return sendJson(request, reply, members.filter(matches))
+      return members.filter(matches)
     },
   })
   routes.add({
@@ -57,7 +57,7 @@ export function addAgentNodeRoutes(routes: RouteTable, context: HttpContext): vo
     resource: 'own-node',
     summary: 'Version of the agent.',
     responses: { 200: { description: 'Version', json: VersionSchema } },
-    handler: (request, reply) => sendJson(request, reply, versionJson(version)),
+    answer: () => versionJson(version),
   })
   routes.add({
     method: 'PUT',

@@ -38,11 +38,11 @@ export function addAgentServiceRoutes(routes: RouteTable, context: HttpContext):
     summary: 'Services registered with this node, by id.',
     query: query(FILTER_QUERY),
     responses: { 200: { description: 'Services', json: Type.Record(Type.String(), AgentServiceSchema) } },
-    handler: (request, reply) => {
+    answer: (request, reply) => {
       const matches = requestFilter(request, AGENT_SERVICE)
       const shown = readable(reply, [...local.record().services], ([, { name }]) => ['service:read', name])
       const services = shown.map(([id, service]) => [id, agentServiceJson(service)] as const)
-      return sendJson(request, reply, Object.fromEntries(services.filter(([, service]) => matches(service))))
+      return Object.fromEntries(services.filter(([, service]) => matches(service)))
     },
   })
   addServiceRead(routes, context)

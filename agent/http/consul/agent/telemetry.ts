@@ -57,7 +57,7 @@ export function addAgentTelemetryRoutes(routes: RouteTable, context: HttpContext
     permission: 'operator:read',
     summary: 'The host of this node: memory, processors, system, and the disk of the data directory.',
     responses: { 200: { description: 'The host', json: Type.Object({}) } },
-    handler: async (request, reply) => sendJson(request, reply, await hostJson(config.dataDir)),
+    answer: () => hostJson(config.dataDir),
   })
 }
 

@@ -1,14 +1,13 @@
-import type { FastifyReply, FastifyRequest } from 'fastify'
+import type { FastifyRequest } from 'fastify'
 import { Type } from 'typebox'
 import type { Catalog, CatalogInstance, CatalogSelector } from '../../../../discovery/catalog/types.ts'
 import { hasParam } from '../../base/query.ts'
 import { namedTail } from '../../base/raw-path.ts'
-import { sendJson } from '../../base/replies.ts'
-import { query } from '../../base/schemas.ts'
+import { nullable, query } from '../../base/schemas.ts'
 import type { CatalogContext } from '../../collaborators.ts'
 import { requestFilter } from '../../filter/request-filter.ts'
 import { instancesOf, nodeNamed } from '../../reads/catalog-lookups.ts'
-import { sendCatalogRead } from '../../reads/catalog-reads.ts'
+import { addCatalogRead, type CatalogRead } from '../../reads/catalog-reads.ts'
 import { nearestFirst } from '../../reads/near.ts'
 import type { RouteTable } from '../../route-table.ts'
 import { NODE, NODE_SERVICE, SERVICE_NODE } from '../filter-shapes.ts'
@@ -36,17 +35,15 @@ export function addCatalogRoutes(routes: RouteTable, context: CatalogContext): v
     permission: 'public',
     summary: 'Datacenters: always one.',
     responses: { 200: { description: 'Names', json: Type.Array(Type.String()) } },
-    handler: (request, reply) => sendJson(request, reply, [DATACENTER]),
+    answer: () => [DATACENTER],
   })
-  routes.add({
-    method: 'GET',
+  addCatalogRead(routes, context, {
     url: '/v1/catalog/nodes',
     permission: 'node:read',
-    resource: 'filtered',
-    summary: 'Every node. Blocks with ?index.',
+    summary: 'Every node.',
     query: query({ ...CATALOG_QUERY, ...NEAR_QUERY }),
     responses: { 200: { description: 'Nodes', json: Type.Array(NodeSchema) } },
-    handler: (request, reply) => {
+    read: (request) => {
       const matches = nodeMetaFilter(request.query)
       const wanted = requestFilter(request, NODE)
       const sorted = nearestFirst(context, request)
@@ -59,66 +56,57 @@ export function addCatalogRoutes(routes: RouteTable, context: CatalogContext): v
         )
           .map(({ node }) => nodeJson(node))
           .filter(wanted)
-      return sendCatalogRead(context, request, reply, { selector: { kind: 'nodes' }, value })
+      return { selector: { kind: 'nodes' }, value }
     },
   })
-  routes.add({
-    method: 'GET',
+  addCatalogRead(routes, context, {
     url: '/v1/catalog/services',
     permission: 'service:read',
-    resource: 'filtered',
-    summary: 'Names of all services and the union of their tags. Blocks with ?index.',
+    summary: 'Names of all services and the union of their tags.',
     query: query(CATALOG_QUERY),
     responses: {
       200: { description: 'Tags by name', json: Type.Record(Type.String(), Type.Array(Type.String())) },
     },
-    handler: (request, reply) => {
+    read: (request) => {
       const matches = nodeMetaFilter(request.query)
       const wanted = requestFilter(request, SERVICE_NODE)
       const isEverything = !hasParam(request.query, 'node-meta') && !hasParam(request.query, 'filter')
       const chosen = (instance: CatalogInstance) =>
         matches(instance.node) && wanted(serviceNodeJson(instance))
       const value = (catalog: Catalog) => services(catalog, isEverything ? null : chosen)
-      return sendCatalogRead(context, request, reply, { selector: { kind: 'services' }, value })
+      return { selector: { kind: 'services' }, value }
     },
   })
-  addServiceRoute(routes, context)
-  addNodeRoutes(routes, context)
-}
-
-function addServiceRoute(routes: RouteTable, context: CatalogContext): void {
-  routes.add({
-    method: 'GET',
+  addCatalogRead(routes, context, {
     url: '/v1/catalog/service/*',
     wildcard: 'service',
     permission: 'service:read',
-    resource: 'filtered',
-    summary: 'Every instance of a service. Blocks with ?index.',
+    summary: 'Every instance of a service.',
     query: query({ ...CATALOG_QUERY, ...NEAR_QUERY, ...TAG_QUERY }),
     responses: { 200: { description: 'Instances', json: Type.Array(ServiceNodeSchema) } },
-    handler: (request, reply) => {
+    read: (request) => {
       const name = namedTail(request, 'service name')
       const matches = instanceFilter(request.query)
       const wanted = requestFilter(request, SERVICE_NODE)
       const sorted = nearestFirst(context, request)
-      return sendCatalogRead(context, request, reply, {
+      return {
         selector: { kind: 'service', name },
         value: (catalog) =>
           sorted(instancesOf(catalog, name).filter(matches)).map(serviceNodeJson).filter(wanted),
-      })
+      }
     },
   })
+  addNodeRoutes(routes, context)
 }
 
 function addNodeRoutes(routes: RouteTable, context: CatalogContext): void {
   const read = (
     request: FastifyRequest,
-    reply: FastifyReply,
     render: (services: ReturnType<typeof nodeServiceJson>[]) => unknown,
-  ): Promise<FastifyReply> => {
+  ): CatalogRead => {
     const wanted = namedTail(request, 'node name')
     const matches = requestFilter(request, NODE_SERVICE)
-    return sendCatalogRead(context, request, reply, {
+    return {
       selector: selectorOf(context.catalog, wanted),
       value: (catalog) => {
         const node = findNode(catalog, wanted)
@@ -129,48 +117,38 @@ function addNodeRoutes(routes: RouteTable, context: CatalogContext): void {
           .filter(matches)
         return { Node: nodeJson(node), Services: render(services) }
       },
-    })
+    }
   }
-  routes.add({
-    method: 'GET',
+  addCatalogRead(routes, context, {
     url: '/v1/catalog/node/*',
     wildcard: 'node',
     permission: 'node:read',
-    resource: 'filtered',
-    summary: 'A node and its services by id; null if unknown. Blocks with ?index.',
+    summary: 'A node and its services by id; null if unknown.',
     query: query({ ...READ_QUERY, ...FILTER_QUERY }),
     responses: {
       200: {
         description: 'The node, or null',
-        json: Type.Union([
+        json: nullable(
           Type.Object({ Node: NodeSchema, Services: Type.Record(Type.String(), NodeServiceSchema) }),
-          Type.Null(),
-        ]),
+        ),
       },
     },
-    handler: (request, reply) =>
-      read(request, reply, (services) =>
-        Object.fromEntries(services.map((service) => [service.ID, service])),
-      ),
+    read: (request) =>
+      read(request, (services) => Object.fromEntries(services.map((service) => [service.ID, service]))),
   })
-  routes.add({
-    method: 'GET',
+  addCatalogRead(routes, context, {
     url: '/v1/catalog/node-services/*',
     wildcard: 'node',
     permission: 'node:read',
-    resource: 'filtered',
-    summary: 'A node and the list of its services; null if unknown. Blocks with ?index.',
+    summary: 'A node and the list of its services; null if unknown.',
     query: query({ ...READ_QUERY, ...FILTER_QUERY }),
     responses: {
       200: {
         description: 'The node, or null',
-        json: Type.Union([
-          Type.Object({ Node: NodeSchema, Services: Type.Array(NodeServiceSchema) }),
-          Type.Null(),
-        ]),
+        json: nullable(Type.Object({ Node: NodeSchema, Services: Type.Array(NodeServiceSchema) })),
       },
     },
-    handler: (request, reply) => read(request, reply, (services) => services),
+    read: (request) => read(request, (services) => services),
   })
 }
 

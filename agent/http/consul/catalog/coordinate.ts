@@ -3,7 +3,7 @@ import { Type } from 'typebox'
 import type { Coordinate } from '../../../../discovery/membership/core/coordinate.ts'
 import type { Member } from '../../../../discovery/membership/types.ts'
 import { namedTail } from '../../base/raw-path.ts'
-import { renderJson, sendJson, sendJsonText } from '../../base/replies.ts'
+import { renderJson, sendJsonText } from '../../base/replies.ts'
 import { query } from '../../base/schemas.ts'
 import type { HttpContext } from '../../collaborators.ts'
 import { nodeNamed } from '../../reads/catalog-lookups.ts'
@@ -81,9 +81,9 @@ export function addCoordinateRoutes(routes: RouteTable, context: HttpContext): v
         ),
       },
     },
-    handler: (request, reply) => {
+    answer: (_request, reply) => {
       const named = shown(reply).map((each) => ({ ...each, Node: `${each.Node}.${DATACENTER}` }))
-      return sendJson(request, reply, [{ Datacenter: DATACENTER, AreaID: 'wan', Coordinates: named }])
+      return [{ Datacenter: DATACENTER, AreaID: 'wan', Coordinates: named }]
     },
   })
 }

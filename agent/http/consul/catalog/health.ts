@@ -1,4 +1,3 @@
-import type { FastifyReply, FastifyRequest } from 'fastify'
 import { Type } from 'typebox'
 import type { Catalog, CheckStatus, NodeCheck } from '../../../../discovery/catalog/types.ts'
 import { badRequest } from '../../base/errors.ts'
@@ -8,7 +7,7 @@ import { query } from '../../base/schemas.ts'
 import type { CatalogContext } from '../../collaborators.ts'
 import { requestFilter } from '../../filter/request-filter.ts'
 import { instancesOf, nodeNamed } from '../../reads/catalog-lookups.ts'
-import { sendCatalogRead } from '../../reads/catalog-reads.ts'
+import { addCatalogRead } from '../../reads/catalog-reads.ts'
 import { nearestFirst } from '../../reads/near.ts'
 import type { RouteTable } from '../../route-table.ts'
 import { CHECK, SERVICE_ENTRY } from '../filter-shapes.ts'
@@ -27,95 +26,56 @@ const CHECKS = { 200: { description: 'Checks', json: Type.Array(HealthCheckSchem
 
 /** Health of nodes and services: /v1/health/* (Consul health API). Works without a leader. */
 export function addHealthRoutes(routes: RouteTable, context: CatalogContext): void {
-  routes.add({
-    method: 'GET',
+  addCatalogRead(routes, context, {
     url: '/v1/health/node/*',
     wildcard: 'node',
     permission: 'node:read',
-    resource: 'filtered',
-    summary: 'Every check of a node. Blocks with ?index.',
+    summary: 'Every check of a node.',
     query: query({ ...READ_QUERY, ...FILTER_QUERY }),
     responses: CHECKS,
-    handler: (request, reply) => sendNodeChecks(context, request, reply),
+    read: (request) => {
+      const name = namedTail(request, 'node name')
+      const wanted = requestFilter(request, CHECK)
+      return {
+        selector: { kind: 'node', name },
+        value: (catalog) =>
+          catalog
+            .checksOn(nodeNamed(catalog, name)?.record.name ?? name)
+            .map(({ node, check }) => nodeCheckJson(node, check))
+            .filter(wanted),
+      }
+    },
   })
-  routes.add({
-    method: 'GET',
+  addCatalogRead(routes, context, {
     url: '/v1/health/checks/*',
     wildcard: 'service',
     permission: 'service:read',
-    resource: 'filtered',
-    summary: 'Every check of the instances of a service. Blocks with ?index.',
+    summary: 'Every check of the instances of a service.',
     query: query({ ...CATALOG_QUERY, ...NEAR_QUERY }),
     responses: CHECKS,
-    handler: (request, reply) => sendServiceChecks(context, request, reply),
+    read: (request) => {
+      const name = namedTail(request, 'service name')
+      const matches = nodeMetaFilter(request.query)
+      const wanted = requestFilter(request, CHECK)
+      const sorted = nearestFirst(context, request)
+      return {
+        selector: { kind: 'service', name },
+        value: (catalog) =>
+          sorted(instancesOf(catalog, name).filter((instance) => matches(instance.node)))
+            .flatMap((instance) =>
+              instance.checks
+                .filter((check) => check.serviceId !== '')
+                .map((check) => nodeCheckJson(instance.node, check)),
+            )
+            .filter(wanted),
+      }
+    },
   })
-  addServiceRoute(routes, context)
-  routes.add({
-    method: 'GET',
-    url: '/v1/health/state/*',
-    wildcard: 'state',
-    permission: 'node:read',
-    resource: 'filtered',
-    summary: 'Every check in a state: any, passing, warning or critical. Blocks with ?index.',
-    query: query({ ...CATALOG_QUERY, ...NEAR_QUERY }),
-    responses: CHECKS,
-    handler: (request, reply) => sendChecksInState(context, request, reply),
-  })
-}
-
-function sendNodeChecks(context: CatalogContext, request: FastifyRequest, reply: FastifyReply) {
-  const name = namedTail(request, 'node name')
-  const wanted = requestFilter(request, CHECK)
-  return sendCatalogRead(context, request, reply, {
-    selector: { kind: 'node', name },
-    value: (catalog) =>
-      catalog
-        .checksOn(nodeNamed(catalog, name)?.record.name ?? name)
-        .map(({ node, check }) => nodeCheckJson(node, check))
-        .filter(wanted),
-  })
-}
-
-function sendServiceChecks(context: CatalogContext, request: FastifyRequest, reply: FastifyReply) {
-  const name = namedTail(request, 'service name')
-  const matches = nodeMetaFilter(request.query)
-  const wanted = requestFilter(request, CHECK)
-  const sorted = nearestFirst(context, request)
-  return sendCatalogRead(context, request, reply, {
-    selector: { kind: 'service', name },
-    value: (catalog) =>
-      sorted(instancesOf(catalog, name).filter((instance) => matches(instance.node)))
-        .flatMap((instance) =>
-          instance.checks
-            .filter((check) => check.serviceId !== '')
-            .map((check) => nodeCheckJson(instance.node, check)),
-        )
-        .filter(wanted),
-  })
-}
-
-function sendChecksInState(context: CatalogContext, request: FastifyRequest, reply: FastifyReply) {
-  const state = namedTail(request, 'check state')
-  const matches = nodeMetaFilter(request.query)
-  const wanted = requestFilter(request, CHECK)
-  const sorted = nearestFirst(context, request)
-  return sendCatalogRead(context, request, reply, {
-    selector: { kind: 'checks' },
-    value: (catalog) =>
-      sorted(checksInState(catalog, state).filter(({ node }) => matches(node)))
-        .map(({ node, check }) => nodeCheckJson(node, check))
-        .filter(wanted),
-  })
-}
-
-function addServiceRoute(routes: RouteTable, context: CatalogContext): void {
-  routes.add({
-    method: 'GET',
+  addCatalogRead(routes, context, {
     url: '/v1/health/service/*',
     wildcard: 'service',
     permission: 'service:read',
-    resource: 'filtered',
-    summary: 'Every instance of a service with its node and checks. Blocks with ?index.',
+    summary: 'Every instance of a service with its node and checks.',
     query: query({
       ...CATALOG_QUERY,
       ...NEAR_QUERY,
@@ -123,13 +83,13 @@ function addServiceRoute(routes: RouteTable, context: CatalogContext): void {
       passing: 'Only instances whose checks all pass',
     }),
     responses: { 200: { description: 'Instances', json: Type.Array(ServiceEntrySchema) } },
-    handler: (request, reply) => {
+    read: (request) => {
       const name = namedTail(request, 'service name')
       const passing = passingOnly(request.query)
       const matches = instanceFilter(request.query)
       const wanted = requestFilter(request, SERVICE_ENTRY)
       const sorted = nearestFirst(context, request)
-      return sendCatalogRead(context, request, reply, {
+      return {
         selector: { kind: 'service', name },
         value: (catalog) =>
           sorted(
@@ -139,7 +99,28 @@ function addServiceRoute(routes: RouteTable, context: CatalogContext): void {
           )
             .map(serviceEntryJson)
             .filter(wanted),
-      })
+      }
+    },
+  })
+  addCatalogRead(routes, context, {
+    url: '/v1/health/state/*',
+    wildcard: 'state',
+    permission: 'node:read',
+    summary: 'Every check in a state: any, passing, warning or critical.',
+    query: query({ ...CATALOG_QUERY, ...NEAR_QUERY }),
+    responses: CHECKS,
+    read: (request) => {
+      const state = namedTail(request, 'check state')
+      const matches = nodeMetaFilter(request.query)
+      const wanted = requestFilter(request, CHECK)
+      const sorted = nearestFirst(context, request)
+      return {
+        selector: { kind: 'checks' },
+        value: (catalog) =>
+          sorted(checksInState(catalog, state).filter(({ node }) => matches(node)))
+            .map(({ node, check }) => nodeCheckJson(node, check))
+            .filter(wanted),
+      }
     },
   })
 }

@@ -4,7 +4,7 @@ import { namedTail } from '../../base/raw-path.ts'
 import { query } from '../../base/schemas.ts'
 import type { CatalogContext } from '../../collaborators.ts'
 import { requestFilter } from '../../filter/request-filter.ts'
-import { sendCatalogRead } from '../../reads/catalog-reads.ts'
+import { addCatalogRead } from '../../reads/catalog-reads.ts'
 import type { RouteTable } from '../../route-table.ts'
 import { SERVICE_ENTRY, SERVICE_NODE } from '../filter-shapes.ts'
 import { CATALOG_QUERY, ServiceEntrySchema, ServiceNodeSchema } from '../schemas.ts'
@@ -20,22 +20,20 @@ export function addServiceMeshRoutes(routes: RouteTable, context: CatalogContext
     ['/v1/health/ingress/*', ServiceEntrySchema, SERVICE_ENTRY],
   ] as const
   for (const [url, schema, shape] of lists) {
-    routes.add({
-      method: 'GET',
+    addCatalogRead(routes, context, {
       url,
       wildcard: 'service',
       permission: 'service:read',
-      resource: 'filtered',
-      summary: 'An empty list: there is no service mesh. Blocks with ?index.',
+      summary: 'An empty list: there is no service mesh.',
       query: query(CATALOG_QUERY),
       responses: { 200: { description: 'None', json: Type.Array(schema) } },
-      handler: (request, reply) => {
+      read: (request) => {
         const name = namedTail(request, 'service name')
         requestFilter(request, shape)
-        return sendCatalogRead(context, request, reply, {
+        return {
           selector: { kind: 'service', name },
           value: () => [],
-        })
+        }
       },
     })
   }

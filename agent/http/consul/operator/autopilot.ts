@@ -5,7 +5,7 @@ import { formatGoDuration } from '../../../../runtime/duration.ts'
 import { bodyJson } from '../../base/body.ts'
 import { Fields } from '../../base/fields.ts'
 import { leaderCall } from '../../base/leader-call.ts'
-import { renderJson, sendJson, sendJsonText } from '../../base/replies.ts'
+import { renderJson, sendJsonText } from '../../base/replies.ts'
 import { query } from '../../base/schemas.ts'
 import type { HttpContext } from '../../collaborators.ts'
 import { readOptions } from '../../reads/read-options.ts'
@@ -81,13 +81,9 @@ export function addAutopilotRoutes(routes: RouteTable, context: HttpContext): vo
     summary: 'How the leader manages the servers.',
     query: query({ stale: 'Answer with what this node has', pretty: 'Indent the JSON' }),
     responses: { 200: { description: 'Configuration', json: AutopilotSchema } },
-    handler: async (request, reply) => {
+    answer: async (request, reply) => {
       const { consistency } = readOptions(request)
-      return sendJson(
-        request,
-        reply,
-        autopilotJson(await consensus.autopilot(consistency, leaderCall(reply))),
-      )
+      return autopilotJson(await consensus.autopilot(consistency, leaderCall(reply)))
     },
   })
   routes.add({
@@ -97,13 +93,9 @@ export function addAutopilotRoutes(routes: RouteTable, context: HttpContext): vo
     summary: 'Set how the leader manages the servers. Fields that the body does not name get their default.',
     query: query({ cas: 'Only if ModifyIndex is this; 0 = only if it was never set' }),
     responses: { 200: DONE },
-    handler: async (request, reply) => {
+    answer: (request, reply) => {
       const config = parseAutopilot(new Fields(bodyJson(request), 'the body'))
-      return sendJson(
-        request,
-        reply,
-        await consensus.setAutopilot(config, parseCas(request), leaderCall(reply)),
-      )
+      return consensus.setAutopilot(config, parseCas(request), leaderCall(reply))
     },
   })
   routes.add({
@@ -126,8 +118,7 @@ export function addAutopilotRoutes(routes: RouteTable, context: HttpContext): vo
     permission: 'operator:read',
     summary: 'The health of the servers as a map by id, with the role of each.',
     responses: { 200: { description: 'State', json: AutopilotStateSchema } },
-    handler: async (request, reply) =>
-      sendJson(request, reply, stateJson(context, await consensus.report(leaderCall(reply)))),
+    answer: async (_request, reply) => stateJson(context, await consensus.report(leaderCall(reply))),
   })
 }
 

@@ -4,7 +4,7 @@ import { KeyringError } from '../../../../discovery/keyring/errors.ts'
 import type { KeyringResult } from '../../../../discovery/keyring/types.ts'
 import { bodyObject } from '../../base/body.ts'
 import { refused } from '../../base/errors.ts'
-import { sendEmpty, sendJson } from '../../base/replies.ts'
+import { sendEmpty } from '../../base/replies.ts'
 import type { HttpContext } from '../../collaborators.ts'
 import { clusterKeyOf, fingerprintOf, KEYRING_BODY_BYTES_MAX } from '../../definitions/cluster-key.ts'
 import type { RouteTable } from '../../route-table.ts'
@@ -36,7 +36,7 @@ export function addKeyringRoutes(routes: RouteTable, { keyring }: HttpContext): 
     permission: 'keyring:read',
     summary: 'The cluster keys by their fingerprints, and how many nodes have each.',
     responses: { 200: { description: 'One entry', json: KeyringSchema } },
-    handler: async (request, reply) => sendJson(request, reply, [keyringJson(await keyring.list())]),
+    answer: async () => [keyringJson(await keyring.list())],
   })
   routes.add({
     method: ['POST'],

@@ -43,14 +43,10 @@ export function addOperatorRoutes(routes: RouteTable, context: HttpContext): voi
     summary: 'The servers of Raft, as the leader has them.',
     query: query({ stale: 'Answer with what this node has', pretty: 'Indent the JSON' }),
     responses: { 200: { description: 'Servers', json: RaftConfigurationSchema } },
-    handler: async (request, reply) =>
-      sendJson(
-        request,
-        reply,
-        readOptions(request).consistency === 'stale'
-          ? ownConfiguration(context)
-          : await leaderConfiguration(context, reply),
-      ),
+    answer: async (request, reply) =>
+      readOptions(request).consistency === 'stale'
+        ? ownConfiguration(context)
+        : await leaderConfiguration(context, reply),
   })
   routes.add({
     method: ['PUT', 'POST'],

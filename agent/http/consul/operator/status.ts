@@ -1,6 +1,5 @@
 import { Type } from 'typebox'
 import { knownNode } from '../../base/known-node.ts'
-import { sendJson } from '../../base/replies.ts'
 import type { HttpContext } from '../../collaborators.ts'
 import type { RouteTable } from '../../route-table.ts'
 
@@ -14,9 +13,9 @@ export function addStatusRoutes(routes: RouteTable, context: HttpContext): void 
     permission: 'public',
     summary: 'Mesh address of the leader; "" without one.',
     responses: { 200: { description: 'host:port', json: Type.String() } },
-    handler: (request, reply) => {
+    answer: () => {
       const { leader } = consensus.status()
-      return sendJson(request, reply, leader === null ? '' : addressOf(leader))
+      return leader === null ? '' : addressOf(leader)
     },
   })
   routes.add({
@@ -25,14 +24,10 @@ export function addStatusRoutes(routes: RouteTable, context: HttpContext): void 
     permission: 'public',
     summary: 'Mesh addresses of the Raft peers.',
     responses: { 200: { description: 'host:port of each', json: Type.Array(Type.String()) } },
-    handler: (request, reply) =>
-      sendJson(
-        request,
-        reply,
-        consensus
-          .status()
-          .peers.map(({ id }) => addressOf(id))
-          .filter((address) => address !== ''),
-      ),
+    answer: () =>
+      consensus
+        .status()
+        .peers.map(({ id }) => addressOf(id))
+        .filter((address) => address !== ''),
   })
 }

@@ -1,5 +1,4 @@
 import { Type } from 'typebox'
-import { sendJson } from '../../base/replies.ts'
 import type { CatalogContext } from '../../collaborators.ts'
 import type { RouteTable } from '../../route-table.ts'
 import { CONSUL_SERVICE } from '../consul-service.ts'
@@ -31,11 +30,11 @@ export function addUsageRoutes(routes: RouteTable, context: CatalogContext): voi
     permission: 'operator:read',
     summary: 'Numbers of nodes, services and instances.',
     responses: { 200: { description: 'Usage', json: UsageSchema } },
-    handler: (request, reply) => {
+    answer: () => {
       const { leader, lastContactMs } = consensus.status()
       const services = catalog.services()
       const instances = [...services.keys()].reduce((sum, name) => sum + catalog.instances(name).length, 0)
-      return sendJson(request, reply, {
+      return {
         Usage: {
           [DATACENTER]: {
             Nodes: catalog.nodes().length,
@@ -48,7 +47,7 @@ export function addUsageRoutes(routes: RouteTable, context: CatalogContext): voi
         Index: catalog.index,
         LastContact: Number.isFinite(lastContactMs) ? Math.max(0, Math.round(lastContactMs)) : 0,
         KnownLeader: leader !== null,
-      })
+      }
     },
   })
 }

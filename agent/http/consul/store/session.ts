@@ -53,11 +53,11 @@ export function addSessionRoutes(routes: RouteTable, context: HttpContext): void
     resource: 'demanded',
     summary: 'End a session, known or not. The keys it holds are unlocked or deleted.',
     responses: { 200: DONE },
-    handler: async (request, reply) => {
+    answer: async (request, reply) => {
       const id = namedTail(request, 'session')
       refuseAgentSession(await ownSession(context, reply, id))
       await context.consensus.propose({ type: 'session.destroy', id }, leaderCall(reply))
-      return sendJson(request, reply, true)
+      return true
     },
   })
   routes.add({
@@ -72,12 +72,12 @@ export function addSessionRoutes(routes: RouteTable, context: HttpContext): void
       200: { description: 'The session', json: Type.Array(SessionSchema) },
       404: 'No such session',
     },
-    handler: async (request, reply) => {
+    answer: async (request, reply) => {
       const id = namedTail(request, 'session')
       if (!knownCaller(request).may('session:write')) await ownSession(context, reply, id)
       const session = await context.consensus.renewSession(id, leaderCall(reply))
       if (session === null) throw notFound(`Session id '${id}' not found`)
-      return sendJson(request, reply, [sessionJson(session)])
+      return [sessionJson(session)]
     },
   })
   addReads(routes, context)
