@@ -2,6 +2,7 @@ import { type IncomingMessage, type RequestOptions, request as requestHttp } fro
 import { request as requestHttps } from 'node:https'
 import { pipeline } from 'node:stream/promises'
 import { formatHostPort } from '../../discovery/host-port.ts'
+import { fieldsOf, parseJson } from '../../runtime/json.ts'
 import { parseHostPort } from '../config/host-port.ts'
 import { type ClientTls, tlsAdvice } from './client-tls.ts'
 import { CliError, NotAnAgentError } from './errors.ts'
@@ -176,11 +177,9 @@ export class ApiClient {
 
   /** Reads an answer as JSON. @throws CliError `CLI_FAILED` if it is not JSON */
   parse(body: Buffer): unknown {
-    try {
-      return JSON.parse(body.toString('utf8'))
-    } catch {
-      throw new NotAnAgentError(this.address, 'not JSON')
-    }
+    const parsed = parseJson(body.toString('utf8'))
+    if (parsed === undefined) throw new NotAnAgentError(this.address, 'not JSON')
+    return parsed
   }
 
   #explain(error: Error, timeoutMs: number, { method = 'GET', signal }: ApiRequest): CliError {
@@ -269,11 +268,7 @@ function parseAddress(address: string, source: string, scheme: string): URL {
 /** The error message of an answer: `{error:{code,message}}` from our own API, plain text from Consul's. */
 function errorText(body: Buffer): string {
   const text = body.subarray(0, 2000).toString('utf8').trim()
-  try {
-    const { error } = JSON.parse(text) as { error?: { message?: unknown } }
-    if (typeof error?.message === 'string') return error.message
-  } catch {
-    // The answer is not JSON, so its text is the message.
-  }
+  const { message } = fieldsOf(fieldsOf(parseJson(text)).error)
+  if (typeof message === 'string') return message
   return text.split('\n')[0] ?? ''
 }

@@ -1,4 +1,5 @@
 import { Command } from 'commander'
+import { fieldsOf } from '../../runtime/json.ts'
 import { canOpenServiceSocket, SERVICE_SOCKET } from '../process/service-socket.ts'
 import { findSecret } from './access/secret.ts'
 import type { ApiClient, ApiRequest } from './api-client.ts'
@@ -106,6 +107,4 @@ export function records(value: unknown): readonly Fields[] {
 }
 
 /** A JSON object as a record; an empty one for anything else. */
-export function record(value: unknown): Fields {
-  return typeof value === 'object' && value !== null ? (value as Record<string, unknown>) : {}
-}
+export const record: (value: unknown) => Fields = fieldsOf

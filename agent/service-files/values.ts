@@ -1,5 +1,6 @@
 import { ServiceFileError } from '../../providers/files/errors.ts'
 import { missingSpace } from '../../providers/files/text/slips.ts'
+import { isObject } from '../../runtime/json.ts'
 import { NANOSECONDS_FROM, readDuration } from '../config/duration-text.ts'
 import { suggest } from '../config/suggest.ts'
 import { foldName, SECONDS_BELOW } from '../http/base/fields.ts'
@@ -116,7 +117,7 @@ export function fieldsOf(fields: Readonly<Record<string, ReadValue>>, owner: str
 
 /** The entries of a mapping. @throws ServiceFileError `FIL_INVALID` for any other value */
 export function entriesOf(value: unknown, name: string): readonly (readonly [string, unknown])[] {
-  if (typeof value === 'object' && value !== null && !Array.isArray(value)) return Object.entries(value)
+  if (isObject(value)) return Object.entries(value)
   const slip = typeof value === 'string' ? missingSpace(value) : null
   throw invalid(`${name} must be a mapping${slip === null ? '' : `: ${slip}`}`)
 }

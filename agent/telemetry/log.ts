@@ -1,6 +1,7 @@
 import { fstatSync } from 'node:fs'
 import { type DestinationStream, type LogFn, type Logger, pino, symbols } from 'pino'
 import pinoPretty from 'pino-pretty'
+import { isObject } from '../../runtime/json.ts'
 import type { Config } from '../config/types.ts'
 import { stackLines, visible } from '../visible-text.ts'
 import type { LogFeed } from './log-feed.ts'
@@ -106,7 +107,7 @@ function prettyRenderer(colorize: boolean): (line: string) => string {
 /** A value of a logged object with the text in it made visible, names included. */
 function shown(name: string, value: unknown): unknown {
   if (typeof value === 'string') return name === 'stack' ? stackLines(value).join('\n') : visible(value)
-  if (typeof value !== 'object' || value === null || Array.isArray(value)) return value
+  if (!isObject(value)) return value
   return Object.fromEntries(Object.entries(value).map(([key, each]) => [visible(key), each]))
 }
 

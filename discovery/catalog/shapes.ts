@@ -1,3 +1,4 @@
+import { isObject } from '../../runtime/json.ts'
 import { CatalogError } from './errors.ts'
 import { LIMITS } from './limits.ts'
 import type {
@@ -35,9 +36,8 @@ const COUNTER_MAX = 2 ** 50
 
 /** Reads an object. @throws CatalogError `CAT_INVALID` */
 export function readFields(value: unknown, what: string): Fields {
-  if (typeof value !== 'object' || value === null || Array.isArray(value))
-    throw invalid(`${what} is no object`)
-  return value as Fields
+  if (!isObject(value)) throw invalid(`${what} is no object`)
+  return value
 }
 
 /** Reads a list of at most `max` entries. @throws CatalogError `CAT_INVALID` */

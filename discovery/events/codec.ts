@@ -1,3 +1,4 @@
+import { isObject } from '../../runtime/json.ts'
 import { EventError } from './errors.ts'
 import { EVENT_LIMITS, type UserEvent } from './types.ts'
 
@@ -44,8 +45,8 @@ function parse(bytes: Uint8Array): Readonly<Record<string, unknown>> {
   } catch (cause) {
     throw new EventError('EVT_BAD_MESSAGE', 'an event could not be read: not JSON', { cause })
   }
-  if (typeof value !== 'object' || value === null || Array.isArray(value)) throw bad('no object')
-  return value as Readonly<Record<string, unknown>>
+  if (!isObject(value)) throw bad('no object')
+  return value
 }
 
 function text(value: unknown, min: number, max: number, what: string): string {

@@ -1,3 +1,4 @@
+import { isObject } from '../../runtime/json.ts'
 import { OUTPUT_CHARS_MAX } from './probes/probe.ts'
 import type { CheckDefinition, CheckKind, CheckThresholds, TlsTarget } from './types.ts'
 
@@ -112,10 +113,8 @@ function headers(from: Json, at: string): Readonly<Record<string, readonly strin
 }
 
 function object(value: unknown, at: string): Json {
-  if (typeof value !== 'object' || value === null || Array.isArray(value)) {
-    throw new ShapeError(`${at} is not an object`)
-  }
-  return value as Json
+  if (!isObject(value)) throw new ShapeError(`${at} is not an object`)
+  return value
 }
 
 function text(from: Json, field: string, at: string): string {

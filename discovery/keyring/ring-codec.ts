@@ -1,3 +1,4 @@
+import { isObject } from '../../runtime/json.ts'
 import { CLUSTER_KEY_BYTES, keyFingerprint, RING_KEYS_MAX } from '../mesh/handshake/cluster-key.ts'
 import { KeyringError } from './errors.ts'
 import { type PrimaryChoice, REMOVED_MAX, type Ring, type RingEntry } from './ring.ts'
@@ -64,8 +65,8 @@ function base64(key: Uint8Array): string {
 }
 
 function record(value: unknown): Readonly<Record<string, unknown>> {
-  if (typeof value !== 'object' || value === null || Array.isArray(value)) throw bad('the shape')
-  return value as Readonly<Record<string, unknown>>
+  if (!isObject(value)) throw bad('the shape')
+  return value
 }
 
 function fingerprint(value: unknown): string {

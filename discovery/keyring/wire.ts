@@ -1,3 +1,4 @@
+import { parseJson } from '../../runtime/json.ts'
 import { KeyringError } from './errors.ts'
 import { installed, nextVersion, type Ring, ringDigest } from './ring.ts'
 import { parseRing, type RingJson, ringJson } from './ring-codec.ts'
@@ -68,12 +69,9 @@ export function decodePulled(bytes: Uint8Array): Ring | null {
 
 function parse(bytes: Uint8Array): Readonly<Record<string, unknown>> {
   if (bytes.length > BYTES_MAX) throw bad()
-  try {
-    const value: unknown = JSON.parse(Buffer.from(bytes).toString('utf8'))
-    if (typeof value === 'object' && value !== null) return value as Readonly<Record<string, unknown>>
-  } catch {
-    // Drop the error of JSON.parse: it quotes the text, which may contain a key.
-  }
+  // Not the error of JSON.parse: it quotes the text, which may contain a key.
+  const value = parseJson(Buffer.from(bytes).toString('utf8'))
+  if (typeof value === 'object' && value !== null) return value as Readonly<Record<string, unknown>>
   throw bad()
 }
 

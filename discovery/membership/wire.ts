@@ -1,3 +1,4 @@
+import { isObject } from '../../runtime/json.ts'
 import type { Coordinate } from './core/coordinate.ts'
 import type { PlaceNews, SyncAnswer, SyncOffer } from './core/exchange.ts'
 import { BUCKETS_MAX } from './core/state-digest.ts'
@@ -185,8 +186,8 @@ function parse(bytes: Uint8Array, bytesMax: number): Fields {
 }
 
 function object(value: unknown): Fields {
-  if (typeof value !== 'object' || value === null || Array.isArray(value)) throw bad('not an object')
-  return value as Fields
+  if (!isObject(value)) throw bad('not an object')
+  return value
 }
 
 function list(value: unknown, max: number): unknown[] {

@@ -1,3 +1,4 @@
+import { isObject } from '../../runtime/json.ts'
 import { DockerError } from './errors.ts'
 import { registratorVariables } from './registrator-variables.ts'
 
@@ -187,7 +188,7 @@ function readHealth(state: Json): ContainerHealth | null {
 }
 
 function object(value: unknown): Json {
-  return typeof value === 'object' && value !== null && !Array.isArray(value) ? (value as Json) : {}
+  return isObject(value) ? value : {}
 }
 
 function text(value: unknown): string {

@@ -1,4 +1,5 @@
 import { StringDecoder } from 'node:string_decoder'
+import { fieldsOf, parseJson } from '../../runtime/json.ts'
 
 /** Something that may have changed a container. It is only a hint: the container is then inspected. */
 export interface EngineEvent {
@@ -43,15 +44,9 @@ const PODMAN_WORDS: ReadonlyMap<string, string> = new Map([
  * makes up for it.
  */
 export function readEvent(line: string): EngineEvent | null {
-  let event: unknown
-  try {
-    event = JSON.parse(line)
-  } catch {
-    return null
-  }
-  const { Type, Action, status, Actor, id } = fields(event)
-  const { ID, Attributes } = fields(Actor)
-  const attributes = fields(Attributes)
+  const { Type, Action, status, Actor, id } = fieldsOf(parseJson(line))
+  const { ID, Attributes } = fieldsOf(Actor)
+  const attributes = fieldsOf(Attributes)
   const [word = ''] = String(Action ?? status ?? '').split(':')
   const action = PODMAN_WORDS.get(word) ?? word
   if (action === '' || NOISE.has(action)) return null
@@ -84,8 +79,4 @@ export class LineSplitter {
     }
     return lines.filter((line) => line.trim() !== '' && line.length <= LINE_CHARS_MAX)
   }
-}
-
-function fields(value: unknown): Readonly<Record<string, unknown>> {
-  return typeof value === 'object' && value !== null ? (value as Readonly<Record<string, unknown>>) : {}
 }

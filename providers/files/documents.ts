@@ -1,3 +1,4 @@
+import { isObject } from '../../runtime/json.ts'
 import { ServiceFileError } from './errors.ts'
 import { missingSpace } from './text/slips.ts'
 import { keepDigits, parseYaml, YamlError } from './text/yaml.ts'
@@ -61,16 +62,16 @@ function definitionsIn(document: unknown): readonly Readonly<Record<string, unkn
 
 /** True for a mapping of mappings, as Compose has its services. */
 function isByName(value: unknown): boolean {
-  if (typeof value !== 'object' || value === null || Array.isArray(value)) return false
+  if (!isObject(value)) return false
   return Object.values(value).every((each) => typeof each === 'object')
 }
 
 function definition(value: unknown, what: string): Readonly<Record<string, unknown>> {
-  if (typeof value !== 'object' || value === null || Array.isArray(value)) {
+  if (!isObject(value)) {
     const slip = typeof value === 'string' ? missingSpace(value) : null
     throw invalid(slip ?? `${what} must be a mapping, such as {name: web, port: 80}`)
   }
-  return value as Readonly<Record<string, unknown>>
+  return value
 }
 
 function invalid(message: string): ServiceFileError {

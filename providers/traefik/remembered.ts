@@ -1,4 +1,5 @@
 import type { CatalogInstance } from '../../discovery/catalog/types.ts'
+import { isObject, parseJson } from '../../runtime/json.ts'
 import type { Contribution } from './instance/contribution.ts'
 import { compareText } from './merge.ts'
 
@@ -46,18 +47,13 @@ export function textToRemember(contributions: readonly Contribution[]): string |
 
 /** Reads a text of {@link textToRemember}; null if it is not valid. */
 export function readRemembered(name: string, text: string): RememberedService | null {
-  let value: unknown
-  try {
-    value = JSON.parse(text)
-  } catch {
-    return null
-  }
-  const sets = isRecord(value) ? value.sets : undefined
+  const value = parseJson(text)
+  const sets = isObject(value) ? value.sets : undefined
   if (!Array.isArray(sets)) return null
   const good = sets.every(
     (set) =>
-      isRecord(set) &&
-      isRecord(set.labels) &&
+      isObject(set) &&
+      isObject(set.labels) &&
       Object.values(set.labels).every((label) => typeof label === 'string') &&
       Array.isArray(set.nodes) &&
       set.nodes.every((node) => typeof node === 'string'),
@@ -107,8 +103,4 @@ function standIn(
     checks: [],
     status: 'critical',
   }
-}
-
-function isRecord(value: unknown): value is Record<string, unknown> {
-  return typeof value === 'object' && value !== null && !Array.isArray(value)
 }

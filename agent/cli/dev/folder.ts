@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { generateClusterKey } from '../../../discovery/mesh/handshake/cluster-key.ts'
 import { replaceFile } from '../../../runtime/atomic-file.ts'
+import { fieldsOf, parseJson } from '../../../runtime/json.ts'
 import { CliError } from '../errors.ts'
 
 /** The folder with the state of the development cluster. */
@@ -63,12 +64,8 @@ function readRecord(file: string): Recorded | null {
     if ((error as NodeJS.ErrnoException).code === 'ENOENT') return null
     throw error
   }
-  try {
-    const { firstNodes, nodes } = JSON.parse(text) as Partial<Recorded>
-    if (isCount(firstNodes) && isCount(nodes) && firstNodes <= nodes) return { firstNodes, nodes }
-  } catch {
-    // The folder is not one of ours, so it is refused below.
-  }
+  const { firstNodes, nodes } = fieldsOf(parseJson(text))
+  if (isCount(firstNodes) && isCount(nodes) && firstNodes <= nodes) return { firstNodes, nodes }
   throw new CliError('CLI_FAILED', `${file} was not written by constellation dev; choose another --data-dir`)
 }
 

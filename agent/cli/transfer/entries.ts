@@ -1,3 +1,4 @@
+import { isObject } from '../../../runtime/json.ts'
 import { isUint64 } from '../argument-values.ts'
 import { CliError } from '../errors.ts'
 import { numberText } from '../exact-json.ts'
@@ -47,9 +48,8 @@ export function parseEntries(text: string, source: string): readonly TransferEnt
 }
 
 /** Reads an entry. Answers a text on what is wrong if it is not valid. */
-function readEntry(item: unknown): TransferEntry | string {
-  if (typeof item !== 'object' || item === null || Array.isArray(item)) return 'not an object'
-  const fields = item as Readonly<Record<string, unknown>>
+function readEntry(fields: unknown): TransferEntry | string {
+  if (!isObject(fields)) return 'not an object'
   const unknown = Object.keys(fields).find((name) => !FIELDS.includes(name) && !IGNORED_FIELDS.includes(name))
   if (unknown !== undefined) {
     return `unknown field ${JSON.stringify(unknown)}; allowed: ${FIELDS.join(', ')}`

@@ -1,3 +1,4 @@
+import { isObject } from '../../../runtime/json.ts'
 import { suggest } from '../../config/suggest.ts'
 import { foldName } from '../../http/base/fields.ts'
 import { CliError } from '../errors.ts'
@@ -58,7 +59,7 @@ export function parseOperations(text: string, source: string): readonly unknown[
 
 /** A sentence on the first mistake in an object; null without one. */
 function mistakeIn(value: unknown, shape: Shape, what: string): string | null {
-  if (typeof value !== 'object' || value === null || Array.isArray(value)) return `${what} must be an object.`
+  if (!isObject(value)) return `${what} must be an object.`
   const names = Object.keys(shape)
   const seen = new Set<string>()
   for (const [written, each] of Object.entries(value)) {

@@ -1,4 +1,5 @@
 import { createHash } from 'node:crypto'
+import { isObject } from '../../../runtime/json.ts'
 import type { Fields } from '../client-command.ts'
 import { parseExact } from '../exact-json.ts'
 import { EventStreamError, type StreamEvent } from './event-stream.ts'
@@ -116,8 +117,6 @@ function fieldsOf(data: string): Fields {
   } catch {
     parsed = null
   }
-  if (typeof parsed !== 'object' || parsed === null || Array.isArray(parsed)) {
-    throw new EventStreamError('an event of the stream is no JSON object')
-  }
-  return parsed as Fields
+  if (!isObject(parsed)) throw new EventStreamError('an event of the stream is no JSON object')
+  return parsed
 }

@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { SETTINGS_KEY, type StateView } from '../../../consensus/client.ts'
+import { fieldsOf, isObject } from '../../../runtime/json.ts'
 
 /** One value that the cluster has committed. */
 interface CommittedSetting {
@@ -70,8 +71,10 @@ export function readSeen(dataDir: string, warn: (line: string) => void): SeenRec
 
 /** Whether decoded JSON has the form of a record. */
 export function isRecord(value: unknown): value is SettingsRecord {
-  if (typeof value !== 'object' || value === null || Array.isArray(value)) return false
-  return Object.values(value).every(
-    (each) => each?.value !== undefined && typeof each.setBy === 'string' && typeof each.setAt === 'string',
-  )
+  if (!isObject(value)) return false
+  return Object.values(value)
+    .map(fieldsOf)
+    .every(
+      (each) => each.value !== undefined && typeof each.setBy === 'string' && typeof each.setAt === 'string',
+    )
 }

@@ -3,6 +3,7 @@ import { faultsOf } from '../../../providers/traefik/faults.ts'
 import { declaredIn } from '../../../providers/traefik/syntax/declared.ts'
 import { findDangling } from '../../../providers/traefik/syntax/references.ts'
 import { decodeDocument } from '../../../providers/traefik/syntax/strict-decoder.ts'
+import { isObject } from '../../../runtime/json.ts'
 
 /** A mistake in a file. `error`: Traefik would refuse the file or disable an object, or the file cannot be checked; `warning`: anything less. */
 interface CheckFinding {
@@ -29,7 +30,7 @@ export function checkFile(text: string, release: string): readonly CheckFinding[
     const at = error instanceof YamlError ? `line ${error.line}` : '(all)'
     return [{ level: 'error', at, message: (error as Error).message }]
   }
-  if (isRecord(value) && isRecord(value.services) && !isRecord(value.http)) {
+  if (isObject(value) && isObject(value.services) && !isObject(value.http)) {
     const message = 'this is a Compose file, which `constellation compose lint` checks'
     return [{ level: 'error', at: 'services', message }]
   }
@@ -73,8 +74,4 @@ function checkDynamic(value: unknown, release: string): readonly CheckFinding[] 
     }
   }
   return found
-}
-
-function isRecord(value: unknown): value is Record<string, unknown> {
-  return typeof value === 'object' && value !== null && !Array.isArray(value)
 }

@@ -1,5 +1,6 @@
 import type { FastifyRequest } from 'fastify'
 import { Type } from 'typebox'
+import { isObject } from '../../../runtime/json.ts'
 import { ownValues, requireClusterSetting, type Wishes } from '../../cluster/settings/edit.ts'
 import { RECORD_BYTES_MAX } from '../../cluster/settings/record.ts'
 import { settingRows } from '../../cluster/settings/rows.ts'
@@ -86,7 +87,7 @@ export function addSettingsRoutes(routes: RouteTable, context: HttpContext): voi
     summary: 'Set the settings in the body, all or none. Null unsets one.',
     wishesOf(request) {
       const body = bodyJson(request)
-      if (typeof body === 'object' && body !== null && !Array.isArray(body)) return body as Wishes
+      if (isObject(body)) return body as Wishes
       throw badRequest('the body must be an object such as {"cluster.voters": 3}')
     },
   })

@@ -1,5 +1,6 @@
 import type { IncomingMessage } from 'node:http'
 import type { FastifyInstance, FastifyRequest } from 'fastify'
+import { isObject } from '../../../runtime/json.ts'
 import { badRequest, HttpError } from './errors.ts'
 import { onEveryRequest } from './request-hook.ts'
 
@@ -109,10 +110,8 @@ function parseJson(request: FastifyRequest, text: string): unknown {
 /** As `bodyJson`, for a body that must be an object. @throws HttpError 400 */
 export function bodyObject(request: FastifyRequest): Readonly<Record<string, unknown>> {
   const body = bodyJson(request)
-  if (typeof body !== 'object' || body === null || Array.isArray(body)) {
-    throw badRequest('the body is not an object')
-  }
-  return body as Readonly<Record<string, unknown>>
+  if (!isObject(body)) throw badRequest('the body is not an object')
+  return body
 }
 
 /**

@@ -1,4 +1,5 @@
 import { formatGoDuration, parseGoDuration } from '../../../runtime/duration.ts'
+import { isObject } from '../../../runtime/json.ts'
 import { badRequest } from './errors.ts'
 
 const NANOSECONDS_PER_MS = 1e6
@@ -17,10 +18,8 @@ export class Fields {
   #folded: Map<string, unknown> | undefined
 
   constructor(value: unknown, what: string) {
-    if (typeof value !== 'object' || value === null || Array.isArray(value)) {
-      throw decodeFailed(`${what} must be an object`)
-    }
-    this.#exact = value as Readonly<Record<string, unknown>>
+    if (!isObject(value)) throw decodeFailed(`${what} must be an object`)
+    this.#exact = value
   }
 
   /** True if nothing is set: every value is absent, empty, zero or false. */
@@ -167,9 +166,7 @@ export class Fields {
 
   #entries(name: string): readonly (readonly [string, unknown])[] {
     const value = this.#get(name) ?? {}
-    if (typeof value !== 'object' || value === null || Array.isArray(value)) {
-      throw decodeFailed(`${name} must be an object`)
-    }
+    if (!isObject(value)) throw decodeFailed(`${name} must be an object`)
     const entries = Object.entries(value).filter(([, field]) => field !== null)
     for (const [key] of entries) unicode(key, name)
     return entries

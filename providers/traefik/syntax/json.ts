@@ -1,3 +1,5 @@
+import { isObject as isAnyObject } from '../../../runtime/json.ts'
+
 /** A JSON value without null. */
 export type Json = string | number | boolean | readonly Json[] | JsonObject
 
@@ -12,9 +14,7 @@ export function newObject(): JsonObject {
 }
 
 /** True for an object that is not a list. */
-export function isObject(value: unknown): value is JsonObject {
-  return typeof value === 'object' && value !== null && !Array.isArray(value)
-}
+export const isObject = isAnyObject as (value: unknown) => value is JsonObject
 
 /** The object under `key`, created if it is missing. @throws TypeError if the value there is no object */
 export function childObject(parent: JsonObject, key: string): JsonObject {
