@@ -1,3 +1,4 @@
+import { compareText } from '../../runtime/text.ts'
 import { record, records } from './client-command.ts'
 import { cell, paragraphs, renderTable } from './table.ts'
 
@@ -9,7 +10,7 @@ const HEADERS = ['PEER', 'ROLE', 'ANSWERS', 'MATCH', 'LAG', 'STATE', 'HEARD', 'N
 
 /** The answer of `/api/v1/raft` as lines. On other nodes, "-" stands for values that only the leader knows. */
 export function raftStatusText(status: Fields): readonly string[] {
-  const peers = [...records(status.peers)].sort((a, b) => (cell(a.name) < cell(b.name) ? -1 : 1))
+  const peers = [...records(status.peers)].sort((a, b) => compareText(cell(a.name), cell(b.name)))
   const nameOf = (id: unknown): string => cell(peers.find((peer) => peer.id === id)?.name ?? id)
   const joint = status.joint === null || status.joint === undefined ? null : record(status.joint)
   const fields: readonly (readonly [string, string])[] = [

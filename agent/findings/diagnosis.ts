@@ -1,3 +1,4 @@
+import { compareText } from '../../runtime/text.ts'
 import type { Codes } from './catalog.ts'
 import { CUT_OFF } from './codes/network.ts'
 import type { Finding } from './finding.ts'
@@ -52,7 +53,7 @@ function place(code: string, node: string | null, service: string | null): strin
 function worstFirst(a: Finding, b: Finding): number {
   if (a.severity !== b.severity) return a.severity === 'fail' ? -1 : 1
   if (isStray(a) !== isStray(b)) return isStray(a) ? -1 : 1
-  return a.id < b.id ? -1 : 1
+  return compareText(a.id, b.id)
 }
 
 /** Nothing else is worth mending on such a node, and `status` shows only the first findings. */

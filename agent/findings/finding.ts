@@ -1,3 +1,4 @@
+import { shorten } from '../../runtime/text.ts'
 import { CORE_CODES, type Kind, type Severity } from './catalog.ts'
 
 const SEEN_CHARS_MAX = 600
@@ -44,7 +45,7 @@ export function findingsOf<Code extends string>(
       .replace(/:$/, '')
     for (const field of ['seen', 'summary', 'detail'] as const) {
       const text = details[field] ?? ''
-      if (text.length > SEEN_CHARS_MAX) details[field] = `${text.slice(0, SEEN_CHARS_MAX)}…`
+      if (text.length > SEEN_CHARS_MAX) details[field] = shorten(text, SEEN_CHARS_MAX)
     }
     return { id, code, check, severity, service: null, affects: [], remedy, ...details }
   }

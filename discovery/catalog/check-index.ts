@@ -1,4 +1,5 @@
-import { compareText, type NodeView } from './node-view.ts'
+import { compareText } from '../../runtime/text.ts'
+import type { NodeView } from './node-view.ts'
 import { NODE_CORDON, SERF_HEALTH } from './shapes.ts'
 import type { CheckStatus, NodeCheck } from './types.ts'
 

@@ -1,5 +1,5 @@
 import { hash } from 'node:crypto'
-import { compareText } from './node-view.ts'
+import { compareText } from '../../runtime/text.ts'
 import type { RecordVersion } from './types.ts'
 
 /** One line of a digest: the owner of a record, and its version. */

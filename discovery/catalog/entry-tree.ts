@@ -1,5 +1,5 @@
 import { hash } from 'node:crypto'
-import { compareText } from './node-view.ts'
+import { compareText } from '../../runtime/text.ts'
 
 /** Number of buckets. In a record with a thousand entries, a change has to hash about sixteen of them. */
 const BUCKETS = 64

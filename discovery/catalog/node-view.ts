@@ -1,3 +1,4 @@
+import { compareText } from '../../runtime/text.ts'
 import type { Member } from '../membership/types.ts'
 import { sameEntry } from './delta.ts'
 import { withRequirements } from './requirements.ts'
@@ -151,11 +152,6 @@ export function joinInstance(view: NodeView, service: ServiceInstance, indexed: 
     createIndex: indexed.createIndex,
     modifyIndex: indexed.modifyIndex,
   })
-}
-
-/** The order of every list: by UTF-16 code units, so that it is the same on every node. */
-export function compareText(a: string, b: string): number {
-  return a < b ? -1 : a > b ? 1 : 0
 }
 
 /** Host part of `host:port`; IPv6 without brackets. */

@@ -1,5 +1,6 @@
+import { compareText } from '../../runtime/text.ts'
 import type { PeerId } from '../mesh/types.ts'
-import { compareText, joinInstance, type NodeView } from './node-view.ts'
+import { joinInstance, type NodeView } from './node-view.ts'
 import { Spellings } from './spellings.ts'
 import type { CatalogInstance, ServiceInstance } from './types.ts'
 

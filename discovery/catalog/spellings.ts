@@ -1,4 +1,4 @@
-import { compareText } from './node-view.ts'
+import { compareText } from '../../runtime/text.ts'
 
 const NONE: readonly string[] = Object.freeze([])
 

@@ -1,11 +1,11 @@
 import type { Logger } from 'pino'
+import { compareText } from '../../runtime/text.ts'
 import type { Member, Membership } from '../membership/types.ts'
 import type { PeerId } from '../mesh/types.ts'
 import { CheckIndex, checksOf } from './check-index.ts'
 import { compareVersions, sameEntry } from './delta.ts'
 import { type CatalogDigest, type DigestedCatalog, digestOf } from './digest.ts'
 import {
-  compareText,
   declaredRecord,
   joinInstance,
   type NodeView,

@@ -1,3 +1,4 @@
+import { compareText } from '../../runtime/text.ts'
 import type { Catalog, CatalogNode, NodeRecord } from '../catalog/types.ts'
 import { addressToHex } from './address.ts'
 
@@ -53,7 +54,7 @@ export class NameIndex {
   #find(sets: CountedSets, key: string): CatalogNode[] {
     this.#follow()
     const found = sets.get(key).flatMap((id) => this.#seen.get(id) ?? [])
-    return found.sort((a, b) => (a.record.name < b.record.name ? -1 : 1))
+    return found.sort((a, b) => compareText(a.record.name, b.record.name))
   }
 
   #follow(): void {

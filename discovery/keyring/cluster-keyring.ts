@@ -1,4 +1,5 @@
 import type { Logger } from 'pino'
+import { byName } from '../../runtime/text.ts'
 import type { Membership } from '../membership/types.ts'
 import { keyFingerprint, RING_KEYS_MAX } from '../mesh/handshake/cluster-key.ts'
 import type { Mesh, PeerId } from '../mesh/types.ts'
@@ -287,7 +288,7 @@ export class ClusterKeyring implements Keys {
       { fingerprint, done: done.length, missing: missing.length },
       'changed the cluster keys',
     )
-    return { fingerprint, done: done.sort(), missing: missing.sort((a, b) => (a.name < b.name ? -1 : 1)) }
+    return { fingerprint, done: done.sort(), missing: missing.sort(byName) }
   }
 
   // ---- what the others have ------------------------------------------------------------------------------------
@@ -307,7 +308,7 @@ export class ClusterKeyring implements Keys {
     }
     const answers = await this.#survey.ask(encodeRequest({ op: 'status' }))
     const versions = answers.map((answer) => ('status' in answer ? answer.status.nextVersion : 0))
-    const nodes = [own, ...answers.map(nodeKeys)].sort((a, b) => (a.name < b.name ? -1 : 1))
+    const nodes = [own, ...answers.map(nodeKeys)].sort(byName)
     return { nodes, version: Math.max(ring === null ? 0 : nextVersion(ring), ...versions) }
   }
 

@@ -1,4 +1,5 @@
 import { isObject } from '../../runtime/json.ts'
+import { compareText } from '../../runtime/text.ts'
 import { CLUSTER_KEY_BYTES, keyFingerprint, RING_KEYS_MAX } from '../mesh/handshake/cluster-key.ts'
 import { KeyringError } from './errors.ts'
 import { type PrimaryChoice, REMOVED_MAX, type Ring, type RingEntry } from './ring.ts'
@@ -37,7 +38,7 @@ export function parseRing(value: unknown): Ring {
   if (!Array.isArray(entries) || entries.length === 0 || entries.length > RING_KEYS_MAX + REMOVED_MAX) {
     throw bad('the list of keys')
   }
-  const read = entries.map(parseEntry).sort((a, b) => (a.fingerprint < b.fingerprint ? -1 : 1))
+  const read = entries.map(parseEntry).sort((a, b) => compareText(a.fingerprint, b.fingerprint))
   if (read.some((entry, i) => entry.fingerprint === read[i + 1]?.fingerprint)) throw bad('a key twice')
   return { entries: read, primary: parsePrimary(record(fields.primary)) }
 }

@@ -1,4 +1,5 @@
 import { hash } from 'node:crypto'
+import { compareText } from '../../runtime/text.ts'
 import { keyFingerprint, RING_KEYS_MAX } from '../mesh/handshake/cluster-key.ts'
 
 /** Most removed keys that are remembered, so that a returning node does not bring them back. */
@@ -156,6 +157,6 @@ function bounded({ entries, primary }: Ring): Ring {
     .filter(({ key }) => key === null)
     .sort(newestFirst)
     .slice(0, REMOVED_MAX)
-  const sorted = [...kept, ...removed].sort((a, b) => (a.fingerprint < b.fingerprint ? -1 : 1))
+  const sorted = [...kept, ...removed].sort((a, b) => compareText(a.fingerprint, b.fingerprint))
   return { entries: sorted, primary }
 }

@@ -1,5 +1,6 @@
 import type { Logger } from 'pino'
 import type { Registry } from 'prom-client'
+import { byName } from '../../runtime/text.ts'
 import type { Mesh, PeerId } from '../mesh/types.ts'
 import type { Coordinate } from './core/coordinate.ts'
 import { isLive } from './core/roster.ts'
@@ -299,8 +300,4 @@ function refusal(refused: ForceLeaveRefusal, { name, status }: Member): Membersh
     'MBR_MEMBER_LIVES',
     `${name} is ${status}, not failed: a living member would refute it. Stop it, or let it leave on its own`,
   )
-}
-
-function byName(a: Member, b: Member): number {
-  return a.name < b.name ? -1 : a.name > b.name ? 1 : 0
 }

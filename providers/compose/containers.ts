@@ -1,3 +1,4 @@
+import { compareText } from '../../runtime/text.ts'
 import type { Container } from '../docker/container.ts'
 import type { ComposePort } from './ports.ts'
 import type { ComposeProject } from './project.ts'
@@ -90,7 +91,7 @@ function containerOf(
       'com.docker.compose.container-number': '1',
     },
     registratorVariables: service.registratorVariables,
-    ports: [...distinct.values()].sort((a, b) => a.port - b.port || (a.protocol < b.protocol ? -1 : 1)),
+    ports: [...distinct.values()].sort((a, b) => a.port - b.port || compareText(a.protocol, b.protocol)),
     bindings: ports.map(bindingOf),
     networkMode: networkModeOf(service, ids),
     networks: networks.map((key) => ({

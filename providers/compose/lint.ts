@@ -1,4 +1,5 @@
 import type { CatalogInstance, Endpoint, ServiceInstance } from '../../discovery/catalog/types.ts'
+import { compareText } from '../../runtime/text.ts'
 import type { DockerProblem } from '../docker/problem.ts'
 import { type Translation, translate } from '../docker/translate.ts'
 import type { TraefikProblem } from '../traefik/problem.ts'
@@ -248,5 +249,5 @@ function catalogOf(instances: readonly ServiceInstance[], { node, address }: Lin
 function byPlace(a: Finding, b: Finding): number {
   const [fileA = '', lineA = '0'] = a.where.split(/:(?=\d+$)/)
   const [fileB = '', lineB = '0'] = b.where.split(/:(?=\d+$)/)
-  return fileA < fileB ? -1 : fileA > fileB ? 1 : Number(lineA) - Number(lineB)
+  return compareText(fileA, fileB) || Number(lineA) - Number(lineB)
 }

@@ -1,4 +1,5 @@
 import { isObject } from '../../runtime/json.ts'
+import { byName, compareText } from '../../runtime/text.ts'
 import { DockerError } from './errors.ts'
 import { registratorVariables } from './registrator-variables.ts'
 
@@ -139,7 +140,7 @@ export function readContainer(inspection: unknown): Container {
           const { IPAddress, GlobalIPv6Address } = object(network)
           return { name, ipv4: text(IPAddress), ipv6: text(GlobalIPv6Address) }
         })
-        .sort((a, b) => (a.name < b.name ? -1 : 1)),
+        .sort(byName),
     ),
     restartPolicy: text(object(hostConfig.RestartPolicy).Name) || 'no',
     stopSignal: String(text(config.StopSignal) || integer(config.StopSignal) || 'SIGTERM'),
@@ -150,7 +151,7 @@ export function readContainer(inspection: unknown): Container {
 
 /** Orders ports by number, tcp before udp. */
 export function byPort(a: ContainerPort, b: ContainerPort): number {
-  return a.port - b.port || (a.protocol < b.protocol ? -1 : a.protocol > b.protocol ? 1 : 0)
+  return a.port - b.port || compareText(a.protocol, b.protocol)
 }
 
 /** Reads `80/tcp`; null for a port that the catalog cannot hold, such as SCTP. */

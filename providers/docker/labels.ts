@@ -2,6 +2,7 @@ import { LIMITS } from '../../discovery/catalog/limits.ts'
 import { parseRequirements, REQUIRES, REQUIRES_RULE } from '../../discovery/catalog/requirements.ts'
 import { hostOf } from '../../discovery/host-port.ts'
 import { DurationError, formatGoDuration, parseGoDuration } from '../../runtime/duration.ts'
+import { byKey } from '../../runtime/text.ts'
 import { DNS_LABELS } from '../dns/plan/labels.ts'
 import type { Container, PortProtocol } from './container.ts'
 import { withinLimits } from './label-limits.ts'
@@ -191,7 +192,7 @@ export function readLabels({ labels: all, ports }: Container, options: LabelOpti
       })
     }
   }
-  const sorted = Object.entries(all).sort(([a], [b]) => (a < b ? -1 : 1))
+  const sorted = Object.entries(all).sort(byKey)
   const registrator = registratorWishes(sorted, ports)
   problems.push(...registrator.problems)
   for (const same of registrator.same) take(...same)

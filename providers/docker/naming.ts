@@ -1,4 +1,5 @@
 import type { ServiceInstance } from '../../discovery/catalog/types.ts'
+import { compareText } from '../../runtime/text.ts'
 
 /** A container that needs an id in the catalog. */
 interface Nameless {
@@ -27,9 +28,9 @@ export function nameInstances(
   }
   const sorted = containers.toSorted(
     (a, b) =>
-      compare(a.service, b.service) ||
-      compare(a.containerName, b.containerName) ||
-      compare(a.containerId, b.containerId),
+      compareText(a.service, b.service) ||
+      compareText(a.containerName, b.containerName) ||
+      compareText(a.containerId, b.containerId),
   )
   const keep = (isSame: (instance: ServiceInstance, container: Nameless) => boolean) => {
     for (const container of sorted) {
@@ -53,8 +54,4 @@ export function nameInstances(
     taken.add(id)
   }
   return ids
-}
-
-function compare(a: string, b: string): number {
-  return a < b ? -1 : a > b ? 1 : 0
 }

@@ -2,6 +2,7 @@ import type { Logger } from 'pino'
 import { backoffMs } from '../../runtime/backoff.ts'
 import type { Timer, Timers } from '../../runtime/clock.ts'
 import { messageOf } from '../../runtime/errors.ts'
+import { compareText } from '../../runtime/text.ts'
 import type { Container } from './container.ts'
 import { DockerError, type DockerErrorCode } from './errors.ts'
 import type { DockerMetrics } from './metrics.ts'
@@ -279,7 +280,11 @@ export class DockerRunOnce {
     return fates
       .toSorted((a, b) => {
         const [one, other] = [a.translation.container, b.translation.container]
-        return rank(a) - rank(b) || compare(one.startedAt, other.startedAt) || compare(one.name, other.name)
+        return (
+          rank(a) - rank(b) ||
+          compareText(one.startedAt, other.startedAt) ||
+          compareText(one.name, other.name)
+        )
       })
       .map(({ translation: { container, restart } }) => {
         const { id, name, health, restartCount } = container
@@ -434,8 +439,4 @@ export function fencedGrace(stopTimeoutSeconds: number | null): number {
   const own =
     stopTimeoutSeconds === null || stopTimeoutSeconds < 0 ? FENCED_GRACE_SECONDS : stopTimeoutSeconds
   return Math.min(own, FENCED_GRACE_SECONDS)
-}
-
-function compare(a: string, b: string): number {
-  return a < b ? -1 : a > b ? 1 : 0
 }

@@ -8,6 +8,7 @@ import { catalogCheck } from '../../discovery/health/check-state.ts'
 import { dropRegistration } from '../../discovery/health/registration.ts'
 import type { CheckDefinition, HealthRunner } from '../../discovery/health/types.ts'
 import type { Timer, Timers } from '../../runtime/clock.ts'
+import { byName } from '../../runtime/text.ts'
 import {
   engineCheck,
   engineCheckId,
@@ -178,9 +179,7 @@ export class DockerSource {
       ),
       lookUp: (id: string) => containers.get(id),
     }
-    return [...containers.values()]
-      .sort((a, b) => (a.name < b.name ? -1 : a.name > b.name ? 1 : 0))
-      .map((container) => translate(container, options))
+    return [...containers.values()].sort(byName).map((container) => translate(container, options))
   }
 
   #put(translation: Translation, id: string | undefined): ContainerFate {

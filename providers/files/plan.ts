@@ -1,5 +1,6 @@
 import type { NodeRecord, ServiceInstance } from '../../discovery/catalog/types.ts'
 import { type Registration, sourceName } from '../../discovery/health/registration.ts'
+import { compareText } from '../../runtime/text.ts'
 
 /** A file of the folder with its registrations, whose `source` is set, or with the reason why it cannot be used. */
 export interface FileContent {
@@ -30,7 +31,7 @@ export function planFiles(
 ): FilePlan {
   const problems = new Map<string, string>()
   const put = new Map<string, readonly Registration[]>()
-  const byName = files.toSorted((a, b) => (a.name < b.name ? -1 : 1))
+  const byName = files.toSorted((a, b) => compareText(a.name, b.name))
   const owners = presentOwners(record, byName)
   for (const file of byName) {
     const { path, registrations } = file

@@ -1,5 +1,6 @@
 import type { Member, MemberMeta, Membership } from '../../discovery/membership/types.ts'
 import type { NodeReports } from '../../discovery/mesh/reports.ts'
+import { byName } from '../../runtime/text.ts'
 import { DeliveryError } from './errors.ts'
 import { RECEIVERS, type ReceiverName, type ReceiverOptions } from './options.ts'
 import { ATTEMPT_MS, type Deliver, deliver } from './receivers/deliver.ts'
@@ -22,7 +23,7 @@ export function senders(membership: Pick<Membership, 'members'>): readonly Membe
   return membership
     .members()
     .filter((member) => member.status === 'alive' && receiversOf(member).length > 0)
-    .sort((a, b) => (a.name < b.name ? -1 : 1))
+    .sort(byName)
 }
 
 /**

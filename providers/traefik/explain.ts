@@ -1,7 +1,7 @@
 import { REQUIRES } from '../../discovery/catalog/requirements.ts'
 import type { CatalogInstance } from '../../discovery/catalog/types.ts'
+import { compareText } from '../../runtime/text.ts'
 import type { Contribution } from './instance/contribution.ts'
-import { compareText } from './merge.ts'
 import { isPlacementLabel } from './placement.ts'
 import type { TraefikProblem } from './problem.ts'
 import type { Rendered } from './render.ts'
@@ -57,7 +57,7 @@ export function explainService(rendered: Rendered, service: string): readonly Ex
   return rendered.trace.contributions
     .filter(({ instance }) => instance.service.name === service)
     .map((contribution) => explainInstance(rendered, contribution))
-    .toSorted((a, b) => (a.node === b.node ? (a.instance < b.instance ? -1 : 1) : a.node < b.node ? -1 : 1))
+    .toSorted((a, b) => compareText(a.node, b.node) || compareText(a.instance, b.instance))
 }
 
 function explainInstance(rendered: Rendered, contribution: Contribution): ExplainedInstance {

@@ -1,3 +1,4 @@
+import { byKey, compareText } from '../../runtime/text.ts'
 import type { Contribution } from './instance/contribution.ts'
 import { problem, type TraefikProblem } from './problem.ts'
 import { STEP_OBJECTS, type Steps } from './steps.ts'
@@ -92,12 +93,6 @@ export function byPrecedence({ instance: a }: Contribution, { instance: b }: Con
   )
 }
 
-/** Compares by code units, so that the order is the same on every node, whatever its locale. */
-export function compareText(a: string, b: string): number {
-  if (a === b) return 0
-  return a < b ? -1 : 1
-}
-
 function copiesOf(key: string, members: readonly Contribution[]): readonly Copy[] {
   const byAddress = new Map<string, Copy>()
   for (const from of members) {
@@ -106,5 +101,5 @@ function copiesOf(key: string, members: readonly Contribution[]): readonly Copy[
       if (!byAddress.has(address)) byAddress.set(address, { server, from })
     }
   }
-  return [...byAddress].sort(([a], [b]) => compareText(a, b)).map(([, copy]) => copy)
+  return [...byAddress].sort(byKey).map(([, copy]) => copy)
 }

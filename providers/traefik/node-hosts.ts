@@ -1,4 +1,5 @@
 import { domainToASCII } from 'node:url'
+import { byKey } from '../../runtime/text.ts'
 import { meets, sameRules } from './duplicates.ts'
 import type { Contribution } from './instance/contribution.ts'
 import type { Merged, MergedObject } from './merge.ts'
@@ -139,7 +140,7 @@ interface NodeService {
 function servicesByNode({ name, value, shared }: MergedObject): ReadonlyMap<string, NodeService> {
   const members = shared?.members.toReversed() ?? []
   const byNode = new Map(members.map((from) => [from.instance.node.record.name, from] as const))
-  const sorted = [...byNode].sort(([a], [b]) => (a < b ? -1 : 1))
+  const sorted = [...byNode].sort(byKey)
   return new Map(
     sorted.map(([node, from]) => {
       const copies = shared?.copies.filter(

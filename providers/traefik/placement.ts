@@ -1,4 +1,5 @@
 import type { CatalogInstance } from '../../discovery/catalog/types.ts'
+import { byKey } from '../../runtime/text.ts'
 import { LabelError } from './errors.ts'
 import type { Labels } from './syntax/labels.ts'
 import { parseBool, parseInteger } from './syntax/scalars.ts'
@@ -90,7 +91,7 @@ export function labelsOf({ service }: CatalogInstance): Labels {
     if (at > 0) take(tag.slice(0, at), tag.slice(at + 1))
   }
   for (const [key, value] of Object.entries(service.labels ?? {})) take(key, value)
-  return new Map([...labels].sort(([a], [b]) => (a < b ? -1 : 1)))
+  return new Map([...labels].sort(byKey))
 }
 
 function whole(label: string, text: string, min: number, max: number, besides = ''): number {

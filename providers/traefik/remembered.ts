@@ -1,7 +1,7 @@
 import type { CatalogInstance } from '../../discovery/catalog/types.ts'
 import { isObject, parseJson } from '../../runtime/json.ts'
+import { byKey, compareText } from '../../runtime/text.ts'
 import type { Contribution } from './instance/contribution.ts'
-import { compareText } from './merge.ts'
 
 /** What is remembered of a service: each set of labels of its instances, and the nodes on which they ran. */
 interface RememberedService {
@@ -35,7 +35,7 @@ export function textToRemember(contributions: readonly Contribution[]): string |
     sets.set(text, nodes.add(instance.node.record.name))
   }
   if (sets.size === 0) return null
-  const sorted = [...sets].sort(([a], [b]) => compareText(a, b))
+  const sorted = [...sets].sort(byKey)
   const text = JSON.stringify({
     sets: sorted.map(([labels, nodes]) => ({
       labels: JSON.parse(labels),

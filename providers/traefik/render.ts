@@ -1,4 +1,5 @@
 import type { Catalog, CatalogInstance } from '../../discovery/catalog/types.ts'
+import { compareText } from '../../runtime/text.ts'
 import { type BuiltDocument, buildDocument } from './document.ts'
 import { gate, type Quarantined } from './gate.ts'
 import { type Contribution, contributionOf } from './instance/contribution.ts'
@@ -159,7 +160,7 @@ function sorted(problems: readonly TraefikProblem[]): readonly TraefikProblem[] 
       each,
       place: [each.service, each.node, each.instance, each.label, each.message].join('\0'),
     }))
-    .sort((a, b) => (a.place === b.place ? 0 : a.place < b.place ? -1 : 1))
+    .sort((a, b) => compareText(a.place, b.place))
     .map(({ each }) => each)
 }
 

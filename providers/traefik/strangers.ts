@@ -1,5 +1,6 @@
+import { compareText } from '../../runtime/text.ts'
 import type { Contribution } from './instance/contribution.ts'
-import { compareText, type MergedObject } from './merge.ts'
+import type { MergedObject } from './merge.ts'
 import { ownName } from './syntax/references.ts'
 
 /** An instance that shares a load balancer with what seems to be another program. */

@@ -1,5 +1,6 @@
+import { compareText } from '../../runtime/text.ts'
 import type { Protocol } from './instance/servers.ts'
-import { type Copy, compareText } from './merge.ts'
+import type { Copy } from './merge.ts'
 import type { Placement } from './placement.ts'
 import { isObject, type Json, type JsonObject, newObject } from './syntax/json.ts'
 import { isOlder } from './syntax/schema-node.ts'

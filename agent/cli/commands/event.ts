@@ -1,4 +1,5 @@
 import type { Command } from 'commander'
+import { shorten } from '../../../runtime/text.ts'
 import { nonEmpty } from '../argument-values.ts'
 import {
   type ClientOptions,
@@ -110,7 +111,7 @@ function payloadText({ Payload: base64 }: Fields): string {
   const bytes = Buffer.from(base64, 'base64')
   try {
     const text = new TextDecoder('utf-8', { fatal: true }).decode(bytes)
-    return text.length > PREVIEW_CHARS_MAX ? `${text.slice(0, PREVIEW_CHARS_MAX)}…` : text
+    return shorten(text, PREVIEW_CHARS_MAX)
   } catch {
     return `${bytes.length} bytes`
   }

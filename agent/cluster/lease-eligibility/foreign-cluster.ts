@@ -1,6 +1,7 @@
 import type { Logger } from 'pino'
 import { type ConsensusClient, supersedes } from '../../../consensus/client.ts'
 import type { Member, Membership } from '../../../discovery/membership/types.ts'
+import { compareText } from '../../../runtime/text.ts'
 import { listed } from '../../findings/words.ts'
 
 const REPORT_MS = 60_000
@@ -128,5 +129,5 @@ function orderOfSides(members: readonly Member[]): (a: Side, b: Side) => number 
     members.filter((member) => isAlive(member) && member.meta.expect !== '1').map(({ meta }) => meta.cluster),
   )
   return ([idA, a], [idB, b]) =>
-    b.length - a.length || Number(joined.has(idB)) - Number(joined.has(idA)) || (idA < idB ? -1 : 1)
+    b.length - a.length || Number(joined.has(idB)) - Number(joined.has(idA)) || compareText(idA, idB)
 }

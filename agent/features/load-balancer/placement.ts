@@ -1,4 +1,5 @@
 import type { LeaseInfo } from '../../../consensus/client.ts'
+import { compareText } from '../../../runtime/text.ts'
 import type { Placement } from '../../cluster/lease-eligibility/cluster-leases.ts'
 import { type EligibilityCollaborators, priority } from '../../cluster/lease-eligibility/eligibility.ts'
 
@@ -110,7 +111,7 @@ export class IngressPlacement implements Placement {
     const holders = new Map(leases().map(({ name, holder }) => [name, holder]))
     for (const [position, earlier] of this.#names.entries()) {
       for (const node of nodes) node.fitness = fitnessFor(position, node.meta)
-      nodes.sort((a, b) => compare(a, b) || (a.name < b.name ? -1 : 1))
+      nodes.sort((a, b) => compare(a, b) || compareText(a.name, b.name))
       if (earlier === lease) break
       const holder = nodes.find(({ name }) => name === holders.get(earlier)) ?? nodes[0]
       if (holder !== undefined) holder.load++

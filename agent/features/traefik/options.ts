@@ -1,7 +1,7 @@
 import type { Member } from '../../../discovery/membership/types.ts'
-import { compareText } from '../../../providers/traefik/merge.ts'
 import { DEFAULT_PRIORITY } from '../../../providers/traefik/traffic-split.ts'
 import type { TraefikViewOptions } from '../../../providers/traefik/view.ts'
+import { byKey } from '../../../runtime/text.ts'
 import type { TraefikConfig } from './settings.ts'
 
 /** The settings in the form that the view takes. */
@@ -20,5 +20,5 @@ export function prioritiesOf(members: readonly Member[]): ReadonlyMap<string, nu
     const priority = Number(meta.priority ?? DEFAULT_PRIORITY)
     return Number.isInteger(priority) && priority !== DEFAULT_PRIORITY ? [[name, priority] as const] : []
   })
-  return new Map(said.sort(([a], [b]) => compareText(a, b)))
+  return new Map(said.sort(byKey))
 }

@@ -11,6 +11,7 @@ import {
 } from '../../../consensus/client.ts'
 import { RecordMap } from '../../../consensus/records/record-map.ts'
 import { type Remembered, readRemembered } from '../../../providers/traefik/remembered.ts'
+import { byKey } from '../../../runtime/text.ts'
 import type { Part } from '../../process/parts.ts'
 
 interface RouteMemoryOptions {
@@ -164,7 +165,7 @@ export class RouteMemory {
 
   /** Sorted, so that every node renders the same bytes. */
   #take(): void {
-    const sorted = [...this.#records.values].sort(([a], [b]) => (a < b ? -1 : 1)).slice(0, SERVICES_MAX)
+    const sorted = [...this.#records.values].sort(byKey).slice(0, SERVICES_MAX)
     this.#remembered = new Map(sorted.map(([, service]) => [service.name, service]))
     this.#version += 1
   }

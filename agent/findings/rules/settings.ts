@@ -1,4 +1,5 @@
 import type { Member } from '../../../discovery/membership/types.ts'
+import { compareText } from '../../../runtime/text.ts'
 import { announcementOf, schemaHash } from '../../cluster/settings/announcement.ts'
 import type { Effective } from '../../cluster/settings/effective.ts'
 import { groupsOf } from '../../cluster/settings/groups.ts'
@@ -37,7 +38,7 @@ export function deviationFindings(
   const living = members
     .filter(({ status }) => status === 'alive')
     .map(({ name, meta }) => ({ node: name, told: announcementOf(meta) }))
-    .sort((a, b) => (a.node < b.node ? -1 : 1))
+    .sort((a, b) => compareText(a.node, b.node))
   const found = living
     .filter(({ told }) => told === null && isAnySet)
     .map(({ node }) =>

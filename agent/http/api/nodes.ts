@@ -2,6 +2,7 @@ import { Type } from 'typebox'
 import type { RaftPeer } from '../../../consensus/client.ts'
 import type { NodeFacts } from '../../../discovery/catalog/types.ts'
 import type { Member } from '../../../discovery/membership/types.ts'
+import { byName } from '../../../runtime/text.ts'
 import { knownNode } from '../base/known-node.ts'
 import { nullable } from '../base/schemas.ts'
 import type { HttpContext } from '../collaborators.ts'
@@ -76,7 +77,7 @@ export function nodesJson(context: HttpContext) {
       rttMs: null,
       meta: {},
     }))
-  return [...rows, ...strangers].sort((a, b) => (a.name < b.name ? -1 : a.name > b.name ? 1 : 0))
+  return [...rows, ...strangers].sort(byName)
 }
 
 function factsOf({ catalog }: HttpContext, { id, name }: Member): { readonly facts?: NodeFacts } {

@@ -9,6 +9,7 @@ import type {
   ServiceInstance,
 } from '../../../discovery/catalog/types.ts'
 import type { Membership } from '../../../discovery/membership/types.ts'
+import { byKey, compareText } from '../../../runtime/text.ts'
 import { instancesOf } from '../reads/catalog-lookups.ts'
 import { splitAddress } from './json.ts'
 
@@ -58,7 +59,7 @@ export class ConsulCatalog implements Catalog {
     const services = this.#catalog.services()
     if (services.has(CONSUL_SERVICE) || !this.nodes().some(isAgent)) return services
     const named = [...services, [CONSUL_SERVICE, []] as const]
-    return new Map(named.sort(([a], [b]) => (a < b ? -1 : 1)))
+    return new Map(named.sort(byKey))
   }
 
   instances(service: string): readonly CatalogInstance[] {
@@ -66,7 +67,7 @@ export class ConsulCatalog implements Catalog {
     if (service !== CONSUL_SERVICE) return found
     const own = this.nodes().flatMap((node) => this.#own(node))
     if (found.length === 0) return own
-    return [...found, ...own].sort((a, b) => (key(a) < key(b) ? -1 : 1))
+    return [...found, ...own].sort((a, b) => compareText(key(a), key(b)))
   }
 
   instancesTagged(service: string, tag: string): readonly CatalogInstance[] {
@@ -83,7 +84,7 @@ export class ConsulCatalog implements Catalog {
     const found = this.#catalog.instancesOn(name)
     const node = this.#catalog.node(name)
     if (node === undefined) return found
-    return [...found, ...this.#own(node)].sort((a, b) => (key(a) < key(b) ? -1 : 1))
+    return [...found, ...this.#own(node)].sort((a, b) => compareText(key(a), key(b)))
   }
 
   checks(): readonly NodeCheck[] {

@@ -1,6 +1,7 @@
 import type { Logger } from 'pino'
 import type { Counter, Registry } from 'prom-client'
 import { MetricGroup } from '../../../runtime/metrics.ts'
+import { shorten } from '../../../runtime/text.ts'
 import type { AuditConfig } from '../../config/types.ts'
 import { visible } from '../../visible-text.ts'
 import type { Caller } from '../access/caller.ts'
@@ -116,6 +117,6 @@ export class AuditLog {
 
 /** A text as a JSON string that cannot steer the terminal of whoever reads the file. */
 function quote(text: string, charsMax: number): string {
-  const cut = text.length > charsMax ? `${text.slice(0, charsMax)}…` : text
+  const cut = shorten(text, charsMax)
   return NEEDS_ESCAPES.test(cut) ? visible(JSON.stringify(cut)) : `"${cut}"`
 }

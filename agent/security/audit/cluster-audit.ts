@@ -1,5 +1,6 @@
 import type { Membership } from '../../../discovery/membership/types.ts'
 import type { NodeReports } from '../../../discovery/mesh/reports.ts'
+import { compareText } from '../../../runtime/text.ts'
 import type { AuditLog } from './audit-log.ts'
 import { type Found, merge, type Search } from './search.ts'
 
@@ -53,6 +54,6 @@ export class ClusterAudit {
       ...gone.map(({ name, status }) => ({ node: name, why: `it has ${status}` })),
       ...[...asked.missing].map(([{ name }, error]) => ({ node: name, why: error.message })),
     ]
-    return { ...found, missing: missing.sort((a, b) => (a.node < b.node ? -1 : 1)) }
+    return { ...found, missing: missing.sort((a, b) => compareText(a.node, b.node)) }
   }
 }

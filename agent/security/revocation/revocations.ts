@@ -3,6 +3,7 @@ import { refused } from '../../../consensus/errors.ts'
 import type { RingStore } from '../../../discovery/keyring/ring-store.ts'
 import { keyFingerprint } from '../../../discovery/mesh/handshake/cluster-key.ts'
 import type { NodeReports } from '../../../discovery/mesh/reports.ts'
+import { compareText } from '../../../runtime/text.ts'
 import {
   type Host,
   hostOf,
@@ -49,7 +50,7 @@ export class Revocations {
     const installed = this.#fingerprints()
     return [...this.#with.list.hosts.values()]
       .map((host) => ({ ...host, keys: host.keys.filter((key) => installed.includes(key)) }))
-      .sort((a, b) => (a.since < b.since ? -1 : 1))
+      .sort((a, b) => compareText(a.since, b.since))
   }
 
   /** The revocations that are only half done. */

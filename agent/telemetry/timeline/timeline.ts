@@ -1,5 +1,6 @@
 import type { Membership } from '../../../discovery/membership/types.ts'
 import type { NodeReports } from '../../../discovery/mesh/reports.ts'
+import { byName } from '../../../runtime/text.ts'
 import { type Journal, KEPT_MS } from './journal.ts'
 import { mergeObservations, type TimelineEvent } from './merge.ts'
 import { type Observation, readObservations } from './observation.ts'
@@ -36,7 +37,7 @@ export class Timeline {
   /** The newest events first, and the names of the nodes that gave no answer. */
   async read(wanted: Wanted, signal: AbortSignal): Promise<{ entries: TimelineEvent[]; missing: string[] }> {
     const { membership, reports, wall } = this.#with
-    const members = membership.members().toSorted((a, b) => (a.name < b.name ? -1 : 1))
+    const members = membership.members().toSorted(byName)
     const alive = members.filter(({ status }) => status === 'alive')
     const witnesses = alive.filter(({ id }, i) => i < WITNESSES_MAX || id === membership.local().id)
     const asked = alive.filter(

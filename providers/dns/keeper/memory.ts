@@ -8,9 +8,9 @@ import {
   supersedes,
   textToKey,
 } from '../../../consensus/client.ts'
+import { byName } from '../../../runtime/text.ts'
 import { DnsWriterError } from '../errors.ts'
 import type { Wish } from '../plan/desired.ts'
-import { byName } from '../plan/names.ts'
 import { isAddress, type Ownership, type Step } from '../plan/planner.ts'
 import type { RaisedTtls } from '../plan/raised-ttls.ts'
 import type { WildcardUse } from '../plan/wildcards.ts'

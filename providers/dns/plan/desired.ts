@@ -1,10 +1,11 @@
 import { isIPv6 } from 'node:net'
 import { publicAddresses } from '../../../discovery/catalog/node-facts.ts'
 import type { Catalog, CatalogInstance, CatalogNode } from '../../../discovery/catalog/types.ts'
+import { byName } from '../../../runtime/text.ts'
 import { canonical } from '../../node-facts/addresses.ts'
 import type { AddressSet } from '../writer.ts'
 import { type DnsLabels, dnsLabelsOf, recordName } from './labels.ts'
-import { ancestry, byName, zoneOf } from './names.ts'
+import { ancestry, zoneOf } from './names.ts'
 
 /** What the settings say about the records of one zone. */
 export interface ZonePolicy {

@@ -8,8 +8,3 @@ export function ancestry(name: string): readonly string[] {
 export function zoneOf(name: string, zones: readonly string[]): string | undefined {
   return ancestry(name).find((each) => zones.includes(each))
 }
-
-/** Orders by name, the same way in every locale. */
-export function byName(a: { readonly name: string }, b: { readonly name: string }): number {
-  return Number(a.name > b.name) - Number(a.name < b.name)
-}

@@ -1,0 +1,19 @@
+/** Orders texts by their UTF-16 code units, so that all nodes agree whatever their locale. */
+export function compareText(a: string, b: string): number {
+  return a < b ? -1 : a > b ? 1 : 0
+}
+
+/** Orders things by their names, as `compareText` does. */
+export function byName(a: { readonly name: string }, b: { readonly name: string }): number {
+  return compareText(a.name, b.name)
+}
+
+/** Orders the entries of a map or an object by their keys, as `compareText` does. */
+export function byKey([a]: readonly [string, unknown], [b]: readonly [string, unknown]): number {
+  return compareText(a, b)
+}
+
+/** The first `charsMax` UTF-16 code units of a text, and an ellipsis if there were more. */
+export function shorten(text: string, charsMax: number): string {
+  return text.length > charsMax ? `${text.slice(0, charsMax)}…` : text
+}
