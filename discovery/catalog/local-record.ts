@@ -1,4 +1,5 @@
 import type { Logger } from 'pino'
+import { Listeners } from '../../runtime/listeners.ts'
 import type { PeerId } from '../mesh/types.ts'
 import { sameEntry } from './delta.ts'
 import { CatalogError } from './errors.ts'
@@ -53,7 +54,7 @@ export class LocalRecord implements LocalCatalog {
   readonly #outputIntervalMs: number
   readonly #after: NonNullable<LocalRecordCollaborators['after']>
   readonly #file: ServicesFile
-  readonly #listeners = new Set<(record: NodeRecord) => void>()
+  readonly #listeners = new Listeners<[NodeRecord]>()
   readonly #bytes = new Map<string, number>()
   readonly #lastResult: LastResult
   #record: NodeRecord | null = null
@@ -227,8 +228,7 @@ export class LocalRecord implements LocalCatalog {
 
   /** Calls `listener` with each record to publish. Returns a function that stops it. */
   onChange(listener: (record: NodeRecord) => void): () => void {
-    this.#listeners.add(listener)
-    return () => this.#listeners.delete(listener)
+    return this.#listeners.add(listener)
   }
 
   /** Resolves when every registration so far is on disk. @throws CatalogError `CAT_FILE_FAILED` */
@@ -256,7 +256,7 @@ export class LocalRecord implements LocalCatalog {
     this.#record = Object.freeze(record)
     this.#complete = withRequirements(this.#record)
     this.#published = this.#complete
-    for (const listener of [...this.#listeners]) listener(this.record())
+    this.#listeners.notify(this.record())
   }
 
   /** Cuts outputs that were stored when there were fewer checks. Returns the same map if there is nothing to cut. */

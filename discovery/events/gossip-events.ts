@@ -1,6 +1,7 @@
 import { randomUUID } from 'node:crypto'
 import type { Logger } from 'pino'
 import type { Counter, Registry } from 'prom-client'
+import { Listeners } from '../../runtime/listeners.ts'
 import { MetricGroup } from '../../runtime/metrics.ts'
 import type { LocalCatalog } from '../catalog/types.ts'
 import type { Mesh, PeerId } from '../mesh/types.ts'
@@ -27,7 +28,9 @@ const SEEN_MAX = 4096
 export class GossipEvents implements UserEvents {
   readonly #with: GossipEventsCollaborators
   readonly #outcomes: Counter<'outcome'>
-  readonly #listeners = new Set<() => void>()
+  readonly #listeners = new Listeners((err) =>
+    this.#with.log.error({ err }, 'a listener of user events failed'),
+  )
   /** Oldest first. */
   readonly #seen = new Set<string>()
   #events: readonly UserEvent[] = Object.freeze([])
@@ -91,9 +94,7 @@ export class GossipEvents implements UserEvents {
   }
 
   onEvent(listener: () => void): () => void {
-    const own = () => listener()
-    this.#listeners.add(own)
-    return () => this.#listeners.delete(own)
+    return this.#listeners.add(listener)
   }
 
   #receive(from: PeerId, payload: Uint8Array): void {
@@ -116,13 +117,7 @@ export class GossipEvents implements UserEvents {
     this.#lamportTime = Math.min(Math.max(this.#lamportTime, event.lamportTime + 1), LAMPORT_TIME_MAX)
     if (!isForUs(this.#with.local.record())) return 'not_for_us'
     this.#events = Object.freeze([...this.#events, event].slice(-EVENT_LIMITS.kept))
-    for (const listener of [...this.#listeners]) {
-      try {
-        listener()
-      } catch (error) {
-        this.#with.log.error({ err: error }, 'a listener of user events failed')
-      }
-    }
+    this.#listeners.notify()
     return 'taken'
   }
 

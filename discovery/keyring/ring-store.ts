@@ -1,4 +1,5 @@
 import type { Logger } from 'pino'
+import { Listeners } from '../../runtime/listeners.ts'
 import { keyFingerprint } from '../mesh/handshake/cluster-key.ts'
 import { firstRing, installed, mergeRings, type Ring, ringDigest, withFirmChoice } from './ring.ts'
 import { RingFile } from './ring-file.ts'
@@ -9,8 +10,6 @@ interface RingStoreOptions {
   readonly fileKey: Uint8Array | null
 }
 
-type Listener = (ring: Ring) => void
-
 /**
  * The keyring of this node. At first it is the key of the key file. From the first change on it is kept in the data directory and
  * takes precedence over that file, so that a removed key stays removed.
@@ -18,7 +17,7 @@ type Listener = (ring: Ring) => void
 export class RingStore {
   readonly #file: RingFile
   readonly #log: Logger
-  readonly #listeners = new Set<Listener>()
+  readonly #listeners = new Listeners<[Ring]>()
   #ring: Ring | null
   #merging: Promise<unknown> = Promise.resolve()
 
@@ -91,13 +90,12 @@ export class RingStore {
     this.#ring = after
     const [primary, ...others] = installed(after).map(({ fingerprint }) => fingerprint)
     this.#log.info({ primary, others }, 'the cluster keys have changed')
-    for (const listener of [...this.#listeners]) listener(after)
+    this.#listeners.notify(after)
     return after
   }
 
   /** Calls `listener` after each change. Returns a function that stops it. */
-  onChange(listener: Listener): () => void {
-    this.#listeners.add(listener)
-    return () => this.#listeners.delete(listener)
+  onChange(listener: (ring: Ring) => void): () => void {
+    return this.#listeners.add(listener)
   }
 }

@@ -1,5 +1,6 @@
 import type { Logger } from 'pino'
 import type { Registry } from 'prom-client'
+import { Listeners } from '../../runtime/listeners.ts'
 import { byName } from '../../runtime/text.ts'
 import type { Mesh, PeerId } from '../mesh/types.ts'
 import type { Coordinate } from './core/coordinate.ts'
@@ -54,8 +55,9 @@ export class SwimMembership implements Membership {
   readonly #random: () => number
   readonly #metrics: MembershipMetrics
   readonly #file: MembershipFile
-  readonly #listeners = new Set<ChangeListener>()
-  readonly #eventListeners = new Set<(event: MemberEvent) => void>()
+  readonly #listenerFailed = (err: unknown) => this.#log.error({ err }, 'a listener of member changes failed')
+  readonly #listeners = new Listeners<Parameters<ChangeListener>>(this.#listenerFailed)
+  readonly #eventListeners = new Listeners<[MemberEvent]>(this.#listenerFailed)
   #running: SwimRun | null = null
   #transition: Promise<void> = Promise.resolve()
   #sorted: readonly Member[] | null = null
@@ -184,13 +186,11 @@ export class SwimMembership implements Membership {
   }
 
   onChange(listener: ChangeListener): () => void {
-    this.#listeners.add(listener)
-    return () => this.#listeners.delete(listener)
+    return this.#listeners.add(listener)
   }
 
   onEvent(listener: (event: MemberEvent) => void): () => void {
-    this.#eventListeners.add(listener)
-    return () => this.#eventListeners.delete(listener)
+    return this.#eventListeners.add(listener)
   }
 
   /** Whether there are addresses to find others by, configured or from an earlier run. The latter are known after `start`. */
@@ -241,7 +241,7 @@ export class SwimMembership implements Membership {
           this.#sorted = null
           this.#remember()
         },
-        event: (event) => this.#notify(this.#eventListeners, (listen) => listen(event)),
+        event: (event) => this.#eventListeners.notify(event),
         leaveAcknowledged: () => this.#onLeaveAck?.(),
       },
     )
@@ -252,17 +252,7 @@ export class SwimMembership implements Membership {
   #changed(member: Member, previous: Member | undefined): void {
     this.#sorted = null
     this.#remember()
-    this.#notify(this.#listeners, (listener) => listener(member, previous))
-  }
-
-  #notify<T>(listeners: ReadonlySet<T>, call: (listener: T) => void): void {
-    for (const listener of [...listeners]) {
-      try {
-        call(listener)
-      } catch (error) {
-        this.#log.error({ err: error }, 'a listener of member changes failed')
-      }
-    }
+    this.#listeners.notify(member, previous)
   }
 
   /** Saves the own incarnation and the addresses of others. Addresses of the earlier run stay until other members are known. */

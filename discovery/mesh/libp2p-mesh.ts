@@ -2,6 +2,7 @@ import type { Connection, Ed25519PrivateKey } from '@libp2p/interface'
 import { peerIdFromPrivateKey } from '@libp2p/peer-id'
 import type { Logger } from 'pino'
 import type { Registry } from 'prom-client'
+import { Listeners } from '../../runtime/listeners.ts'
 import { formatHostPort } from '../host-port.ts'
 import { advertisedHost, type MeshAddress } from './address.ts'
 import { ChannelGate } from './channel-gate.ts'
@@ -89,7 +90,9 @@ export class Libp2pMesh implements Mesh {
   readonly #channels: Channels
   readonly #gossip: Gossip
   readonly #signing: Signing
-  readonly #listeners = new Set<(event: PeerEvent) => void>()
+  readonly #listeners = new Listeners<[PeerEvent]>((err) =>
+    this.#log.error({ err }, 'a listener of peer events failed'),
+  )
   readonly #addresses = new Map<PeerId, string>()
   #kept: readonly PeerId[] | null = null
   #connections: Connections | undefined
@@ -278,8 +281,7 @@ export class Libp2pMesh implements Mesh {
   }
 
   onPeer(listener: (event: PeerEvent) => void): () => void {
-    this.#listeners.add(listener)
-    return () => this.#listeners.delete(listener)
+    return this.#listeners.add(listener)
   }
 
   send(peer: PeerId, channel: string, payload: Uint8Array): boolean {

@@ -8,6 +8,7 @@ import { catalogCheck } from '../../discovery/health/check-state.ts'
 import { dropRegistration } from '../../discovery/health/registration.ts'
 import type { CheckDefinition, HealthRunner } from '../../discovery/health/types.ts'
 import type { Timer, Timers } from '../../runtime/clock.ts'
+import { Listeners } from '../../runtime/listeners.ts'
 import { byName } from '../../runtime/text.ts'
 import {
   engineCheck,
@@ -81,7 +82,7 @@ export class DockerSource {
   readonly #with: DockerSourceCollaborators
   readonly #watcher: DockerWatcher
   readonly metrics: DockerMetrics
-  readonly #listeners = new Set<() => void>()
+  readonly #listeners = new Listeners()
   #fates: readonly ContainerFate[] = []
   /** Problems that have been logged, by container and text. */
   #said = new Set<string>()
@@ -132,8 +133,7 @@ export class DockerSource {
 
   /** Fires when `fates` or `standing` may have changed. Returns the way to stop. */
   onChange(listener: () => void): () => void {
-    this.#listeners.add(listener)
-    return () => this.#listeners.delete(listener)
+    return this.#listeners.add(listener)
   }
 
   #changed(): void {
@@ -144,7 +144,7 @@ export class DockerSource {
     } catch (error) {
       this.#with.log.error({ err: error }, 'the containers could not be brought into the catalog')
     }
-    for (const listener of [...this.#listeners]) listener()
+    this.#listeners.notify()
   }
 
   /** Brings the record in line with the containers. */

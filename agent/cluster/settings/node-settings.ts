@@ -1,5 +1,6 @@
 import type { Logger } from 'pino'
 import { type KvEntry, SETTINGS_KEY, type StateView } from '../../../consensus/client.ts'
+import { Listeners } from '../../../runtime/listeners.ts'
 import type { Config } from '../../config/types.ts'
 import { differences, type Effective, effectiveConfig, warningsOf, withoutRestart } from './effective.ts'
 import { decodeRecord, type SettingsRecord } from './record.ts'
@@ -15,7 +16,7 @@ export interface Applied {
 /** The configuration that this agent runs with. It follows the node's own file and the record of the cluster. */
 export class NodeSettings {
   readonly #log: Logger
-  readonly #listeners: ((running: Config) => void)[] = []
+  readonly #listeners = new Listeners<[running: Config]>()
   #own: Config
   #record: SettingsRecord
   #effective: Effective
@@ -57,7 +58,7 @@ export class NodeSettings {
 
   /** Calls `listener` after each reload and each new record. */
   onChange(listener: (running: Config) => void): void {
-    this.#listeners.push(listener)
+    this.#listeners.add(listener)
   }
 
   /** Takes a file that was read again, and logs all its overridden lines again. */
@@ -95,7 +96,7 @@ export class NodeSettings {
     this.#effective = effectiveConfig(this.#own, this.#record)
     const changed = this.pending
     this.#running = withoutRestart(this.#running, this.#effective.config)
-    for (const listener of this.#listeners) listener(this.#running)
+    this.#listeners.notify(this.#running)
     for (const line of warningsOf(this.#effective)) if (!told.includes(line)) this.#log.warn(line)
     const needsRestart = this.pending
     if (needsRestart.length > 0)

@@ -2,6 +2,7 @@ import type { Socket } from 'node:net'
 import type { Logger } from 'pino'
 import type { CallOptions, ConsensusClient, RulesGuard } from '../../../consensus/client.ts'
 import type { Membership } from '../../../discovery/membership/types.ts'
+import { Listeners } from '../../../runtime/listeners.ts'
 import { announced, isClosed } from './announcement.ts'
 import { ANYBODY, type Caller, type Callers, type Peer, uniformCaller } from './caller.ts'
 import { isShutOut } from './cluster-boundary.ts'
@@ -46,7 +47,7 @@ export class AccessControl implements Callers {
   readonly #with: AccessCollaborators
   readonly #copy: OwnCopy
   readonly #peers = new WeakMap<Socket, Peer>()
-  readonly #listeners = new Set<() => void>()
+  readonly #listeners = new Listeners()
   readonly #stops: (() => void)[] = []
   #callers: KnownCallers
   #status: AccessStatus = 'off'
@@ -163,8 +164,7 @@ export class AccessControl implements Callers {
 
   /** Calls `listener` when anybody's rights may have changed, also by expiry. Returns a function that stops it. */
   onChange(listener: () => void): () => void {
-    this.#listeners.add(listener)
-    return () => this.#listeners.delete(listener)
+    return this.#listeners.add(listener)
   }
 
   /**
@@ -224,6 +224,6 @@ export class AccessControl implements Callers {
     clearTimeout(this.#expiry)
     if (waitMs < Infinity)
       this.#expiry = setTimeout(() => this.#tell(), Math.min(waitMs, TIMER_MS_MAX)).unref()
-    for (const listener of [...this.#listeners]) listener()
+    this.#listeners.notify()
   }
 }

@@ -2,6 +2,7 @@ import { type ConsensusStatus, isOwnOrOrigin, supersedes } from '../../../consen
 import type { Member, Membership } from '../../../discovery/membership/types.ts'
 import type { Direction } from '../../../discovery/mesh/channel-gate.ts'
 import type { PeerId } from '../../../discovery/mesh/types.ts'
+import { Listeners } from '../../../runtime/listeners.ts'
 import { announced, isClosed } from './announcement.ts'
 
 /**
@@ -19,7 +20,7 @@ export class ClusterBoundary {
   readonly #membership: Pick<Membership, 'get' | 'onChange'>
   /** The cluster that each member named last. A node names none for a moment at each start. */
   readonly #clusters = new Map<PeerId, string>()
-  readonly #listeners = new Set<(peer: PeerId) => void>()
+  readonly #listeners = new Listeners<[PeerId]>()
 
   /** Call it before the membership starts. */
   constructor(self: PeerId, membership: Pick<Membership, 'get' | 'onChange'>) {
@@ -77,7 +78,7 @@ export class ClusterBoundary {
       isClosed(previous) === isClosed(member)
     )
       return
-    for (const listener of this.#listeners) listener(id)
+    this.#listeners.notify(id)
   }
 }
 

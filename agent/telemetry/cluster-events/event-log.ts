@@ -1,4 +1,5 @@
 import type { Logger } from 'pino'
+import { Listeners } from '../../../runtime/listeners.ts'
 import type { ClusterEventType } from './event-types.ts'
 
 /** Something that happened in the cluster. */
@@ -18,7 +19,9 @@ export const EVENTS_KEPT = 1024
 export class ClusterEventLog {
   readonly #wall: () => number
   readonly #log: Logger
-  readonly #listeners = new Set<() => void>()
+  readonly #listeners = new Listeners((err) =>
+    this.#log.error({ err }, 'a listener of cluster events failed'),
+  )
   #events: ClusterEvent[] = []
   #sequence = 0
 
@@ -42,13 +45,7 @@ export class ClusterEventLog {
     })
     // Old events are removed many at a time, because each removal copies the rest.
     if (this.#events.length >= 2 * EVENTS_KEPT) this.#events = this.#events.slice(-EVENTS_KEPT)
-    for (const listener of [...this.#listeners]) {
-      try {
-        listener()
-      } catch (error) {
-        this.#log.error({ err: error }, 'a listener of cluster events failed')
-      }
-    }
+    this.#listeners.notify()
   }
 
   /** Up to `limit` events after a sequence, in order. Null if some of the events after it are forgotten. */
@@ -66,7 +63,6 @@ export class ClusterEventLog {
 
   /** Calls the listener after each event. Returns the function that stops it. */
   onEvent(listener: () => void): () => void {
-    this.#listeners.add(listener)
-    return () => this.#listeners.delete(listener)
+    return this.#listeners.add(listener)
   }
 }

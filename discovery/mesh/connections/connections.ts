@@ -2,6 +2,7 @@ import type { Connection, Libp2p, MessageStream } from '@libp2p/interface'
 import type { Logger } from 'pino'
 import { Backoff } from '../../../runtime/backoff.ts'
 import { asError } from '../../../runtime/errors.ts'
+import type { Listeners } from '../../../runtime/listeners.ts'
 import { multiaddrToAddress, parseAddress } from '../address.ts'
 import { MeshError } from '../errors.ts'
 import type { MeshMetrics } from '../metrics.ts'
@@ -45,7 +46,7 @@ export class Connections {
   readonly #attempts = new Map<string, Promise<Connection>>()
   readonly #backoffs = new Map<PeerId, Backoff>()
   readonly #dialing = new Map<PeerId, PendingDial>()
-  readonly #listeners: Set<(event: PeerEvent) => void>
+  readonly #listeners: Listeners<[PeerEvent]>
   readonly #usedAt = new Map<PeerId, number>()
   /** Connections that both ends have agreed to close, by id, and until when that holds. */
   readonly #retired = new Map<string, number>()
@@ -64,7 +65,7 @@ export class Connections {
       readonly metrics: MeshMetrics
       readonly log: Logger
       readonly now: () => number
-      readonly listeners: Set<(event: PeerEvent) => void>
+      readonly listeners: Listeners<[PeerEvent]>
     },
   ) {
     this.#options = options
@@ -358,13 +359,7 @@ export class Connections {
     // This node is closing its connections. A listener would take that for the death of the peers.
     if (this.#stopped.signal.aborted) return
     this.#log.debug(event, `peer ${event.type}`)
-    for (const listener of [...this.#listeners]) {
-      try {
-        listener(event)
-      } catch (error) {
-        this.#log.error({ err: error }, 'a listener of peer events failed')
-      }
-    }
+    this.#listeners.notify(event)
   }
 }
 

@@ -6,6 +6,7 @@ import {
   NOTIFY_PREFIX,
 } from '../../../consensus/client.ts'
 import { refused } from '../../../consensus/errors.ts'
+import { Listeners } from '../../../runtime/listeners.ts'
 import type { Breaker, Change, Entry, Incident, Records } from './records.ts'
 import { StoredTable } from './stored-table.ts'
 
@@ -67,7 +68,7 @@ export class ReplicatedOutboxStore implements OutboxStore {
 /** The records of a node that sends without a quorum. */
 export class MemoryOutboxStore implements OutboxStore {
   readonly #tables = { outbox: new Map(), breakers: new Map(), incidents: new Map() }
-  readonly #listeners = new Set<() => void>()
+  readonly #listeners = new Listeners()
 
   async read(): Promise<Records> {
     const { outbox, breakers, incidents } = this.#tables
@@ -79,12 +80,11 @@ export class MemoryOutboxStore implements OutboxStore {
       if (record === null) this.#tables[table].delete(name)
       else this.#tables[table].set(name, record)
     }
-    if (changes.length > 0) for (const listener of this.#listeners) listener()
+    if (changes.length > 0) this.#listeners.notify()
   }
 
   watch(listener: () => void): () => void {
-    this.#listeners.add(listener)
-    return () => this.#listeners.delete(listener)
+    return this.#listeners.add(listener)
   }
 
   /** Moves the notifications and the open incidents, so that the holder of the lease sends what is left and tells the ends. */

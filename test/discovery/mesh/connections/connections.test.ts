@@ -5,12 +5,15 @@ import { Connections } from '../../../../discovery/mesh/connections/connections.
 import { MeshMetrics } from '../../../../discovery/mesh/metrics.ts'
 import { Refusals } from '../../../../discovery/mesh/refusals.ts'
 import type { PeerEvent } from '../../../../discovery/mesh/types.ts'
+import { Listeners } from '../../../../runtime/listeners.ts'
 
 /** `Connections` with a clock that the test moves, and with connections that do nothing. */
 function book() {
   const clock = { now: 0 }
   const events: PeerEvent[] = []
   const shared = { log: pino({ level: 'silent' }), metrics: new MeshMetrics(), now: () => clock.now }
+  const listeners = new Listeners<[PeerEvent]>()
+  listeners.add((event) => events.push(event))
   const connections = new Connections(
     { self: 'self', dialTimeoutMs: 1_000, handshakeTimeoutMs: 1_000, connectionsMax: 4, onDemandMax: 2 },
     {
@@ -21,7 +24,7 @@ function book() {
         },
       },
       refusals: new Refusals(shared),
-      listeners: new Set([(event: PeerEvent) => events.push(event)]),
+      listeners,
     },
   )
   let ids = 0
