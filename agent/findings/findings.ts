@@ -1,5 +1,6 @@
 import type { Logger } from 'pino'
 import type { Timers } from '../../runtime/clock.ts'
+import { within } from '../../runtime/wait.ts'
 import type { Codes } from './catalog.ts'
 import { type Diagnosis, diagnose } from './diagnosis.ts'
 import { explained, type Finding, finding, type Summary } from './finding.ts'
@@ -128,13 +129,10 @@ export class Findings {
   }
 
   async #within<T>(ms: number, look: Look<T>): Promise<readonly T[]> {
-    const late = Promise.withResolvers<never>()
-    const timer = this.#with.timers.after(ms, () => late.reject(new Error(`no result within ${ms / 1000} s`)))
-    try {
-      return (await Promise.race([look(), late.promise])) ?? []
-    } finally {
-      timer.cancel()
+    const late = (): never => {
+      throw new Error(`no result within ${ms / 1000} s`)
     }
+    return (await within(this.#with.timers, ms, look(), late)) ?? []
   }
 }
 

@@ -3,6 +3,7 @@ import { backoffMs } from '../../runtime/backoff.ts'
 import type { Timer, Timers } from '../../runtime/clock.ts'
 import { formatGoDuration } from '../../runtime/duration.ts'
 import { messageOf } from '../../runtime/errors.ts'
+import { within } from '../../runtime/wait.ts'
 import type { RestartWish } from './labels.ts'
 import type { DockerMetrics } from './metrics.ts'
 import type { ContainerFate, DockerSource } from './source.ts'
@@ -161,9 +162,7 @@ export class DockerRestarter {
       history.notBeforeMs = timers.now() + SETTLE_MS
       this.#consider()
     })
-    const turn = Promise.withResolvers<void>()
-    const timer = timers.after(TURN_MS, turn.resolve)
-    await Promise.race([restarted, turn.promise]).finally(() => timer.cancel())
+    await within(timers, TURN_MS, restarted, () => {})
   }
 
   async #restart(fate: ContainerFate, history: History, signal: AbortSignal): Promise<void> {

@@ -10,6 +10,7 @@ import type { CheckDefinition, HealthRunner } from '../../discovery/health/types
 import type { Timer, Timers } from '../../runtime/clock.ts'
 import { Listeners } from '../../runtime/listeners.ts'
 import { byName } from '../../runtime/text.ts'
+import { within } from '../../runtime/wait.ts'
 import {
   engineCheck,
   engineCheckId,
@@ -108,10 +109,7 @@ export class DockerSource {
   async start(): Promise<void> {
     this.#running = true
     await this.#watcher.start()
-    const late = Promise.withResolvers<void>()
-    const timer = this.#with.timers.after(FIRST_LOOK_MS, late.resolve)
-    await Promise.race([this.#watcher.firstLook, late.promise])
-    timer.cancel()
+    await within(this.#with.timers, FIRST_LOOK_MS, this.#watcher.firstLook, () => {})
   }
 
   /** Stops watching. The instances stay in the record, because the containers keep running without the agent. */

@@ -1,6 +1,6 @@
-import { setTimeout as delay } from 'node:timers/promises'
 import type { Logger } from 'pino'
 import { isConsensusError } from '../../consensus/errors.ts'
+import { pause } from '../../runtime/wait.ts'
 import { ConflictProbe } from './conflict-probe.ts'
 import { type HostAddress, KERNEL_LATE_MS } from './host-address.ts'
 import { AddressError } from './ip.ts'
@@ -114,7 +114,7 @@ export class FloatingAddress {
         this.#failed(error)
         return RETRY_MS
       })
-      await delay(waitMs, undefined, { signal: this.#wake.signal }).catch(() => {})
+      await pause(waitMs, this.#wake.signal)
     }
     for (const stop of stops) stop()
   }

@@ -1,5 +1,5 @@
 import { Readable } from 'node:stream'
-import { setTimeout as delay } from 'node:timers/promises'
+import { pause } from '../../../runtime/wait.ts'
 import type { ApiClient } from '../api-client.ts'
 import { type Fields, record, records } from '../client-command.ts'
 import { CliError } from '../errors.ts'
@@ -59,7 +59,7 @@ export class Collector {
     await this.#round([{ id: own, name: own, folder: '' }], { keys: 'keys.tsv' })
     if (answering.length === 0) return
     io.note(`reading the metrics again in ${intervalMs / 1000} s; Ctrl-C writes what is there`)
-    await delay(intervalMs, undefined, { signal }).catch(() => {})
+    await pause(intervalMs, signal)
     await this.#round(answering, { metrics: 'metrics-2.txt' })
   }
 

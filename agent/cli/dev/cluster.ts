@@ -1,5 +1,5 @@
 import { join } from 'node:path'
-import { setTimeout as delay } from 'node:timers/promises'
+import { pause } from '../../../runtime/wait.ts'
 import { ApiClient } from '../api-client.ts'
 import { record, records } from '../client-command.ts'
 import { CliError } from '../errors.ts'
@@ -107,7 +107,7 @@ async function requirePorts(
       )
     }
     if (attempt === 0) print(`port ${busy.port} (${busy.use}) is in use; waiting for nodes of the last run`)
-    await pause(stop)
+    await pause(POLL_MS, stop)
   }
 }
 
@@ -142,7 +142,7 @@ async function waitReady(
       }
       return false
     }
-    await pause(stop)
+    await pause(POLL_MS, stop)
   }
   return false
 }
@@ -216,7 +216,7 @@ async function askRoles(
     const complete =
       [...roles.values()].includes('leader') && nodes.every((node) => roles.has(node.plan.name))
     if (complete || stop.aborted || performance.now() >= deadline) return roles
-    await pause(stop)
+    await pause(POLL_MS, stop)
   }
 }
 
@@ -250,9 +250,7 @@ async function stopAll(nodes: readonly NodeProcess[], collaborators: DevCollabor
   for (const node of running) node.kill('SIGTERM')
   const allExited = Promise.all(running.map((node) => node.exited))
   const patience = new AbortController()
-  const expired = delay(STOP_TIMEOUT_MS, undefined, {
-    signal: AbortSignal.any([patience.signal, collaborators.kill]),
-  }).catch(() => {})
+  const expired = pause(STOP_TIMEOUT_MS, AbortSignal.any([patience.signal, collaborators.kill]))
   await Promise.race([allExited, expired])
   patience.abort()
   for (const node of running.filter((each) => each.running)) {
@@ -268,8 +266,4 @@ function clientOf(node: NodeProcess): ApiClient {
 
 function indent(lines: readonly string[]): readonly string[] {
   return lines.length === 0 ? ['  (it said nothing)'] : lines.slice(-10).map((line) => `  ${line}`)
-}
-
-async function pause(stop: AbortSignal): Promise<void> {
-  await delay(POLL_MS, undefined, { signal: stop }).catch(() => {})
 }

@@ -1,5 +1,5 @@
-import { setTimeout as delay } from 'node:timers/promises'
 import { backoffMs } from '../../../runtime/backoff.ts'
+import { pause } from '../../../runtime/wait.ts'
 import { type ApiClient, readAll } from '../api-client.ts'
 import { CliError } from '../errors.ts'
 import { EventStreamParser, type StreamEvent } from './event-stream.ts'
@@ -54,7 +54,7 @@ export async function follow(
       if (!outage) listener.note(`${error.message}; trying again`)
       outage = true
     }
-    await delay(pauseMs * (0.75 + Math.random() / 4), undefined, { signal }).catch(() => {})
+    await pause(pauseMs * (0.75 + Math.random() / 4), signal)
     // The server's `retry` may have raised the pause, so the next one doubles from there.
     pauseMs = backoffMs({ ...BACKOFF, firstMs: pauseMs }, 1)
   }

@@ -1,5 +1,5 @@
-import { setTimeout as delay } from 'node:timers/promises'
 import { backoffMs } from '../../../runtime/backoff.ts'
+import { pause } from '../../../runtime/wait.ts'
 import type { ApiClient, ApiResponse } from '../api-client.ts'
 import { CliError } from '../errors.ts'
 import { parseExact } from '../exact-json.ts'
@@ -49,7 +49,8 @@ export async function poll(
       failures = 0
       index = response.indexText
       listener.answer(value, index)
-      await pause(ROUND_MS_MIN - (performance.now() - startedAt), signal)
+      const restMs = ROUND_MS_MIN - (performance.now() - startedAt)
+      if (restMs > 0) await pause(restMs, signal)
     } catch (error) {
       if (signal.aborted) return
       if (!(error instanceof CliError) || refused || !begun) throw error
@@ -97,8 +98,4 @@ function answerOf(api: ApiClient, query: WatchQuery, response: ApiResponse): unk
       cause,
     })
   }
-}
-
-async function pause(ms: number, signal: AbortSignal): Promise<void> {
-  if (ms > 0) await delay(ms, undefined, { signal }).catch(() => {})
 }

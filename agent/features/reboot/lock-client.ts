@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto'
-import { setTimeout as delay } from 'node:timers/promises'
+import { pause } from '../../../runtime/wait.ts'
 import type { ApiClient, ApiResponse } from '../../cli/api-client.ts'
 import { CliError } from '../../cli/errors.ts'
 import type { CliIo } from '../../cli/io.ts'
@@ -80,7 +80,7 @@ export class RebootLockClient {
       const waitedMs = performance.now() - start
       if (waitedMs >= withinMs) break
       const pauseMs = Math.min(this.#pauseMsMax, Math.max(PAUSE_MS.min, waitedMs / 10))
-      await delay(pauseMs, undefined, { signal }).catch(() => {})
+      await pause(pauseMs, signal)
     } while (!signal.aborted)
     return null
   }

@@ -1,6 +1,6 @@
-import { setTimeout as delay } from 'node:timers/promises'
 import type { HttpResponse } from '../../../runtime/http-request.ts'
 import { fieldsOf } from '../../../runtime/json.ts'
+import { pause } from '../../../runtime/wait.ts'
 import { DnsWriterError } from '../errors.ts'
 import type { FencingContext } from '../writer.ts'
 import { Denial } from '../writing/check-steps.ts'
@@ -145,7 +145,9 @@ export class CloudflareApi {
     if (!/^[\w.~+/-]+=*$/.test(token))
       throw new Denial('credentials', `the token file ${tokenFile} must hold an API token and nothing else`)
     const { createSdk } = await import('./sdk.ts')
-    await pause(this.#budget.book(performance.now()), signal)
+    const waitMs = this.#budget.book(performance.now())
+    // If the signal ends the pause, the request that follows reports the cancellation.
+    if (waitMs > 0) await pause(waitMs, signal)
     const send = async (url: string, { method, headers, body }: RequestInit): Promise<HttpResponse> => {
       if (fencing !== null) assertHolds(fencing)
       const init = { method, headers: Object.fromEntries(new Headers(headers)), body: body?.toString() }
@@ -184,9 +186,4 @@ export class CloudflareApi {
       `the token may not ${step} the records of ${this.#options.zone} (${why}): give it Zone / DNS / Edit for this zone`,
     )
   }
-}
-
-/** Ends early with the signal. The request that follows then reports the cancellation. */
-async function pause(ms: number, signal: AbortSignal): Promise<void> {
-  if (ms > 0) await delay(ms, undefined, { signal }).catch(() => {})
 }

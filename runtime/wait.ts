@@ -1,0 +1,18 @@
+import { setTimeout as delay } from 'node:timers/promises'
+import type { Timers } from './clock.ts'
+
+/** Waits for `ms`, or until the signal aborts. Never rejects. */
+export async function pause(ms: number, signal: AbortSignal): Promise<void> {
+  await delay(ms, undefined, { signal }).catch(() => {})
+}
+
+/** The result of `work`, or that of `late` if the work takes longer than `ms`. Late work is not stopped. */
+export async function within<T>(timers: Timers, ms: number, work: T | Promise<T>, late: () => T): Promise<T> {
+  const expiry = Promise.withResolvers<void>()
+  const timer = timers.after(ms, expiry.resolve)
+  try {
+    return await Promise.race([work, expiry.promise.then(late)])
+  } finally {
+    timer.cancel()
+  }
+}
