@@ -32,7 +32,7 @@ import { needsFullRestore, RESTORE_BYTES_MAX } from './state/restore.ts'
 import { growthAtWorst, growthBy, recordBytes } from './state/size.ts'
 import type { ByteKey, Command, CommandResult, KeyRecord, Session, StateView } from './state/types.ts'
 
-export type { HeldLease, Leases } from './leases/while-held.ts'
+export type { HeldLease, LeaseInfo, Leases } from './leases/while-held.ts'
 export type { AutopilotConfig, AutopilotEntry } from './members/autopilot.ts'
 export type { LeaderReport, ServerReport } from './members/server-health.ts'
 export type {
@@ -210,19 +210,6 @@ export interface ConsensusStatus {
   readonly feed?: FeedStatus
   /** Set on a member that feeds clients: how many entries each is behind. */
   readonly followers?: readonly { readonly id: string; readonly lag: number }[]
-}
-
-/** A lease as this node's state has it. */
-export interface LeaseInfo {
-  readonly name: string
-  /** Name of the node that holds it; null while nobody does. */
-  readonly holder: string | null
-  /** Log index of the acquisition, which is larger for each later holder; null while nobody holds it. */
-  readonly fencingToken: number | null
-  /** Id of the session that holds it. */
-  readonly session: string | null
-  /** This node holds it and may act on it now. */
-  readonly heldBySelf: boolean
 }
 
 /** One holder in the history of a lease. */

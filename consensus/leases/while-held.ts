@@ -1,9 +1,21 @@
 import { once } from 'node:events'
 import type { Logger } from 'pino'
 import { Loop } from '../../runtime/loop.ts'
-import type { LeaseInfo } from '../client.ts'
 import { LEASE_PREFIX, textToKey } from '../state/keys.ts'
 import type { KvOperation } from '../state/types.ts'
+
+/** A lease as this node's state has it. */
+export interface LeaseInfo {
+  readonly name: string
+  /** Name of the node that holds it; null while nobody does. */
+  readonly holder: string | null
+  /** Log index of the acquisition, which is larger for each later holder; null while nobody holds it. */
+  readonly fencingToken: number | null
+  /** Id of the session that holds it. */
+  readonly session: string | null
+  /** This node holds it and may act on it now. */
+  readonly heldBySelf: boolean
+}
 
 /** The leases as this node knows them. */
 export interface Leases {
