@@ -4,7 +4,7 @@ import { RECEIVERS } from '../../../providers/notify/options.ts'
 import { badRequest, notFound } from '../../http/base/errors.ts'
 import { leaderCall } from '../../http/base/leader-call.ts'
 import { firstParam } from '../../http/base/query.ts'
-import { clientSignal, sendJson } from '../../http/base/replies.ts'
+import { clientSignal } from '../../http/base/replies.ts'
 import { nullable, query } from '../../http/base/schemas.ts'
 import type { Routes } from '../../http/route-table.ts'
 import { QUOTED_IN_MESSAGES } from '../../security/access/rules/rights.ts'
@@ -63,14 +63,14 @@ export function addNotifyRoutes(routes: Routes, notifier: Pick<Notifier, 'queue'
       },
       ...REFUSALS,
     },
-    async handler(request, reply) {
+    async answer(request, reply) {
       const only = receiverIn(request.query)
       const results = await notifier.test(only, clientSignal(reply))
       if (results.length === 0)
         throw notFound(
           `this node has no ${only ?? 'receiver'} below notify in its configuration; add it and restart the agent`,
         )
-      return sendJson(request, reply, results)
+      return results
     },
   })
   routes.add({
@@ -83,12 +83,12 @@ export function addNotifyRoutes(routes: Routes, notifier: Pick<Notifier, 'queue'
       200: { description: 'How many are due', json: Type.Object({ due: Type.Integer() }) },
       ...REFUSALS,
     },
-    async handler(request, reply) {
+    async answer(request, reply) {
       const id = firstParam(request.query, 'id')
       const due = await notifier.retry({ receiver: receiverIn(request.query), id }, leaderCall(reply))
       if (due === 0 && id !== undefined)
         throw notFound('no notification has this id; `constellation notify queue --all` lists them')
-      return sendJson(request, reply, { due })
+      return { due }
     },
   })
 }
