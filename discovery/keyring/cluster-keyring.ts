@@ -11,12 +11,13 @@ import { nodeKeys, Survey, type SurveyCollaborators } from './survey.ts'
 import type { KeyringOrder, KeyringReport, KeyringResult, Keys, NodeKeys } from './types.ts'
 import { decodePulled, decodeRequest, encodePulled, encodeRequest, encodeStatus } from './wire.ts'
 
+/** How often a random peer is asked for news. */
+const PULL_INTERVAL_MS = 60_000
+
 /** Durations in milliseconds. */
 interface ClusterKeyringOptions {
   /** Timeout for the answer of one node. Default 3,000. */
   readonly answerTimeoutMs?: number
-  /** How often a random peer is asked for news. Default 60,000. */
-  readonly pullIntervalMs?: number
 }
 
 interface ClusterKeyringCollaborators {
@@ -53,7 +54,6 @@ interface Order {
  */
 export class ClusterKeyring implements Keys {
   readonly #answerTimeoutMs: number
-  readonly #pullIntervalMs: number
   readonly #with: ClusterKeyringCollaborators
   readonly #survey: Survey
   readonly #random: () => number
@@ -64,7 +64,6 @@ export class ClusterKeyring implements Keys {
 
   constructor(options: ClusterKeyringOptions, collaborators: ClusterKeyringCollaborators) {
     this.#answerTimeoutMs = options.answerTimeoutMs ?? 3000
-    this.#pullIntervalMs = options.pullIntervalMs ?? 60_000
     this.#with = collaborators
     this.#survey = new Survey({ answerTimeoutMs: this.#answerTimeoutMs }, collaborators)
     this.#random = collaborators.random ?? Math.random
@@ -85,7 +84,7 @@ export class ClusterKeyring implements Keys {
       store.onChange((ring) => this.#tell(ring)),
     ]
     this.exchange(mesh.connected())
-    this.#timer = setInterval(() => this.#pullFromAnybody(), this.#pullIntervalMs).unref()
+    this.#timer = setInterval(() => this.#pullFromAnybody(), PULL_INTERVAL_MS).unref()
   }
 
   async stop(): Promise<void> {

@@ -12,7 +12,7 @@ import { MembershipMetrics } from './metrics.ts'
 import type { Seed } from './seeder.ts'
 import { SYNC_CHANNEL } from './state-exchange.ts'
 import { CHANNEL, SwimRun } from './swim-run.ts'
-import type { Member, MemberEvent, MemberMeta, Membership } from './types.ts'
+import type { Member, MemberMeta, Membership } from './types.ts'
 import { checkMeta, NAME_CHARS_MAX } from './wire.ts'
 
 export interface SwimMembershipOptions {
@@ -55,9 +55,9 @@ export class SwimMembership implements Membership {
   readonly #random: () => number
   readonly #metrics: MembershipMetrics
   readonly #file: MembershipFile
-  readonly #listenerFailed = (err: unknown) => this.#log.error({ err }, 'a listener of member changes failed')
-  readonly #listeners = new Listeners<Parameters<ChangeListener>>(this.#listenerFailed)
-  readonly #eventListeners = new Listeners<[MemberEvent]>(this.#listenerFailed)
+  readonly #listeners = new Listeners<Parameters<ChangeListener>>((err) =>
+    this.#log.error({ err }, 'a listener of member changes failed'),
+  )
   #running: SwimRun | null = null
   #transition: Promise<void> = Promise.resolve()
   #sorted: readonly Member[] | null = null
@@ -189,10 +189,6 @@ export class SwimMembership implements Membership {
     return this.#listeners.add(listener)
   }
 
-  onEvent(listener: (event: MemberEvent) => void): () => void {
-    return this.#eventListeners.add(listener)
-  }
-
   /** Whether there are addresses to find others by, configured or from an earlier run. The latter are known after `start`. */
   get hasSeeds(): boolean {
     return this.#options.join.length > 0 || this.#remembered.length > 0
@@ -241,7 +237,6 @@ export class SwimMembership implements Membership {
           this.#sorted = null
           this.#remember()
         },
-        event: (event) => this.#eventListeners.notify(event),
         leaveAcknowledged: () => this.#onLeaveAck?.(),
       },
     )

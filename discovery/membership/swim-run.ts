@@ -1,7 +1,7 @@
 import type { Logger } from 'pino'
 import { NobodyListensError } from '../mesh/errors.ts'
 import type { Mesh, PeerId } from '../mesh/types.ts'
-import { FlapDamper, type MemberEvent } from './core/flap-damper.ts'
+import { FlapDamper } from './core/flap-damper.ts'
 import { isLive } from './core/roster.ts'
 import { SwimCore } from './core/swim-core.ts'
 import type { SwimAction, SwimTimings } from './core/types.ts'
@@ -41,7 +41,6 @@ interface SwimRunCollaborators {
   readonly random: () => number
   readonly changed: (member: Member, previous: Member | undefined) => void
   readonly removed: () => void
-  readonly event: (event: MemberEvent) => void
   readonly leaveAcknowledged: () => void
 }
 
@@ -79,7 +78,7 @@ export class SwimRun {
       now,
       deadline: () => this.flaps.deadline,
       onDue: (now) => {
-        for (const event of this.flaps.due(now)) this.#tell(event)
+        for (const event of this.flaps.due(now)) this.#memberLog.event(event)
         this.#eventTimer.arm()
       },
     })
@@ -236,13 +235,8 @@ export class SwimRun {
     if (member.status === 'failed') metrics.failures.inc()
     this.#memberLog.changed(member)
     const event = this.flaps.changed(member, previous, now())
-    if (event) this.#tell(event)
+    if (event) this.#memberLog.event(event)
     if (!this.#stopped.signal.aborted) this.#eventTimer.arm()
-  }
-
-  #tell(event: MemberEvent): void {
-    this.#memberLog.event(event)
-    this.#with.event(event)
   }
 
   #close(id: PeerId): void {

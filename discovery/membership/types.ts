@@ -20,16 +20,6 @@ export interface Member {
   readonly meta: MemberMeta
 }
 
-/** A member came or went. Damped for people and other systems: a flapping member gives one event for many changes. */
-export interface MemberEvent {
-  readonly type: 'joined' | 'failed' | 'left' | 'back'
-  readonly member: Member
-  /** Changes since the last event that were not reported one by one. */
-  readonly coalesced: number
-  /** How often it came back within the last minute. */
-  readonly flaps: number
-}
-
 /** Who is in the cluster, and whether they are alive. */
 export interface Membership {
   start(): Promise<void>
@@ -61,10 +51,4 @@ export interface Membership {
   coordinate(id: PeerId): Coordinate | null
   /** Calls `listener` after each change of a member's record. `previous` is undefined for a new member. Returns a function that stops it. */
   onChange(listener: (member: Member, previous: Member | undefined) => void): () => void
-  /**
-   * Calls `listener` when another member came or went, damped for people and other systems. The first change is reported at
-   * once, later ones only when the member has been quiet for some seconds, and not at all if it ended as it began. Returns a
-   * function that stops it.
-   */
-  onEvent(listener: (event: MemberEvent) => void): () => void
 }

@@ -83,7 +83,7 @@ function containerOf(
     health:
       service.healthTest === null || service.healthTest.length === 0
         ? null
-        : { status: 'healthy', failingStreak: 0, output: '' },
+        : { status: 'healthy', output: '' },
     labels: {
       ...Object.fromEntries([...service.labels].map(([label, { value }]) => [label, value])),
       'com.docker.compose.project': project.name,

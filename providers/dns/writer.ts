@@ -76,8 +76,6 @@ export interface CheckStep {
 export interface DnsWriter {
   readonly kind: 'rfc2136' | 'cloudflare' | 'webhook'
   readonly zone: string
-  /** The service itself refuses a writer that has lost its lease. */
-  readonly fences: boolean
   /** The zone holds markers. Without them `owner` never names a cluster, and only the replicated state knows what is ours. */
   readonly marks: boolean
   /**
@@ -90,8 +88,9 @@ export interface DnsWriter {
   /**
    * Applies changes that were planned from `reading`, an answer of this writer. A name that has an address before and after has one
    * at every moment, unless the service itself deletes first.
-   * A writer that `fences` first raises the fence to the token, also for an empty list. It also removes the
-   * cluster's markers whose records are gone. Answers the changes that were refused; they do not hold up the others.
+   * If the service itself can refuse a writer that has lost its lease, the writer first raises the fence to the token,
+   * also for an empty list. It also removes the cluster's markers whose records are gone.
+   * Answers the changes that were refused; they do not hold up the others.
    * @throws DnsWriterError after which any of the changes may have been applied
    */
   apply(

@@ -21,8 +21,6 @@ export interface PortBinding extends ContainerPort {
 /** Result of a HEALTHCHECK. */
 interface ContainerHealth {
   readonly status: 'starting' | 'healthy' | 'unhealthy'
-  /** Failures in a row. */
-  readonly failingStreak: number
   /** Output of the last run. */
   readonly output: string
 }
@@ -178,14 +176,10 @@ function readBindings(ports: unknown): PortBinding[] {
 
 function readHealth(state: Json): ContainerHealth | null {
   // Podman before 4.4 uses either name.
-  const { Status, FailingStreak, Log } = object(state.Health ?? state.Healthcheck)
+  const { Status, Log } = object(state.Health ?? state.Healthcheck)
   if (Status !== 'starting' && Status !== 'healthy' && Status !== 'unhealthy') return null
   const last = Array.isArray(Log) ? object(Log.at(-1)) : {}
-  return {
-    status: Status,
-    failingStreak: integer(FailingStreak),
-    output: text(last.Output).trim().slice(0, HEALTH_OUTPUT_CHARS),
-  }
+  return { status: Status, output: text(last.Output).trim().slice(0, HEALTH_OUTPUT_CHARS) }
 }
 
 function object(value: unknown): Json {

@@ -14,8 +14,8 @@ export function damaged(what: string, cause?: unknown): ArchiveError {
 }
 
 /** The archive was made by another program, or by a newer version of this one. */
-export function foreign(what: string, cause?: unknown): ArchiveError {
-  return new ArchiveError('SNP_FOREIGN', `this is not a snapshot of Constellation: ${what}`, { cause })
+export function foreign(what: string): ArchiveError {
+  return new ArchiveError('SNP_FOREIGN', `this is not a snapshot of Constellation: ${what}`)
 }
 
 /** A sound archive was not restored, and nothing was changed. The message says what to do. */

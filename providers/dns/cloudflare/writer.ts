@@ -30,7 +30,6 @@ const isPrivate = within(...PRIVATE_NETWORKS.split(' '))
 /** Writes a zone through Cloudflare's API. */
 export class CloudflareWriter implements DnsWriter {
   readonly kind = 'cloudflare'
-  readonly fences = false
   readonly marks = true
   readonly zone: string
   readonly #api: CloudflareApi

@@ -37,7 +37,6 @@ export interface Rfc2136Options {
 /** Writes a zone with signed dynamic updates (RFC 2136, RFC 8945). */
 export class Rfc2136Writer implements DnsWriter {
   readonly kind = 'rfc2136'
-  readonly fences = true
   readonly marks = true
   readonly zone: string
   readonly #options: Rfc2136Options

@@ -29,7 +29,6 @@ export interface WebhookOptions {
 /** Writes a zone through a provider plugin of external-dns. */
 export class WebhookWriter implements DnsWriter {
   readonly kind = 'webhook'
-  readonly fences = false
   readonly marks: boolean
   readonly zone: string
   readonly #plugin: Plugin

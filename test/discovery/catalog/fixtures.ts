@@ -152,10 +152,6 @@ export class FakeMembership implements Membership {
     this.set(id, { status: 'left' })
   }
 
-  onEvent(): () => void {
-    return () => {}
-  }
-
   rttMs(): null {
     return null
   }

@@ -82,16 +82,17 @@ t.test('a lost process is failed soon, a leave is told at once', async (t) => {
   await until(full, { why: 'formed' })
   const seen: string[] = []
   a.membership.onChange((m, previous) => seen.push(`${m.name} ${previous?.status} ${m.status}`))
-  const events: string[] = []
-  a.membership.onEvent((event) => events.push(`${event.type} ${event.member.name}`))
+  const logged = a.lines.length
+  const events = () =>
+    a.lines.slice(logged).filter(({ level, msg }) => level >= 30 && msg.startsWith('member c '))
   // Its connections are the first thing to end.
   await c.mesh.stop()
   await c.membership.stop()
   await until(() => [a, b].every((x) => x.membership.get('c')?.status === 'failed'), { why: 'c failed' })
   t.same(seen, ['c alive suspect', 'c suspect failed'])
   // It joined a moment ago, so it has to be quiet first.
-  await until(() => events.length > 0, { within: 20_000, why: () => ['told', events] })
-  t.same(events, ['failed c'], 'outside, a suspicion is no event')
+  await until(() => events().length > 0, { within: 20_000, why: () => ['told', events()] })
+  t.match(events(), [{ msg: /^member c failed/ }], 'outside, a suspicion is no event')
   const text = await a.metrics.metrics()
   t.match(text, /constellation_swim_suspicions_total\{origin="own"\} 1/)
   t.match(text, /constellation_swim_suspicions_refuted_total 0/)

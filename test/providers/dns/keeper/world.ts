@@ -78,7 +78,6 @@ export function standing(
 /** A zone in memory. It applies whatever it is given, so only the planner keeps it safe. */
 export class MemoryWriter implements DnsWriter {
   readonly kind = 'webhook'
-  readonly fences = false
   zone = ZONE
   marks = true
   isWhole = true
