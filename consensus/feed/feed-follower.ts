@@ -140,7 +140,7 @@ export class FeedFollower {
     this.#stopped = true
     this.#request.abort()
     this.copy.end()
-    this.#with.metrics?.lag(0)
+    this.#with.metrics?.lag.set(0)
     await this.#loop.stop()
   }
 
@@ -179,7 +179,7 @@ export class FeedFollower {
     const { clock, log, metrics } = this.#with
     const next = this.#feeders.pick(clock.now())
     if (next !== null) {
-      if (next !== this.#feeder) metrics?.feederChanged()
+      if (next !== this.#feeder) metrics?.feederChanges.inc()
       this.#feeder = next
       this.#fresh = true
       try {
@@ -271,7 +271,7 @@ export class FeedFollower {
     if (this.#stopped) throw new Error('the feed is stopping')
     this.copy.replace(state, { index, term })
     this.#restarts++
-    metrics?.restarted()
+    metrics?.restarts.inc()
     log.info({ feeder, index }, 'took over the whole state from a member')
   }
 
@@ -298,7 +298,7 @@ export class FeedFollower {
     this.#commitIndex = commitIndex
     if (leader !== '') this.#leaderKnownAt = now
     if (lastContactMs !== null) this.#contactAt = Math.max(this.#contactAt, now - lastContactMs)
-    metrics?.lag(this.commitIndex - this.copy.position.index)
+    metrics?.lag.set(this.commitIndex - this.copy.position.index)
     onChange()
   }
 }

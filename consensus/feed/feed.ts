@@ -126,14 +126,14 @@ export class Feed {
     let follower = this.#followers.get(from)
     if (follower === undefined) {
       if (this.#followers.size >= this.#options.followersMax) {
-        this.#metrics?.refused()
+        this.#metrics?.refused.inc()
         throw new ConsensusError('CST_REFUSED', `this node feeds ${this.#followers.size} clients already`, {
           retryable: true,
         })
       }
       follower = { index: 0, askedAt: 0, told: null, wake: () => {} }
       this.#followers.set(from, follower)
-      this.#metrics?.followers(this.#followers.size)
+      this.#metrics?.followers.set(this.#followers.size)
       this.#log.debug({ client: from }, 'feeding a client')
     }
     follower.wake()
@@ -150,7 +150,7 @@ export class Feed {
       this.#followers.delete(id)
       this.#transfers.end(id)
     }
-    this.#metrics?.followers(this.#followers.size)
+    this.#metrics?.followers.set(this.#followers.size)
   }
 
   /** True if the client's last entry is not the one this member has applied there. */
@@ -196,7 +196,7 @@ export class Feed {
     const term = this.#source.termAt(index)
     if (term === undefined) throw new ConsensusError('CST_NOT_INITIALISED', 'this node holds no state yet')
     this.#log.info({ to: from, index }, 'feeding a client the whole state')
-    this.#metrics?.snapshotFed()
+    this.#metrics?.snapshots.inc()
     return this.#transfers.begin(from, { index, term, records: this.#source.snapshot() })
   }
 

@@ -1,12 +1,11 @@
 import type { Counter, Registry } from 'prom-client'
 import { MetricGroup } from '../../runtime/metrics.ts'
-import type { CheckStatus } from '../catalog/types.ts'
 import type { ProbeQueue } from './probe-queue.ts'
 
 /** Counts runs of checks and reports the load of the queue. Without a registry nothing is published. */
 export class RunnerMetrics {
-  readonly #runs: Counter<'type' | 'status'>
-  readonly #reaped: Counter
+  readonly runs: Counter<'type' | 'status'>
+  readonly deregistered: Counter
 
   constructor(registry: Registry | undefined, queue: Pick<ProbeQueue, 'running' | 'slow' | 'waiting'>) {
     const health = new MetricGroup(registry, 'constellation_health_')
@@ -21,21 +20,13 @@ export class RunnerMetrics {
       'Health probes that are due and wait for a free place.',
       () => queue.waiting,
     )
-    this.#runs = health.counter('runs_total', 'Finished runs of health checks by type and result.', [
+    this.runs = health.counter('runs_total', 'Finished runs of health checks by type and result.', [
       'type',
       'status',
     ])
-    this.#reaped = health.counter(
+    this.deregistered = health.counter(
       'services_deregistered_total',
       'Services that were deregistered because a check of theirs was critical for too long.',
     )
-  }
-
-  ran(type: string, status: CheckStatus): void {
-    this.#runs.inc({ type, status })
-  }
-
-  deregistered(): void {
-    this.#reaped.inc()
   }
 }

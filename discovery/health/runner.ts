@@ -236,7 +236,7 @@ export class CheckRunner implements HealthRunner {
           queue: this.#queue,
           probe: this.#probe,
           log: this.#log,
-          onRun: (type, status) => this.#metrics.ran(type, status),
+          onRun: (type, status) => this.#metrics.runs.inc({ type, status }),
         })
     }
   }
@@ -253,7 +253,7 @@ export class CheckRunner implements HealthRunner {
       this.#entries.delete(other)
     }
     this.#local.removeService(serviceId)
-    this.#metrics.deregistered()
+    this.#metrics.deregistered.inc()
     this.#save()
   }
 
