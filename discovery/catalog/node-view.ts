@@ -203,7 +203,8 @@ function sorted(
   return [...checks.values()].filter(accept).sort((a, b) => compareText(a.id, b.id))
 }
 
-function worst(checks: readonly HealthCheck[]): CheckStatus {
+/** The worst status of these checks; passing without any. */
+export function worst(checks: readonly HealthCheck[]): CheckStatus {
   let status: CheckStatus = 'passing'
   for (const check of checks) if (SEVERITY[check.status] > SEVERITY[status]) status = check.status
   return status

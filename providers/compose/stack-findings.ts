@@ -1,3 +1,4 @@
+import { isEverywhere } from '../docker/endpoints.ts'
 import type { Finding } from './finding.ts'
 import type { ComposeProject } from './project.ts'
 import type { ComposeService } from './service.ts'
@@ -99,8 +100,4 @@ export function projectFindings(
     }
   }
   return found
-}
-
-function isEverywhere(address: string): boolean {
-  return address === '' || address === '0.0.0.0' || address === '::'
 }

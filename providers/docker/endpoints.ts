@@ -196,7 +196,8 @@ function addressIn(owner: Container, network: string): string | null {
   return found?.ipv4 || found?.ipv6 || null
 }
 
-function isEverywhere(address: string): boolean {
+/** Whether a port that is published on this address listens on all addresses of the host. */
+export function isEverywhere(address: string): boolean {
   return address === '' || address === '0.0.0.0' || address === '::'
 }
 

@@ -1,3 +1,4 @@
+import { encodeKey } from '../api-client.ts'
 import { CliError } from '../errors.ts'
 import { EventNews, type News, StateNews } from './news.ts'
 
@@ -44,7 +45,7 @@ const KINDS: Readonly<Record<WatchType, Kind>> = {
   key: {
     needs: 'key',
     query: ({ key = '' }) => ({
-      path: `/v1/kv/${encodePath(key)}`,
+      path: `/v1/kv/${encodeKey(key)}`,
       absent: [],
       valueOf: (answer) => (Array.isArray(answer) ? (answer[0] ?? null) : null),
     }),
@@ -52,7 +53,7 @@ const KINDS: Readonly<Record<WatchType, Kind>> = {
   keyprefix: {
     needs: 'prefix',
     query: ({ prefix = '' }) => ({
-      path: `/v1/kv/${encodePath(prefix)}`,
+      path: `/v1/kv/${encodeKey(prefix)}`,
       params: [['recurse', '']],
       absent: [],
     }),
@@ -122,9 +123,4 @@ export function watchQuery(type: WatchType, filters: WatchFilters): WatchQuery {
     ...(filters.filter === undefined ? [] : [['filter', filters.filter] as const]),
   ]
   return { valueOf: (answer) => answer, news: new StateNews(), ...own, params }
-}
-
-/** Encodes a key for the path of the key-value store. Its slashes stay. */
-function encodePath(key: string): string {
-  return key.split('/').map(encodeURIComponent).join('/')
 }

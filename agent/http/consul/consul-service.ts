@@ -1,10 +1,10 @@
+import { worst } from '../../../discovery/catalog/node-view.ts'
 import type {
   Catalog,
   CatalogInstance,
   CatalogNode,
   CatalogSelector,
   CheckStatus,
-  HealthCheck,
   NodeCheck,
   ServiceInstance,
 } from '../../../discovery/catalog/types.ts'
@@ -15,8 +15,6 @@ import { splitAddress } from './json.ts'
 
 /** Name and id of the service whose instances are the agents themselves. */
 export const CONSUL_SERVICE = 'consul'
-
-const SEVERITY: Readonly<Record<CheckStatus, number>> = { passing: 0, warning: 1, critical: 2 }
 
 /**
  * The catalog as Consul's clients expect it: every agent is also an instance of the service `consul`. Its port is that of the
@@ -157,13 +155,6 @@ function instanceAt(port: number): ServiceInstance {
     enableTagOverride: false,
     taggedAddresses: {},
   }
-}
-
-function worst(checks: readonly HealthCheck[]): CheckStatus {
-  return checks.reduce<CheckStatus>(
-    (status, check) => (SEVERITY[check.status] > SEVERITY[status] ? check.status : status),
-    'passing',
-  )
 }
 
 /** Sorts instances by node, then by id. No name contains a NUL. */
