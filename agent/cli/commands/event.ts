@@ -1,5 +1,5 @@
+import { isUtf8 } from 'node:buffer'
 import type { Command } from 'commander'
-import { shorten } from '../../../runtime/text.ts'
 import { nonEmpty } from '../argument-values.ts'
 import {
   type ClientOptions,
@@ -109,10 +109,7 @@ function eventRow(event: Fields): string[] {
 function payloadText({ Payload: base64 }: Fields): string {
   if (typeof base64 !== 'string') return '-'
   const bytes = Buffer.from(base64, 'base64')
-  try {
-    const text = new TextDecoder('utf-8', { fatal: true }).decode(bytes)
-    return shorten(text, PREVIEW_CHARS_MAX)
-  } catch {
-    return `${bytes.length} bytes`
-  }
+  if (!isUtf8(bytes)) return `${bytes.length} bytes`
+  const text = new TextDecoder().decode(bytes)
+  return text.length > PREVIEW_CHARS_MAX ? `${text.slice(0, PREVIEW_CHARS_MAX)}…` : text
 }

@@ -1,3 +1,4 @@
+import { isUtf8 } from 'node:buffer'
 import type { Command } from 'commander'
 import type { ApiClient } from '../api-client.ts'
 import {
@@ -85,12 +86,5 @@ function resultRow({ Key, ModifyIndex, Flags, Session, Value }: Fields): string[
 /** The value if it is short text, else its size. */
 function valueText(base64: string): string {
   const bytes = Buffer.from(base64, 'base64')
-  if (bytes.length <= 60) {
-    try {
-      return new TextDecoder('utf-8', { fatal: true }).decode(bytes)
-    } catch {
-      // The value is not text, so its size is more useful than its bytes.
-    }
-  }
-  return `(${bytes.length} bytes)`
+  return bytes.length <= 60 && isUtf8(bytes) ? new TextDecoder().decode(bytes) : `(${bytes.length} bytes)`
 }

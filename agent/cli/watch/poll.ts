@@ -1,7 +1,7 @@
 import { backoffMs } from '../../../runtime/backoff.ts'
 import { pause } from '../../../runtime/wait.ts'
 import type { ApiClient, ApiResponse } from '../api-client.ts'
-import { CliError } from '../errors.ts'
+import { CliError, NotAnAgentError } from '../errors.ts'
 import { parseExact } from '../exact-json.ts'
 import type { WatchQuery } from './queries.ts'
 
@@ -84,18 +84,11 @@ function answerOf(api: ApiClient, query: WatchQuery, response: ApiResponse): unk
   const absent = isAbsent(query, response)
   if (!absent && status !== 200) throw api.refusal(response)
   // Without an index, every query would be answered at once.
-  if (!/^[1-9]\d*$/.test(indexText)) {
-    throw new CliError(
-      'CLI_FAILED',
-      `what answers at ${api.address} is no Constellation agent: no X-Consul-Index`,
-    )
-  }
+  if (!/^[1-9]\d*$/.test(indexText)) throw new NotAnAgentError(api.address, 'no X-Consul-Index')
   if (absent) return query.valueOf(query.absent)
   try {
     return query.valueOf(parseExact(body.toString('utf8')))
-  } catch (cause) {
-    throw new CliError('CLI_FAILED', `what answers at ${api.address} is no Constellation agent: not JSON`, {
-      cause,
-    })
+  } catch {
+    throw new NotAnAgentError(api.address, 'not JSON')
   }
 }
