@@ -1,7 +1,6 @@
 import { gunzipSync } from 'node:zlib'
 import type { FastifyReply, FastifyRequest } from 'fastify'
 import { sendEventStream } from '../http/base/event-stream.ts'
-import { clientSignal } from '../http/base/replies.ts'
 import type { HttpContext } from '../http/collaborators.ts'
 import type { RouteTable } from '../http/route-table.ts'
 import type { BuiltPage } from './bundle.ts'
@@ -40,12 +39,7 @@ export function addPageRoutes(routes: RouteTable, context: HttpContext): void {
       200: { description: 'Events', media: 'text/event-stream' },
       429: 'Too many streams are open on this node',
     },
-    handler: async (request, reply) => {
-      if (request.method === 'HEAD') return reply.header('content-type', 'text/event-stream').send()
-      const client = clientSignal(reply)
-      context.parking.enterStream(reply, client)
-      return sendEventStream(reply, feed.texts(AbortSignal.any([client, context.parking.closing])))
-    },
+    handler: (_request, reply) => sendEventStream(reply, context.parking, (signal) => feed.texts(signal)),
   })
   addStoreRoutes(routes, context)
 }

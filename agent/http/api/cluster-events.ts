@@ -8,7 +8,6 @@ import { badRequest } from '../base/errors.ts'
 import { eventText, KEEP_ALIVE_MS, lastEventId, sendEventStream, WakeUp } from '../base/event-stream.ts'
 import { callerOf } from '../base/permissions.ts'
 import { allParams, firstParam } from '../base/query.ts'
-import { clientSignal } from '../base/replies.ts'
 import type { HttpContext } from '../collaborators.ts'
 import type { RouteTable } from '../route-table.ts'
 
@@ -47,24 +46,21 @@ export function addClusterEventRoutes(routes: RouteTable, context: HttpContext):
   })
 }
 
-async function stream(
+function stream(
   context: HttpContext,
   request: FastifyRequest,
   reply: FastifyReply,
   run: string,
-): Promise<FastifyReply> {
-  const { parking } = context
-  const client = clientSignal(reply)
-  const signal = AbortSignal.any([client, parking.closing])
+): FastifyReply {
   const recent = recentOf(request)
   const types = typesOf(request, 'type')
-  if (request.method === 'HEAD') return reply.header('content-type', 'text/event-stream').send()
-  parking.enterStream(reply, client)
   const position = positionOf(lastEventId(request), run)
   const accepts = ({ type }: ClusterEvent) =>
     (types.size === 0 || types.has(type)) && callerOf(request).may(rightToSee(type))
-  const options = { run, recent, position, accepts, signal, keepAliveMs: KEEP_ALIVE_MS }
-  return sendEventStream(reply, clusterEventTexts(context.clusterEvents, options))
+  const options = { run, recent, position, accepts, keepAliveMs: KEEP_ALIVE_MS }
+  return sendEventStream(reply, context.parking, (signal) =>
+    clusterEventTexts(context.clusterEvents, { ...options, signal }),
+  )
 }
 
 /** What a stream of cluster events sends, and from where. */

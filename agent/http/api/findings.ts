@@ -2,7 +2,6 @@ import { Type } from 'typebox'
 import { badRequest } from '../base/errors.ts'
 import { eventText, KEEP_ALIVE_MS, KEEP_ALIVE_TEXT, sendEventStream, WakeUp } from '../base/event-stream.ts'
 import { firstParam, parseBoolean } from '../base/query.ts'
-import { clientSignal } from '../base/replies.ts'
 import { nullable } from '../base/schemas.ts'
 import type { HttpContext } from '../collaborators.ts'
 import type { RouteTable } from '../route-table.ts'
@@ -66,12 +65,8 @@ export function addFindingRoutes(routes: RouteTable, context: HttpContext): void
       200: { description: 'Events', media: 'text/event-stream' },
       429: 'Too many streams are open on this node',
     },
-    handler: (request, reply) => {
-      if (request.method === 'HEAD') return reply.header('content-type', 'text/event-stream').send()
-      const client = clientSignal(reply)
-      context.parking.enterStream(reply, client)
-      return sendEventStream(reply, findingTexts(context, AbortSignal.any([client, context.parking.closing])))
-    },
+    handler: (_request, reply) =>
+      sendEventStream(reply, context.parking, (signal) => findingTexts(context, signal)),
   })
 }
 

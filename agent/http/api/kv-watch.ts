@@ -50,17 +50,14 @@ async function watchKeys(
   reply: FastifyReply,
 ): Promise<FastifyReply> {
   const { consensus, parking } = context
-  const client = clientSignal(reply)
-  const signal = AbortSignal.any([client, parking.closing])
+  const signal = AbortSignal.any([clientSignal(reply), parking.closing])
   const consistency = hasParam(request.query, 'stale') ? 'stale' : 'default'
   // This node must have what the client has already seen before it can tell what came after.
   await consensus.read(consistency, { signal, timeoutMs: LEADER_WAIT_MS })
-  if (request.method === 'HEAD') return reply.header('content-type', 'text/event-stream').send()
-  parking.enterStream(reply, client)
-  const stream = new KeyStream(context, textKey(firstParam(request.query, 'prefix') ?? ''), signal, () =>
-    callerOf(request),
+  const prefix = textKey(firstParam(request.query, 'prefix') ?? '')
+  return sendEventStream(reply, parking, (ended) =>
+    new KeyStream(context, prefix, ended, () => callerOf(request)).texts(lastEventId(request)),
   )
-  return sendEventStream(reply, stream.texts(lastEventId(request)))
 }
 
 /** The events of one client. */

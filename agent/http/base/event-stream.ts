@@ -1,5 +1,6 @@
 import { Readable } from 'node:stream'
 import type { FastifyReply, FastifyRequest } from 'fastify'
+import { clientSignal } from './replies.ts'
 
 /** Silence after which a comment is sent, so that no proxy on the way takes the connection for dead. */
 export const KEEP_ALIVE_MS = 15_000
@@ -26,10 +27,27 @@ export function lastEventId({ headers }: FastifyRequest): string | undefined {
 /** A comment, which clients ignore. */
 export const KEEP_ALIVE_TEXT = ': keep-alive\n\n'
 
+/** Bounds the open streams, and ends them when the server stops. */
+interface StreamPlaces {
+  readonly closing: AbortSignal
+  enterStream(reply: FastifyReply, client: AbortSignal): void
+}
+
 /**
  * Sends texts as they come, at the pace of the client. It ends with the generator. A client that disconnects ends the generator.
+ * HEAD gets only the type, and takes no place.
+ * @param texts gets a signal that aborts when the client disconnects or the server stops
+ * @throws HttpError 429 when all places are taken
  */
-export function sendEventStream(reply: FastifyReply, texts: AsyncIterable<string>): FastifyReply {
+export function sendEventStream(
+  reply: FastifyReply,
+  places: StreamPlaces,
+  texts: (signal: AbortSignal) => AsyncIterable<string>,
+): FastifyReply {
+  if (reply.request.method === 'HEAD') return reply.header('content-type', 'text/event-stream').send()
+  const client = clientSignal(reply)
+  places.enterStream(reply, client)
+  const body = Readable.from(texts(AbortSignal.any([client, places.closing])), { objectMode: false })
   return (
     reply
       .header('content-type', 'text/event-stream')
@@ -37,7 +55,7 @@ export function sendEventStream(reply: FastifyReply, texts: AsyncIterable<string
       .header('x-accel-buffering', 'no')
       // Kept open, the idle connection would delay a server that stops.
       .header('connection', 'close')
-      .send(Readable.from(texts, { objectMode: false }))
+      .send(body)
   )
 }
 

@@ -8,7 +8,7 @@ import { Fields } from '../../base/fields.ts'
 import { demand } from '../../base/permissions.ts'
 import { firstParam } from '../../base/query.ts'
 import { namedTail } from '../../base/raw-path.ts'
-import { sendEmpty, sendJson } from '../../base/replies.ts'
+import { sendEmpty } from '../../base/replies.ts'
 import { query } from '../../base/schemas.ts'
 import type { HttpContext } from '../../collaborators.ts'
 import { initialCheck, parseCheck, parseStatus } from '../../definitions/check-definition.ts'
@@ -49,7 +49,7 @@ export function addAgentCheckRoutes(routes: RouteTable, context: HttpContext): v
     summary: 'Checks registered with this node, by id.',
     query: query(FILTER_QUERY),
     responses: { 200: { description: 'Checks', json: Type.Record(Type.String(), HealthCheckSchema) } },
-    handler: (request, reply) => list(context, request, reply),
+    answer: (request, reply) => list(context, request, reply),
   })
   routes.add({
     method: 'PUT',
@@ -102,12 +102,12 @@ export function addAgentCheckRoutes(routes: RouteTable, context: HttpContext): v
   })
 }
 
-function list(context: HttpContext, request: FastifyRequest, reply: FastifyReply): FastifyReply {
+function list(context: HttpContext, request: FastifyRequest, reply: FastifyReply): object {
   const matches = requestFilter(request, CHECK)
   const record = ownRecord(context)
   const shown = readable(reply, [...record.checks], ([, { serviceId }]) => onOwner(record, serviceId, 'read'))
   const checks = shown.map(([id, check]) => [id, agentCheckJson(record, check)] as const)
-  return sendJson(request, reply, Object.fromEntries(checks.filter(([, check]) => matches(check))))
+  return Object.fromEntries(checks.filter(([, check]) => matches(check)))
 }
 
 async function register(

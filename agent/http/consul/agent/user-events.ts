@@ -6,7 +6,7 @@ import { bodyBytes } from '../../base/body.ts'
 import { badRequest } from '../../base/errors.ts'
 import { firstParam } from '../../base/query.ts'
 import { textTail } from '../../base/raw-path.ts'
-import { renderJson, sendJson, sendJsonText } from '../../base/replies.ts'
+import { renderJson, sendJsonText } from '../../base/replies.ts'
 import { nullable, query } from '../../base/schemas.ts'
 import type { HttpContext } from '../../collaborators.ts'
 import { parseWait, setOwnViewHeaders } from '../../reads/read-options.ts'
@@ -47,7 +47,7 @@ export function addEventRoutes(routes: RouteTable, context: HttpContext): void {
     }),
     bodyLimit: EVENT_LIMITS.payloadBytes,
     responses: { 200: { description: 'The event', json: EventSchema }, 413: 'The payload is too large' },
-    handler: (request, reply) => fire(context, request, reply),
+    answer: (request) => fire(context, request),
   })
   routes.add({
     method: 'GET',
@@ -67,11 +67,7 @@ export function addEventRoutes(routes: RouteTable, context: HttpContext): void {
   })
 }
 
-async function fire(
-  { events }: HttpContext,
-  request: FastifyRequest,
-  reply: FastifyReply,
-): Promise<FastifyReply> {
+async function fire({ events }: HttpContext, request: FastifyRequest): Promise<object> {
   const param = (name: string) => firstParam(request.query, name) ?? ''
   const spec = {
     name: textTail(request),
@@ -82,7 +78,7 @@ async function fire(
   }
   try {
     const event = await events.fire(spec)
-    return sendJson(request, reply, { ...eventJson(event), LTime: 0 })
+    return { ...eventJson(event), LTime: 0 }
   } catch (error) {
     throw error instanceof EventError ? badRequest(error.message) : error
   }

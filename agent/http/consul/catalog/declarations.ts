@@ -12,7 +12,6 @@ import { refused } from '../../base/errors.ts'
 import { Fields } from '../../base/fields.ts'
 import { leaderCall } from '../../base/leader-call.ts'
 import { demand } from '../../base/permissions.ts'
-import { sendJson } from '../../base/replies.ts'
 import type { HttpContext } from '../../collaborators.ts'
 import type { RouteTable } from '../../route-table.ts'
 import { leaveIfFailed } from '../agent/force-leave.ts'
@@ -37,7 +36,7 @@ export function addDeclarationRoutes(routes: RouteTable, context: HttpContext): 
     summary: 'Register an external node, or an external service or check on any node.',
     body: CatalogRegistrationSchema,
     responses: DONE,
-    handler: (request, reply) => register(context, request, reply),
+    answer: (request, reply) => register(context, request, reply),
   })
   routes.add({
     method: 'PUT',
@@ -49,15 +48,11 @@ export function addDeclarationRoutes(routes: RouteTable, context: HttpContext): 
       'Remove what is external: a node with all on it, a service with its checks, or a check. A failed member is declared left.',
     body: CatalogDeregistrationSchema,
     responses: DONE,
-    handler: (request, reply) => deregister(context, request, reply),
+    answer: (request, reply) => deregister(context, request, reply),
   })
 }
 
-async function register(
-  context: HttpContext,
-  request: FastifyRequest,
-  reply: FastifyReply,
-): Promise<FastifyReply> {
+async function register(context: HttpContext, request: FastifyRequest, reply: FastifyReply): Promise<true> {
   const fields = new Fields(bodyJson(request), 'the body')
   const asked = parseDeclaration(fields)
   if (context.access.status !== 'off') {
@@ -79,7 +74,7 @@ async function register(
     [failure] = (await carryOut(context, reply, operations)).errors
   if (failure === undefined) {
     await tagsTaken(context.catalog, declaration)
-    return sendJson(request, reply, true)
+    return true
   }
   const operation = operations[failure.operation]
   const missing = operation?.verb === 'get' ? parseExternalKey(operation.key) : null
@@ -88,11 +83,7 @@ async function register(
   throw refused(`Unknown service ID '${missing.id}' for check ID '${check?.id ?? ''}'`)
 }
 
-async function deregister(
-  context: HttpContext,
-  request: FastifyRequest,
-  reply: FastifyReply,
-): Promise<FastifyReply> {
+async function deregister(context: HttpContext, request: FastifyRequest, reply: FastifyReply): Promise<true> {
   const retraction = parseRetraction(new Fields(bodyJson(request), 'the body'))
   // The deletion includes the checks of the service, so this read must be current.
   const { view } = await context.consensus.read('default', leaderCall(reply))
@@ -101,7 +92,7 @@ async function deregister(
   const { errors } = await carryOut(context, reply, retractOperations(view, retraction))
   if (errors[0] !== undefined) throw refused(errors[0].what)
   if (serviceId === '' && checkId === '') leaveIfFailed(context, request, node)
-  return sendJson(request, reply, true)
+  return true
 }
 
 /** Waits until this node shows all that was decided so far, so that a client which reads here after the answer finds it. */

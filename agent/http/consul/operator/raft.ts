@@ -6,7 +6,7 @@ import { badRequest, notFound, refused } from '../../base/errors.ts'
 import { knownNode, type Names } from '../../base/known-node.ts'
 import { leaderCall, operationCall } from '../../base/leader-call.ts'
 import { firstParam, hasParam } from '../../base/query.ts'
-import { sendEmpty, sendJson } from '../../base/replies.ts'
+import { sendEmpty } from '../../base/replies.ts'
 import { query } from '../../base/schemas.ts'
 import type { HttpContext } from '../../collaborators.ts'
 import { readOptions } from '../../reads/read-options.ts'
@@ -58,7 +58,7 @@ export function addOperatorRoutes(routes: RouteTable, context: HttpContext): voi
       200: { description: 'Done', json: Type.Object({ Success: Type.Boolean() }) },
       404: 'It cannot take over; the text says why',
     },
-    handler: (request, reply) => transferLeader(context, request, reply),
+    answer: (request, reply) => transferLeader(context, request, reply),
   })
   routes.add({
     method: 'DELETE',
@@ -105,7 +105,11 @@ export function serverIdentity(context: Names, id: string) {
   return { ID: nodeUuid(id), Node: member?.name ?? UNKNOWN_NODE, Address: member?.address ?? '' }
 }
 
-async function transferLeader(context: HttpContext, request: FastifyRequest, reply: FastifyReply) {
+async function transferLeader(
+  context: HttpContext,
+  request: FastifyRequest,
+  reply: FastifyReply,
+): Promise<object> {
   const { consensus } = context
   const wanted = firstParam(request.query, 'id') ?? ''
   const to = wanted === '' ? undefined : serverById(context, wanted)
@@ -116,7 +120,7 @@ async function transferLeader(context: HttpContext, request: FastifyRequest, rep
     if (!isConsensusError(error, 'CST_REFUSED')) throw error
     throw notFound(`Failed to transfer Leader: ${named(context, to, error.message)}`)
   }
-  return sendJson(request, reply, { Success: true })
+  return { Success: true }
 }
 
 async function removePeer(context: HttpContext, request: FastifyRequest, reply: FastifyReply) {

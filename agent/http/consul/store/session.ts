@@ -9,7 +9,7 @@ import { Fields } from '../../base/fields.ts'
 import { leaderCall } from '../../base/leader-call.ts'
 import { demand, knownCaller } from '../../base/permissions.ts'
 import { namedTail } from '../../base/raw-path.ts'
-import { renderJson, sendJson } from '../../base/replies.ts'
+import { renderJson } from '../../base/replies.ts'
 import { query } from '../../base/schemas.ts'
 import type { HttpContext } from '../../collaborators.ts'
 import { requestFilter, type WireFilter } from '../../filter/request-filter.ts'
@@ -42,7 +42,7 @@ export function addSessionRoutes(routes: RouteTable, context: HttpContext): void
       'Create a session. Without a body it belongs to this node and ends when it is destroyed or the node fails.',
     body: SessionRequestSchema,
     responses: { 200: { description: 'Its id', json: Type.Object({ ID: Type.String() }) }, ...WRITE_ERRORS },
-    handler: (request, reply) => create(context, request, reply),
+    answer: (request, reply) => create(context, request, reply),
   })
   routes.add({
     method: 'PUT',
@@ -186,11 +186,7 @@ function sessionJson(session: Session): Record<string, unknown> {
   }
 }
 
-async function create(
-  context: HttpContext,
-  request: FastifyRequest,
-  reply: FastifyReply,
-): Promise<FastifyReply> {
+async function create(context: HttpContext, request: FastifyRequest, reply: FastifyReply): Promise<object> {
   const isEmpty = bodyBytes(request).toString('utf8').trim() === ''
   const body = isEmpty ? {} : bodyJson(request)
   const { catalog, config, quota, membership } = context
@@ -203,5 +199,5 @@ async function create(
   const session = { ...spec, id: randomUUID() }
   const result = await quota.propose({ type: 'session.create', session }, leaderCall(reply))
   if (result.error !== undefined) throw refused(result.error)
-  return sendJson(request, reply, { ID: session.id })
+  return { ID: session.id }
 }
