@@ -47,7 +47,7 @@ export interface RouteDescription extends RouteAccess {
 /** Deals with a request. It may return a promise, and throws `HttpError` to refuse. */
 export type Handler = (request: FastifyRequest, reply: FastifyReply) => unknown
 
-/** One route. A `handler` sends the reply itself; what `answer` returns is sent as JSON. */
+/** One route. A `handler` sends the reply itself; what `answer` returns is sent as JSON, and nothing as an empty 200. */
 export type RouteSpec = RouteDescription & ({ readonly handler: Handler } | { readonly answer: Handler })
 
 /** Where routes are added. */
@@ -116,16 +116,20 @@ export class RouteTable implements Routes {
       // Consul reads parameters and bodies leniently (names in any case, unknown fields ignored). So below /v1 the schemas only
       // describe them, and the handlers validate.
       ...(consul ? { validatorCompiler: () => () => true } : {}),
-      handler:
-        'handler' in spec
-          ? spec.handler
-          : async (request, reply) => sendJson(request, reply, await spec.answer(request, reply)),
+      handler: 'handler' in spec ? spec.handler : sending(spec.answer),
     })
   }
 
   /** Adds the answers for the methods that no route took. */
   close(): void {
     refuseOtherMethods(this.#app, this.#methods)
+  }
+}
+
+function sending(answer: Handler): Handler {
+  return async (request, reply) => {
+    const value = await answer(request, reply)
+    return value === undefined ? reply.code(200).send() : sendJson(request, reply, value)
   }
 }
 

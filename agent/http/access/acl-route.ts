@@ -7,7 +7,6 @@ import { HttpError } from '../base/errors.ts'
 import { leaderCall } from '../base/leader-call.ts'
 import { refusalOf } from '../base/permissions.ts'
 import { hasParam } from '../base/query.ts'
-import { sendEmpty, sendJson } from '../base/replies.ts'
 import { query } from '../base/schemas.ts'
 import type { HttpContext } from '../collaborators.ts'
 import { READ_QUERY } from '../consul/schemas.ts'
@@ -43,12 +42,12 @@ export function addAclRoute(routes: RouteTable, { parameters, json, answer, ...s
       404: 'Unknown',
       409: 'Not possible now; the text says why',
     },
-    handler: async (request, reply) => {
+    answer: async (request, reply) => {
       await requireAcl(request, reply)
       const value = await answer(request, reply)
-      return json === undefined
-        ? sendEmpty(reply)
-        : sendJson(request, reply.header('cache-control', 'no-store'), value)
+      if (json === undefined) return undefined
+      reply.header('cache-control', 'no-store')
+      return value
     },
   })
 }

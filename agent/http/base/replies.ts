@@ -38,11 +38,6 @@ export function sendText(reply: FastifyReply, status: number, text: string): Fas
   return reply.code(status).header('content-type', 'text/plain; charset=utf-8').send(text)
 }
 
-/** Sends 200 without a body: the answer of a call without a result. */
-export function sendEmpty(reply: FastifyReply): FastifyReply {
-  return reply.code(200).send()
-}
-
 /** Aborts when the client closes its connection before the answer is out. */
 export function clientSignal(reply: FastifyReply): AbortSignal {
   // The client may have gone while its request was held, and `close` does not come twice.

@@ -8,7 +8,6 @@ import { Fields } from '../../base/fields.ts'
 import { demand } from '../../base/permissions.ts'
 import { firstParam } from '../../base/query.ts'
 import { namedTail } from '../../base/raw-path.ts'
-import { sendEmpty } from '../../base/replies.ts'
 import { query } from '../../base/schemas.ts'
 import type { HttpContext } from '../../collaborators.ts'
 import { initialCheck, parseCheck, parseStatus } from '../../definitions/check-definition.ts'
@@ -58,7 +57,7 @@ export function addAgentCheckRoutes(routes: RouteTable, context: HttpContext): v
     summary: 'Register a check of this node or of one of its services.',
     body: CheckRegistrationSchema,
     responses: { 200: { description: 'Registered' }, ...NOT_FOUND },
-    handler: (request, reply) => register(context, request, reply),
+    answer: (request) => register(context, request),
   })
   routes.add({
     method: ['GET', 'PUT'],
@@ -67,7 +66,7 @@ export function addAgentCheckRoutes(routes: RouteTable, context: HttpContext): v
     ...OF_OWNER,
     summary: 'Remove a check. GET is for old clients.',
     responses: { 200: { description: 'Removed' }, ...NOT_FOUND },
-    handler: (request, reply) => deregister(context, request, reply),
+    answer: (request) => deregister(context, request),
   })
   for (const [verb, status] of VERBS) {
     routes.add({
@@ -78,11 +77,11 @@ export function addAgentCheckRoutes(routes: RouteTable, context: HttpContext): v
       summary: `Report a TTL check as ${status}. GET is for old clients.`,
       query: query({ note: 'Becomes the output of the check' }),
       responses: { 200: { description: 'Reported' }, ...NOT_FOUND },
-      handler: (request, reply) => {
+      answer: (request) => {
         refuseGetWithBody(request)
-        return report(
+        report(
           context,
-          reply,
+          request,
           namedTail(request, 'check ID'),
           status,
           firstParam(request.query, 'note') ?? '',
@@ -98,7 +97,7 @@ export function addAgentCheckRoutes(routes: RouteTable, context: HttpContext): v
     summary: 'Report status and output of a TTL check.',
     body: CheckUpdateSchema,
     responses: { 200: { description: 'Reported' }, ...NOT_FOUND },
-    handler: (request, reply) => update(context, request, reply),
+    answer: (request) => update(context, request),
   })
 }
 
@@ -110,21 +109,12 @@ function list(context: HttpContext, request: FastifyRequest, reply: FastifyReply
   return Object.fromEntries(checks.filter(([, check]) => matches(check)))
 }
 
-async function register(
-  context: HttpContext,
-  request: FastifyRequest,
-  reply: FastifyReply,
-): Promise<FastifyReply> {
+async function register(context: HttpContext, request: FastifyRequest): Promise<void> {
   putCheck(context, request)
   await keepRegistrations(context)
-  return sendEmpty(reply)
 }
 
-async function deregister(
-  context: HttpContext,
-  request: FastifyRequest,
-  reply: FastifyReply,
-): Promise<FastifyReply> {
+async function deregister(context: HttpContext, request: FastifyRequest): Promise<void> {
   refuseGetWithBody(request)
   const id = namedTail(request, 'check ID')
   demand(request, toChangeCheck(context.local.record(), id))
@@ -132,15 +122,14 @@ async function deregister(
   const known = context.local.removeCheck(id)
   if (!ran && !known) throw unknownCheck(id)
   await keepRegistrations(context)
-  return sendEmpty(reply)
 }
 
-function update(context: HttpContext, request: FastifyRequest, reply: FastifyReply): FastifyReply {
+function update(context: HttpContext, request: FastifyRequest): void {
   const fields = new Fields(bodyJson(request), 'the body')
   const text = fields.string('Status')
   const status = parseStatus(text)
   if (status === null) throw badRequest(`Invalid check status: '${text}'`)
-  return report(context, reply, namedTail(request, 'check ID'), status, fields.prose('Output'))
+  report(context, request, namedTail(request, 'check ID'), status, fields.prose('Output'))
 }
 
 function putCheck(context: HttpContext, request: FastifyRequest): void {
@@ -166,16 +155,15 @@ function putCheck(context: HttpContext, request: FastifyRequest): void {
 
 function report(
   context: HttpContext,
-  reply: FastifyReply,
+  request: FastifyRequest,
   id: string,
   status: CheckStatus,
   output: string,
-): FastifyReply {
-  demand(reply.request, toChangeCheck(context.local.record(), id))
+): void {
+  demand(request, toChangeCheck(context.local.record(), id))
   const outcome = context.health.report(id, status, output.slice(0, OUTPUT_LENGTH_MAX))
   if (outcome === 'unknown') throw unknownCheck(id)
   if (outcome === 'not-ttl') throw refused(`CheckID "${id}" does not have associated TTL`)
-  return sendEmpty(reply)
 }
 
 function unknownCheck(id: string): Error {

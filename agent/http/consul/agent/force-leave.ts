@@ -4,7 +4,6 @@ import { badRequest, refused } from '../../base/errors.ts'
 import { callerOf } from '../../base/permissions.ts'
 import { hasParam } from '../../base/query.ts'
 import { namedTail } from '../../base/raw-path.ts'
-import { sendEmpty } from '../../base/replies.ts'
 import { query } from '../../base/schemas.ts'
 import type { HttpContext } from '../../collaborators.ts'
 import type { RouteTable } from '../../route-table.ts'
@@ -24,7 +23,7 @@ export function addForceLeaveRoute(routes: RouteTable, { membership }: HttpConte
     summary: 'Declare a failed member left, for everybody. GET is for old clients.',
     query: query({ prune: 'Forget the member entirely; also one that left' }),
     responses: { 200: { description: 'Declared left' } },
-    handler: (request, reply) => {
+    answer: (request) => {
       refuseGetWithBody(request)
       const node = namedTail(request, 'node name')
       try {
@@ -34,7 +33,6 @@ export function addForceLeaveRoute(routes: RouteTable, { membership }: HttpConte
         if (error.code === 'MBR_UNKNOWN_MEMBER') throw refused(`agent: No node found with name '${node}'`)
         throw badRequest(error.message)
       }
-      return sendEmpty(reply)
     },
   })
 }

@@ -3,7 +3,6 @@ import { parseHostPort } from '../../../config/host-port.ts'
 import { badRequest, refused } from '../../base/errors.ts'
 import { hasParam } from '../../base/query.ts'
 import { textTail } from '../../base/raw-path.ts'
-import { sendEmpty } from '../../base/replies.ts'
 import { query } from '../../base/schemas.ts'
 import type { HttpContext } from '../../collaborators.ts'
 import type { RouteTable } from '../../route-table.ts'
@@ -24,7 +23,7 @@ export function addJoinRoute(routes: RouteTable, { operations }: HttpContext): v
     summary: 'Connect to a member of the cluster, once. GET is for old clients.',
     query: query({ wan: 'Refused: there is one datacenter' }),
     responses: { 200: { description: 'Connected to a member' } },
-    handler: async (request, reply) => {
+    answer: async (request) => {
       refuseGetWithBody(request)
       const address = meshAddress(textTail(request))
       if (hasParam(request.query, 'wan')) throw refused('there is no other datacenter to join')
@@ -33,7 +32,6 @@ export function addJoinRoute(routes: RouteTable, { operations }: HttpContext): v
       } catch (error) {
         throw refused(`cannot join through ${address}: ${(error as Error).message}`)
       }
-      return sendEmpty(reply)
     },
   })
 }

@@ -1,4 +1,4 @@
-import type { FastifyReply, FastifyRequest } from 'fastify'
+import type { FastifyRequest } from 'fastify'
 import {
   isMaintenance,
   maintenanceCheck,
@@ -9,7 +9,6 @@ import { badRequest, notFound } from '../../base/errors.ts'
 import { demand } from '../../base/permissions.ts'
 import { firstParam, parseBoolean } from '../../base/query.ts'
 import { namedTail } from '../../base/raw-path.ts'
-import { sendEmpty } from '../../base/replies.ts'
 import { query } from '../../base/schemas.ts'
 import type { HttpContext } from '../../collaborators.ts'
 import type { RouteTable } from '../../route-table.ts'
@@ -32,7 +31,7 @@ export function addMaintenanceRoutes(routes: RouteTable, context: HttpContext): 
     summary: 'Take this node and all its services out, or back in. Survives a restart.',
     query: QUERY,
     responses: { 200: { description: 'Done' } },
-    handler: (request, reply) => set(context, request, reply, ''),
+    answer: (request) => set(context, request, ''),
   })
   routes.add({
     method: 'PUT',
@@ -44,7 +43,7 @@ export function addMaintenanceRoutes(routes: RouteTable, context: HttpContext): 
     summary: 'Take a service of this node out, or back in. Survives a restart.',
     query: QUERY,
     responses: { 200: { description: 'Done' }, 404: 'Unknown' },
-    handler: async (request, reply) => {
+    answer: async (request) => {
       const id = namedTail(request, 'service ID')
       // Consul checks the query before it looks for the service.
       wanted(request)
@@ -54,19 +53,13 @@ export function addMaintenanceRoutes(routes: RouteTable, context: HttpContext): 
         )
       }
       demand(request, toChangeService(local.record(), id))
-      return set(context, request, reply, id)
+      return set(context, request, id)
     },
   })
 }
 
-async function set(
-  context: HttpContext,
-  request: FastifyRequest,
-  reply: FastifyReply,
-  serviceId: string,
-): Promise<FastifyReply> {
+async function set(context: HttpContext, request: FastifyRequest, serviceId: string): Promise<void> {
   await setMaintenance(context, serviceId, maintenanceOrder(request))
-  return sendEmpty(reply)
 }
 
 interface MaintenanceOrder {

@@ -2,7 +2,6 @@ import type { FastifyReply } from 'fastify'
 import { Type } from 'typebox'
 import { refused } from '../../base/errors.ts'
 import { hasParam } from '../../base/query.ts'
-import { sendEmpty } from '../../base/replies.ts'
 import { query } from '../../base/schemas.ts'
 import type { HttpContext } from '../../collaborators.ts'
 import { requestFilter } from '../../filter/request-filter.ts'
@@ -67,9 +66,8 @@ export function addAgentNodeRoutes(routes: RouteTable, context: HttpContext): vo
     resource: 'own-node',
     summary: 'Leave the cluster on purpose.',
     responses: { 200: { description: 'Left' } },
-    handler: async (_request, reply) => {
+    answer: async () => {
       await operations.leave()
-      return sendEmpty(reply)
     },
   })
   routes.add({
@@ -80,13 +78,12 @@ export function addAgentNodeRoutes(routes: RouteTable, context: HttpContext): vo
     resource: 'own-node',
     summary: 'Read the configuration again.',
     responses: { 200: { description: 'Reloaded' } },
-    handler: async (_request, reply) => {
+    answer: async () => {
       try {
         await operations.reload()
       } catch (error) {
         throw refused(`the configuration was not reloaded: ${(error as Error).message}`)
       }
-      return sendEmpty(reply)
     },
   })
 }

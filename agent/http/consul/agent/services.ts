@@ -8,7 +8,7 @@ import { Fields } from '../../base/fields.ts'
 import { demand } from '../../base/permissions.ts'
 import { firstParam } from '../../base/query.ts'
 import { namedTail, textTail } from '../../base/raw-path.ts'
-import { sendEmpty, sendJson } from '../../base/replies.ts'
+import { sendJson } from '../../base/replies.ts'
 import { query } from '../../base/schemas.ts'
 import type { HttpContext } from '../../collaborators.ts'
 import { parseService } from '../../definitions/service-definition.ts'
@@ -57,7 +57,7 @@ export function addAgentServiceRoutes(routes: RouteTable, context: HttpContext):
     body: ServiceRegistrationSchema,
     responses: { 200: { description: 'Registered' } },
     bodyLimit: REGISTRATION_BYTES_MAX,
-    handler: async (request, reply) => {
+    answer: async (request) => {
       const definition = parseService(new Fields(bodyJson(request), 'the body'), context.config.checks)
       const flag = firstParam(request.query, 'replace-existing-checks')
       demand(request, toRegister(local.record(), definition))
@@ -67,7 +67,6 @@ export function addAgentServiceRoutes(routes: RouteTable, context: HttpContext):
       warnOfName(context, definition.service)
       putRegistration(context, definition, { replaceChecks })
       await keepRegistrations(context)
-      return sendEmpty(reply)
     },
   })
   routes.add({
@@ -79,13 +78,12 @@ export function addAgentServiceRoutes(routes: RouteTable, context: HttpContext):
     resource: 'demanded',
     summary: 'Remove a service and its checks. GET is for old clients.',
     responses: { 200: { description: 'Removed' }, 404: 'Unknown' },
-    handler: async (request, reply) => {
+    answer: async (request) => {
       refuseGetWithBody(request)
       const id = namedTail(request, 'service ID')
       demand(request, toChangeService(local.record(), id))
       deregister(context, id)
       await keepRegistrations(context)
-      return sendEmpty(reply)
     },
   })
 }

@@ -1,10 +1,9 @@
-import type { FastifyReply, FastifyRequest } from 'fastify'
+import type { FastifyRequest } from 'fastify'
 import { Type } from 'typebox'
 import { KeyringError } from '../../../../discovery/keyring/errors.ts'
 import type { KeyringResult } from '../../../../discovery/keyring/types.ts'
 import { bodyObject } from '../../base/body.ts'
 import { refused } from '../../base/errors.ts'
-import { sendEmpty } from '../../base/replies.ts'
 import type { HttpContext } from '../../collaborators.ts'
 import { clusterKeyOf, fingerprintOf, KEYRING_BODY_BYTES_MAX } from '../../definitions/cluster-key.ts'
 import type { RouteTable } from '../../route-table.ts'
@@ -42,19 +41,19 @@ export function addKeyringRoutes(routes: RouteTable, { keyring }: HttpContext): 
     method: ['POST'],
     ...write,
     summary: 'Give every node one more cluster key.',
-    handler: (request, reply) => concluded(reply, keyring.install(clusterKeyOf(keyField(request)))),
+    answer: (request) => concluded(keyring.install(clusterKeyOf(keyField(request)))),
   })
   routes.add({
     method: ['PUT'],
     ...write,
     summary: 'Make a key the primary one; `Key` is the key or its fingerprint.',
-    handler: (request, reply) => concluded(reply, keyring.use(fingerprintOf(keyField(request)))),
+    answer: (request) => concluded(keyring.use(fingerprintOf(keyField(request)))),
   })
   routes.add({
     method: 'DELETE',
     ...write,
     summary: 'Take a key away from every node; `Key` is the key or its fingerprint.',
-    handler: (request, reply) => concluded(reply, keyring.remove(fingerprintOf(keyField(request)))),
+    answer: (request) => concluded(keyring.remove(fingerprintOf(keyField(request)))),
   })
 }
 
@@ -71,7 +70,7 @@ function keyringJson({ keys, nodes }: Awaited<ReturnType<HttpContext['keyring'][
 }
 
 /** Consul's clients know only success or failure, so a change that some nodes lack is an error that names them. */
-async function concluded(reply: FastifyReply, change: Promise<KeyringResult>): Promise<FastifyReply> {
+async function concluded(change: Promise<KeyringResult>): Promise<void> {
   let result: KeyringResult
   try {
     result = await change
@@ -79,7 +78,7 @@ async function concluded(reply: FastifyReply, change: Promise<KeyringResult>): P
     throw error instanceof KeyringError ? refused(error.message) : error
   }
   const { done, missing } = result
-  if (missing.length === 0) return sendEmpty(reply)
+  if (missing.length === 0) return
   const names = missing.map(({ name, reason }) => `${name} (${reason})`).join(', ')
   throw refused(`${missing.length}/${done.length + missing.length} nodes have not done it: ${names}`)
 }

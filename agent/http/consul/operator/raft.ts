@@ -6,7 +6,6 @@ import { badRequest, notFound, refused } from '../../base/errors.ts'
 import { knownNode, type Names } from '../../base/known-node.ts'
 import { leaderCall, operationCall } from '../../base/leader-call.ts'
 import { firstParam, hasParam } from '../../base/query.ts'
-import { sendEmpty } from '../../base/replies.ts'
 import { query } from '../../base/schemas.ts'
 import type { HttpContext } from '../../collaborators.ts'
 import { readOptions } from '../../reads/read-options.ts'
@@ -67,7 +66,7 @@ export function addOperatorRoutes(routes: RouteTable, context: HttpContext): voi
     summary: 'Take a dead server out of Raft.',
     query: query({ id: 'Id of the server', address: 'host:port of its mesh listener, instead of the id' }),
     responses: { 200: { description: 'Done' } },
-    handler: (request, reply) => removePeer(context, request, reply),
+    answer: (request, reply) => removePeer(context, request, reply),
   })
 }
 
@@ -143,7 +142,6 @@ async function removePeer(context: HttpContext, request: FastifyRequest, reply: 
     if (!isConsensusError(error, 'CST_REFUSED')) throw error
     throw refused(named(context, peer, error.message))
   }
-  return sendEmpty(reply)
 }
 
 /** The peer id of a server, found by the id that Consul's clients see or by the peer id itself; null if there is none. */

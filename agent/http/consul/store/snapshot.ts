@@ -2,7 +2,6 @@ import { RESTORE_ROUTE, restoreFrom } from '../../api/snapshot.ts'
 import { refused } from '../../base/errors.ts'
 import { leaderCall } from '../../base/leader-call.ts'
 import { admitted } from '../../base/permissions.ts'
-import { sendEmpty } from '../../base/replies.ts'
 import { query } from '../../base/schemas.ts'
 import type { HttpContext } from '../../collaborators.ts'
 import { readOptions, setReadHeaders } from '../../reads/read-options.ts'
@@ -42,9 +41,8 @@ export function addSnapshotRoutes(routes: RouteTable, context: HttpContext): voi
       409: 'Refused, with what to choose or do first',
       413: 'The archive is too large',
     },
-    handler: async (_request, reply) => {
+    answer: async (_request, reply) => {
       await restoreFrom(reply, context, refused)
-      return sendEmpty(reply)
     },
   })
 }
