@@ -22,7 +22,7 @@ import { LEADER_WAIT_MS } from './http/base/leader-call.ts'
 import type { FeatureViews } from './http/collaborators.ts'
 import { prepareDataDir } from './process/data-dir.ts'
 import { openFilesMax, shareDescriptors } from './process/descriptors.ts'
-import type { Listeners } from './process/listeners.ts'
+import type { HttpListeners } from './process/listeners.ts'
 import { Parts } from './process/parts.ts'
 import { parseFileService } from './service-files/definition.ts'
 import { collectClusterMetrics } from './telemetry/cluster-metrics.ts'
@@ -190,7 +190,12 @@ export class Agent {
     return this.#stopping
   }
 
-  async #launch(facts: Facts, replicated: ConsensusParts, surface: Surface, http: Listeners): Promise<void> {
+  async #launch(
+    facts: Facts,
+    replicated: ConsensusParts,
+    surface: Surface,
+    http: HttpListeners,
+  ): Promise<void> {
     const { consensus } = replicated
     const config = this.#config
     const parts = this.#parts

@@ -18,7 +18,7 @@ interface ListenerOptions extends Pick<Config, 'http' | 'tls' | 'socket'> {
 }
 
 /** The ways into the one HTTP server: its port with or without TLS, a second port for TLS, and the unix socket. */
-export class Listeners {
+export class HttpListeners {
   readonly #options: ListenerOptions
   readonly #http: FastifyInstance
   readonly #https: Https

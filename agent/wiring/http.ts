@@ -5,7 +5,7 @@ import type { Config } from '../config/types.ts'
 import type { HttpCollaborators } from '../http/collaborators.ts'
 import { buildHttpServer } from '../http/server.ts'
 import type { DescriptorShares } from '../process/descriptors.ts'
-import { Listeners } from '../process/listeners.ts'
+import { HttpListeners } from '../process/listeners.ts'
 import { VERSION } from '../version.ts'
 import type { ConsensusParts } from './consensus.ts'
 import type { Facts } from './facts.ts'
@@ -27,7 +27,7 @@ export function composeHttp(
   { consensus, leases, migration }: ConsensusParts,
   surface: Surface,
   { descriptors, onLeave, onReload, ...agent }: AgentParts,
-): Listeners {
+): HttpListeners {
   const connectionsMax = descriptors.httpClients
   const http = buildHttpServer(
     { config, version: VERSION, limits: { connectionsMax } },
@@ -49,5 +49,5 @@ export function composeHttp(
       },
     },
   )
-  return new Listeners({ ...config, connectionsMax }, { ...surface.protection, http })
+  return new HttpListeners({ ...config, connectionsMax }, { ...surface.protection, http })
 }

@@ -7,7 +7,7 @@ import { Registry } from 'prom-client'
 import t, { type Test } from 'tap'
 import type { Config, TlsConfig } from '../../../../agent/config/types.ts'
 import { certificateFindings } from '../../../../agent/findings/rules/protection.ts'
-import { Listeners } from '../../../../agent/process/listeners.ts'
+import { HttpListeners } from '../../../../agent/process/listeners.ts'
 import type { Peer } from '../../../../agent/security/access/caller.ts'
 import { Https } from '../../../../agent/security/tls/https.ts'
 import { tempDir } from '../../../discovery/temp-dir.ts'
@@ -44,7 +44,7 @@ async function serve(t: Test, settings: (root: PairFiles) => Partial<TlsConfig> 
   const { app } = harness({ https })
   const peers: Peer[] = []
   app.access.vouch = (_socket, peer) => void peers.push(peer)
-  const listeners = new Listeners({ ...config, connectionsMax: 64 }, { http: app, https })
+  const listeners = new HttpListeners({ ...config, connectionsMax: 64 }, { http: app, https })
   await https.start()
   const address = await listeners.open()
   t.teardown(() => listeners.close())
@@ -149,7 +149,7 @@ t.test('the unix socket is for its owner, and takes the place of nothing else', 
   const { config, peers, listeners, https } = await serve(t)
   const { socket } = config
   const another = () => {
-    const second = new Listeners(
+    const second = new HttpListeners(
       { ...config, connectionsMax: 64 },
       { http: harness().app, https: new Https(CONFIG, { metrics: new Registry() } as never) },
     )
