@@ -39,7 +39,6 @@ export function addEngineRoutes(routes: RouteTable, context: HttpContext): void 
     permission: 'operator:read',
     summary: 'The consensus backend of the cluster, and how this node sees the endpoints of etcd.',
     responses: { 200: { description: 'The consensus backend', json: EngineSchema } },
-    omitsCommonErrors: true,
     answer: () => {
       const { etcd, moving } = context.consensus.status()
       const problem = moving ?? etcd?.problem ?? null
