@@ -1,6 +1,7 @@
 import { readFile } from 'node:fs/promises'
 import type { Logger } from 'pino'
 import { replaceFile } from './atomic-file.ts'
+import { SerialQueue } from './serial-queue.ts'
 
 /** Settings of a {@link KeptFile}. */
 interface KeptFileOptions {
@@ -19,7 +20,7 @@ export class KeptFile {
   readonly #log: Logger
   #render: (() => string) | null = null
   #timer: NodeJS.Timeout | null = null
-  #writing: Promise<void> = Promise.resolve()
+  readonly #writes = new SerialQueue()
 
   constructor(options: KeptFileOptions, collaborators: { readonly log: Logger }) {
     this.path = options.path
@@ -53,11 +54,8 @@ export class KeptFile {
   async flush(): Promise<void> {
     if (this.#timer) clearTimeout(this.#timer)
     this.#timer = null
-    const before = this.#writing
-    const run = before.catch(() => undefined).then(() => this.#write())
-    this.#writing = run
     try {
-      await run
+      await this.#writes.run(() => this.#write())
     } catch (error) {
       this.#log.error({ err: error, file: this.path }, `cannot write ${this.path}, trying again`)
       // Even though the caller is told: the state in memory stays as it is, so it has to reach the disk as soon as possible.

@@ -1,5 +1,6 @@
 import type { Logger } from 'pino'
 import type { Registry } from 'prom-client'
+import { SerialQueue } from '../../runtime/serial-queue.ts'
 import type { Membership } from '../membership/types.ts'
 import type { Mesh } from '../mesh/types.ts'
 import { digestNumber } from './digest.ts'
@@ -55,7 +56,8 @@ export class GossipCatalog {
   readonly #sync: CatalogSync
   readonly #now: () => number
   #stopFollowing: (() => void) | null = null
-  #transition: Promise<void> = Promise.resolve()
+  /** Runs `start` and `stop` one after the other, in the order of the calls. */
+  readonly #transitions = new SerialQueue()
 
   /** @throws CatalogError `CAT_INVALID` when the meta is out of bounds */
   constructor(options: GossipCatalogOptions, collaborators: GossipCatalogCollaborators) {
@@ -90,7 +92,7 @@ export class GossipCatalog {
    * @throws CatalogError `CAT_FILE_DAMAGED` or `CAT_FILE_FAILED`
    */
   start(): Promise<void> {
-    return this.#next(async () => {
+    return this.#transitions.run(async () => {
       if (this.#stopFollowing) return
       const { id, incarnation } = this.#membership.local()
       const { name, address, meta } = this.#options
@@ -106,7 +108,7 @@ export class GossipCatalog {
 
   /** Ends the synchronization and writes the registrations to disk. @throws CatalogError `CAT_FILE_FAILED` */
   stop(): Promise<void> {
-    return this.#next(async () => {
+    return this.#transitions.run(async () => {
       if (!this.#stopFollowing) return
       this.#sync.stop()
       this.local.close()
@@ -115,12 +117,5 @@ export class GossipCatalog {
       this.#stopFollowing = null
       await this.local.flush()
     })
-  }
-
-  /** Runs `start` and `stop` one after the other, in the order of the calls. */
-  #next(step: () => Promise<void>): Promise<void> {
-    const done = this.#transition.then(step)
-    this.#transition = done.catch(() => undefined)
-    return done
   }
 }

@@ -1,4 +1,5 @@
 import type { Logger } from 'pino'
+import { SerialQueue } from '../../runtime/serial-queue.ts'
 import { byName } from '../../runtime/text.ts'
 import type { Membership } from '../membership/types.ts'
 import { keyFingerprint, RING_KEYS_MAX } from '../mesh/handshake/cluster-key.ts'
@@ -60,7 +61,8 @@ export class ClusterKeyring implements Keys {
   #stopListening: (() => void)[] = []
   #timer: NodeJS.Timeout | null = null
   #running: AbortController | null = null
-  #ordering: Promise<unknown> = Promise.resolve()
+  /** Runs the operations of this node one after the other, so that each sees the result of the one before. */
+  readonly #operations = new SerialQueue()
 
   constructor(options: ClusterKeyringOptions, collaborators: ClusterKeyringCollaborators) {
     this.#answerTimeoutMs = options.answerTimeoutMs ?? 3000
@@ -112,7 +114,7 @@ export class ClusterKeyring implements Keys {
   }
 
   install(key: Uint8Array, { force = false }: KeyringOrder = {}): Promise<KeyringResult> {
-    return this.#inTurn(async () => {
+    return this.#operations.run(async () => {
       const ring = this.#ring()
       const fingerprint = keyFingerprint(key)
       const known = ring.entries.find((entry) => entry.fingerprint === fingerprint)
@@ -137,7 +139,7 @@ export class ClusterKeyring implements Keys {
   }
 
   use(prefix: string, { force = false }: KeyringOrder = {}): Promise<KeyringResult> {
-    return this.#inTurn(async () => {
+    return this.#operations.run(async () => {
       const ring = this.#ring()
       const { fingerprint } = this.#find(ring, prefix)
       if (!force) this.#checkBelonging()
@@ -164,7 +166,7 @@ export class ClusterKeyring implements Keys {
   }
 
   remove(prefix: string, { force = false }: KeyringOrder = {}): Promise<KeyringResult> {
-    return this.#inTurn(async () => {
+    return this.#operations.run(async () => {
       const ring = this.#ring()
       const removedBefore = ring.entries.find(
         (entry) => entry.key === null && matches(entry.fingerprint, prefix),
@@ -218,13 +220,6 @@ export class ClusterKeyring implements Keys {
       'KRG_PRIMARY',
       `key ${fingerprint} is not removed: another node has made it the primary one at the same time`,
     )
-  }
-
-  /** Runs the operations of this node one after the other, so that each sees the result of the one before. */
-  #inTurn<T>(order: () => Promise<T>): Promise<T> {
-    const done = this.#ordering.then(order)
-    this.#ordering = done.catch(() => undefined)
-    return done
   }
 
   #ring(): Ring {

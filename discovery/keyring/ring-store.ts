@@ -1,5 +1,6 @@
 import type { Logger } from 'pino'
 import { Listeners } from '../../runtime/listeners.ts'
+import { SerialQueue } from '../../runtime/serial-queue.ts'
 import { keyFingerprint } from '../mesh/handshake/cluster-key.ts'
 import { firstRing, installed, mergeRings, type Ring, ringDigest, withFirmChoice } from './ring.ts'
 import { RingFile } from './ring-file.ts'
@@ -19,7 +20,7 @@ export class RingStore {
   readonly #log: Logger
   readonly #listeners = new Listeners<[Ring]>()
   #ring: Ring | null
-  #merging: Promise<unknown> = Promise.resolve()
+  readonly #merges = new SerialQueue()
 
   private constructor(ring: Ring | null, file: RingFile, log: Logger) {
     this.#ring = ring
@@ -63,7 +64,7 @@ export class RingStore {
    * @throws KeyringError `KRG_FILE`; then nothing has changed
    */
   merge(ring: Ring): Promise<Ring> {
-    return this.#inTurn(() => ring)
+    return this.#merges.run(() => this.#merge(ring))
   }
 
   /**
@@ -72,13 +73,7 @@ export class RingStore {
    * @throws KeyringError `KRG_FILE`, and whatever `say` throws
    */
   change(say: () => Ring): Promise<Ring> {
-    return this.#inTurn(say)
-  }
-
-  #inTurn(news: () => Ring): Promise<Ring> {
-    const done = this.#merging.then(() => this.#merge(news()))
-    this.#merging = done.catch(() => undefined)
-    return done
+    return this.#merges.run(() => this.#merge(say()))
   }
 
   async #merge(other: Ring): Promise<Ring> {

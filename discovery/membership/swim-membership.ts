@@ -1,6 +1,7 @@
 import type { Logger } from 'pino'
 import type { Registry } from 'prom-client'
 import { Listeners } from '../../runtime/listeners.ts'
+import { SerialQueue } from '../../runtime/serial-queue.ts'
 import { byName } from '../../runtime/text.ts'
 import type { Mesh, PeerId } from '../mesh/types.ts'
 import type { Coordinate } from './core/coordinate.ts'
@@ -59,7 +60,8 @@ export class SwimMembership implements Membership {
     this.#log.error({ err }, 'a listener of member changes failed'),
   )
   #running: SwimRun | null = null
-  #transition: Promise<void> = Promise.resolve()
+  /** Runs `start` and `stop` one after the other, in the order of the calls. */
+  readonly #transitions = new SerialQueue()
   #sorted: readonly Member[] | null = null
   #remembered: readonly string[] = []
   #meta: MemberMeta
@@ -94,7 +96,7 @@ export class SwimMembership implements Membership {
 
   /** Begins to take part in the cluster. The mesh must be running. @throws MembershipError `MBR_FILE_FAILED` */
   start(): Promise<void> {
-    return this.#next(async () => {
+    return this.#transitions.run(async () => {
       if (this.#running) return
       const { incarnation, peers } = await this.#file.load()
       // On disk before anybody hears of it: after a crash the next incarnation must be higher than this one.
@@ -106,7 +108,7 @@ export class SwimMembership implements Membership {
 
   /** Ends probing without telling anybody, as a crash would. */
   stop(): Promise<void> {
-    return this.#next(async () => {
+    return this.#transitions.run(async () => {
       const running = this.#running
       if (!running) return
       this.#running = null
@@ -259,13 +261,6 @@ export class SwimMembership implements Membership {
       const kept = others.length === 0 ? this.#remembered : others.map((m) => m.address)
       return { incarnation: core.self().incarnation, peers: kept }
     })
-  }
-
-  /** Runs `start` and `stop` one after the other, in the order of the calls. */
-  #next(step: () => Promise<void>): Promise<void> {
-    const done = this.#transition.then(step)
-    this.#transition = done.catch(() => undefined)
-    return done
   }
 }
 

@@ -3,6 +3,7 @@ import { peerIdFromPrivateKey } from '@libp2p/peer-id'
 import type { Logger } from 'pino'
 import type { Registry } from 'prom-client'
 import { Listeners } from '../../runtime/listeners.ts'
+import { SerialQueue } from '../../runtime/serial-queue.ts'
 import { formatHostPort } from '../host-port.ts'
 import { advertisedHost, type MeshAddress } from './address.ts'
 import { ChannelGate } from './channel-gate.ts'
@@ -97,7 +98,8 @@ export class Libp2pMesh implements Mesh {
   #kept: readonly PeerId[] | null = null
   #connections: Connections | undefined
   #running: Running | undefined
-  #transition: Promise<void> = Promise.resolve()
+  /** Runs `start` and `stop` one after the other, in the order of the calls. */
+  readonly #transitions = new SerialQueue()
 
   /** Loads or creates the identity of the node. @throws MeshError `MSH_IDENTITY` or `MSH_KEY_FILE` */
   static async create(
@@ -160,7 +162,7 @@ export class Libp2pMesh implements Mesh {
 
   /** Listens, unless there is no cluster key. @throws MeshError `MSH_LISTEN` naming the address that cannot be used, or `MSH_LIBRARY`. */
   start(): Promise<void> {
-    return this.#next(async () => {
+    return this.#transitions.run(async () => {
       if (this.#running !== undefined || !this.#keys.usable) return
       const host = await this.#listen()
       this.revoked.guard(host)
@@ -215,7 +217,7 @@ export class Libp2pMesh implements Mesh {
   }
 
   stop(): Promise<void> {
-    return this.#next(async () => {
+    return this.#transitions.run(async () => {
       const running = this.#running
       if (running === undefined) return
       clearInterval(running.timer)
@@ -328,13 +330,6 @@ export class Libp2pMesh implements Mesh {
   #partFrom(peer: PeerId): Uint8Array {
     if (this.#running === undefined) throw new MeshError('MSH_STOPPED', 'the mesh is not running')
     return this.#running.idle.answer(peer)
-  }
-
-  /** Runs `start` and `stop` one after the other, in the order of the calls. */
-  #next(step: () => Promise<void>): Promise<void> {
-    const done = this.#transition.then(step)
-    this.#transition = done.catch(() => {})
-    return done
   }
 
   async #listen(): Promise<MeshHost> {

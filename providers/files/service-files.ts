@@ -10,6 +10,7 @@ import {
 } from '../../discovery/health/registration.ts'
 import { systemClock, type Timer, type Timers } from '../../runtime/clock.ts'
 import { MetricGroup } from '../../runtime/metrics.ts'
+import { SerialQueue } from '../../runtime/serial-queue.ts'
 import { type ParseDefinition, readContent, tooManyFiles, unreadableFolder } from './content.ts'
 import { type FoundFile, type Listing, listFolder } from './folder.ts'
 import { type FileContent, planFiles } from './plan.ts'
@@ -78,7 +79,7 @@ export class ServiceFiles {
   #timer: Timer | null = null
   #dueMs = Number.POSITIVE_INFINITY
   #firstChangeMs: number | null = null
-  #scanning: Promise<void> = Promise.resolve()
+  readonly #scans = new SerialQueue()
   #stopped = false
 
   constructor(options: ServiceFilesOptions, collaborators: ServiceFilesCollaborators) {
@@ -99,7 +100,7 @@ export class ServiceFiles {
     this.#timer?.cancel()
     this.#watcher?.close()
     this.#watcher = null
-    await this.#scanning
+    await this.#scans.idle
   }
 
   /** Problems by path of the file, or of the folder if something is wrong with the folder itself. */
@@ -123,8 +124,7 @@ export class ServiceFiles {
 
   /** Scans the folder now, one scan at a time. Resolves when this scan has ended. */
   scan(): Promise<void> {
-    this.#scanning = this.#scanning.then(() => this.#scan())
-    return this.#scanning
+    return this.#scans.run(() => this.#scan())
   }
 
   /** As `scan`, but it also waits for files that were written a moment ago. One that is still being written is read later. */

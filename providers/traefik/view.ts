@@ -2,6 +2,7 @@ import { createHash } from 'node:crypto'
 import type { Logger } from 'pino'
 import type { Catalog, CatalogInstance } from '../../discovery/catalog/types.ts'
 import type { Clock } from '../../runtime/clock.ts'
+import { SerialQueue } from '../../runtime/serial-queue.ts'
 import { Guard, type GuardOptions } from './guard.ts'
 import { type Contribution, contributionOf } from './instance/contribution.ts'
 import { sameItems } from './merge.ts'
@@ -73,7 +74,7 @@ export class TraefikView {
   #given: readonly Contribution[] | null = null
   /** Counts the changes of `#guarded`. */
   #revision = 0
-  #rendering: Promise<unknown> = Promise.resolve()
+  readonly #renderings = new SerialQueue()
   #guarded: { readonly contributions: readonly Contribution[]; readonly held: readonly string[] } = {
     contributions: [],
     held: [],
@@ -118,12 +119,7 @@ export class TraefikView {
    * hold up the heartbeats of a leader. The document has every change from before the call.
    */
   latest(): Promise<TraefikDocument> {
-    const done = this.#rendering.then(() => inTurns(this.#latest(), () => this.#with.clock.now()))
-    this.#rendering = done.then(
-      () => {},
-      () => {},
-    )
-    return done
+    return this.#renderings.run(() => inTurns(this.#latest(), () => this.#with.clock.now()))
   }
 
   *#latest(): Steps<TraefikDocument> {

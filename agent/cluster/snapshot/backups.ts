@@ -9,6 +9,7 @@ import {
   type SavedKeys,
 } from '../../../consensus/client.ts'
 import { restoreFailed } from '../../../consensus/errors.ts'
+import { SerialQueue } from '../../../runtime/serial-queue.ts'
 import { RestoreLock } from '../../security/access/state/restore-lock.ts'
 import { type Archive, type ArchiveMeta, readArchive, readRecords, writeArchive } from './archive.ts'
 import { Contents, isStreamed, partOf } from './contents.ts'
@@ -74,7 +75,7 @@ interface BackupsCollaborators extends Surroundings {
 export class Backups {
   readonly #options: BackupsOptions
   readonly #with: BackupsCollaborators
-  #restored: Promise<unknown> = Promise.resolve()
+  readonly #restores = new SerialQueue()
 
   constructor(options: BackupsOptions, collaborators: BackupsCollaborators) {
     this.#options = options
@@ -105,12 +106,10 @@ export class Backups {
    * @throws ArchiveError, RestoreRefusal (nothing changed); ConsensusError as `KeyBackup.restore`; what `confirm` throws
    */
   restore(chunks: AsyncIterable<Uint8Array>, choices: Choices, call: RestoreCall): Promise<RestoreReport> {
-    const restored = this.#restored.then(async () => {
+    return this.#restores.run(async () => {
       const file = await spool(this.#options.dataDir, chunks)
       return this.#restore(file, choices, call).finally(() => file.close())
     })
-    this.#restored = restored.catch(() => {})
-    return restored
   }
 
   async #restore(file: FileHandle, choices: Choices, call: RestoreCall): Promise<RestoreReport> {

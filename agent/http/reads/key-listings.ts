@@ -1,5 +1,6 @@
 import { setImmediate as turn } from 'node:timers/promises'
 import type { ByteKey, KvEntry, StateView } from '../../../consensus/client.ts'
+import { SerialQueue } from '../../../runtime/serial-queue.ts'
 import type { Caller } from '../../security/access/caller.ts'
 import { ClientGoneError } from '../base/errors.ts'
 import { listUserEntries } from './user-keys.ts'
@@ -42,8 +43,8 @@ interface Listing {
 export class KeyListings {
   /** Weak, so that a listing of any size is shared, and none keeps its memory once it is sent. */
   readonly #known = new Map<string, WeakRef<Listing>>()
-  #rendered: Promise<void> = Promise.resolve()
-  #sent: Promise<void> = Promise.resolve()
+  readonly #renderings = new SerialQueue()
+  readonly #sends = new SerialQueue()
 
   /** The present listing, as `caller` may read it. It stays valid when the view changes. */
   of(
@@ -83,8 +84,7 @@ export class KeyListings {
     const body = await listing.body.finally(() => listing.clients.delete(client))
     if (body.length > SLICE_BYTES) {
       // A socket takes megabytes in one call, so each long answer begins in a turn of its own.
-      this.#sent = this.#sent.then(() => turn())
-      await this.#sent
+      await this.#sends.run(() => turn())
     }
     if (client.aborted) throw new ClientGoneError()
     return body
@@ -93,10 +93,7 @@ export class KeyListings {
   async #render(listing: Listing): Promise<Buffer> {
     const { entries, format } = listing
     if (sliceEnd(entries, 0) === entries.length) return Buffer.from(format.render(entries, undefined))
-    const body = this.#rendered.then(() => renderSlices(listing))
-    const ignore = (): void => {}
-    this.#rendered = body.then(ignore, ignore)
-    return await body
+    return await this.#renderings.run(() => renderSlices(listing))
   }
 }
 

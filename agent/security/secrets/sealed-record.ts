@@ -6,6 +6,7 @@ import { Follower } from '../../../consensus/records/follower.ts'
 import { ReplicatedRecord } from '../../../consensus/records/record.ts'
 import type { RingStore } from '../../../discovery/keyring/ring-store.ts'
 import { replaceFile } from '../../../runtime/atomic-file.ts'
+import { SerialQueue } from '../../../runtime/serial-queue.ts'
 import {
   decodeSealed,
   encodeSealed,
@@ -45,7 +46,7 @@ export class SealedRecord {
   #secret: Secret | null = null
   #isLocked = false
   #stopSaving = (): void => {}
-  #saving: Promise<void> = Promise.resolve()
+  readonly #saves = new SerialQueue()
 
   constructor(options: SealedRecordOptions, collaborators: SealedRecordCollaborators) {
     this.#options = options
@@ -99,7 +100,7 @@ export class SealedRecord {
   async stop(): Promise<void> {
     this.#stopSaving()
     await this.#follower.stop()
-    await this.#saving
+    await this.#saves.idle
   }
 
   /** Replaces the secret on every node. @throws ConsensusError as `propose`, Error if this node has no cluster key */
@@ -132,8 +133,8 @@ export class SealedRecord {
   #keep({ isSaved = false } = {}): void {
     const options = this.#options
     const { ring, log, onKept } = this.#with
-    this.#saving = this.#saving
-      .then(async () => {
+    this.#saves
+      .run(async () => {
         const secret = this.#secret
         if (secret === null) return
         if (!isSaved) await replaceFile(options.file, encodeSealed(options, seal(options, secret, ring)))

@@ -1,5 +1,6 @@
 import { ConsensusError } from '../../../consensus/errors.ts'
 import { backoffMs } from '../../../runtime/backoff.ts'
+import { SerialQueue } from '../../../runtime/serial-queue.ts'
 import { DnsWriterError } from '../errors.ts'
 import { readSecretFile } from '../writing/secret-file.ts'
 import { Breaker } from './breaker.ts'
@@ -43,7 +44,7 @@ export class ZoneKeeper {
   readonly #writeBreaker = new Breaker()
   /** What the file of the secret held at the last look, or why it was of no use. */
   #secret: { readonly text: string; readonly problem: string | null } = { text: '', problem: null }
-  #turn: Promise<unknown> = Promise.resolve()
+  readonly #turns = new SerialQueue()
   #waiting = 0
   /** The inputs of the last round: their cheap version, and what the records depend on. */
   #seen = { version: '', essence: '' }
@@ -68,7 +69,7 @@ export class ZoneKeeper {
 
   /** Resolves when the rounds and requests so far have ended. */
   get idle(): Promise<unknown> {
-    return this.#turn
+    return this.#turns.idle
   }
 
   /** Takes new options after the round that is under way. Deletions wait anew, as they do under a new writer. */
@@ -288,10 +289,8 @@ export class ZoneKeeper {
 
   #inTurn<T>(work: () => Promise<T>): Promise<T> {
     this.#waiting += 1
-    const done = this.#turn.then(work).finally(() => {
+    return this.#turns.run(work).finally(() => {
       this.#waiting -= 1
     })
-    this.#turn = done.catch(() => {})
-    return done
   }
 }

@@ -1,4 +1,5 @@
 import type { CallOptions, ConsensusClient, KvOperation } from '../../../../consensus/client.ts'
+import { SerialQueue } from '../../../../runtime/serial-queue.ts'
 import { conflict } from '../errors.ts'
 import type { Directory } from './directory.ts'
 import { RESTORING_KEY, REVISION_KEY } from './records.ts'
@@ -17,7 +18,7 @@ interface ChangesCollaborators {
 /** Changes the directory. A change is one entry of the log, and is applied only to the directory that it was planned for. */
 export class Changes {
   readonly #with: ChangesCollaborators
-  #last: Promise<unknown> = Promise.resolve()
+  readonly #queue = new SerialQueue()
 
   constructor(collaborators: ChangesCollaborators) {
     this.#with = collaborators
@@ -27,9 +28,7 @@ export class Changes {
   async make(plan: Plan, call: CallOptions): Promise<Directory> {
     // Without a leader all changes fail here together, and not one after the other in the queue.
     await this.#with.access.current(call)
-    const made = this.#last.then(() => this.#attempt(plan, call))
-    this.#last = made.catch(() => {})
-    return made
+    return this.#queue.run(() => this.#attempt(plan, call))
   }
 
   async #attempt(plan: Plan, call: CallOptions): Promise<Directory> {
