@@ -1,10 +1,9 @@
 import { randomInt } from 'node:crypto'
-import dgram from 'node:dgram'
-import net, { isIPv6 } from 'node:net'
 import type { Logger } from 'pino'
 import { QR, RD, TC, UDP_BYTES } from './message.ts'
 import { HEADER_BYTES, readName } from './reader.ts'
 import { TYPES } from './records.ts'
+import { overTcp, overUdp } from './transport.ts'
 
 /** The address of a recursor. */
 export interface RecursorAddress {
@@ -99,8 +98,16 @@ export class Recursor {
   async #askServer(server: RecursorAddress, asked: Asked): Promise<Buffer> {
     const signal = AbortSignal.any([AbortSignal.timeout(this.#timeoutMs), this.#stopped.signal])
     const request = encodeRequest(asked)
-    const response = await overUdp(server, request, signal)
-    return (response.readUInt16BE(2) & TC) === 0 ? response : overTcp(server, encodeRequest(asked), signal)
+    const first = await overUdp(server, request, {
+      signal,
+      isResponse: (message) => isResponseTo(request, message),
+    })
+    if ((first.readUInt16BE(2) & TC) === 0) return first
+    const again = encodeRequest(asked)
+    const response = await overTcp(server, again, signal)
+    if (response === null) throw new Error('closed before the answer came')
+    if (!isResponseTo(again, response)) throw new Error('answered something else')
+    return response
   }
 }
 
@@ -133,52 +140,4 @@ function encodeRequest({ question, checkingDisabled, dnssecOk }: Asked): Buffer 
   opt.writeUInt16BE(UDP_BYTES, 3)
   opt.writeUInt16BE(dnssecOk ? 0x8000 : 0, 7)
   return Buffer.concat([header, question, opt])
-}
-
-/** Uses a new connected socket: the system chooses a random port and accepts only datagrams from the server. */
-function overUdp({ host, port }: RecursorAddress, request: Buffer, signal: AbortSignal): Promise<Buffer> {
-  return new Promise((resolve, reject) => {
-    const socket = dgram.createSocket(isIPv6(host) ? 'udp6' : 'udp4')
-    let ended = false
-    const end = (finish: () => void): void => {
-      if (ended) return
-      ended = true
-      signal.removeEventListener('abort', onAbort)
-      socket.removeAllListeners('message')
-      socket.close()
-      finish()
-    }
-    const onAbort = () => end(() => reject(signal.reason))
-    if (signal.aborted) return onAbort()
-    signal.addEventListener('abort', onAbort)
-    socket.on('error', (error) => end(() => reject(error)))
-    socket.on('message', (response) => {
-      if (isResponseTo(request, response)) end(() => resolve(response))
-    })
-    // No callback for `connect`: it would get the error, and no `error` event would follow.
-    socket.once('connect', () => {
-      if (!ended) socket.send(request)
-    })
-    socket.connect(port, host)
-  })
-}
-
-function overTcp({ host, port }: RecursorAddress, request: Buffer, signal: AbortSignal): Promise<Buffer> {
-  return new Promise((resolve, reject) => {
-    const socket = net.connect({ host, port, signal })
-    let received: Buffer = Buffer.alloc(0)
-    socket.on('error', reject)
-    socket.on('close', () => reject(new Error('closed before the answer came')))
-    socket.on('data', (chunk: Buffer) => {
-      received = Buffer.concat([received, chunk])
-      if (received.length < 2 || received.length < 2 + received.readUInt16BE(0)) return
-      const response = received.subarray(2, 2 + received.readUInt16BE(0))
-      socket.destroy()
-      if (isResponseTo(request, response)) resolve(response)
-      else reject(new Error('answered something else'))
-    })
-    const length = Buffer.alloc(2)
-    length.writeUInt16BE(request.length)
-    socket.write(Buffer.concat([length, request]))
-  })
 }

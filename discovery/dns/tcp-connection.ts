@@ -1,4 +1,5 @@
 import type net from 'node:net'
+import { withLength } from './transport.ts'
 
 /** A client with more unread answers than this is disconnected. */
 const UNREAD_BYTES_MAX = 1024 * 1024
@@ -23,9 +24,7 @@ export function serveConnection(socket: net.Socket, idleTimeoutMs: number, respo
       socket.destroy()
       return false
     }
-    const length = Buffer.alloc(2)
-    length.writeUInt16BE(response.length)
-    socket.write(Buffer.concat([length, response]))
+    socket.write(withLength(response))
     return true
   }
   const settle = (response: Buffer | null): void => {

@@ -1,8 +1,6 @@
 import { randomInt } from 'node:crypto'
-import dgram from 'node:dgram'
-import { once } from 'node:events'
-import net, { isIPv6 } from 'node:net'
 import packet, { type DecodedPacket, type OptAnswer, type RecordType } from 'dns-packet'
+import { overTcp, overUdp } from '../../../discovery/dns/transport.ts'
 import { formatHostPort, type HostPort } from '../../../discovery/host-port.ts'
 import { CliError } from '../errors.ts'
 
@@ -41,9 +39,9 @@ export async function askDns(request: DnsRequest): Promise<DnsReply> {
     return { message: decode(response, request), transport, bytes: response.length, ms }
   }
   try {
-    if (request.tcp) return await reply('tcp', overTcp(request, bytes))
-    const first = await reply('udp', overUdp(request, bytes))
-    return first.message.flag_tc ? await reply('tcp', overTcp(request, bytes)) : first
+    if (request.tcp) return await reply('tcp', askOverTcp(request, bytes))
+    const first = await reply('udp', askOverUdp(request, bytes))
+    return first.message.flag_tc ? await reply('tcp', askOverTcp(request, bytes)) : first
   } catch (error) {
     if (error instanceof CliError) throw error
     throw explain(error as NodeJS.ErrnoException, request)
@@ -86,40 +84,18 @@ function decode(response: Buffer, { server }: DnsRequest): DecodedPacket {
   }
 }
 
-async function overUdp({ server, timeoutMs }: DnsRequest, bytes: Buffer): Promise<Buffer> {
-  const socket = dgram.createSocket(isIPv6(server.host) ? 'udp6' : 'udp4')
-  const signal = AbortSignal.timeout(timeoutMs)
-  // On a connected socket, a port without a listener causes an error at once, not silence.
-  socket.connect(server.port, server.host)
-  try {
-    await once(socket, 'connect', { signal })
-    const again = setInterval(() => socket.send(bytes), timeoutMs / ATTEMPTS)
-    socket.send(bytes)
-    try {
-      for (;;) {
-        const [response] = (await once(socket, 'message', { signal })) as [Buffer]
-        if (response.length >= 12 && response.readUInt16BE(0) === bytes.readUInt16BE(0)) return response
-      }
-    } finally {
-      clearInterval(again)
-    }
-  } finally {
-    socket.close()
-  }
+function askOverUdp({ server, timeoutMs }: DnsRequest, bytes: Buffer): Promise<Buffer> {
+  return overUdp(server, bytes, {
+    signal: AbortSignal.timeout(timeoutMs),
+    isResponse: (message) => message.length >= 12 && message.readUInt16BE(0) === bytes.readUInt16BE(0),
+    resendMs: timeoutMs / ATTEMPTS,
+  })
 }
 
-async function overTcp({ server, timeoutMs }: DnsRequest, bytes: Buffer): Promise<Buffer> {
-  const socket = net.connect({ ...server, signal: AbortSignal.timeout(timeoutMs) })
-  const length = Buffer.alloc(2)
-  length.writeUInt16BE(bytes.length)
-  socket.write(Buffer.concat([length, bytes]))
-  let received = Buffer.alloc(0)
-  for await (const chunk of socket) {
-    received = Buffer.concat([received, chunk])
-    if (received.length < 2 || received.length < 2 + received.readUInt16BE(0)) continue
-    return received.subarray(2, 2 + received.readUInt16BE(0))
-  }
-  throw new Error('the connection was closed')
+async function askOverTcp({ server, timeoutMs }: DnsRequest, bytes: Buffer): Promise<Buffer> {
+  const response = await overTcp(server, bytes, AbortSignal.timeout(timeoutMs))
+  if (response === null) throw new Error('the connection was closed')
+  return response
 }
 
 function explain(error: NodeJS.ErrnoException, { server, timeoutMs }: DnsRequest): CliError {

@@ -1,6 +1,7 @@
 import { once } from 'node:events'
 import { connect, type Socket } from 'node:net'
 import { WireError } from '../../../discovery/dns/reader.ts'
+import { messagesOf, withLength } from '../../../discovery/dns/transport.ts'
 import { formatHostPort } from '../../../discovery/host-port.ts'
 import { DnsWriterError } from '../errors.ts'
 import type { FencingContext } from '../writer.ts'
@@ -16,7 +17,6 @@ import {
   encodeUpdate,
   type RecordType,
   type Update,
-  uint,
   type WireRecord,
 } from './wire.ts'
 
@@ -121,7 +121,7 @@ export class Connection {
       if (fencing !== null) assertHolds(fencing)
       const signed = key === null ? null : new SignedExchange(message, key, Date.now())
       const request = signed?.request ?? message
-      socket.write(Buffer.concat([uint(request.length), request]))
+      socket.write(withLength(request))
       for (;;) {
         const next = await messages.next()
         if (next.done) throw new Error('it closed the connection')
@@ -171,17 +171,4 @@ function dial({ host, port }: ConnectionOptions['server']): {
   // The next read reports an error that comes between two requests.
   socket.on('error', () => {})
   return { socket, messages: messagesOf(socket) }
-}
-
-/** Cuts a TCP stream into DNS messages, each of which follows its length. */
-export async function* messagesOf(stream: AsyncIterable<Buffer>): AsyncGenerator<Buffer, void> {
-  let rest: Buffer = Buffer.alloc(0)
-  for await (const chunk of stream) {
-    rest = Buffer.concat([rest, chunk])
-    while (rest.length >= 2 && rest.length >= 2 + rest.readUInt16BE(0)) {
-      const end = 2 + rest.readUInt16BE(0)
-      yield rest.subarray(2, end)
-      rest = rest.subarray(end)
-    }
-  }
 }

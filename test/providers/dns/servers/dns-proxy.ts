@@ -1,7 +1,7 @@
 import { once } from 'node:events'
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net'
 import packet from 'dns-packet'
-import { messagesOf } from '../../../../providers/dns/rfc2136/connection.ts'
+import { messagesOf } from '../../../../discovery/dns/transport.ts'
 import { uint } from '../../../../providers/dns/rfc2136/wire.ts'
 import type { Faults } from './faults.ts'
 
