@@ -1,17 +1,10 @@
-import { execFile } from 'node:child_process'
 import { existsSync, statSync } from 'node:fs'
+import { outputOf } from '../../../runtime/program.ts'
 import { type Finding, finding, ok, type Summary } from '../../findings/finding.ts'
 
 const UNIT = 'constellation.service'
 const UNIT_FOLDERS = ['/etc', '/usr/local/lib', '/usr/lib', '/lib']
 const DAY_MS = 86_400_000
-
-/** What a program prints within five seconds; empty if it is not there. */
-export function outputOf(program: string, ...args: string[]): Promise<string> {
-  return new Promise((resolve) =>
-    execFile(program, args, { timeout: 5000 }, (_error, out) => resolve(out.trim())),
-  )
-}
 
 /** The unit and the clock of this host. Unless `installed`, a host may do without systemd and NTP. */
 export async function examineSystem(

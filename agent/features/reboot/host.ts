@@ -1,8 +1,7 @@
-import { execFile } from 'node:child_process'
 import { existsSync } from 'node:fs'
 import { delimiter, join } from 'node:path'
+import { outputOf } from '../../../runtime/program.ts'
 
-const ASK_MS = 5000
 const LOGIND = ['org.freedesktop.login1', '/org/freedesktop/login1', 'org.freedesktop.login1.Manager']
 /** The answers of `systemctl is-system-running` on a host that stays up. Late in a shutdown it gives no answer. */
 const STAYING = ['initializing', 'starting', 'running', 'degraded', 'maintenance']
@@ -18,13 +17,6 @@ export async function isGoingDown(): Promise<boolean> {
   if (!existsSync('/run/systemd/system')) return false
   if (existsSync('/run/systemd/shutdown/scheduled')) return true
   // Programs such as unattended-upgrades delay a shutdown. Only logind knows of it meanwhile.
-  if ((await outputOf('busctl', ['get-property', ...LOGIND, 'PreparingForShutdown'])) === 'b true')
-    return true
-  return !STAYING.includes(await outputOf('systemctl', ['is-system-running']))
-}
-
-function outputOf(program: string, args: readonly string[]): Promise<string> {
-  return new Promise((resolve) =>
-    execFile(program, args, { timeout: ASK_MS }, (_error, out) => resolve(out.trim())),
-  )
+  if ((await outputOf('busctl', 'get-property', ...LOGIND, 'PreparingForShutdown')) === 'b true') return true
+  return !STAYING.includes(await outputOf('systemctl', 'is-system-running'))
 }
