@@ -3,6 +3,7 @@ import { request as requestHttps } from 'node:https'
 import { pipeline } from 'node:stream/promises'
 import { formatHostPort } from '../../discovery/host-port.ts'
 import { fieldsOf, parseJson } from '../../runtime/json.ts'
+import { readUpTo } from '../../runtime/read.ts'
 import { parseHostPort } from '../config/host-port.ts'
 import { type ClientTls, tlsAdvice } from './client-tls.ts'
 import { CliError, NotAnAgentError } from './errors.ts'
@@ -221,17 +222,7 @@ export class ApiClient {
 
 /** Reads the bytes of a body. @throws Error if there are more than `bytesMax`, or if the connection breaks */
 export function readAll(incoming: IncomingMessage, bytesMax: number): Promise<Buffer> {
-  return new Promise((resolve, reject) => {
-    const chunks: Buffer[] = []
-    let bytes = 0
-    incoming.on('data', (chunk: Buffer) => {
-      bytes += chunk.length
-      if (bytes > bytesMax) incoming.destroy(new Error(`its answer exceeds ${bytesMax} bytes`))
-      else chunks.push(chunk)
-    })
-    incoming.on('end', () => resolve(Buffer.concat(chunks)))
-    incoming.on('error', reject)
-  })
+  return readUpTo(incoming, bytesMax, () => new Error(`its answer exceeds ${bytesMax} bytes`))
 }
 
 /** Encodes a key for a path. Its slashes stay. */

@@ -1,6 +1,7 @@
 import { readFile } from 'node:fs/promises'
 import { findJsonSlip } from '../../providers/files/text/json.ts'
 import { decodeText, decodeUtf8 } from '../../runtime/encoding.ts'
+import { readUpTo } from '../../runtime/read.ts'
 import { CliError } from './errors.ts'
 import { parseExact } from './exact-json.ts'
 import type { CliIo } from './io.ts'
@@ -23,14 +24,8 @@ export async function readInput(source: string, io: CliIo, bytesMax = STDIN_BYTE
 
 /** Reads all of standard input. @throws CliError `CLI_FAILED` if it has more than `bytesMax` */
 export async function readStdin(io: CliIo, bytesMax: number): Promise<Buffer> {
-  const chunks: Buffer[] = []
-  let bytes = 0
-  for await (const chunk of io.stdin) {
-    chunks.push(chunk)
-    bytes += chunk.length
-    if (bytes > bytesMax) throw new CliError('CLI_FAILED', `standard input exceeds ${bytesMax} bytes`)
-  }
-  return Buffer.concat(chunks)
+  const tooLarge = () => new CliError('CLI_FAILED', `standard input exceeds ${bytesMax} bytes`)
+  return readUpTo(io.stdin, bytesMax, tooLarge)
 }
 
 /** The bytes as text, without a byte order mark. @throws CliError `CLI_FAILED` unless they are UTF-8. */

@@ -1,5 +1,5 @@
-import { readFileSync } from 'node:fs'
 import { hostname } from 'node:os'
+import { readOrEmpty } from '../../runtime/read.ts'
 
 /**
  * Whether `name` is the host name of this machine, alone or with its domain. The files are read each time, because a network or a
@@ -9,7 +9,8 @@ export function isMachineName(name: string): boolean {
   const host = hostname().toLowerCase()
   if (name === host) return true
   return (
-    name.startsWith(`${host}.`) && fullNames(host, read('/etc/hosts'), read('/etc/resolv.conf')).has(name)
+    name.startsWith(`${host}.`) &&
+    fullNames(host, readOrEmpty('/etc/hosts'), readOrEmpty('/etc/resolv.conf')).has(name)
   )
 }
 
@@ -25,12 +26,4 @@ export function fullNames(host: string, hosts: string, resolver: string): Readon
     ([, list = '']) => list.trim().split(/\s+/),
   )
   return new Set([...names, ...domains.map((domain) => `${host}.${domain.replace(/\.$/, '')}`)])
-}
-
-function read(file: string): string {
-  try {
-    return readFileSync(file, 'utf8')
-  } catch {
-    return ''
-  }
 }

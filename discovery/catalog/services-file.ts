@@ -1,7 +1,7 @@
-import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Logger } from 'pino'
 import { KeptFile } from '../../runtime/kept-file.ts'
+import { readIfThere } from '../../runtime/read.ts'
 import { CatalogError } from './errors.ts'
 import { LIMITS } from './limits.ts'
 import { type Fields, readCheck, readFields, readList, readService } from './shapes.ts'
@@ -30,15 +30,12 @@ export class ServicesFile {
 
   /** @throws CatalogError `CAT_FILE_DAMAGED` (the file stays as it is) or `CAT_FILE_FAILED` */
   async load(): Promise<KeptRegistrations> {
-    let text: string
-    try {
-      text = await readFile(this.path, 'utf8')
-    } catch (cause) {
-      if ((cause as NodeJS.ErrnoException).code === 'ENOENT') return { services: [], checks: [] }
+    const bytes = await readIfThere(this.path).catch((cause) => {
       throw new CatalogError('CAT_FILE_FAILED', `cannot read ${this.path}`, { cause })
-    }
+    })
+    if (bytes === null) return { services: [], checks: [] }
     try {
-      return decode(JSON.parse(text))
+      return decode(JSON.parse(bytes.toString()))
     } catch (cause) {
       const reason = cause instanceof CatalogError ? cause.message : 'not valid JSON'
       throw new CatalogError(

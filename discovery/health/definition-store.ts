@@ -1,7 +1,7 @@
-import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Logger } from 'pino'
 import { KeptFile } from '../../runtime/kept-file.ts'
+import { readIfThere } from '../../runtime/read.ts'
 import { decodeDefinitions, ShapeError } from './definition-codec.ts'
 import { HealthError } from './errors.ts'
 import type { CheckDefinition } from './types.ts'
@@ -34,17 +34,12 @@ export class DefinitionStore {
    * @throws HealthError `HLT_FILE_FAILED`, or `HLT_FILE_DAMAGED` naming the file, which stays as it is
    */
   async load(): Promise<CheckDefinition[]> {
-    let text: string
+    const bytes = await readIfThere(this.path).catch((cause) => {
+      throw new HealthError('HLT_FILE_FAILED', `cannot read the check definitions in ${this.path}`, { cause })
+    })
+    if (bytes === null) return []
     try {
-      text = await readFile(this.path, 'utf8')
-    } catch (error) {
-      if ((error as NodeJS.ErrnoException).code === 'ENOENT') return []
-      throw new HealthError('HLT_FILE_FAILED', `cannot read the check definitions in ${this.path}`, {
-        cause: error,
-      })
-    }
-    try {
-      return decodeDefinitions(JSON.parse(text), FORMAT)
+      return decodeDefinitions(JSON.parse(bytes.toString()), FORMAT)
     } catch (error) {
       // Leave out the parser's message: it quotes the text around the fault, which may contain headers with secrets.
       const what = error instanceof ShapeError ? error.message : 'not valid JSON'

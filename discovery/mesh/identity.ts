@@ -1,4 +1,3 @@
-import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import {
   generateKeyPair,
@@ -9,6 +8,7 @@ import {
 import type { Ed25519PrivateKey } from '@libp2p/interface'
 import { replaceFile } from '../../runtime/atomic-file.ts'
 import { messageOf } from '../../runtime/errors.ts'
+import { readIfThere } from '../../runtime/read.ts'
 import { MeshError } from './errors.ts'
 
 /** Name of the file in the data directory that holds the private key of the node. */
@@ -26,16 +26,12 @@ const SEED_BYTES = 32
  */
 export async function loadIdentity(dataDir: string): Promise<Ed25519PrivateKey> {
   const path = join(dataDir, IDENTITY_FILE)
-  let text: string
-  try {
-    text = await readFile(path, 'utf8')
-  } catch (cause) {
-    if ((cause as NodeJS.ErrnoException).code === 'ENOENT') return await createIdentity(path)
+  const bytes = await readIfThere(path).catch((cause) => {
     throw new MeshError('MSH_IDENTITY', `cannot read the node identity ${path}: ${messageOf(cause)}`, {
       cause,
     })
-  }
-  return await parseIdentity(text, path)
+  })
+  return await (bytes === null ? createIdentity(path) : parseIdentity(bytes.toString(), path))
 }
 
 /** The text of an identity file. */

@@ -1,5 +1,5 @@
-import { readFileSync } from 'node:fs'
 import { hostname } from 'node:os'
+import { readOrEmpty } from '../../runtime/read.ts'
 
 /** Docker and Podman mount these files into a container, from a folder that is named after its id. */
 const ENGINE_FILE = /^\S+ \S+ \S+ \S*\/([0-9a-f]{64})\/\S+ \/(?:etc\/hostname|run\/\.containerenv) /m
@@ -14,14 +14,9 @@ export function isContainerId(name: string): boolean {
  * because a container in the network of its host has the name of the host.
  * @param mounts the text of /proc/self/mountinfo
  */
-export function ownContainerId(mounts: string = ownMounts(), name: string = hostname()): string {
+export function ownContainerId(
+  mounts: string = readOrEmpty('/proc/self/mountinfo'),
+  name: string = hostname(),
+): string {
   return ENGINE_FILE.exec(mounts)?.[1] ?? (isContainerId(name) ? name : '')
-}
-
-function ownMounts(): string {
-  try {
-    return readFileSync('/proc/self/mountinfo', 'utf8')
-  } catch {
-    return ''
-  }
 }

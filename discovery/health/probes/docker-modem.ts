@@ -5,6 +5,7 @@ import { addAbortSignal } from 'node:stream'
 import { inspect } from 'node:util'
 import Modem from 'docker-modem'
 import Docker from 'dockerode'
+import { readUpTo } from '../../../runtime/read.ts'
 import { formatHostPort } from '../../host-port.ts'
 import { DockerRefusal } from './docker-refusal.ts'
 
@@ -117,15 +118,9 @@ function withoutEnvironment<T>(make: () => T): T {
   }
 }
 
-async function bodyOf(response: IncomingMessage): Promise<Buffer> {
-  const chunks: Buffer[] = []
-  let bytes = 0
-  for await (const chunk of response) {
-    bytes += chunk.length
-    if (bytes > ANSWER_BYTES_MAX) throw new Error(`its answer has more than ${ANSWER_BYTES_MAX} bytes`)
-    chunks.push(chunk)
-  }
-  return Buffer.concat(chunks)
+function bodyOf(response: IncomingMessage): Promise<Buffer> {
+  const tooLarge = () => new Error(`its answer has more than ${ANSWER_BYTES_MAX} bytes`)
+  return readUpTo(response, ANSWER_BYTES_MAX, tooLarge)
 }
 
 /** Null if the body is no JSON. */

@@ -1,19 +1,9 @@
 import { existsSync } from 'node:fs'
-import { access, constants, readFile, realpath, stat } from 'node:fs/promises'
+import { access, constants, realpath, stat } from 'node:fs/promises'
 import { dirname } from 'node:path'
 import { type Ownership, replaceFile } from '../../../../runtime/atomic-file.ts'
 import { fileReason } from '../../../config/errors.ts'
 import { refusal } from '../errors.ts'
-
-/** The content of a file; null if there is none. */
-export async function readIfThere(path: string): Promise<Buffer | null> {
-  try {
-    return await readFile(path)
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return null
-    throw error
-  }
-}
 
 /** Checks that files can be made in a folder, or that the folder can be made. @throws JoinError */
 export async function checkWritable(folder: string): Promise<void> {
