@@ -1,20 +1,20 @@
 import { resolve } from 'node:path'
 import type { FeatureSettings } from './feature-settings.ts'
 import { Given } from './given.ts'
-import { accessConfig } from './sections/access.ts'
-import { checksConfig } from './sections/checks.ts'
+import { ACCESS_SETTINGS } from './sections/access.ts'
+import { CHECKS_SETTINGS } from './sections/checks.ts'
 import { clusterConfig } from './sections/cluster.ts'
 import { dataDirConfig, snapshotsConfig } from './sections/disk.ts'
 import { dnsConfig } from './sections/dns.ts'
 import { etcdConfig } from './sections/etcd.ts'
 import { factsConfig } from './sections/facts.ts'
 import { filesConfig } from './sections/files.ts'
-import { httpConfig } from './sections/http.ts'
-import { logConfig } from './sections/log.ts'
+import { HTTP_SETTINGS } from './sections/http.ts'
+import { LOG_SETTINGS } from './sections/log.ts'
 import { meshConfig } from './sections/mesh.ts'
 import { nodeConfig } from './sections/node.ts'
 import { requestConfig } from './sections/requests.ts'
-import { kvConfig, sessionsConfig } from './sections/store.ts'
+import { KV_SETTINGS, SESSIONS_SETTINGS } from './sections/store.ts'
 import { tlsConfig } from './sections/tls.ts'
 import { tracingConfig } from './sections/tracing.ts'
 import type { Config, Schema } from './types.ts'
@@ -33,16 +33,16 @@ export function assemble(given: Given, schema: Schema, features: readonly Featur
     cluster,
     dataDir,
     mesh: meshConfig(given, cluster.join),
-    http: httpConfig(given),
+    http: given.fields(HTTP_SETTINGS),
     tls: tlsConfig(given, cluster.keyFile !== null || given.surroundings.isKeyOptional === true),
     ...requestConfig(given, dataDir),
-    access: accessConfig(given),
+    access: given.fields(ACCESS_SETTINGS),
     etcd: etcdConfig(given, cluster),
     dns: dnsConfig(given),
-    kv: kvConfig(given),
-    sessions: sessionsConfig(given),
-    checks: checksConfig(given),
-    log: logConfig(given),
+    kv: given.fields(KV_SETTINGS),
+    sessions: given.fields(SESSIONS_SETTINGS),
+    checks: given.fields(CHECKS_SETTINGS),
+    log: given.fields(LOG_SETTINGS),
     tracing: tracingConfig(given),
     snapshots: snapshotsConfig(given, dataDir),
     providers: { files: filesConfig(given) },

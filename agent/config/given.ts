@@ -1,5 +1,5 @@
 import type { ConfigProblem } from './errors.ts'
-import type { Section, ValueOf } from './setting.ts'
+import type { Section } from './setting.ts'
 import type { FoundValue } from './types.ts'
 
 /** What the defaults depend on. */
@@ -11,6 +11,10 @@ export interface Surroundings {
   readonly hostname: string
   /** The cluster key is not checked, because the caller is about to write it or reads it itself. */
   readonly isKeyOptional?: boolean
+}
+
+type Fields<Table extends Section<never>> = {
+  readonly [Path in keyof Table as NonNullable<Table[Path]['field']>]: Table[Path]['defaultValue']
 }
 
 /** The values that were given. The sections make their parts of the configuration from them, and note here what is wrong. */
@@ -26,11 +30,18 @@ export class Given {
     this.surroundings = surroundings
   }
 
-  /** A function that reads the values of a section with their types, and gives undefined for a setting that was not given. */
-  reader<Own extends Section<never>>(): <Path extends keyof Own & string>(
-    path: Path,
-  ) => ValueOf<Own[Path]['kind']> | undefined {
-    return (path) => this.found.get(path)?.value as never
+  /** The settings of a table that name a field, by that field. Each has the value that was given, or else its default. */
+  fields<Table extends Section<never>>(table: Table): Fields<Table> {
+    const get = this.reader(table)
+    const named = Object.entries(table).filter(([, { field }]) => field !== null)
+    return Object.fromEntries(named.map(([path, { field }]) => [field, get(path)]))
+  }
+
+  /** A function that reads one setting of a table by its path: the value that was given, or else its default. */
+  reader<Table extends Section<never>>(
+    table: Table,
+  ): <Path extends keyof Table & string>(path: Path) => Table[Path]['defaultValue'] {
+    return (path) => this.found.get(path)?.value ?? table[path]?.defaultValue
   }
 
   /** The place where a setting was given; null if it has its default. */

@@ -21,10 +21,14 @@ export interface FactsConfig {
 }
 
 /** Everything there is to say about one setting. */
-export interface Setting<Kind extends ValueKind = ValueKind, From = Config> {
-  readonly kind: Kind
+export interface Setting<From = Config, Value = unknown, Field extends string = string> {
+  readonly kind: ValueKind
   /** The default as the documentation shows it. */
   readonly default: string
+  /** Null if there is none, or if the code derives it. */
+  readonly defaultValue: Value
+  /** Where `Given.fields` puts the value; null if the code puts it in its place. */
+  readonly field: Field | null
   /** Flag of `constellation agent`. */
   readonly flag?: string
   /** One sentence for the documentation. */
@@ -90,50 +94,41 @@ interface Origin {
   remake(found: Origin['found']): { readonly config: Config; readonly problems: readonly ConfigProblem[] }
 }
 
-/** The settings of one agent, merged from flags, environment, file and defaults, and checked. Frozen. */
+/**
+ * The settings of one agent, merged from flags, environment, file and defaults, and checked. Frozen. The tables in `sections/`
+ * give the meaning, the bounds and the default of each field.
+ */
 export interface Config {
   readonly node: {
-    /** Unique in the cluster. Defaults to the host name. */
     readonly name: string
-    /** 0–1000; lower = preferred as holder of leases. Default 100. */
     readonly priority: number
     readonly meta: Readonly<Record<string, string>>
   }
   readonly facts: FactsConfig
   readonly cluster: {
-    /** Default "constellation". Nodes of another name are refused. */
     readonly name: string
     /** Path of the cluster key; null = none, which allows a single node only (the mesh does not listen). */
     readonly keyFile: string | null
-    /** Members through which this node finds the cluster. A node with `join` never founds a cluster of its own. */
     readonly join: readonly HostPort[]
-    /** How many nodes found the cluster together. Default 1 without `join`, 0 (never) with it. */
     readonly bootstrapExpect: number
     readonly engine: EngineName
-    /** How many nodes vote, if the cluster has that many. Default 5. */
     readonly voters: 3 | 5
     readonly leaseReads: boolean
-    /** How many of the others are learners; the rest are clients. Default 16. */
     readonly learners: number
-    /** A voter silent for this long is replaced. At least 3 s, default 1 minute. */
     readonly deadVoterGraceMs: number
-    /** A learner silent for this long is removed. At least 10 s, default 24 hours. */
     readonly deadLearnerGraceMs: number
-    /** This node goes by its own values, whatever the cluster has set. Default false. */
     readonly ignoreSettings: boolean
   }
   readonly dataDir: string
   readonly mesh: {
     readonly listen: HostPort
     readonly advertise: HostPort | null
-    /** With more members than this, the mesh is partial. Default 128. */
     readonly connectionsMax: number
-    /** Most connections besides the permanent ones. Default 512. */
     readonly onDemandMax: number
   }
   readonly http: {
     readonly listen: HostPort
-    /** Further names under which clients reach this agent; `*.` and a domain for all names below it. Default none. */
+    /** Further names under which clients reach this agent; `*.` and a domain for all names below it. */
     readonly hosts: readonly string[]
   }
   /** Null without TLS. */
@@ -147,47 +142,34 @@ export interface Config {
     readonly listen: HostPort
     readonly domain: string
     readonly onlyPassing: boolean
-    /** How long answers may be kept, in seconds. Default 0. */
+    /** How long answers may be kept, in seconds. */
     readonly ttls: {
       readonly node: number
       /** By name of the service, or by a prefix followed by "*". */
       readonly service: Readonly<Record<string, number>>
       readonly negative: number
     }
-    /** Most addresses of a service in one answer; 0 = all, the default. */
     readonly addressesMax: number
-    /** Most answers over UDP without EDNS; 0 = as many as fit, the default. */
     readonly udpAnswersMax: number
-    /** Resolvers for names outside the domain. Default none. */
     readonly recursors: readonly HostPort[]
-    /** Default 2 s for each. */
     readonly recursorTimeoutMs: number
   }
   readonly kv: {
-    /** Largest value of a key in bytes. 1 KiB to 4 MiB, default 512 KiB. */
     readonly valueBytesMax: number
-    /** Default 2,000,000. */
     readonly keysMax: number
-    /** Of keys, values and sessions together. Default 512 MiB. */
     readonly storeBytesMax: number
   }
   /** Sessions made through /v1. */
   readonly sessions: {
-    /** Shortest TTL that is accepted. At least 1 s, default 10 s. */
     readonly ttlMinMs: number
-    /** A session ends when it has not been renewed for its TTL times this factor. 1 or 2, default 2. */
     readonly ttlFactor: 1 | 2
   }
-  /** `required`: this node denies by default, whatever the cluster says. */
   readonly access: { readonly required: boolean }
   readonly etcd: EtcdSettings
   /** Checks of this node and its services. */
   readonly checks: {
-    /** Whether services registered over HTTP may have checks that run programs, as scripts or in containers. Default off. */
     readonly scripts: 'off' | 'on'
-    /** Socket of the Docker engine that runs checks in containers. */
     readonly dockerSocket: string
-    /** Shortest time that a service is critical before it is deregistered for that. At least 1 s, default 1 minute. */
     readonly deregisterMinMs: number
   }
   readonly tracing: {
@@ -203,9 +185,7 @@ export interface Config {
   /** Snapshots this node saves by itself; null = none. */
   readonly snapshots: {
     readonly everyMs: number
-    /** How many files are kept. Default 24. */
     readonly keep: number
-    /** Default "snapshots" in the data directory. */
     readonly directory: string
   } | null
   readonly providers: {

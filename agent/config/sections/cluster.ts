@@ -3,103 +3,97 @@ import { join } from 'node:path'
 import type { Given } from '../given.ts'
 import { uniqueAddresses } from '../host-port.ts'
 import { checkKeyFile } from '../key-file.ts'
-import type { Section } from '../setting.ts'
+import { settingsOf, unset } from '../setting.ts'
 import type { Config } from '../types.ts'
 import { dialAddress, duration, flag, integer, list, name, oneOf, oneOfNumbers, path } from '../values.ts'
 
 const KEY_FILE_ALLOWED = 'a file made with `constellation keygen` that only this user or group can read'
 
+const setting = settingsOf((config) => config.cluster)
+const shared = settingsOf((config) => config.cluster, { class: 'cluster', reloadable: true })
+
 /** The settings below `cluster`. */
 export const CLUSTER_SETTINGS = {
-  'cluster.name': {
-    kind: name(),
-    default: 'constellation',
-    doc: 'Name of the cluster. Nodes of a cluster with another name are refused.',
-    read: (config) => config.cluster.name,
-  },
-  'cluster.key_file': {
-    kind: path(),
-    default: '$CREDENTIALS_DIRECTORY/cluster-key if that file exists, else none',
-    flag: '--cluster-key-file',
-    doc: 'File with the cluster key. Every cluster of more than one node needs one.',
-    read: (config) => config.cluster.keyFile,
-  },
-  'cluster.join': {
-    kind: list(dialAddress()),
-    default: '[]',
-    flag: '--join',
-    doc: 'Mesh addresses of members through which this node finds the cluster. A node with this setting never founds a cluster of its own.',
-    read: (config) => config.cluster.join,
-  },
-  'cluster.bootstrap_expect': {
-    kind: integer(0, 99),
-    default: '1 without join, 0 with it',
-    flag: '--bootstrap-expect',
-    doc: 'How many nodes found the cluster together; 0 = this node waits for an existing cluster.',
-    class: 'founding',
-    read: (config) => config.cluster.bootstrapExpect,
-  },
-  'cluster.engine': {
-    kind: oneOf(['raft', 'etcd']),
-    default: 'raft',
-    doc: 'The consensus backend of a new cluster. An existing one changes only with `constellation engine migrate`.',
-    class: 'founding',
-    read: (config) => config.cluster.engine,
-  },
-  'cluster.voters': {
-    kind: oneOfNumbers([3, 5]),
-    default: '5',
-    doc: 'How many nodes vote at most. The others hold a copy, and learners take the place of voters that die.',
-    class: 'cluster',
-    reloadable: true,
-    read: (config) => config.cluster.voters,
-  },
-  'cluster.lease_reads': {
-    kind: flag(),
-    default: 'false',
-    doc: 'Whether the leader may answer default reads without asking the voters, who promise to elect nobody else for a second.',
-    class: 'cluster',
-    read: (config) => config.cluster.leaseReads,
-  },
-  'cluster.learners': {
-    kind: integer(0, 256),
-    default: '16',
-    doc: 'How many nodes besides the voters keep the log and can replace one. Any further node is a client: it holds a copy that a member feeds.',
-    class: 'cluster',
-    reloadable: true,
-    read: (config) => config.cluster.learners,
-  },
-  'cluster.dead_voter_grace': {
-    kind: duration('3s', '24h'),
-    default: '1m',
-    doc: 'How long a voter may be silent before a learner takes its place.',
-    class: 'cluster',
-    reloadable: true,
-    read: (config) => config.cluster.deadVoterGraceMs,
-  },
-  'cluster.dead_learner_grace': {
-    kind: duration('10s', '8760h'),
-    default: '24h',
-    doc: 'How long a learner may be silent before it is removed from the Raft group.',
-    class: 'cluster',
-    reloadable: true,
-    read: (config) => config.cluster.deadLearnerGraceMs,
-  },
-  'cluster.ignore_settings': {
-    kind: flag(),
-    default: 'false',
-    doc: 'For emergencies: this node goes by its own values and not by those of the cluster, except for who votes.',
-    reloadable: true,
-    read: (config) => config.cluster.ignoreSettings,
-  },
-} satisfies Section
+  'cluster.name': setting(
+    name(),
+    'constellation',
+    'Name of the cluster. Nodes of a cluster with another name are refused.',
+    'name',
+  ),
+  'cluster.key_file': setting(
+    path(),
+    unset('$CREDENTIALS_DIRECTORY/cluster-key if that file exists, else none'),
+    'File with the cluster key. Every cluster of more than one node needs one.',
+    'keyFile',
+    { flag: '--cluster-key-file' },
+  ),
+  'cluster.join': setting(
+    list(dialAddress()),
+    '[]',
+    'Mesh addresses of members through which this node finds the cluster. A node with this setting never founds a cluster of its own.',
+    'join',
+    { flag: '--join' },
+  ),
+  'cluster.bootstrap_expect': setting(
+    integer(0, 99),
+    unset('1 without join, 0 with it'),
+    'How many nodes found the cluster together; 0 = this node waits for an existing cluster.',
+    'bootstrapExpect',
+    { class: 'founding', flag: '--bootstrap-expect' },
+  ),
+  'cluster.engine': setting(
+    oneOf(['raft', 'etcd']),
+    'raft',
+    'The consensus backend of a new cluster. An existing one changes only with `constellation engine migrate`.',
+    'engine',
+    { class: 'founding' },
+  ),
+  'cluster.voters': shared(
+    oneOfNumbers([3, 5]),
+    '5',
+    'How many nodes vote at most. The others hold a copy, and learners take the place of voters that die.',
+    'voters',
+  ),
+  'cluster.lease_reads': setting(
+    flag(),
+    'false',
+    'Whether the leader may answer default reads without asking the voters, who promise to elect nobody else for a second.',
+    'leaseReads',
+    { class: 'cluster' },
+  ),
+  'cluster.learners': shared(
+    integer(0, 256),
+    '16',
+    'How many nodes besides the voters keep the log and can replace one. Any further node is a client: it holds a copy that a member feeds.',
+    'learners',
+  ),
+  'cluster.dead_voter_grace': shared(
+    duration('3s', '24h'),
+    '1m',
+    'How long a voter may be silent before a learner takes its place.',
+    'deadVoterGraceMs',
+  ),
+  'cluster.dead_learner_grace': shared(
+    duration('10s', '8760h'),
+    '24h',
+    'How long a learner may be silent before it is removed from the Raft group.',
+    'deadLearnerGraceMs',
+  ),
+  'cluster.ignore_settings': setting(
+    flag(),
+    'false',
+    'For emergencies: this node goes by its own values and not by those of the cluster, except for who votes.',
+    'ignoreSettings',
+    { reloadable: true },
+  ),
+}
 
 /** The settings below `cluster` with their defaults. */
 export function clusterConfig(given: Given): Config['cluster'] {
-  const get = given.reader<typeof CLUSTER_SETTINGS>()
-  const joinList = uniqueAddresses(get('cluster.join') ?? [])
-  const key = clusterKey(given, get('cluster.key_file'))
-  let expect = get('cluster.bootstrap_expect') ?? (joinList.length > 0 ? 0 : 1)
+  const cluster = given.fields(CLUSTER_SETTINGS)
+  const joinList = uniqueAddresses(cluster.join)
+  const keyFile = clusterKey(given, cluster.keyFile)
+  let expect = cluster.bootstrapExpect ?? (joinList.length > 0 ? 0 : 1)
   if (expect === 1 && joinList.length > 0) {
     given.warn(
       'cluster.bootstrap_expect',
@@ -107,23 +101,11 @@ export function clusterConfig(given: Given): Config['cluster'] {
     )
     expect = 0
   }
-  if (key === null && expect !== 1) requireKey(given)
-  return {
-    name: get('cluster.name') ?? 'constellation',
-    keyFile: key,
-    join: joinList,
-    bootstrapExpect: expect,
-    engine: get('cluster.engine') ?? 'raft',
-    voters: get('cluster.voters') ?? 5,
-    leaseReads: get('cluster.lease_reads') ?? false,
-    learners: get('cluster.learners') ?? 16,
-    deadVoterGraceMs: get('cluster.dead_voter_grace') ?? 60_000,
-    deadLearnerGraceMs: get('cluster.dead_learner_grace') ?? 24 * 60 * 60_000,
-    ignoreSettings: get('cluster.ignore_settings') ?? false,
-  }
+  if (keyFile === null && expect !== 1) requireKey(given)
+  return { ...cluster, keyFile, join: joinList, bootstrapExpect: expect }
 }
 
-function clusterKey(given: Given, named: string | undefined): string | null {
+function clusterKey(given: Given, named: string | null): string | null {
   const file = named ?? credential(given.surroundings.env.CREDENTIALS_DIRECTORY)
   try {
     if (file !== null && !given.surroundings.isKeyOptional) checkKeyFile(file)

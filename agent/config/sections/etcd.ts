@@ -1,5 +1,5 @@
 import type { Given } from '../given.ts'
-import type { Section } from '../setting.ts'
+import { settingsOf, unset } from '../setting.ts'
 import type { Config } from '../types.ts'
 import { flag, list, path, text } from '../values.ts'
 
@@ -14,57 +14,44 @@ const word = text('1 to 200 ASCII characters without spaces', (value) => {
   return value
 })
 
+const setting = settingsOf((config) => config.etcd)
+
 /** The settings below `etcd`. */
 export const ETCD_SETTINGS = {
-  'etcd.endpoints': {
-    kind: list(endpoint),
-    default: '[]',
-    doc: 'Client URLs of all members of the etcd that is the consensus backend, or to which the cluster will move.',
-    read: (config) => config.etcd.endpoints,
-  },
-  'etcd.prefix': {
-    kind: word,
-    default: '/constellation/CLUSTER-NAME/',
-    doc: 'Where the cluster keeps its keys in etcd. Nobody else may write there.',
-    read: (config) => config.etcd.prefix,
-  },
-  'etcd.ca_file': {
-    kind: path(),
-    default: 'the public authorities',
-    doc: 'PEM file with the authority that signed the certificates of etcd.',
-    read: (config) => config.etcd.caFile,
-  },
-  'etcd.cert_file': {
-    kind: path(),
-    default: 'none',
-    doc: 'PEM file with the certificate that this node shows to etcd.',
-    read: (config) => config.etcd.certFile,
-  },
-  'etcd.key_file': {
-    kind: path(),
-    default: 'none',
-    doc: 'PEM file with the private key of that certificate.',
-    read: (config) => config.etcd.keyFile,
-  },
-  'etcd.user': {
-    kind: word,
-    default: 'none',
-    doc: 'The user as whom this node logs in to etcd.',
-    read: (config) => config.etcd.user,
-  },
-  'etcd.password_file': {
-    kind: path(),
-    default: 'none',
-    doc: 'File with the password of that user.',
-    read: (config) => config.etcd.passwordFile,
-  },
-  'etcd.allow_old_version': {
-    kind: flag(),
-    default: 'false',
-    doc: 'Whether to use an etcd without the fixes of 3.4.42, 3.5.28 and 3.6.9, although it can give stale reads.',
-    read: (config) => config.etcd.allowOldVersion,
-  },
-} satisfies Section
+  'etcd.endpoints': setting(
+    list(endpoint),
+    '[]',
+    'Client URLs of all members of the etcd that is the consensus backend, or to which the cluster will move.',
+    'endpoints',
+  ),
+  'etcd.prefix': setting(
+    word,
+    unset('/constellation/CLUSTER-NAME/'),
+    'Where the cluster keeps its keys in etcd. Nobody else may write there.',
+    'prefix',
+  ),
+  'etcd.ca_file': setting(
+    path(),
+    unset('the public authorities'),
+    'PEM file with the authority that signed the certificates of etcd.',
+    'caFile',
+  ),
+  'etcd.cert_file': setting(
+    path(),
+    unset(),
+    'PEM file with the certificate that this node shows to etcd.',
+    'certFile',
+  ),
+  'etcd.key_file': setting(path(), unset(), 'PEM file with the private key of that certificate.', 'keyFile'),
+  'etcd.user': setting(word, unset(), 'The user as whom this node logs in to etcd.', 'user'),
+  'etcd.password_file': setting(path(), unset(), 'File with the password of that user.', 'passwordFile'),
+  'etcd.allow_old_version': setting(
+    flag(),
+    'false',
+    'Whether to use an etcd without the fixes of 3.4.42, 3.5.28 and 3.6.9, although it can give stale reads.',
+    'allowOldVersion',
+  ),
+}
 
 const PAIRS = [
   ['etcd.cert_file', 'etcd.key_file'],
@@ -75,25 +62,17 @@ const PAIRS = [
 
 /** The settings below `etcd` with their defaults. */
 export function etcdConfig(given: Given, cluster: Config['cluster']): Config['etcd'] {
-  const get = given.reader<typeof ETCD_SETTINGS>()
-  const endpoints = [...new Set(get('etcd.endpoints'))]
+  const etcd = given.fields(ETCD_SETTINGS)
+  const endpoints = [...new Set(etcd.endpoints)]
   if (cluster.engine === 'etcd' && endpoints.length === 0 && !given.isRefused('etcd.endpoints'))
     given.refuse('cluster.engine', 'etcd needs etcd.endpoints')
   for (const [one, other] of PAIRS)
-    if (get(one) !== undefined && get(other) === undefined) given.refuse(one, `needs ${other} as well`)
+    if (given.found.has(one) && !given.found.has(other)) given.refuse(one, `needs ${other} as well`)
   if (endpoints.some((url) => url.startsWith('http:'))) {
-    if (get('etcd.ca_file') ?? get('etcd.cert_file'))
+    if (etcd.caFile ?? etcd.certFile)
       given.refuse('etcd.endpoints', 'certificates are set, so all must begin with https://')
-    if (get('etcd.user')) given.warn('etcd.endpoints', 'with http:// the password is sent unencrypted')
+    if (etcd.user) given.warn('etcd.endpoints', 'with http:// the password is sent unencrypted')
   }
-  return {
-    endpoints,
-    prefix: (get('etcd.prefix') ?? `/constellation/${cluster.name}`).replace(/\/?$/, '/'),
-    caFile: get('etcd.ca_file') ?? null,
-    certFile: get('etcd.cert_file') ?? null,
-    keyFile: get('etcd.key_file') ?? null,
-    user: get('etcd.user') ?? null,
-    passwordFile: get('etcd.password_file') ?? null,
-    allowOldVersion: get('etcd.allow_old_version') ?? false,
-  }
+  const prefix = (etcd.prefix ?? `/constellation/${cluster.name}`).replace(/\/?$/, '/')
+  return { ...etcd, endpoints, prefix }
 }

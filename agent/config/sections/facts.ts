@@ -1,19 +1,10 @@
-import type { TailscaleOptions } from '../../../providers/node-facts/tailscale.ts'
-import type { WarpOptions } from '../../../providers/node-facts/warp.ts'
 import { addressOrWay, byNetwork, interfaceOrRange, socksProxy, tcpTarget, webUrl } from '../fact-values.ts'
 import type { Given } from '../given.ts'
-import { type Section, settingsOf } from '../setting.ts'
+import { settingsOf, unset } from '../setting.ts'
 import type { FactsConfig } from '../types.ts'
 import { duration, flag, list, path } from '../values.ts'
 
-const ECHO_SERVICES: readonly string[] = [
-  'https://api64.ipify.org/',
-  'https://icanhazip.com/',
-  'https://ifconfig.me/ip',
-]
 const ECHO_SERVICES_MAX = 8
-const TAILSCALE_SOCKET = '/var/run/tailscale/tailscaled.sock'
-const TRACE_URL = 'https://www.cloudflare.com/cdn-cgi/trace'
 
 const setting = settingsOf((config) => config.facts)
 
@@ -23,39 +14,39 @@ export const FACT_SETTINGS = {
     addressOrWay(4),
     'auto',
     'IPv4 address at which visitors reach this node, or the way to find it. With auto, echo services are asked only if a DNS zone is configured.',
-    (facts) => facts.publicIpv4,
+    'publicIpv4',
   ),
   'node.public_ipv6': setting(
     addressOrWay(6),
     'auto',
     'IPv6 address at which visitors reach this node, or the way to find it.',
-    (facts) => facts.publicIpv6,
+    'publicIpv6',
   ),
   'node.echo_services': setting(
     list(webUrl()),
-    ECHO_SERVICES.join(', '),
+    'https://api64.ipify.org/, https://icanhazip.com/, https://ifconfig.me/ip',
     `Services that answer with the address of whoever asks: 2 to ${ECHO_SERVICES_MAX}, each on another server.`,
-    (facts) => facts.echoServices,
+    'echoServices',
   ),
   'node.echo_interval': setting(
     duration('1s', '24h'),
     '5m',
     'How often the echo services are asked.',
-    (facts) => facts.echoIntervalMs,
+    'echoIntervalMs',
   ),
   'node.networks': setting(
     byNetwork(interfaceOrRange()),
     '{}',
     'Networks that services may require. This node is in one while it has an address there.',
-    (facts) => facts.networks,
+    'networks',
   ),
   'node.network_checks': setting(
     byNetwork(tcpTarget()),
     '{}',
     'What has to accept a TCP connection for a network of node.networks to count as working.',
-    (facts) => facts.networkChecks,
+    'networkChecks',
   ),
-} satisfies Section
+}
 
 /** The settings below `providers.tailscale` and `providers.warp`. */
 export const TUNNEL_SETTINGS = {
@@ -67,7 +58,7 @@ export const TUNNEL_SETTINGS = {
   ),
   'providers.tailscale.socket': setting(
     path(),
-    TAILSCALE_SOCKET,
+    '/var/run/tailscale/tailscaled.sock',
     'Socket of tailscaled.',
     (facts) => facts.tailscale?.socket,
   ),
@@ -85,13 +76,13 @@ export const TUNNEL_SETTINGS = {
   ),
   'providers.warp.url': setting(
     webUrl(),
-    TRACE_URL,
+    'https://www.cloudflare.com/cdn-cgi/trace',
     'The trace that tells whether a request came through WARP.',
     (facts) => facts.warp?.url,
   ),
   'providers.warp.proxy': setting(
     socksProxy(),
-    'none',
+    unset(),
     'The way into the tunnel, for WARP in proxy mode or in a container.',
     (facts) => facts.warp?.proxy,
   ),
@@ -101,12 +92,12 @@ export const TUNNEL_SETTINGS = {
     'How often the trace is fetched.',
     (facts) => facts.warp?.intervalMs,
   ),
-} satisfies Section
+}
 
 /** The configuration made from the settings that were found. Refuses what is wrong with them taken together. */
 export function factsConfig(given: Given): FactsConfig {
-  const get = given.reader<typeof FACT_SETTINGS & typeof TUNNEL_SETTINGS>()
-  const echoServices = get('node.echo_services') ?? ECHO_SERVICES
+  const facts = given.fields(FACT_SETTINGS)
+  const { echoServices, networks, networkChecks } = facts
   const servers = new Set(echoServices.map((url) => new URL(url).host)).size
   if (
     !given.isRefused('node.echo_services') &&
@@ -117,29 +108,23 @@ export function factsConfig(given: Given): FactsConfig {
       `two services have to agree: name 2 to ${ECHO_SERVICES_MAX}, each on another server`,
     )
   }
-  const networks = get('node.networks') ?? {}
-  const networkChecks = get('node.network_checks') ?? {}
   for (const name of given.isRefused('node.networks') ? [] : Object.keys(networkChecks)) {
     if (!Object.hasOwn(networks, name))
       given.refuse('node.network_checks', `"${name}" is not in node.networks`)
   }
-  const tailscale: TailscaleOptions = {
-    socket: get('providers.tailscale.socket') ?? TAILSCALE_SOCKET,
-    intervalMs: get('providers.tailscale.interval') ?? 10_000,
+  const get = given.reader(TUNNEL_SETTINGS)
+  const tailscale = {
+    socket: get('providers.tailscale.socket'),
+    intervalMs: get('providers.tailscale.interval'),
   }
-  const warp: WarpOptions = {
-    url: get('providers.warp.url') ?? TRACE_URL,
-    proxy: get('providers.warp.proxy') ?? null,
-    intervalMs: get('providers.warp.interval') ?? 60_000,
+  const warp = {
+    url: get('providers.warp.url'),
+    proxy: get('providers.warp.proxy'),
+    intervalMs: get('providers.warp.interval'),
   }
   return {
-    publicIpv4: get('node.public_ipv4') ?? 'auto',
-    publicIpv6: get('node.public_ipv6') ?? 'auto',
-    echoServices,
-    echoIntervalMs: get('node.echo_interval') ?? 300_000,
-    networks,
-    networkChecks,
-    tailscale: get('providers.tailscale') === true ? tailscale : null,
-    warp: get('providers.warp') === true ? warp : null,
+    ...facts,
+    tailscale: get('providers.tailscale') ? tailscale : null,
+    warp: get('providers.warp') ? warp : null,
   }
 }

@@ -1,42 +1,36 @@
 import { isContainerId } from '../../../providers/docker/own-container.ts'
 import { quoteValue } from '../errors.ts'
 import type { Given } from '../given.ts'
-import type { Section } from '../setting.ts'
+import { settingsOf, unset } from '../setting.ts'
 import type { Config } from '../types.ts'
 import { integer, labels, name } from '../values.ts'
 
+const setting = settingsOf((config) => config.node)
+
 /** The settings below `node`. */
 export const NODE_SETTINGS = {
-  'node.name': {
-    kind: name(),
-    default: 'the host name',
+  'node.name': setting(name(), unset('the host name'), 'Name of this node, unique in the cluster.', 'name', {
     flag: '--node',
-    doc: 'Name of this node, unique in the cluster.',
-    read: (config) => config.node.name,
-  },
-  'node.priority': {
-    kind: integer(0, 1000),
-    default: '100',
-    doc: 'Nodes with a lower number are preferred as holders of leases.',
-    reloadable: true,
-    read: (config) => config.node.priority,
-  },
-  'node.meta': {
-    kind: labels(),
-    default: '{}',
-    doc: 'Labels of this node, shown in the catalog. Written "zone=a,rack=2" in the environment.',
-    read: (config) => config.node.meta,
-  },
-} satisfies Section
+  }),
+  'node.priority': setting(
+    integer(0, 1000),
+    '100',
+    'Nodes with a lower number are preferred as holders of leases.',
+    'priority',
+    { reloadable: true },
+  ),
+  'node.meta': setting(
+    labels(),
+    '{}',
+    'Labels of this node, shown in the catalog. Written "zone=a,rack=2" in the environment.',
+    'meta',
+  ),
+}
 
 /** The settings below `node` with their defaults. */
 export function nodeConfig(given: Given): Config['node'] {
-  const get = given.reader<typeof NODE_SETTINGS>()
-  return {
-    name: get('node.name') ?? nameFromHost(given),
-    priority: get('node.priority') ?? 100,
-    meta: get('node.meta') ?? {},
-  }
+  const node = given.fields(NODE_SETTINGS)
+  return { ...node, name: node.name ?? nameFromHost(given) }
 }
 
 function nameFromHost(given: Given): string {

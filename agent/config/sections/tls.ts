@@ -1,61 +1,65 @@
 import { CertificateFileError, readClientCa, readKeyPair } from '../../security/tls/certificate-files.ts'
 import type { Given } from '../given.ts'
-import type { Section } from '../setting.ts'
+import { settingsOf, unset } from '../setting.ts'
 import type { TlsConfig } from '../types.ts'
 import { duration, flag, host, list, listenAddress, oneOf, path, text } from '../values.ts'
 
+const setting = settingsOf((config) => config.tls)
+/** These have a value while TLS is off, too. */
+const always = settingsOf((config) => config)
+
 /** The settings below `tls`. */
 export const TLS_SETTINGS = {
-  'tls.auto': {
-    kind: flag(),
-    default: 'false',
-    doc: 'Serve HTTPS with a certificate that the cluster makes and renews itself.',
-    read: ({ tls }) => tls?.files === null,
-  },
-  'tls.names': {
-    kind: list(host()),
-    default: '[]',
-    doc: 'Further names and addresses under which clients reach this node over HTTPS. `tls.auto` puts them into the certificate.',
-    read: ({ tls }) => tls?.names ?? [],
-  },
-  'tls.lifetime': {
-    kind: duration('10s', '2160h'),
-    default: '72h',
-    doc: 'How long a certificate of `tls.auto` is valid. It is renewed after half of that time.',
-    read: ({ tls }) => tls?.lifetimeMs ?? null,
-  },
-  'tls.cert_file': {
-    kind: path(),
-    default: 'none',
-    doc: 'Serve HTTPS with this PEM certificate, followed by its intermediates. It is read again when it changes.',
-    read: ({ tls }) => tls?.files?.cert ?? null,
-  },
-  'tls.key_file': {
-    kind: path(),
-    default: 'none',
-    doc: 'The PEM key of `tls.cert_file`, without a passphrase.',
-    read: ({ tls }) => tls?.files?.key ?? null,
-  },
-  'tls.listen': {
-    kind: listenAddress(),
-    default: 'none: http.listen speaks HTTPS',
-    doc: 'A second address for HTTPS. With it, `http.listen` keeps speaking plain HTTP.',
-    read: ({ tls }) => tls?.listen ?? null,
-  },
-  'tls.client_ca_file': {
-    kind: path(),
-    default: 'none',
-    doc: 'PEM certificates of the authorities that sign the certificates of clients. It is read again when it changes.',
-    read: ({ tls }) => tls?.clientCaFile ?? null,
-  },
-  'tls.client_auth': {
-    kind: oneOf(['required', 'optional']),
-    default: 'required',
-    doc: 'Whether a client must show a certificate if `tls.client_ca_file` is set.',
-    read: ({ tls }) => tls?.clientAuth ?? null,
-  },
-  'tls.client_roles': {
-    kind: {
+  'tls.auto': always(
+    flag(),
+    'false',
+    'Serve HTTPS with a certificate that the cluster makes and renews itself.',
+    ({ tls }) => tls?.files === null,
+  ),
+  'tls.names': always(
+    list(host()),
+    '[]',
+    'Further names and addresses under which clients reach this node over HTTPS. `tls.auto` puts them into the certificate.',
+    ({ tls }) => tls?.names ?? [],
+  ),
+  'tls.lifetime': setting(
+    duration('10s', '2160h'),
+    '72h',
+    'How long a certificate of `tls.auto` is valid. It is renewed after half of that time.',
+    'lifetimeMs',
+  ),
+  'tls.cert_file': setting(
+    path(),
+    unset(),
+    'Serve HTTPS with this PEM certificate, followed by its intermediates. It is read again when it changes.',
+    ({ files }) => files?.cert,
+  ),
+  'tls.key_file': setting(
+    path(),
+    unset(),
+    'The PEM key of `tls.cert_file`, without a passphrase.',
+    ({ files }) => files?.key,
+  ),
+  'tls.listen': setting(
+    listenAddress(),
+    unset('none: http.listen speaks HTTPS'),
+    'A second address for HTTPS. With it, `http.listen` keeps speaking plain HTTP.',
+    'listen',
+  ),
+  'tls.client_ca_file': setting(
+    path(),
+    unset(),
+    'PEM certificates of the authorities that sign the certificates of clients. It is read again when it changes.',
+    'clientCaFile',
+  ),
+  'tls.client_auth': setting(
+    oneOf(['required', 'optional']),
+    'required',
+    'Whether a client must show a certificate if `tls.client_ca_file` is set.',
+    'clientAuth',
+  ),
+  'tls.client_roles': always(
+    {
       shape: 'map',
       allowed: 'at most 256 pairs NAME: ROLE',
       entriesMax: 256,
@@ -68,24 +72,24 @@ export const TLS_SETTINGS = {
         return value
       }),
     },
-    default: '{}',
-    doc: 'The role that a client gets for a name in its certificate.',
-    reloadable: true,
-    read: ({ tls }) => tls?.clientRoles ?? {},
-  },
-} satisfies Section
+    '{}',
+    'The role that a client gets for a name in its certificate.',
+    ({ tls }) => tls?.clientRoles ?? {},
+    { reloadable: true },
+  ),
+}
 
 /** The settings below `tls` with their defaults; null if TLS is off. Refuses what is wrong with them and their files. */
 export function tlsConfig(given: Given, hasClusterKey: boolean): TlsConfig | null {
-  const get = given.reader<typeof TLS_SETTINGS>()
+  const get = given.reader(TLS_SETTINGS)
   const refuse = (what: string, ...keys: readonly (keyof typeof TLS_SETTINGS)[]) => {
     for (const key of keys) if (given.found.has(key)) given.refuse(key, what)
   }
   const [cert, key, clientCa] = [get('tls.cert_file'), get('tls.key_file'), get('tls.client_ca_file')]
-  const isAuto = get('tls.auto') === true
-  if (key === undefined) refuse('needs tls.key_file', 'tls.cert_file')
-  if (cert === undefined) refuse('needs tls.cert_file', 'tls.key_file')
-  if (clientCa === undefined) refuse('needs tls.client_ca_file', 'tls.client_auth', 'tls.client_roles')
+  const isAuto = get('tls.auto')
+  if (key === null) refuse('needs tls.key_file', 'tls.cert_file')
+  if (cert === null) refuse('needs tls.cert_file', 'tls.key_file')
+  if (clientCa === null) refuse('needs tls.client_ca_file', 'tls.client_auth', 'tls.client_roles')
   if (isAuto) refuse('cannot be used with tls.auto; remove one of them', 'tls.cert_file')
   if (isAuto && !hasClusterKey) {
     refuse(
@@ -93,25 +97,22 @@ export function tlsConfig(given: Given, hasClusterKey: boolean): TlsConfig | nul
       'tls.auto',
     )
   }
-  if (!isAuto && cert === undefined) {
+  if (!isAuto && cert === null) {
     refuse('needs tls.auto or tls.cert_file', 'tls.listen', 'tls.client_ca_file')
     return null
   }
-  const files = cert === undefined || key === undefined ? null : { cert, key }
+  const files = cert === null || key === null ? null : { cert, key }
   try {
     if (files !== null) readKeyPair(files)
-    if (clientCa !== undefined) readClientCa(clientCa)
+    if (clientCa !== null) readClientCa(clientCa)
   } catch (error) {
     if (!(error instanceof CertificateFileError)) throw error
     refuse(error.message, error.setting)
   }
   return {
+    ...given.fields(TLS_SETTINGS),
     files,
-    names: get('tls.names') ?? [],
-    lifetimeMs: get('tls.lifetime') ?? 72 * 3_600_000,
-    listen: get('tls.listen') ?? null,
-    clientCaFile: clientCa ?? null,
-    clientAuth: get('tls.client_auth') ?? 'required',
-    clientRoles: get('tls.client_roles') ?? {},
+    names: get('tls.names'),
+    clientRoles: get('tls.client_roles'),
   }
 }

@@ -3,7 +3,7 @@ import { formatHostPort } from '../../../discovery/host-port.ts'
 import type { FeatureSettings } from '../../config/feature-settings.ts'
 import type { Given } from '../../config/given.ts'
 import { parseHostPort } from '../../config/host-port.ts'
-import type { Section } from '../../config/setting.ts'
+import { settingsOf, unset } from '../../config/setting.ts'
 import { duration, list, text } from '../../config/values.ts'
 
 /** Which node takes the visitors, and which addresses follow it. */
@@ -19,39 +19,40 @@ export interface LbConfig {
 
 const ITEMS_MAX = 8
 
+const setting = settingsOf((options: LbConfig) => options)
+
 const TABLE = {
-  'lb.address': {
-    kind: list(text('IPv4 addresses such as 192.168.1.250', floatingAddress)),
-    default: '[]',
-    doc: `Up to ${ITEMS_MAX} unused addresses of the local network that follow living nodes. The holder of \`lb_leader\` has the first.`,
-    class: 'cluster',
-    read: (lb) => lb.addresses,
-  },
-  'lb.interface': {
-    kind: text('the name of a network interface, such as eth0', (value) => {
+  'lb.address': setting(
+    list(text('IPv4 addresses such as 192.168.1.250', floatingAddress)),
+    '[]',
+    `Up to ${ITEMS_MAX} unused addresses of the local network that follow living nodes. The holder of \`lb_leader\` has the first.`,
+    'addresses',
+    { class: 'cluster' },
+  ),
+  'lb.interface': setting(
+    text('the name of a network interface, such as eth0', (value) => {
       // An alternative name may be much longer than the 15 characters of a name.
       if (!/^\w[\w.+-]{0,126}$/.test(value)) throw new Error('is not the name of an interface')
       return value
     }),
-    default: 'the one whose network holds the address',
-    doc: 'Network interface of this host for the floating addresses, by its name or an alternative name.',
-    read: (lb) => lb.interface,
-  },
-  'lb.check': {
-    kind: list(text('HOST:PORT, an http or https URL, or check:ID', ingressCheck)),
-    default: 'port 80 or 443 of 127.0.0.1',
-    doc: `Up to ${ITEMS_MAX} ingress health checks, which all pass while the proxy of this host answers. \`lb_leader\` goes to such a node.`,
-    read: (lb) => lb.checks,
-  },
-  'lb.min_hold': {
-    kind: duration('1s', '8760h'),
-    default: '30s',
-    doc: 'How long a node that is well keeps `lb_leader` or a floating address after a preferred node has become ready for it.',
-    class: 'cluster',
-    reloadable: true,
-    read: (lb) => lb.minHoldMs,
-  },
-} satisfies Section<LbConfig>
+    unset('the one whose network holds the address'),
+    'Network interface of this host for the floating addresses, by its name or an alternative name.',
+    'interface',
+  ),
+  'lb.check': setting(
+    list(text('HOST:PORT, an http or https URL, or check:ID', ingressCheck)),
+    unset('port 80 or 443 of 127.0.0.1'),
+    `Up to ${ITEMS_MAX} ingress health checks, which all pass while the proxy of this host answers. \`lb_leader\` goes to such a node.`,
+    'checks',
+  ),
+  'lb.min_hold': setting(
+    duration('1s', '8760h'),
+    '30s',
+    'How long a node that is well keeps `lb_leader` or a floating address after a preferred node has become ready for it.',
+    'minHoldMs',
+    { class: 'cluster', reloadable: true },
+  ),
+}
 
 /** The settings below `lb`. */
 export const LB_SETTINGS: FeatureSettings<LbConfig> = {
@@ -62,17 +63,13 @@ export const LB_SETTINGS: FeatureSettings<LbConfig> = {
 }
 
 function read(given: Given): LbConfig {
-  const get = given.reader<typeof TABLE>()
+  const get = given.reader(TABLE)
   for (const key of ['lb.address', 'lb.check'] as const) {
     const { length } = get(key) ?? []
     if (length > ITEMS_MAX) given.refuse(key, `has ${length} entries`, `at most ${ITEMS_MAX}`)
   }
-  return {
-    addresses: [...new Set(get('lb.address'))],
-    interface: get('lb.interface') ?? null,
-    checks: get('lb.check') ?? null,
-    minHoldMs: get('lb.min_hold') ?? 30_000,
-  }
+  const lb = given.fields(TABLE)
+  return { ...lb, addresses: [...new Set(lb.addresses)] }
 }
 
 function floatingAddress(value: string): string {

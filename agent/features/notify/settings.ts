@@ -7,7 +7,7 @@ import {
 } from '../../../providers/notify/options.ts'
 import type { FeatureSettings } from '../../config/feature-settings.ts'
 import type { Given } from '../../config/given.ts'
-import { type Section, settingsOf } from '../../config/setting.ts'
+import { described, settingsOf, unset } from '../../config/setting.ts'
 import type { Setting } from '../../config/types.ts'
 import { duration, integer, list, oneOf, path, text, type ValueKind } from '../../config/values.ts'
 import {
@@ -36,7 +36,10 @@ const NEEDED: Readonly<Record<ReceiverName, readonly string[]>> = {
   heartbeat: ['url_file'],
 }
 
-const shared = settingsOf((options: NotifyOptions) => options, { class: 'cluster', reloadable: true })
+const SHARED = { class: 'cluster', reloadable: true } as const
+const shared = settingsOf((options: NotifyOptions) => options, SHARED)
+const policy = settingsOf((options: NotifyOptions) => options.policy, SHARED)
+const relay = settingsOf((options: NotifyOptions) => options.relay, SHARED)
 const severity = oneOf(['warn', 'fail'])
 
 function of(
@@ -44,23 +47,16 @@ function of(
   kind: ValueKind,
   doc: string,
   read: (receiver: ReceiverOptions) => unknown,
-  shown = 'none',
-): Setting<ValueKind, NotifyOptions> {
-  return settingsOf(({ receivers }: NotifyOptions) => receivers.find((each) => each.name === name) ?? null)(
-    kind,
-    shown,
-    doc,
-    (receiver) => read(receiver) || null,
+  initial?: string,
+): Setting<NotifyOptions> {
+  const setting = settingsOf(
+    ({ receivers }: NotifyOptions) => receivers.find((each) => each.name === name) ?? null,
   )
+  return setting(kind, initial ?? unset(), doc, (receiver) => read(receiver) || null)
 }
 
 const mute = (codes: readonly string[]) =>
-  shared(
-    list(findingCode(codes)),
-    'none',
-    'Findings that cause no notification.',
-    ({ policy }) => policy.mute,
-  )
+  policy(list(findingCode(codes)), described('none', []), 'Findings that cause no notification.', 'mute')
 const urlFile = (name: ReceiverName, what: string) =>
   of(name, path(), `File with the URL of ${what}.`, (each) => each.urlFile)
 const secretFile = (name: ReceiverName, what: string) =>
@@ -68,47 +64,79 @@ const secretFile = (name: ReceiverName, what: string) =>
 const least = (name: ReceiverName) =>
   of(name, severity, 'The lowest severity that this receiver gets.', (each) => each.severity, 'warn')
 /** `receiverOf` checks it, because the error of a kind would quote a token in it. */
-const server = (name: ReceiverName, doc: string, shown?: string) =>
-  of(name, text('a URL without login and query', String), doc, (each) => each.url, shown)
+const server = (name: ReceiverName, doc: string, initial?: string) =>
+  of(name, text('a URL without login and query', String), doc, (each) => each.url, initial)
 
-const TABLE = {
-  'notify.after': shared(
+const POLICY = {
+  'notify.after': policy(
     duration('100ms', '24h'),
     '30s',
     'How long something must be wrong before a notification is sent.',
-    ({ policy }) => policy.afterMs,
+    'afterMs',
   ),
-  'notify.host_after': shared(
+  'notify.host_after': policy(
     duration('100ms', '24h'),
     '1m',
     'The same for a host that does not answer.',
-    ({ policy }) => policy.hostAfterMs,
+    'hostAfterMs',
   ),
-  'notify.end_after': shared(
+  'notify.end_after': policy(
     duration('100ms', '1h'),
     '1m',
     'How long it must be well again before it is reported as resolved.',
-    ({ policy }) => policy.endAfterMs,
+    'endAfterMs',
   ),
   'notify.mute': mute([]),
-  'notify.quiet_hours': shared(
+  'notify.quiet_hours': policy(
     quietHours,
     'off',
     'The time of day in which notifications wait.',
-    ({ policy }) => policy.quietHours,
+    'quietHours',
   ),
-  'notify.quiet_severity': shared(
+  'notify.quiet_severity': policy(
     severity,
     'warn',
     'The worst that waits during the quiet hours.',
-    ({ policy }) => policy.quietSeverity,
+    'quietSeverity',
   ),
-  'notify.time_zone': shared(
+  'notify.time_zone': policy(
     timeZone,
     'local',
     'Zone of the quiet hours and of the times in notifications.',
-    ({ policy }) => policy.timeZone,
+    'timeZone',
   ),
+}
+
+const RELAY = {
+  'notify.relay.events': relay(
+    list(eventPattern),
+    described('all', []),
+    'The types of events that are relayed.',
+    'events',
+  ),
+  'notify.relay.nodes': relay(
+    list(namePattern),
+    described('all', []),
+    'Events about other nodes are left out.',
+    'nodes',
+  ),
+  'notify.relay.services': relay(
+    list(namePattern),
+    described('all', []),
+    'Events about other services are left out.',
+    'services',
+  ),
+  'notify.relay.batch_max': relay(integer(1, 100), '50', 'Most events in one request.', 'batchMax'),
+  'notify.relay.batch_wait': relay(
+    duration('10ms', '5m'),
+    '1s',
+    'How long an event waits for others.',
+    'batchWaitMs',
+  ),
+}
+
+const TABLE = {
+  ...POLICY,
   'notify.ntfy.url_file': urlFile('ntfy', 'the topic'),
   'notify.ntfy.token_file': secretFile('ntfy', 'an access token, if the topic needs one'),
   'notify.ntfy.severity': least('ntfy'),
@@ -156,36 +184,7 @@ const TABLE = {
   'notify.webhook.severity': least('webhook'),
   'notify.relay.url_file': urlFile('relay', 'a program that takes the events of the cluster'),
   'notify.relay.secret_file': secretFile('relay', 'the signing secrets, one on each line'),
-  'notify.relay.events': shared(
-    list(eventPattern),
-    'all',
-    'The types of events that are relayed.',
-    ({ relay }) => relay.events,
-  ),
-  'notify.relay.nodes': shared(
-    list(namePattern),
-    'all',
-    'Events about other nodes are left out.',
-    ({ relay }) => relay.nodes,
-  ),
-  'notify.relay.services': shared(
-    list(namePattern),
-    'all',
-    'Events about other services are left out.',
-    ({ relay }) => relay.services,
-  ),
-  'notify.relay.batch_max': shared(
-    integer(1, 100),
-    '50',
-    'Most events in one request.',
-    ({ relay }) => relay.batchMax,
-  ),
-  'notify.relay.batch_wait': shared(
-    duration('10ms', '5m'),
-    '1s',
-    'How long an event waits for others.',
-    ({ relay }) => relay.batchWaitMs,
-  ),
+  ...RELAY,
   'notify.heartbeat.url_file': urlFile('heartbeat', 'a service that raises an alarm when requests stop'),
   'notify.heartbeat.every': shared(
     duration('1s', '1h'),
@@ -193,7 +192,7 @@ const TABLE = {
     'Time between two heartbeats.',
     ({ heartbeatMs }) => heartbeatMs,
   ),
-} satisfies Section<NotifyOptions>
+}
 
 /** The settings below `notify`. Receivers belong to the node; what is sent and when can be set for the cluster. */
 export const NOTIFY_SETTINGS: FeatureSettings<NotifyOptions> = {
@@ -208,7 +207,6 @@ export const NOTIFY_SETTINGS: FeatureSettings<NotifyOptions> = {
 
 /** Refuses a receiver that is incomplete, and a secret where its file belongs. */
 function read(given: Given): NotifyOptions {
-  const get = given.reader<typeof TABLE>()
   const own = Object.entries(TABLE).filter(
     ([key, setting]) => setting.class === undefined && given.found.has(key),
   )
@@ -217,23 +215,9 @@ function read(given: Given): NotifyOptions {
       const first = own.find(([key]) => key.startsWith(`notify.${name}.`))?.[0]
       return first === undefined ? [] : receiverOf(name, first, given)
     }),
-    policy: {
-      afterMs: get('notify.after') ?? 30_000,
-      hostAfterMs: get('notify.host_after') ?? 60_000,
-      endAfterMs: get('notify.end_after') ?? 60_000,
-      mute: get('notify.mute') ?? [],
-      quietHours: get('notify.quiet_hours') ?? 'off',
-      quietSeverity: get('notify.quiet_severity') ?? 'warn',
-      timeZone: get('notify.time_zone') ?? 'local',
-    },
-    relay: {
-      events: get('notify.relay.events') ?? [],
-      nodes: get('notify.relay.nodes') ?? [],
-      services: get('notify.relay.services') ?? [],
-      batchMax: get('notify.relay.batch_max') ?? 50,
-      batchWaitMs: get('notify.relay.batch_wait') ?? 1000,
-    },
-    heartbeatMs: get('notify.heartbeat.every') ?? 60_000,
+    policy: given.fields(POLICY),
+    relay: given.fields(RELAY),
+    heartbeatMs: given.reader(TABLE)('notify.heartbeat.every'),
   }
 }
 

@@ -3,7 +3,7 @@ import type { FeatureSettings } from '../../config/feature-settings.ts'
 import type { Given } from '../../config/given.ts'
 import type { Section } from '../../config/setting.ts'
 import type { DnsServiceConfig, PublicDnsConfig } from './options.ts'
-import { DNS_DEFAULTS, DNS_PROVIDERS, type DnsProvider, TABLE } from './table.ts'
+import { DNS_PROVIDERS, type DnsProvider, TABLE } from './table.ts'
 
 /** The settings of public DNS. The options are null without any zone, which is the default. */
 export const PUBLIC_DNS_SETTINGS: FeatureSettings<PublicDnsConfig | null> = {
@@ -19,41 +19,36 @@ export const PUBLIC_DNS_SETTINGS: FeatureSettings<PublicDnsConfig | null> = {
 
 /** Reads no secret, because the agent also runs without one. */
 function read(given: Given): PublicDnsConfig | null {
-  const get = given.reader<typeof TABLE>()
+  const get = given.reader(TABLE)
   const service = <Own>(provider: DnsProvider, own: Own): (DnsServiceConfig & Own) | null => {
     const zones = [...new Set(get(`providers.${provider}.zone`))]
-    const dryRun = get(`providers.${provider}.dry_run`) ?? 'until_confirmed'
+    const dryRun = get(`providers.${provider}.dry_run`)
     return zones.length === 0
       ? null
-      : { zones, dryRun, lbAddresses: get(`providers.${provider}.lb_addresses`) ?? [], ...own }
+      : { zones, dryRun, lbAddresses: get(`providers.${provider}.lb_addresses`), ...own }
   }
   const server = get('providers.rfc2136.server')
   const config: PublicDnsConfig = {
-    names: get('public_dns.names') ?? DNS_DEFAULTS.names,
-    hasDefaultNames: get('public_dns.names') === undefined,
-    ttlSeconds: get('public_dns.ttl') ?? 60,
-    ttlByName: get('public_dns.ttl_by_name') ?? {},
-    intervalMs: get('public_dns.interval') ?? 30_000,
-    deleteAfterMs: get('public_dns.delete_after') ?? 3_600_000,
-    deletionsMax: get('public_dns.deletions_max') ?? 5,
+    ...given.fields(TABLE),
+    hasDefaultNames: !given.found.has('public_dns.names'),
     cloudflare: service('cloudflare', {
-      zoneId: get('providers.cloudflare.zone_id') ?? null,
-      tokenFile: get('providers.cloudflare.token_file') ?? '/etc/constellation/cloudflare.token',
-      baseUrl: get('providers.cloudflare.base_url') ?? DNS_DEFAULTS.cloudflareUrl,
-      proxied: get('providers.cloudflare.proxied') ?? false,
-      proxiedByName: get('providers.cloudflare.proxied_by_name') ?? {},
+      zoneId: get('providers.cloudflare.zone_id'),
+      tokenFile: get('providers.cloudflare.token_file'),
+      baseUrl: get('providers.cloudflare.base_url'),
+      proxied: get('providers.cloudflare.proxied'),
+      proxiedByName: get('providers.cloudflare.proxied_by_name'),
     }),
     rfc2136:
-      server === undefined
+      server === null
         ? null
         : service('rfc2136', {
             server,
-            keyFile: get('providers.rfc2136.key_file') ?? '/etc/constellation/tsig.key',
+            keyFile: get('providers.rfc2136.key_file'),
           }),
     dns_webhook: service('dns_webhook', {
-      url: get('providers.dns_webhook.url') ?? DNS_DEFAULTS.webhookUrl,
-      markers: get('providers.dns_webhook.markers') ?? true,
-      wildcards: get('providers.dns_webhook.wildcards') ?? 'auto',
+      url: get('providers.dns_webhook.url'),
+      markers: get('providers.dns_webhook.markers'),
+      wildcards: get('providers.dns_webhook.wildcards'),
     }),
   }
   for (const provider of DNS_PROVIDERS) demand(given, `providers.${provider}.`, 'zone')
@@ -66,7 +61,7 @@ function read(given: Given): PublicDnsConfig | null {
       'fits only one zone; leave it out and let the token list zones',
     )
   for (const key of ['public_dns.ttl_by_name', 'providers.cloudflare.proxied_by_name'] as const) {
-    for (const name of Object.keys(get(key) ?? {}).filter((each) => zoneOf(each, zones) === undefined))
+    for (const name of Object.keys(get(key)).filter((each) => zoneOf(each, zones) === undefined))
       given.refuse(key, `"${name}" is in no zone; write a full name in ${zones.join(', ')}`)
   }
   return config

@@ -1,16 +1,13 @@
 import { isAddress } from '../../../discovery/catalog/node-facts.ts'
 import { type HostPort, hostOf } from '../../../discovery/host-port.ts'
-import type { ReconcilerOptions } from '../../../providers/dns/keeper/reconciler.ts'
 import { DNS_LABELS, recordName } from '../../../providers/dns/plan/labels.ts'
 import { parseHostPort } from '../../config/host-port.ts'
-import { type Section, settingsOf } from '../../config/setting.ts'
-import type { Setting } from '../../config/types.ts'
+import { described, settingsOf, unset } from '../../config/setting.ts'
 import {
   baseUrl,
   duration,
   flag,
   integer,
-  type ListKind,
   list,
   type MapKind,
   oneOf,
@@ -24,13 +21,7 @@ import type { PublicDnsConfig } from './options.ts'
 export const DNS_PROVIDERS = ['cloudflare', 'rfc2136', 'dns_webhook'] as const
 export type DnsProvider = (typeof DNS_PROVIDERS)[number]
 
-/** The defaults that the documentation shows as they are. */
-export const DNS_DEFAULTS = {
-  names: ['apex', 'wildcard', 'nodes', 'services'],
-  cloudflareUrl: 'https://api.cloudflare.com/client/v4',
-  webhookUrl: 'http://127.0.0.1:8888',
-} as const
-
+const NAMES = ['apex', 'wildcard', 'nodes', 'services'] as const
 const NAMES_MAX = 256
 const ZONE_ID = /^[0-9a-f]{32}$/
 
@@ -84,18 +75,16 @@ function byName<T>(value: ScalarKind<T>): MapKind<T> {
   }
 }
 
-function zones(provider: DnsProvider, where: string): Setting<ListKind<string>, PublicDnsConfig | null> {
+function zones(provider: DnsProvider, where: string) {
   return atStart(
     list(zoneName),
-    'none',
+    described('none', []),
     `One zone or several ${where} in which the cluster keeps its names.`,
     (dns) => dns[provider]?.zones,
   )
 }
 
-function dryRun(
-  provider: DnsProvider,
-): Setting<ScalarKind<ReconcilerOptions['dryRun']>, PublicDnsConfig | null> {
+function dryRun(provider: DnsProvider) {
   return setting(
     text('until_confirmed, true, false', (value) =>
       value === 'until_confirmed' ? value : flag().fromText(value),
@@ -106,10 +95,10 @@ function dryRun(
   )
 }
 
-function lbAddresses(provider: DnsProvider): Setting<ListKind<string>, PublicDnsConfig | null> {
+function lbAddresses(provider: DnsProvider) {
   return atStart(
     list(address),
-    'those of the holder of lb_leader',
+    described('those of the holder of lb_leader', []),
     'Fixed addresses for the names of the load balancer in these zones, such as a floating address.',
     (dns) => dns[provider]?.lbAddresses,
   )
@@ -120,7 +109,7 @@ export const TABLE = {
   'providers.cloudflare.zone': zones('cloudflare', 'at Cloudflare'),
   'providers.cloudflare.zone_id': atStart(
     zoneId,
-    'found by the name',
+    unset('found by the name'),
     'Id of the only zone, for a token that may not list zones.',
     (dns) => dns.cloudflare?.zoneId,
   ),
@@ -132,7 +121,7 @@ export const TABLE = {
   ),
   'providers.cloudflare.base_url': ofNode(
     baseUrl(),
-    DNS_DEFAULTS.cloudflareUrl,
+    'https://api.cloudflare.com/client/v4',
     'Where the API of Cloudflare is.',
     (dns) => dns.cloudflare?.baseUrl,
   ),
@@ -153,7 +142,7 @@ export const TABLE = {
   'providers.rfc2136.zone': zones('rfc2136', 'on a server with dynamic updates'),
   'providers.rfc2136.server': atStart(
     server,
-    'none',
+    unset(),
     'The primary server of the zones. The port is 53 unless given.',
     (dns) => dns.rfc2136?.server,
   ),
@@ -168,7 +157,7 @@ export const TABLE = {
   'providers.dns_webhook.zone': zones('dns_webhook', 'behind a webhook plugin of external-dns'),
   'providers.dns_webhook.url': ofNode(
     baseUrl(),
-    DNS_DEFAULTS.webhookUrl,
+    'http://127.0.0.1:8888',
     'Where the plugin listens.',
     (dns) => dns.dns_webhook?.url,
   ),
@@ -189,39 +178,39 @@ export const TABLE = {
   'providers.dns_webhook.dry_run': dryRun('dns_webhook'),
   'providers.dns_webhook.lb_addresses': lbAddresses('dns_webhook'),
   'public_dns.names': setting(
-    list(oneOf(DNS_DEFAULTS.names)),
-    'all four',
+    list(oneOf(NAMES)),
+    described('all four', NAMES),
     'Which names the cluster wants in each zone.',
-    (dns) => dns.names,
+    'names',
   ),
   'public_dns.ttl': setting(
     ttl,
     '60s',
     'How long resolvers may keep a record, and so how long visitors may still go to a dead node.',
-    (dns) => dns.ttlSeconds,
+    'ttlSeconds',
   ),
   'public_dns.ttl_by_name': setting(
     byName(ttl),
     '{}',
     'The same for single names. It outweighs labels.',
-    (dns) => dns.ttlByName,
+    'ttlByName',
   ),
   'public_dns.interval': setting(
     duration('1s', '1h'),
     '30s',
     'How often a zone is read while nothing changes in the cluster.',
-    (dns) => dns.intervalMs,
+    'intervalMs',
   ),
   'public_dns.delete_after': setting(
     duration('0s', '720h'),
     '1h',
     'How long a name stays after the last node or service has stopped asking for it.',
-    (dns) => dns.deleteAfterMs,
+    'deleteAfterMs',
   ),
   'public_dns.deletions_max': setting(
     integer(0, 10_000),
     '5',
     'If more names of a zone than this are to go, all of them wait for an operator.',
-    (dns) => dns.deletionsMax,
+    'deletionsMax',
   ),
-} satisfies Section<PublicDnsConfig | null>
+}
