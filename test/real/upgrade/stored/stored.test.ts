@@ -41,7 +41,9 @@ for (const [stage, stored] of Object.entries(FIXTURE.stages)) {
       if (path === OUTBOX) continue
       const now = await answerOf(n1, path)
       if (RECORDS.includes(path)) {
-        const isLost = (entry: object) => !now.entries.some((each: object) => isDeepStrictEqual(each, entry))
+        // A later release may add fields, but none of an entry may change.
+        const isLost = (entry: object) =>
+          !now.entries.some((each: object) => isDeepStrictEqual(each, { ...each, ...entry }))
         t.strictSame(before.entries.filter(isLost), [], path)
       } else {
         // Each start counts the indexes of the catalogue anew.
