@@ -1,5 +1,5 @@
 import type { Command } from 'commander'
-import { suggest } from '../config/suggest.ts'
+import { suggest } from '../../runtime/suggest.ts'
 
 /** The subcommand with this name or alias. */
 export function childOf(command: Command, name: string): Command | undefined {

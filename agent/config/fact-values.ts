@@ -1,8 +1,8 @@
 import { isIP } from 'node:net'
 import { formatHostPort, type HostPort } from '../../discovery/host-port.ts'
 import { canonical, type Family, isRange, within } from '../../providers/node-facts/addresses.ts'
+import { suggest } from '../../runtime/suggest.ts'
 import { parseHostPort } from './host-port.ts'
-import { suggest } from './suggest.ts'
 import { type MapKind, name, type ScalarKind, text } from './values.ts'
 
 const WAYS: readonly string[] = ['auto', 'interface', 'echo', 'off']

@@ -1,6 +1,6 @@
+import { suggest } from '../../runtime/suggest.ts'
 import { type ConfigProblem, quoteValue } from './errors.ts'
 import { envName } from './schema.ts'
-import { suggest } from './suggest.ts'
 import type { KnownSetting, Schema } from './types.ts'
 import type { ScalarKind } from './values.ts'
 

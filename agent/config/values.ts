@@ -2,9 +2,9 @@ import { isIPv6 } from 'node:net'
 import { domainToASCII } from 'node:url'
 import { type HostPort, hostOf } from '../../discovery/host-port.ts'
 import { parseGoDuration } from '../../runtime/duration.ts'
+import { suggest } from '../../runtime/suggest.ts'
 import { durationText, readDuration } from './duration-text.ts'
 import { isWildcard, parseHostPort } from './host-port.ts'
-import { suggest } from './suggest.ts'
 
 /**
  * Reads one value from text (environment, flag) or from a YAML scalar, which comes with its text in the file. Both throw an Error whose

@@ -1,9 +1,9 @@
 import { isMap, isScalar, isSeq, type LineCounter, type ParsedNode } from 'yaml'
 import { missingSpace } from '../../providers/files/text/slips.ts'
 import { parseYaml, YamlError, type YamlText } from '../../providers/files/text/yaml.ts'
+import { suggest } from '../../runtime/suggest.ts'
 import { ConfigError, type ConfigProblem, quoteValue } from './errors.ts'
 import { keysOf } from './schema.ts'
-import { suggest } from './suggest.ts'
 import type { FoundValue, KnownSetting, Schema } from './types.ts'
 import type { ListKind, MapKind, ScalarKind } from './values.ts'
 

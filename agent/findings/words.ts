@@ -1,4 +1,4 @@
-import { suggest } from '../config/suggest.ts'
+import { suggest } from '../../runtime/suggest.ts'
 
 const NAMES_MAX = 5
 

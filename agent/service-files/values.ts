@@ -1,8 +1,8 @@
 import { ServiceFileError } from '../../providers/files/errors.ts'
 import { missingSpace } from '../../providers/files/text/slips.ts'
 import { isObject } from '../../runtime/json.ts'
+import { suggest } from '../../runtime/suggest.ts'
 import { NANOSECONDS_FROM, readDuration } from '../config/duration-text.ts'
-import { suggest } from '../config/suggest.ts'
 import { foldName, SECONDS_BELOW } from '../http/base/fields.ts'
 
 /** Named values, as a file has them. */

@@ -1,5 +1,5 @@
 import { type Command, InvalidArgumentError } from 'commander'
-import { suggest } from '../../config/suggest.ts'
+import { suggest } from '../../../runtime/suggest.ts'
 import { CLUSTER_EVENT_TYPES, isClusterEventType } from '../../telemetry/cluster-events/event-types.ts'
 import { type ClientOptions, clientCommand, connect, record } from '../client-command.ts'
 import type { CliIo } from '../io.ts'

@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs'
 import { formatHostPort } from '../../../discovery/host-port.ts'
-import { suggest } from '../../config/suggest.ts'
+import { suggest } from '../../../runtime/suggest.ts'
 import { type Codes, checksOf } from '../../findings/catalog.ts'
 import { diagnose } from '../../findings/diagnosis.ts'
 import { type Finding, finding, ok, type Summary, skipped } from '../../findings/finding.ts'

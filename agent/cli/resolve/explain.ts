@@ -1,5 +1,5 @@
 import { parseName, type Reading } from '../../../discovery/dns/name.ts'
-import { suggest } from '../../config/suggest.ts'
+import { suggest } from '../../../runtime/suggest.ts'
 import type { ApiClient } from '../api-client.ts'
 import { type Fields, record, records } from '../client-command.ts'
 

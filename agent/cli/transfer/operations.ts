@@ -1,5 +1,5 @@
 import { isObject } from '../../../runtime/json.ts'
-import { suggest } from '../../config/suggest.ts'
+import { suggest } from '../../../runtime/suggest.ts'
 import { foldName } from '../../http/base/fields.ts'
 import { CliError } from '../errors.ts'
 import { parseJsonInput } from '../input.ts'

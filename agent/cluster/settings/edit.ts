@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util'
+import { suggest } from '../../../runtime/suggest.ts'
 import { type ConfigProblem, formatProblem, quoteValue } from '../../config/errors.ts'
-import { suggest } from '../../config/suggest.ts'
 import type { Config, KnownSetting, Schema } from '../../config/types.ts'
 import { fromWritten, toWritten } from '../../config/written.ts'
 import { problemsAlone } from './effective.ts'

@@ -125,7 +125,7 @@ async function lint(io: CliIo, files: readonly string[], options: ComposeOptions
   const { lintProject } = await import('../../../providers/compose/lint.ts')
   const { ComposeError } = await import('../../../providers/compose/errors.ts')
   const { traefikOptions } = await import('../traefik/options.ts')
-  const { suggest } = await import('../../config/suggest.ts')
+  const { suggest } = await import('../../../runtime/suggest.ts')
   const config = options.config === undefined ? null : (await loadWithoutAgent({}, options.config, io)).config
   const docker = config && optionsOf(config, DOCKER_SETTINGS)
   const traefik = config && optionsOf(config, TRAEFIK_SETTINGS)

@@ -1,6 +1,6 @@
 import { localTime } from '../../../providers/notify/incidents/local-time.ts'
 import { matches } from '../../../providers/notify/options.ts'
-import { suggest } from '../../config/suggest.ts'
+import { suggest } from '../../../runtime/suggest.ts'
 import { type ScalarKind, text } from '../../config/values.ts'
 import { CLUSTER_EVENT_TYPES } from '../../telemetry/cluster-events/event-types.ts'
 

@@ -1,9 +1,9 @@
 import type { Counter, Registry } from 'prom-client'
+import { Buckets, type Rate } from '../../../runtime/buckets.ts'
 import { MetricGroup } from '../../../runtime/metrics.ts'
 import type { Config } from '../../config/types.ts'
 import { UNIX } from '../../process/client-address.ts'
 import type { Caller } from '../access/caller.ts'
-import { Buckets, type Rate } from './buckets.ts'
 
 const DEFAULT_PER_SECOND = 20_000
 const DEFAULT_BURST_SECONDS = 5

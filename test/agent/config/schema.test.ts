@@ -1,8 +1,8 @@
 import t from 'tap'
 import { isLoopback, isWildcard, parseHostPort } from '../../../agent/config/host-port.ts'
 import { envName, keysOf } from '../../../agent/config/schema.ts'
-import { suggest } from '../../../agent/config/suggest.ts'
 import { formatHostPort } from '../../../discovery/host-port.ts'
+import { suggest } from '../../../runtime/suggest.ts'
 import { SCHEMA, SETTING_PATHS, SETTINGS } from '../tables.ts'
 
 t.test('every setting is documented, and no variable or flag means two of them', (t) => {

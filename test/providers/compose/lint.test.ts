@@ -1,7 +1,7 @@
 import t from 'tap'
-import { suggest } from '../../../agent/config/suggest.ts'
 import { type LintOptions, lintProject } from '../../../providers/compose/lint.ts'
 import { loadProject } from '../../../providers/compose/project.ts'
+import { suggest } from '../../../runtime/suggest.ts'
 
 const defaults: LintOptions = {
   node: 'n1',

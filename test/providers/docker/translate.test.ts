@@ -1,12 +1,12 @@
 import { readFileSync } from 'node:fs'
 import { isDeepStrictEqual } from 'node:util'
 import t from 'tap'
-import { suggest } from '../../../agent/config/suggest.ts'
 import { readService } from '../../../discovery/catalog/shapes.ts'
 import { isLoopback } from '../../../providers/docker/endpoints.ts'
 import { LABELS } from '../../../providers/docker/labels.ts'
 import { serviceName, translate } from '../../../providers/docker/translate.ts'
 import { PLACEMENT_LABELS } from '../../../providers/traefik/placement.ts'
+import { suggest } from '../../../runtime/suggest.ts'
 import { fc } from '../../fast-check.ts'
 import { container, type InspectionParts, OPTIONS } from './fixtures.ts'
 

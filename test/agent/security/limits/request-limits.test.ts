@@ -1,8 +1,8 @@
 import { Registry } from 'prom-client'
 import t from 'tap'
 import { ANYBODY, type Caller, uniformCaller } from '../../../../agent/security/access/caller.ts'
-import { Buckets } from '../../../../agent/security/limits/buckets.ts'
 import { RequestLimits } from '../../../../agent/security/limits/request-limits.ts'
+import { Buckets } from '../../../../runtime/buckets.ts'
 
 const APP = uniformCaller('token', 'app', false)
 const OPERATOR = uniformCaller('token', 'operator', true)
