@@ -1,9 +1,9 @@
 import { parseGoDuration } from '../../runtime/duration.ts'
+import { suggest } from '../../runtime/suggest.ts'
 import type { Finding } from './finding.ts'
 import type { Tree } from './tree.ts'
 import { durationText, entriesOf, scalarText } from './values.ts'
 
-type Suggest = (word: string, candidates: readonly string[]) => string | null
 type Found = Omit<Finding, 'service'>
 
 /** The keys that decide what is published. Compose keeps gaining others, so only a key that is nearly one of these is reported. */
@@ -24,24 +24,16 @@ const HEALTH_KEYS = ['test', 'interval', 'timeout', 'retries', 'disable']
 const LISTS = ['ports', 'expose', 'profiles', 'networks']
 
 /** Mistakes in how a service is written. Without a word about them, a part of it would be missing or changed in silence. */
-export function formFindings(
-  service: string,
-  tree: Tree & { readonly kind: 'map' },
-  suggest: Suggest = () => null,
-): readonly Finding[] {
+export function formFindings(service: string, tree: Tree & { readonly kind: 'map' }): readonly Finding[] {
   return [
-    ...misspelt(tree.entries, SERVICE_KEYS, suggest),
+    ...misspelt(tree.entries, SERVICE_KEYS),
     ...noLists(tree.entries),
-    ...ofHealthCheck(tree.entries.get('healthcheck'), suggest),
+    ...ofHealthCheck(tree.entries.get('healthcheck')),
     ...ofLabels(entriesOf(tree, 'labels')),
   ].map((found) => ({ ...found, service }))
 }
 
-function* misspelt(
-  entries: ReadonlyMap<string, Tree>,
-  known: readonly string[],
-  suggest: Suggest,
-): Iterable<Found> {
+function* misspelt(entries: ReadonlyMap<string, Tree>, known: readonly string[]): Iterable<Found> {
   for (const [key, { where }] of entries) {
     const better = known.includes(key) || key.startsWith('x-') ? null : suggest(key, known)
     if (better !== null) yield error(where, `unknown key ${JSON.stringify(key)}; did you mean "${better}"?`)
@@ -59,13 +51,13 @@ function* noLists(entries: ReadonlyMap<string, Tree>): Iterable<Found> {
   }
 }
 
-function* ofHealthCheck(health: Tree | undefined, suggest: Suggest): Iterable<Found> {
+function* ofHealthCheck(health: Tree | undefined): Iterable<Found> {
   if (health === undefined || (health.kind === 'scalar' && health.value === null)) return
   if (health.kind !== 'map') {
     yield error(health.where, 'healthcheck must be a mapping, with the command under test')
     return
   }
-  yield* misspelt(health.entries, HEALTH_KEYS, suggest)
+  yield* misspelt(health.entries, HEALTH_KEYS)
   for (const [key, tree] of health.entries) {
     const text = scalarText(tree)
     if (text === '') continue

@@ -23,8 +23,6 @@ export interface LintOptions {
   readonly mayRunOnce: boolean
   /** Null if the agent serves no document for Traefik. */
   readonly traefik: RenderOptions | null
-  /** The candidate that a misspelt label was probably meant to be. */
-  readonly suggest?: (word: string, candidates: readonly string[]) => string | null
 }
 
 /** A router that Traefik would get. */
@@ -84,7 +82,7 @@ export function lintProject(project: ComposeProject, options: LintOptions): Lint
   const planned = plannedContainers(project)
   const all = [...planned.values()]
   const findings: Finding[] = [
-    ...[...project.services].flatMap(([name, tree]) => formFindings(name, tree, options.suggest)),
+    ...[...project.services].flatMap(([name, tree]) => formFindings(name, tree)),
     ...projectFindings(
       project,
       all.map(({ service }) => service),
@@ -102,7 +100,6 @@ export function lintProject(project: ComposeProject, options: LintOptions): Lint
       exposeByDefault: options.exposeByDefault,
       mayRestart: options.mayRestart,
       mayRunOnce: options.mayRunOnce,
-      ...(options.suggest === undefined ? {} : { suggest: options.suggest }),
     })
     const translation = each.stranger === null ? seen : throughStranger(seen, each.stranger, planned)
     translations.set(service.name, translation)

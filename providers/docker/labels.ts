@@ -2,6 +2,7 @@ import { LIMITS } from '../../discovery/catalog/limits.ts'
 import { parseRequirements, REQUIRES, REQUIRES_RULE } from '../../discovery/catalog/requirements.ts'
 import { hostOf } from '../../discovery/host-port.ts'
 import { DurationError, formatGoDuration, parseGoDuration } from '../../runtime/duration.ts'
+import { suggest } from '../../runtime/suggest.ts'
 import { byKey } from '../../runtime/text.ts'
 import { DNS_LABELS } from '../dns/plan/labels.ts'
 import type { Container, PortProtocol } from './container.ts'
@@ -53,12 +54,6 @@ export interface Wishes {
   /** Labels for views: every `traefik.*` label unchanged, and every valid `constellation.*` label in lower case. */
   readonly labels: Readonly<Record<string, string>>
   readonly problems: readonly DockerProblem[]
-}
-
-/** How labels are read. */
-export interface LabelOptions {
-  /** The candidate that a misspelt word was probably meant to be. */
-  readonly suggest?: (word: string, candidates: readonly string[]) => string | null
 }
 
 const PREFIX = 'constellation.'
@@ -164,7 +159,7 @@ const NOT_NEEDED: ReadonlyMap<string, string> = new Map([
 ])
 
 /** Reads what the labels of a container ask for. An invalid label becomes a problem and is otherwise ignored. */
-export function readLabels({ labels: all, ports }: Container, options: LabelOptions = {}): Wishes {
+export function readLabels({ labels: all, ports }: Container): Wishes {
   const problems: DockerProblem[] = []
   const values = new Map<string, unknown>()
   const meta: [string, string][] = []
@@ -172,7 +167,7 @@ export function readLabels({ labels: all, ports }: Container, options: LabelOpti
   const take = (name: string, value: string, label: string) => {
     const read = Object.hasOwn(LABELS, name) ? LABELS[name] : undefined
     if (read === undefined) {
-      const near = options.suggest?.(name, Object.keys(LABELS)) ?? null
+      const near = suggest(name, Object.keys(LABELS))
       const hint = near === null ? 'see docs/reference/docker.md' : `did you mean ${PREFIX}${near}?`
       problems.push({ code: 'unknown', about: label, message: `${label} is not a label of ours; ${hint}` })
       return

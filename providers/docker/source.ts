@@ -20,7 +20,6 @@ import {
   probeId,
 } from './checks.ts'
 import type { Place } from './endpoints.ts'
-import type { LabelOptions } from './labels.ts'
 import { DockerMetrics } from './metrics.ts'
 import { nameInstances } from './naming.ts'
 import type { DockerProblem } from './problem.ts'
@@ -29,7 +28,7 @@ import type { Engine } from './types.ts'
 import { DockerWatcher, type EngineStanding, type WatcherOptions } from './watcher.ts'
 
 /** Settings of the Docker source. */
-interface DockerSourceOptions extends LabelOptions {
+interface DockerSourceOptions {
   /** Name of this node, part of the ids of its instances. */
   readonly node: string
   readonly exposeByDefault: boolean

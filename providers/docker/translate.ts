@@ -2,13 +2,13 @@ import { LIMITS } from '../../discovery/catalog/limits.ts'
 import type { CheckStatus, Endpoint, ServiceInstance } from '../../discovery/catalog/types.ts'
 import type { Container, ContainerState } from './container.ts'
 import { endpointsOf, type Place, placeFromHere } from './endpoints.ts'
-import { hasRoutes, type LabelOptions, type RestartWish, readLabels, type Wishes } from './labels.ts'
+import { hasRoutes, type RestartWish, readLabels, type Wishes } from './labels.ts'
 import { type ProbeReach, type ProbeTarget, probeTarget } from './probe-target.ts'
 import type { DockerProblem } from './problem.ts'
 import { unreadVariables } from './registrator.ts'
 
 /** Settings that decide what a container becomes in the catalog. */
-export interface TranslateOptions extends ProbeReach, LabelOptions {
+export interface TranslateOptions extends ProbeReach {
   /** Whether containers without a label about it are in the catalog. */
   readonly exposeByDefault: boolean
   /** Whether this agent may restart containers. */
@@ -40,7 +40,7 @@ export interface Translation {
 
 /** Turns a container into an instance. Pure: the same container and settings give the same answer. */
 export function translate(container: Container, options: TranslateOptions): Translation {
-  const wishes = readLabels(container, options)
+  const wishes = readLabels(container)
   const name = wishes.service ?? serviceName(container)
   const isEnabled = wishes.enabled ?? (options.exposeByDefault && wishes.ignoredBy === null)
   const runOnce = isEnabled && wishes.runOnce && options.mayRunOnce && name !== '' ? name : null

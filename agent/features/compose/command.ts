@@ -125,7 +125,6 @@ async function lint(io: CliIo, files: readonly string[], options: ComposeOptions
   const { lintProject } = await import('../../../providers/compose/lint.ts')
   const { ComposeError } = await import('../../../providers/compose/errors.ts')
   const { traefikOptions } = await import('../traefik/options.ts')
-  const { suggest } = await import('../../../runtime/suggest.ts')
   const config = options.config === undefined ? null : (await loadWithoutAgent({}, options.config, io)).config
   const docker = config && optionsOf(config, DOCKER_SETTINGS)
   const traefik = config && optionsOf(config, TRAEFIK_SETTINGS)
@@ -138,7 +137,6 @@ async function lint(io: CliIo, files: readonly string[], options: ComposeOptions
       routableNetworks: new Set(docker?.routableNetworks),
       mayRestart: docker?.restart ?? true,
       mayRunOnce: docker?.runOnce ?? true,
-      suggest,
       traefik:
         traefik === null ? (config === null ? { entryPoints: [] } : null) : traefikOptions(traefik).render,
     })

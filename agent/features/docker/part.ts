@@ -5,7 +5,6 @@ import { ClusterRestartBrake } from '../../../providers/docker/restart-brake.ts'
 import { DockerRestarter } from '../../../providers/docker/restarter.ts'
 import { DockerRunOnce } from '../../../providers/docker/run-once.ts'
 import { DockerSource, forgetContainers } from '../../../providers/docker/source.ts'
-import { suggest } from '../../../runtime/suggest.ts'
 import type { Host } from '../../contract/host.ts'
 import { skipped } from '../../findings/finding.ts'
 import type { Part } from '../../process/parts.ts'
@@ -38,7 +37,6 @@ function followEngine(host: Host, settings: DockerConfig): () => DockerReport {
       mayRunOnce: settings.runOnce,
       routableNetworks: settings.routableNetworks,
       address: settings.address,
-      suggest,
     },
     { engine, local: host.catalog.local, health, timers: clock, random: Math.random, log, metrics },
   )

@@ -1,7 +1,6 @@
 import t from 'tap'
 import { type LintOptions, lintProject } from '../../../providers/compose/lint.ts'
 import { loadProject } from '../../../providers/compose/project.ts'
-import { suggest } from '../../../runtime/suggest.ts'
 
 const defaults: LintOptions = {
   node: 'n1',
@@ -65,7 +64,6 @@ services:
 })
 
 t.test('what Docker or Traefik would not take has the line of its label', async (t) => {
-  const suggest = () => 'tier'
   t.match(
     await findings(
       `
@@ -83,7 +81,6 @@ services:
       - traefik.enable=true
       - traefik.http.routers.web.rule=Host(\`b\`)
       - traefik.http.routers.web.middlewares=gone`,
-      { suggest },
     ),
     [
       /^7 error web constellation\.teir .*constellation\.tier/,
@@ -198,7 +195,7 @@ t.test('what is not written as Compose wants it is named', async (t) => {
       -listen=:80
     labels:
       - owner: me`
-  t.same(await findings(yaml, { suggest }), [
+  t.same(await findings(yaml), [
     '3 error a unknown key "lables"; did you mean "labels"?',
     '4 error a Compose takes ports only as a list: put each item on a line that begins with "- "',
     '5 error a unknown key "timeuot"; did you mean "timeout"?',

@@ -6,7 +6,6 @@ import { isLoopback } from '../../../providers/docker/endpoints.ts'
 import { LABELS } from '../../../providers/docker/labels.ts'
 import { serviceName, translate } from '../../../providers/docker/translate.ts'
 import { PLACEMENT_LABELS } from '../../../providers/traefik/placement.ts'
-import { suggest } from '../../../runtime/suggest.ts'
 import { fc } from '../../fast-check.ts'
 import { container, type InspectionParts, OPTIONS } from './fixtures.ts'
 
@@ -178,22 +177,19 @@ t.test('a job that ended well goes; a server that was stopped stays and is criti
 })
 
 t.test('a label that is unknown or wrong is named, and changes nothing else', async (t) => {
-  const { service, problems } = made(
-    {
-      labels: labels({
-        'constellation.wieght': '5',
-        'constellation.tier': 'first',
-        'constellation.canary': '101',
-        'constellation.drain': 'true',
-        'constellation.DNS': 'www.example.com',
-        'constellation.tags': 'a, b,a',
-        'constellation.meta.Team': 'Core',
-        'constellation.check.interval': '5s',
-        'kop.namespace': 'x',
-      }),
-    },
-    { suggest },
-  )
+  const { service, problems } = made({
+    labels: labels({
+      'constellation.wieght': '5',
+      'constellation.tier': 'first',
+      'constellation.canary': '101',
+      'constellation.drain': 'true',
+      'constellation.DNS': 'www.example.com',
+      'constellation.tags': 'a, b,a',
+      'constellation.meta.Team': 'Core',
+      'constellation.check.interval': '5s',
+      'kop.namespace': 'x',
+    }),
+  })
   t.match(problems, [
     { code: 'unused', about: 'kop.namespace' },
     { code: 'value', about: 'constellation.canary', message: /percent/ },
@@ -214,10 +210,9 @@ t.test('a label that is unknown or wrong is named, and changes nothing else', as
 })
 
 t.test('labels named like what every object has are labels like others', async (t) => {
-  const { service, problems } = made(
-    { labels: labels({ constructor: 'x', ['__proto__']: 'x', 'constellation.constructor': 'x' }) },
-    { suggest },
-  )
+  const { service, problems } = made({
+    labels: labels({ constructor: 'x', ['__proto__']: 'x', 'constellation.constructor': 'x' }),
+  })
   t.match(problems, [{ code: 'unknown', about: 'constellation.constructor' }])
   t.equal(problems.length, 1)
   t.same(service?.labels, { 'constellation.enable': 'true' })
@@ -445,7 +440,6 @@ t.test('whatever a container looks like, the catalog takes it and nothing of it 
         ...OPTIONS,
         exposeByDefault: true,
         routableNetworks: new Set(routable ? ['net', 'bridge'] : []),
-        suggest,
       }
       const { name, status, mode, networks } = any
       const parts = { name, status, mode, networks, ports, labels: texts }
