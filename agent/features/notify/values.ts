@@ -23,7 +23,8 @@ export const quietHours = shaped(
 
 export const timeZone = text('local, or a zone such as Europe/Berlin', (value) => {
   try {
-    localTime({ timeZone: value }, 0)
+    // Every command parses the default, and must not wait for Intl to load its zones.
+    if (value !== 'local') localTime({ timeZone: value }, 0)
   } catch {
     throw new Error('is no time zone')
   }
