@@ -17,3 +17,9 @@ export function byKey([a]: readonly [string, unknown], [b]: readonly [string, un
 export function shorten(text: string, charsMax: number): string {
   return text.length > charsMax ? `${text.slice(0, charsMax)}…` : text
 }
+
+/** The first `shownMax` items and the number of the others: "a, b and 7 more". */
+export function abridged(items: readonly string[], shownMax: number): string {
+  const shown = items.slice(0, shownMax).join(', ')
+  return items.length > shownMax ? `${shown} and ${items.length - shownMax} more` : shown
+}

@@ -1,6 +1,6 @@
 import type { Logger } from 'pino'
 import { SerialQueue } from '../../runtime/serial-queue.ts'
-import { byName } from '../../runtime/text.ts'
+import { abridged, byName } from '../../runtime/text.ts'
 import type { Membership } from '../membership/types.ts'
 import { keyFingerprint, RING_KEYS_MAX } from '../mesh/handshake/cluster-key.ts'
 import type { Mesh, PeerId } from '../mesh/types.ts'
@@ -389,11 +389,9 @@ function matches(fingerprint: string, prefix: string): boolean {
 }
 
 function describe(nodes: readonly NodeKeys[]): string {
-  const shown = nodes.slice(0, NAMED_MAX).map(({ name, status, problem }) => {
+  const described = nodes.map(({ name, status, problem }) => {
     const why = status === 'failed' ? 'failed' : (problem ?? 'has not taken it')
     return `${name} (${why})`
   })
-  return nodes.length > NAMED_MAX
-    ? `${shown.join(', ')} and ${nodes.length - NAMED_MAX} more`
-    : shown.join(', ')
+  return abridged(described, NAMED_MAX)
 }

@@ -1,4 +1,5 @@
 import type { Command } from 'commander'
+import { abridged } from '../../../runtime/text.ts'
 import type { Change, Wishes } from '../../cluster/settings/edit.ts'
 import type { Deviation, Listing } from '../../cluster/settings/listing.ts'
 import { spoken, valueText } from '../../cluster/settings/value-text.ts'
@@ -104,8 +105,7 @@ function deviationsText(deviations: readonly Deviation[]): string {
   })
   const texts = [...states].map(([state, some]) => {
     const names = some.map(({ node }) => node).sort()
-    const rest = names.length > NODES_SHOWN ? ` and ${names.length - NODES_SHOWN} more` : ''
-    return `${names.slice(0, NODES_SHOWN).join(', ')}${rest}: ${state}`
+    return `${abridged(names, NODES_SHOWN)}: ${state}`
   })
   return texts.join('; ')
 }

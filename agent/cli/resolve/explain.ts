@@ -1,5 +1,6 @@
 import { parseName, type Reading } from '../../../discovery/dns/name.ts'
 import { suggest } from '../../../runtime/suggest.ts'
+import { abridged } from '../../../runtime/text.ts'
 import type { ApiClient } from '../api-client.ts'
 import { type Fields, record, records } from '../client-command.ts'
 
@@ -82,7 +83,5 @@ function unknown(kind: string, name: string, known: readonly string[]): string {
 }
 
 function listed(list: readonly string[]): string {
-  if (list.length === 0) return 'none'
-  const rest = list.length - NAMED_MAX
-  return `${list.slice(0, NAMED_MAX).join(', ')}${rest > 0 ? ` and ${rest} more` : ''}`
+  return list.length === 0 ? 'none' : abridged(list, NAMED_MAX)
 }

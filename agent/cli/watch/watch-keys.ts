@@ -1,3 +1,4 @@
+import { counted } from '../../findings/words.ts'
 import type { ApiClient } from '../api-client.ts'
 import type { CliIo } from '../io.ts'
 import { cell } from '../table.ts'
@@ -83,7 +84,7 @@ export function changeText({ event, key, fields }: Change): string {
   if (event === 'delete') return head
   const bytes = Buffer.from(typeof fields.Value === 'string' ? fields.Value : '', 'base64')
   const lock = fields.Session === undefined ? '' : `  locked by ${cell(fields.Session)}`
-  return `${head}  ${bytes.length} byte${bytes.length === 1 ? '' : 's'}${preview(bytes)}${lock}`
+  return `${head}  ${counted(bytes.length, 'byte')}${preview(bytes)}${lock}`
 }
 
 function preview(bytes: Buffer): string {

@@ -1,4 +1,5 @@
 import type { CatalogInstance } from '../../../discovery/catalog/types.ts'
+import { abridged } from '../../../runtime/text.ts'
 import { LabelError } from '../errors.ts'
 import { faultsOf, lacksUsers } from '../faults.ts'
 import { labelsOf, type Placement, placementOf } from '../placement.ts'
@@ -120,9 +121,7 @@ function contribute(work: Work): Contribution {
 
 function costOf({ spoils }: Mistake, lost: ReadonlyMap<string, Loss>): string {
   const keys = [...lost].flatMap(([key, { cause }]) => (cause.spoils === spoils ? [key] : []))
-  if (keys.length === 0) return 'It is left out.'
-  const more = keys.length > NAMED_MAX ? ` and ${keys.length - NAMED_MAX} more` : ''
-  return `Left out with it: ${keys.slice(0, NAMED_MAX).join(', ')}${more}.`
+  return keys.length === 0 ? 'It is left out.' : `Left out with it: ${abridged(keys, NAMED_MAX)}.`
 }
 
 function suffixedIn({ key: from, section, kind, value }: Declared): Contribution['suffixed'] {

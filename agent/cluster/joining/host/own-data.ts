@@ -4,6 +4,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { pino } from 'pino'
 import { ServicesFile } from '../../../../discovery/catalog/services-file.ts'
+import { abridged } from '../../../../runtime/text.ts'
+import { counted } from '../../../findings/words.ts'
 import { type NamedPeer, readPeerNames } from '../../peer-names/peer-names.ts'
 import { readHoldings } from '../../stored-log.ts'
 import { refusal } from '../errors.ts'
@@ -55,9 +57,8 @@ export function checkDispensable(
   discardOwn: boolean,
 ): void {
   if (others.length > 0) {
-    const more = others.length > NAMED_MAX ? ` and ${others.length - NAMED_MAX} more` : ''
     throw refusal(
-      `this host belongs to another cluster, with ${others.slice(0, NAMED_MAX).join(', ')}${more}. If the inviting cluster was recovered from that one, --replace is enough. Else take the host out first: stop its agent, run "constellation raft remove NODE" on one of them, and move ${dataDir} away`,
+      `this host belongs to another cluster, with ${abridged(others, NAMED_MAX)}. If the inviting cluster was recovered from that one, --replace is enough. Else take the host out first: stop its agent, run "constellation raft remove NODE" on one of them, and move ${dataDir} away`,
     )
   }
   if (discardOwn || keys + services === 0) return
@@ -104,8 +105,4 @@ async function removeLeftCopies(): Promise<void> {
     const pid = Number.parseInt(name.slice(COPY_PREFIX.length), 10)
     if (isOurs && !existsSync(`/proc/${pid}`)) await rm(path, { recursive: true, force: true })
   }
-}
-
-function counted(count: number, thing: string): string {
-  return `${count} ${thing}${count === 1 ? '' : 's'}`
 }
