@@ -4,7 +4,7 @@ import { pipeline } from 'node:stream/promises'
 import { formatHostPort } from '../../discovery/host-port.ts'
 import { fieldsOf, parseJson } from '../../runtime/json.ts'
 import { readUpTo } from '../../runtime/read.ts'
-import { parseHostPort } from '../config/host-port.ts'
+import { parseTarget } from '../config/host-port.ts'
 import { type ClientTls, tlsAdvice } from './client-tls.ts'
 import { CliError, NotAnAgentError } from './errors.ts'
 
@@ -248,9 +248,7 @@ function parseAddress(address: string, source: string, scheme: string): URL {
     return new URL(address)
   }
   try {
-    const hostPort = parseHostPort(address)
-    if (hostPort.port === 0) throw new Error('has port 0')
-    return new URL(`${scheme}://${formatHostPort(hostPort)}`)
+    return new URL(`${scheme}://${formatHostPort(parseTarget(address))}`)
   } catch (error) {
     throw refuse((error as Error).message)
   }

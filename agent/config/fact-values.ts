@@ -2,7 +2,7 @@ import { isIP } from 'node:net'
 import { formatHostPort, type HostPort } from '../../discovery/host-port.ts'
 import { canonical, type Family, isRange, within } from '../../providers/node-facts/addresses.ts'
 import { suggest } from '../../runtime/suggest.ts'
-import { parseHostPort } from './host-port.ts'
+import { parseTarget } from './host-port.ts'
 import { type MapKind, name, type ScalarKind, text } from './values.ts'
 
 const WAYS: readonly string[] = ['auto', 'interface', 'echo', 'off']
@@ -53,11 +53,7 @@ export function socksProxy(): ScalarKind<HostPort> {
 
 /** Something to connect to. */
 export function tcpTarget(): ScalarKind<HostPort> {
-  return text('HOST:PORT', (value) => {
-    const target = parseHostPort(value)
-    if (target.port === 0) throw new Error('has port 0')
-    return target
-  })
+  return text('HOST:PORT', parseTarget)
 }
 
 /** The name of an interface, or a range of addresses. */

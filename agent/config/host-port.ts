@@ -13,6 +13,13 @@ export function parseHostPort(text: string): HostPort {
   return { host, port: number }
 }
 
+/** Reads an address to connect to, as `parseHostPort` does, but refuses port 0. */
+export function parseTarget(text: string): HostPort {
+  const target = parseHostPort(text)
+  if (target.port === 0) throw new Error('has port 0')
+  return target
+}
+
 /** True for the addresses that mean "every interface". Other hosts cannot dial them. */
 export function isWildcard(host: string): boolean {
   return host === '0.0.0.0' || (isIPv6(host) && /^[0:]+$/.test(host))

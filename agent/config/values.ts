@@ -4,7 +4,7 @@ import { type HostPort, hostOf } from '../../discovery/host-port.ts'
 import { parseGoDuration } from '../../runtime/duration.ts'
 import { suggest } from '../../runtime/suggest.ts'
 import { durationText, readDuration } from './duration-text.ts'
-import { isWildcard, parseHostPort } from './host-port.ts'
+import { isWildcard, parseHostPort, parseTarget } from './host-port.ts'
 
 /**
  * Reads one value from text (environment, flag) or from a YAML scalar, which comes with its text in the file. Both throw an Error whose
@@ -60,6 +60,14 @@ export function text<T>(allowed: string, parse: (text: string) => T): ScalarKind
       throw new Error('is not text')
     },
   }
+}
+
+/** Text that matches `form`. `complaint` completes `VALUE …` for any other. */
+export function shaped(allowed: string, form: RegExp, complaint = 'has the wrong form'): ScalarKind<string> {
+  return text(allowed, (value) => {
+    if (!form.test(value)) throw new Error(complaint)
+    return value
+  })
 }
 
 /** A whole number within bounds, both included. */
@@ -165,8 +173,7 @@ export function dialAddress(): ScalarKind<HostPort> {
         `has no port; write "${isIPv6(lone) ? `[${lone}]` : lone}:${MESH_PORT}" if it is the usual one`,
       )
     }
-    const address = parseHostPort(value)
-    if (address.port === 0) throw new Error('has port 0')
+    const address = parseTarget(value)
     if (isWildcard(address.host)) throw new Error('means every interface and cannot be dialled')
     return address
   })
@@ -222,10 +229,7 @@ export function labels(): MapKind<string> {
     shape: 'map',
     allowed: 'at most 64 pairs KEY: VALUE, KEY 1-128 of [A-Za-z0-9_-], VALUE at most 512 characters',
     entriesMax: 64,
-    key: text('1-128 of [A-Za-z0-9_-]', (value) => {
-      if (!/^[A-Za-z0-9_-]{1,128}$/.test(value)) throw new Error('is not a valid label name')
-      return value
-    }),
+    key: shaped('1-128 of [A-Za-z0-9_-]', /^[A-Za-z0-9_-]{1,128}$/, 'is not a valid label name'),
     value: text('text of at most 512 characters', (value) => {
       if (value.length > 512) throw new Error(`is ${value.length} characters long`)
       return value

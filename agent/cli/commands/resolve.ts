@@ -4,7 +4,7 @@ import type { RecordType } from 'dns-packet'
 import { addressToHex } from '../../../discovery/dns/address.ts'
 import { reverseName } from '../../../discovery/dns/reverse.ts'
 import { formatHostPort, type HostPort } from '../../../discovery/host-port.ts'
-import { parseHostPort } from '../../config/host-port.ts'
+import { parseTarget } from '../../config/host-port.ts'
 import { type ClientOptions, clientCommand, connect } from '../client-command.ts'
 import { CliError } from '../errors.ts'
 import type { CliIo } from '../io.ts'
@@ -131,9 +131,7 @@ function typeOf(text: string | undefined, name: string): RecordType {
 
 function serverOf(text: string): HostPort {
   try {
-    const server = parseHostPort(text)
-    if (server.port === 0) throw new Error('has port 0')
-    return server
+    return parseTarget(text)
   } catch (error) {
     throw new CliError(
       'CLI_USAGE',

@@ -1,7 +1,7 @@
 import type { Given } from '../given.ts'
 import { settingsOf, unset } from '../setting.ts'
 import type { Config } from '../types.ts'
-import { flag, list, path, text } from '../values.ts'
+import { flag, list, path, shaped, text } from '../values.ts'
 
 const endpoint = text('https://host:port or http://host:port', (value) => {
   if (!/^https?:\/\/[^/@?#\s]+:\d+\/?$/.test(value) || !URL.canParse(value))
@@ -9,10 +9,11 @@ const endpoint = text('https://host:port or http://host:port', (value) => {
   return value.replace(/\/$/, '')
 })
 
-const word = text('1 to 200 ASCII characters without spaces', (value) => {
-  if (!/^[!-~]{1,200}$/.test(value)) throw new Error('it is empty, too long, or has other characters')
-  return value
-})
+const word = shaped(
+  '1 to 200 ASCII characters without spaces',
+  /^[!-~]{1,200}$/,
+  'it is empty, too long, or has other characters',
+)
 
 const setting = settingsOf((config) => config.etcd)
 

@@ -2,7 +2,7 @@ import { CertificateFileError, readClientCa, readKeyPair } from '../../security/
 import type { Given } from '../given.ts'
 import { settingsOf, unset } from '../setting.ts'
 import type { TlsConfig } from '../types.ts'
-import { duration, flag, host, list, listenAddress, oneOf, path, text } from '../values.ts'
+import { duration, flag, host, list, listenAddress, oneOf, path, shaped, text } from '../values.ts'
 
 const setting = settingsOf((config) => config.tls)
 /** These have a value while TLS is off, too. */
@@ -67,10 +67,7 @@ export const TLS_SETTINGS = {
         if (value === '') throw new Error('is empty')
         return value
       }),
-      value: text('the name of a role', (value) => {
-        if (!/^[\w-]{1,256}$/.test(value)) throw new Error('is not the name of a role')
-        return value
-      }),
+      value: shaped('the name of a role', /^[\w-]{1,256}$/, 'is not the name of a role'),
     },
     '{}',
     'The role that a client gets for a name in its certificate.',

@@ -1,16 +1,12 @@
 import { formatHostPort, hostOf } from '../../../discovery/host-port.ts'
 import type { EngineAddress } from '../../../providers/docker/types.ts'
-import { parseHostPort } from '../../config/host-port.ts'
-import { type ScalarKind, text } from '../../config/values.ts'
+import { parseTarget } from '../../config/host-port.ts'
+import { type ScalarKind, shaped, text } from '../../config/values.ts'
 
 /** Where a container engine listens. */
 export function engineAddress(): ScalarKind<EngineAddress> {
   const kind = text<EngineAddress>('/PATH/TO/SOCKET or tcp://HOST:PORT', (value) => {
-    if (value.startsWith('tcp://')) {
-      const { host, port } = parseHostPort(value.slice('tcp://'.length))
-      if (port === 0) throw new Error('has port 0')
-      return { kind: 'tcp', host, port }
-    }
+    if (value.startsWith('tcp://')) return { kind: 'tcp', ...parseTarget(value.slice('tcp://'.length)) }
     const path = value.startsWith('unix://') ? value.slice('unix://'.length) : value
     if (/^[a-z+]+:\/\//.test(path)) throw new Error('is not a socket or a tcp:// address')
     if (!path.startsWith('/')) throw new Error('does not start with "/"')
@@ -22,10 +18,7 @@ export function engineAddress(): ScalarKind<EngineAddress> {
 
 /** The name of a container network. */
 export function networkName(): ScalarKind<string> {
-  return text('the name of a network', (value) => {
-    if (!/^[A-Za-z0-9][A-Za-z0-9_.-]{0,254}$/.test(value)) throw new Error('is not the name of a network')
-    return value
-  })
+  return shaped('the name of a network', /^[A-Za-z0-9][A-Za-z0-9_.-]{0,254}$/, 'is not the name of a network')
 }
 
 /** An address at which others reach this host. */

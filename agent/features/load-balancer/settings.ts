@@ -2,9 +2,9 @@ import { isIPv4, isIPv6 } from 'node:net'
 import { formatHostPort } from '../../../discovery/host-port.ts'
 import type { FeatureSettings } from '../../config/feature-settings.ts'
 import type { Given } from '../../config/given.ts'
-import { parseHostPort } from '../../config/host-port.ts'
+import { parseTarget } from '../../config/host-port.ts'
 import { settingsOf, unset } from '../../config/setting.ts'
-import { duration, list, text } from '../../config/values.ts'
+import { duration, list, shaped, text } from '../../config/values.ts'
 
 /** Which node takes the visitors, and which addresses follow it. */
 export interface LbConfig {
@@ -30,11 +30,12 @@ const TABLE = {
     { class: 'cluster' },
   ),
   'lb.interface': setting(
-    text('the name of a network interface, such as eth0', (value) => {
-      // An alternative name may be much longer than the 15 characters of a name.
-      if (!/^\w[\w.+-]{0,126}$/.test(value)) throw new Error('is not the name of an interface')
-      return value
-    }),
+    // An alternative name may be much longer than the 15 characters of a name.
+    shaped(
+      'the name of a network interface, such as eth0',
+      /^\w[\w.+-]{0,126}$/,
+      'is not the name of an interface',
+    ),
     unset('the one whose network holds the address'),
     'Network interface of this host for the floating addresses, by its name or an alternative name.',
     'interface',
@@ -90,7 +91,5 @@ function ingressCheck(value: string): string {
     if (!/^https?:/.test(value) || !URL.canParse(value)) throw new Error('is not an http or https URL')
     return value
   }
-  const address = parseHostPort(value)
-  if (address.port === 0) throw new Error('has port 0')
-  return formatHostPort(address)
+  return formatHostPort(parseTarget(value))
 }

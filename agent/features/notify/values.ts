@@ -1,16 +1,8 @@
 import { localTime } from '../../../providers/notify/incidents/local-time.ts'
 import { matches } from '../../../providers/notify/options.ts'
 import { suggest } from '../../../runtime/suggest.ts'
-import { type ScalarKind, text } from '../../config/values.ts'
+import { type ScalarKind, shaped, text } from '../../config/values.ts'
 import { CLUSTER_EVENT_TYPES } from '../../telemetry/cluster-events/event-types.ts'
-
-/** Text of a certain form. */
-export function shaped(allowed: string, form: RegExp): ScalarKind<string> {
-  return text(allowed, (value) => {
-    if (!form.test(value)) throw new Error('has the wrong form')
-    return value
-  })
-}
 
 export const mailAddress = shaped('an address such as ops@example.com', /^[^\s@<>,;:"()]+@[\w.-]+$/)
 

@@ -1,7 +1,7 @@
 import { isAddress } from '../../../discovery/catalog/node-facts.ts'
 import { type HostPort, hostOf } from '../../../discovery/host-port.ts'
 import { DNS_LABELS, recordName } from '../../../providers/dns/plan/labels.ts'
-import { parseHostPort } from '../../config/host-port.ts'
+import { parseTarget } from '../../config/host-port.ts'
 import { described, settingsOf, unset } from '../../config/setting.ts'
 import {
   baseUrl,
@@ -13,6 +13,7 @@ import {
   oneOf,
   path,
   type ScalarKind,
+  shaped,
   text,
 } from '../../config/values.ts'
 import type { PublicDnsConfig } from './options.ts'
@@ -38,10 +39,7 @@ const zoneName = text('zones such as "example.com"', (value) => {
   return name
 })
 
-const zoneId = text('32 of [0-9a-f]', (value) => {
-  if (!ZONE_ID.test(value)) throw new Error('is not the id of a zone')
-  return value
-})
+const zoneId = shaped('32 of [0-9a-f]', ZONE_ID, 'is not the id of a zone')
 
 const address = text('IP addresses', (value) => {
   if (!isAddress(value)) throw new Error('is no IP address')
@@ -50,9 +48,7 @@ const address = text('IP addresses', (value) => {
 
 const server = text('HOST, HOST:PORT or [IPV6]:PORT', (value): HostPort => {
   const host = /^\d+$/.test(value) ? null : hostOf(value)
-  const found = host === null ? parseHostPort(value) : { host, port: 53 }
-  if (found.port === 0) throw new Error('has port 0')
-  return found
+  return host === null ? parseTarget(value) : { host, port: 53 }
 })
 
 const ttl = {
