@@ -19,7 +19,6 @@ import { tablesOf } from './contract/tables.ts'
 import { FEATURES } from './features/all.ts'
 import type { AgentReadiness } from './findings/readiness.ts'
 import { LEADER_WAIT_MS } from './http/base/leader-call.ts'
-import type { FeatureViews } from './http/collaborators.ts'
 import { prepareDataDir } from './process/data-dir.ts'
 import { openFilesMax, shareDescriptors } from './process/descriptors.ts'
 import type { HttpListeners } from './process/listeners.ts'
@@ -31,12 +30,12 @@ import type { LogFeed } from './telemetry/log-feed.ts'
 import { collectRuntimeMetrics } from './telemetry/runtime-metrics.ts'
 import { followAccess } from './wiring/access.ts'
 import { scheduleFindings } from './wiring/backups.ts'
-import { type ConsensusParts, composeConsensus } from './wiring/consensus.ts'
-import { composeFacts, type Facts } from './wiring/facts.ts'
+import { composeConsensus } from './wiring/consensus.ts'
+import { composeFacts } from './wiring/facts.ts'
 import { type Features, setUpFeatures } from './wiring/features.ts'
 import { composeHttp } from './wiring/http.ts'
 import { openJoinServer } from './wiring/join-server.ts'
-import { composeSurface, type Surface } from './wiring/surface.ts'
+import { type Core, composeCore } from './wiring/surface.ts'
 import { startTracing } from './wiring/tracing.ts'
 
 const BEAT_MS = 1000
@@ -77,9 +76,7 @@ export class Agent {
   readonly #metrics = new Registry()
   /** Resolves when the others have been told that this node leaves. HTTP still answers then. */
   readonly #left = Promise.withResolvers<void>()
-  #facts: Facts | null = null
-  #replicated: ConsensusParts | null = null
-  #surface: Surface | null = null
+  #core: Core | null = null
   #featureParts: Features['parts'] = []
   #files: ServiceFiles | null = null
   #leaseYield: LeaseYield | null = null
@@ -97,13 +94,13 @@ export class Agent {
   }
 
   get readiness(): AgentReadiness | null {
-    return this.#surface?.readiness ?? null
+    return this.#core?.readiness ?? null
   }
 
   /** One line about this node, for systemd. */
   statusLine(): string {
-    const status = this.#replicated?.consensus.client.status()
-    const members = this.#facts?.membership.members() ?? []
+    const status = this.#core?.client.status()
+    const members = this.#core?.membership.members() ?? []
     const alive = members.filter((member) => member.status === 'alive').length
     return `${status?.role ?? 'starting'} in term ${status?.term ?? 0}, ${alive} nodes alive`
   }
@@ -111,51 +108,47 @@ export class Agent {
   /** @throws ListenError, MeshError, ConsensusError and others, each with a sentence for the operator */
   async start(): Promise<void> {
     const config = this.#config
-    const logger = (part: string) => this.#logger(part)
+    const { onFatal, onLeave, onReload, logFeed, features: all = FEATURES } = this.#collaborators
     const metrics = this.#metrics
     const descriptors = shareDescriptors(openFilesMax(this.#log), config.mesh)
     await prepareDataDir(config.dataDir)
     collectRuntimeMetrics(metrics)
-    const facts = await composeFacts(config, { logger, metrics, descriptors })
-    this.#facts = facts
-    const { onFatal, features: all = FEATURES } = this.#collaborators
-    const replicated = composeConsensus(config, facts, { logger, metrics, onFatal, settings: this.#settings })
-    this.#replicated = replicated
+    const facts = await composeFacts({
+      ...{ config, metrics, descriptors },
+      settings: this.#settings,
+      log: this.#log,
+      logger: (part) => this.#logger(part),
+      codes: tablesOf(all).codes,
+      views: {},
+      files: () => this.#files?.report() ?? null,
+    })
     facts.ring.onChange(() => {
       facts.mesh.setKeys(facts.ring.keys())
       this.#announce()
     })
-    const views: FeatureViews = {}
-    const tracing = await startTracing(this.#settings, facts, replicated, {
-      log: logger('tracing'),
-      metrics,
-      views,
-    })
+    const core = composeCore(composeConsensus(facts, onFatal))
+    this.#core = core
+    const tracing = await startTracing(core)
     this.#parts.add('tracing', () => tracing?.stop())
-    const files = () => this.#files?.report() ?? null
-    const shared = { log: this.#log, settings: this.#settings, logger, metrics, descriptors, views, files }
-    const surface = composeSurface(config, facts, replicated, { ...shared, codes: tablesOf(all).codes })
-    this.#surface = surface
-    const features = await setUpFeatures(all, facts, replicated, surface, shared)
+    const features = await setUpFeatures(all, core)
     this.#featureParts = features.parts
-    const { logFeed, onLeave, onReload } = this.#collaborators
-    const http = composeHttp(config, facts, replicated, surface, {
-      ...{ features, files, metrics, descriptors, onReload },
+    const http = composeHttp(core, {
+      features,
       ...(logFeed && { logFeed }),
-      log: logger('http'),
       traceRequests: tracing?.traceRequests,
-      onLeave: () => {
+      reload: onReload,
+      leave: () => {
         onLeave()
         return this.#left.promise
       },
     })
     collectClusterMetrics(metrics, {
-      client: replicated.consensus.client,
+      client: core.client,
       catalog: facts.catalog.store,
-      mayNameServices: () => surface.access.status === 'off',
+      mayNameServices: () => core.access.status === 'off',
     })
-    followAccess(config, facts, { ...surface, client: replicated.consensus.client, log: logger('access') })
-    await this.#launch(facts, replicated, surface, http)
+    followAccess(core)
+    await this.#launch(core, http)
     const { self, mesh } = facts
     this.#log.info(
       { http: self.http, mesh: mesh.advertise, id: mesh.id, dataDir: config.dataDir },
@@ -173,11 +166,11 @@ export class Agent {
   #apply(next: Config): void {
     // A child logger does not take over the level of its parent.
     for (const logger of [this.#log, ...this.#loggers]) setLevel(logger, next.log.level)
-    this.#facts?.self.configure(this.#settings.effective.config)
-    this.#surface?.dns.configure(next.dns)
-    this.#surface?.protection.https.configure(next)
-    this.#surface?.protection.requestLimits.configure(next.limits)
-    this.#surface?.hosts.configure(next.http)
+    this.#core?.self.configure(this.#settings.effective.config)
+    this.#core?.dns.configure(next.dns)
+    this.#core?.https.configure(next)
+    this.#core?.requestLimits.configure(next.limits)
+    this.#core?.hosts.configure(next.http)
     this.#announce()
   }
 
@@ -190,24 +183,17 @@ export class Agent {
     return this.#stopping
   }
 
-  async #launch(
-    facts: Facts,
-    replicated: ConsensusParts,
-    surface: Surface,
-    http: HttpListeners,
-  ): Promise<void> {
-    const { consensus } = replicated
-    const config = this.#config
+  async #launch(core: Core, http: HttpListeners): Promise<void> {
+    const { consensus, client } = core
     const parts = this.#parts
-    const { client } = consensus
     // The store comes first: it fails if another process uses the same data, and nobody must hear of this node before that.
     parts.add('the store', () => consensus.stop())
     await consensus.open()
-    await parts.start('revoked hosts', surface.revoked)
-    await parts.start('mesh', facts.mesh)
-    await parts.start('membership', facts.membership)
+    await parts.start('revoked hosts', core.revoked)
+    await parts.start('mesh', core.mesh)
+    await parts.start('membership', core.membership)
     // Before the node names its cluster in gossip: from then on others believe what it says about access control.
-    await parts.start('access control', surface.access)
+    await parts.start('access control', core.access)
     parts.add(
       'announcements',
       client.onStatus(() => this.#announce()),
@@ -217,51 +203,49 @@ export class Agent {
       'settings',
       new RecordFollower(this.#seen, { client, settings: this.#settings, log: this.#log }),
     )
-    await parts.start('names of peers', surface.peerNames)
-    const { https, auditLog } = surface.protection
+    await parts.start('names of peers', core.peerNames)
+    const { https, auditLog } = core
     await parts.start('https', https)
-    await parts.start('keyring', surface.keyring)
+    await parts.start('keyring', core.keyring)
     // Before the catalog, so that the first record of this run has the facts.
-    await parts.start('facts about this node', facts.monitor)
-    await parts.start('catalog', facts.catalog)
-    await parts.start('health', facts.health)
+    await parts.start('facts about this node', core.monitor)
+    await parts.start('catalog', core.catalog)
+    await parts.start('health', core.health)
     await this.#startFeatures({ early: true })
-    await this.#startServiceFiles(facts)
-    await parts.start('events', facts.events)
-    await parts.start('the timeline', surface.journal)
-    await parts.start('cluster events', surface.eventSource)
+    await this.#startServiceFiles(core)
+    await parts.start('events', core.events)
+    await parts.start('the timeline', core.journal)
+    await parts.start('cluster events', core.eventSource)
     parts.add('the audit log', () => auditLog.close())
     const closeHttp = () => http.close()
     parts.add('http', closeHttp)
-    facts.self.http = await http.open()
+    core.self.http = await http.open()
     this.#announce()
-    await parts.start('dns', surface.dns)
-    const { access, peerNames } = surface
-    const joining = { ...facts, client, access, peerNames, log: this.#logger('joining') }
-    parts.add('the join server', openJoinServer(config, joining))
+    await parts.start('dns', core.dns)
+    parts.add('the join server', openJoinServer(core.config, { ...core, log: this.#logger('joining') }))
     await parts.start('consensus', consensus)
     // Writes under way need consensus to end. A client that is slow to send or read must not keep it from stopping.
     parts.add('requests', () => Promise.race([closeHttp(), sleep(LEADER_WAIT_MS, undefined, { ref: false })]))
     if (https.authority !== null) await parts.start('the certificate authority', https.authority)
-    await this.#startOnReplicatedState(facts, replicated, surface)
+    await this.#startOnReplicatedState(core)
   }
 
   /** Starts what needs consensus to run. */
-  async #startOnReplicatedState(facts: Facts, replicated: ConsensusParts, surface: Surface): Promise<void> {
+  async #startOnReplicatedState(core: Core): Promise<void> {
     const parts = this.#parts
-    const { client } = replicated.consensus
-    const { store } = facts.catalog
+    const { client } = core
+    const { store } = core.catalog
     const showCordons = () => store.setCordoned(new Set(client.status().cordoned))
     parts.add('cordons', client.watch(CORDONS, showCordons))
     showCordons()
-    await parts.start('external nodes', surface.externalNodes)
+    await parts.start('external nodes', core.externalNodes)
     const outlived = { client, catalog: store, now: systemClock.now, log: this.#logger('catalog') }
     await parts.start('hosts whose agent left', new OutlivedHosts(outlived))
-    await parts.start('ids of this agent', new OwnIds({ ...outlived, local: facts.catalog.local }))
+    await parts.start('ids of this agent', new OwnIds({ ...outlived, local: core.catalog.local }))
     await dropBackupOnceLeading(this.#config.dataDir, { client, log: this.#log })
     // Before the leases, so that the others know how fit this node is when it asks for one.
     await this.#startFeatures({ early: false })
-    await parts.start('leases', replicated.leases)
+    await parts.start('leases', core.leases)
     const invalidation = new SessionInvalidation(
       {},
       {
@@ -273,8 +257,8 @@ export class Agent {
       },
     )
     await parts.start('session checks', invalidation)
-    await this.#startSnapshots(surface)
-    this.#watchReadiness(replicated, surface)
+    await this.#startSnapshots(core)
+    this.#watchReadiness(core)
   }
 
   async #startFeatures({ early }: { readonly early: boolean }): Promise<void> {
@@ -282,27 +266,27 @@ export class Agent {
       if (startsEarly === early) await this.#parts.start(name, part)
   }
 
-  #watchReadiness({ leases }: ConsensusParts, surface: Surface): void {
+  #watchReadiness(core: Core): void {
     const parts = this.#parts
     const yielding = this.#featureParts.flatMap(({ part, yields }) => (yields ? [part] : []))
     const catchingUp = new AbortController()
     parts.add('catching up', () => catchingUp.abort())
-    void surface.readiness.catchUp(catchingUp.signal)
-    const leaseYield = new LeaseYield([leases, ...yielding], {
+    void core.readiness.catchUp(catchingUp.signal)
+    const leaseYield = new LeaseYield([core.leases, ...yielding], {
       log: this.#log,
       now: systemClock.now,
     })
     this.#leaseYield = leaseYield
     const beat = setInterval(() => {
-      surface.foreign.check()
+      core.foreign.check()
       // Two clusters would have two holders of each lease, so the smaller side gives its leases up.
-      leaseYield.check(surface.foreign.reason !== null)
-      surface.readiness.beat()
+      leaseYield.check(core.foreign.reason !== null)
+      core.readiness.beat()
     }, BEAT_MS)
     parts.add('beat', () => clearInterval(beat))
   }
 
-  async #startServiceFiles({ catalog, health }: Facts): Promise<void> {
+  async #startServiceFiles({ catalog, health }: Core): Promise<void> {
     const { providers } = this.#config
     const registry = { local: catalog.local, health }
     if (providers.files === null) return dropFileServices(registry)
@@ -316,7 +300,7 @@ export class Agent {
     await this.#parts.start('service files', files)
   }
 
-  async #startSnapshots({ backups, findings, foreign, backupMetrics: metrics }: Surface): Promise<void> {
+  async #startSnapshots({ backups, findings, foreign, backupMetrics: metrics }: Core): Promise<void> {
     const { snapshots, node } = this.#config
     if (snapshots === null) return
     const schedule = new SnapshotSchedule(
@@ -335,9 +319,10 @@ export class Agent {
 
   /** Tells the others what has changed about this node. */
   #announce(): void {
-    if (this.#facts === null || this.#replicated === null) return
-    this.#facts.self.era = this.#replicated.consensus.provenEra
-    this.#facts.self.announce(this.#facts.membership, this.#replicated.consensus.client.status())
+    if (this.#core === null) return
+    const { self, consensus, membership, client } = this.#core
+    self.era = consensus.provenEra
+    self.announce(membership, client.status())
   }
 
   #logger(part: string): Logger {
@@ -347,7 +332,7 @@ export class Agent {
   }
 
   async #stop(): Promise<void> {
-    this.#surface?.readiness.stopping()
+    this.#core?.readiness.stopping()
     const cut = new AbortController()
     const late = sleep(STOP_MS_MAX, 'late' as const, { signal: cut.signal, ref: false }).catch(() => null)
     const result = await Promise.race([this.#stopInOrder(), late])
@@ -359,13 +344,13 @@ export class Agent {
     const parts = this.#parts
     await this.#leaseYield?.stop()
     await Promise.all([
-      parts.attempt('giving the leases back', () => this.#replicated?.leases.stop()),
+      parts.attempt('giving the leases back', () => this.#core?.leases.stop()),
       ...this.#featureParts
         .filter(({ handsOver }) => handsOver)
         .map(({ name, part }) => parts.attempt(`handing ${name} over`, () => part.stop())),
     ])
-    await parts.attempt('handing leadership over', () => this.#replicated?.consensus.handOver())
-    await parts.attempt('leaving the cluster', () => this.#facts?.membership.leave())
+    await parts.attempt('handing leadership over', () => this.#core?.consensus.handOver())
+    await parts.attempt('leaving the cluster', () => this.#core?.membership.leave())
     this.#left.resolve()
     await parts.stop()
   }

@@ -1,46 +1,16 @@
-import type { Logger } from 'pino'
-import type { ConsensusClient } from '../../consensus/client.ts'
-import type { DnsServer } from '../../discovery/dns/server.ts'
 import { isLoopback } from '../config/host-port.ts'
-import type { Config } from '../config/types.ts'
 import { type Finding, finding } from '../findings/finding.ts'
-import type { Findings } from '../findings/findings.ts'
-import { AccessControl } from '../security/access/access-control.ts'
+import type { AccessControl } from '../security/access/access-control.ts'
 import { accessMeta, isOlder } from '../security/access/announcement.ts'
 import { ANYBODY } from '../security/access/caller.ts'
 import { visibleCatalog } from '../security/access/visible-catalog.ts'
 import type { Facts } from './facts.ts'
-
-interface Followers {
-  readonly access: AccessControl
-  readonly dns: DnsServer
-  readonly findings: Findings
-  readonly client: ConsensusClient
-  readonly log: Logger
-}
-
-/** Builds access control. */
-export function composeAccess(
-  config: Config,
-  { membership }: Facts,
-  { client, log }: Pick<Followers, 'client' | 'log'>,
-): AccessControl {
-  const {
-    dataDir,
-    cluster,
-    node: { name: node },
-  } = config
-  const options = { node, dataDir, isRequired: config.access.required, joins: cluster.join.length > 0 }
-  return new AccessControl(options, { client, membership, log, wall: Date.now })
-}
+import type { Core } from './surface.ts'
 
 /** Makes gossip, the catalog, DNS, the findings and the log follow access control. Call it before that starts. */
-export function followAccess(
-  config: Config,
-  facts: Facts,
-  { access, dns, findings, client, log }: Followers,
-): void {
-  const { self, membership, catalog } = facts
+export function followAccess(parts: Core): void {
+  const { config, self, membership, catalog, client, access, dns, findings } = parts
+  const log = parts.logger('access')
   const isExposed = (): boolean => access.status === 'off' && !isLoopback(config.http.listen.host)
   let dnsScope = ANYBODY.scope
   let wasExposed = false
@@ -70,10 +40,10 @@ export function followAccess(
               seen: `${access.node} listens on ${self.http} without access control`,
             }),
           ]
-        : hiddenServices(access, facts),
+        : hiddenServices(access, parts),
     onChange: (listener) => access.onChange(listener),
   })
-  findings.add({ find: () => openNodes(access, facts), isShared: true })
+  findings.add({ find: () => openNodes(access, parts), isShared: true })
 }
 
 function hiddenServices(access: AccessControl, { catalog }: Facts): readonly Finding[] {

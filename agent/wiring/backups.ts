@@ -1,6 +1,4 @@
-import type { ConsensusClient } from '../../consensus/client.ts'
 import { KeyBackup } from '../../consensus/forwarding/key-backup.ts'
-import type { NodeSettings } from '../cluster/settings/node-settings.ts'
 import { Backups } from '../cluster/snapshot/backups.ts'
 import type { LogReader } from '../cluster/snapshot/plan.ts'
 import type { SnapshotSchedule } from '../cluster/snapshot/schedule.ts'
@@ -8,14 +6,10 @@ import { ok } from '../findings/finding.ts'
 import { backupFindings } from '../findings/rules/backups.ts'
 import type { FindingSource } from '../findings/source.ts'
 import { expectedMembers } from '../security/access/announcement.ts'
-import type { Facts } from './facts.ts'
+import type { ConsensusParts } from './consensus.ts'
 
 /** Builds what saves and restores snapshots. */
-export function composeBackups(
-  settings: NodeSettings,
-  { membership, ring }: Facts,
-  client: ConsensusClient,
-): Backups {
+export function composeBackups({ settings, membership, ring, client }: ConsensusParts): Backups {
   const { cluster, node, dataDir } = settings.running
   const nodes = (): readonly LogReader[] => {
     const status = client.status()

@@ -1,41 +1,29 @@
 import { join } from 'node:path'
-import type { Logger } from 'pino'
-import type { Registry } from 'prom-client'
+import type { ConsensusClient } from '../../consensus/client.ts'
 import { EngineHost } from '../../consensus/engines/engine-host.ts'
 import { FeedMetrics } from '../../consensus/metrics/feed-metrics.ts'
 import { ReplicaMetrics } from '../../consensus/metrics/metrics.ts'
 import { LevelStore } from '../../consensus/storage/level-store.ts'
 import { systemClock } from '../../runtime/clock.ts'
 import { ClusterLeases } from '../cluster/lease-eligibility/cluster-leases.ts'
-import type { NodeSettings } from '../cluster/settings/node-settings.ts'
-import type { Config } from '../config/types.ts'
 import { meshTransport } from './consensus-transport.ts'
 import type { Facts } from './facts.ts'
 import { Migration } from './migration.ts'
 import { eraOf, peerDirectory } from './peer-directory.ts'
 
 /** The parts that agree with the other nodes on the replicated state. None is started. */
-export interface ConsensusParts {
+export interface ConsensusParts extends Facts {
   readonly replicaMetrics: ReplicaMetrics
   readonly consensus: EngineHost
+  readonly client: ConsensusClient
   readonly migration: Migration
   readonly leases: ClusterLeases
 }
 
-/** Builds these parts, and reports peers lost by the mesh and the membership to consensus. */
-export function composeConsensus(
-  config: Config,
-  { mesh, membership, reports }: Facts,
-  collaborators: {
-    readonly logger: (part: string) => Logger
-    readonly metrics: Registry
-    readonly settings: NodeSettings
-    /** Called when storage has failed or an invariant is broken. The process must end. */
-    readonly onFatal: (error: Error) => void
-  },
-): ConsensusParts {
+/** Builds these parts, and reports peers lost by the mesh and the membership to consensus. `onFatal` must end the process. */
+export function composeConsensus(facts: Facts, onFatal: (error: Error) => void): ConsensusParts {
+  const { config, settings, logger, metrics, mesh, membership, reports } = facts
   const { cluster } = config
-  const { logger, metrics, onFatal, settings } = collaborators
   const replicaMetrics = new ReplicaMetrics(metrics)
   const consensus = new EngineHost(
     {
@@ -75,5 +63,5 @@ export function composeConsensus(
     { membership, client, clock: systemClock, log: logger('leases') },
   )
   const migration = new Migration({ consensus, membership, reports, settings })
-  return { consensus, replicaMetrics, migration, leases }
+  return { ...facts, consensus, client, replicaMetrics, migration, leases }
 }

@@ -1,5 +1,3 @@
-import type { Logger } from 'pino'
-import type { Registry } from 'prom-client'
 import { GossipCatalog } from '../../discovery/catalog/gossip-catalog.ts'
 import { GossipEvents } from '../../discovery/events/gossip-events.ts'
 import { ResultStore } from '../../discovery/health/result-store.ts'
@@ -14,13 +12,12 @@ import { mayResume, resultBeforeFirstLook } from '../../providers/docker/checks.
 import { FactMonitor } from '../../providers/node-facts/monitor.ts'
 import { systemClock } from '../../runtime/clock.ts'
 import { SelfDescription } from '../cluster/self-description.ts'
-import type { Config } from '../config/types.ts'
-import type { DescriptorShares } from '../process/descriptors.ts'
 import { ClusterBoundary } from '../security/access/cluster-boundary.ts'
+import type { Context } from './context.ts'
 import { factSources } from './node-facts.ts'
 
 /** The parts that know the other nodes and what runs where. None is started. */
-export interface Facts {
+export interface Facts extends Context {
   readonly self: SelfDescription
   readonly ring: RingStore
   readonly mesh: Libp2pMesh
@@ -34,15 +31,8 @@ export interface Facts {
 }
 
 /** Builds these parts. @throws MeshError, KeyringError, CatalogError and others, each with a sentence for the operator */
-export async function composeFacts(
-  config: Config,
-  collaborators: {
-    readonly logger: (part: string) => Logger
-    readonly metrics: Registry
-    readonly descriptors: DescriptorShares
-  },
-): Promise<Facts> {
-  const { logger, metrics, descriptors } = collaborators
+export async function composeFacts(context: Context): Promise<Facts> {
+  const { config, logger, metrics, descriptors } = context
   const { dataDir, cluster, node } = config
   const fileKey = cluster.keyFile === null ? null : await readClusterKey(cluster.keyFile)
   const ring = await RingStore.open({ dataDir, fileKey }, { log: logger('keyring') })
@@ -82,7 +72,7 @@ export async function composeFacts(
     },
   )
   const { local, store } = catalog
-  const monitor = composeMonitor(config, local, logger('facts'), metrics)
+  const monitor = composeMonitor(context, local)
   const { dockerSocket, scripts } = config.checks
   const health = new CheckRunner(
     { dataDir, dockerSocket, scripts: scripts === 'on', queue: descriptors.checks },
@@ -90,6 +80,7 @@ export async function composeFacts(
   )
   const events = new GossipEvents({ mesh, local, log: logger('events'), metrics })
   return {
+    ...context,
     self,
     ring,
     mesh,
@@ -117,24 +108,16 @@ function composeBoundary({
   return boundary
 }
 
-function composeMonitor(
-  config: Config,
-  local: GossipCatalog['local'],
-  log: Logger,
-  metrics: Registry,
-): FactMonitor {
-  const sources = factSources({
-    ...config.facts,
-    hasZone: config.addresses.needsPublic,
-    floating: config.addresses.floating,
-  })
+function composeMonitor({ config, logger, metrics }: Context, local: GossipCatalog['local']): FactMonitor {
+  const { needsPublic: hasZone, floating } = config.addresses
+  const sources = factSources({ ...config.facts, hasZone, floating })
   return new FactMonitor(
     { dataDir: config.dataDir },
     {
       sources,
       publish: (facts) => local.setFacts(facts),
       timers: systemClock,
-      log,
+      log: logger('facts'),
       metrics,
     },
   )

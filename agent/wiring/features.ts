@@ -1,38 +1,22 @@
-import type { Logger } from 'pino'
-import type { Registry } from 'prom-client'
 import { FEATURE_CLAIM_PREFIX, FEATURE_PREFIX } from '../../consensus/client.ts'
 import { systemClock } from '../../runtime/clock.ts'
-import type { NodeSettings } from '../cluster/settings/node-settings.ts'
 import { optionsOf } from '../config/feature-settings.ts'
 import type { Feature } from '../contract/feature.ts'
 import type { Host, Schedule } from '../contract/host.ts'
-import type { FeatureInterfaces, FeatureViews, StatusField } from '../http/collaborators.ts'
+import type { FeatureInterfaces, StatusField } from '../http/collaborators.ts'
 import type { RouteSpec } from '../http/route-table.ts'
 import type { Part } from '../process/parts.ts'
-import type { ConsensusParts } from './consensus.ts'
-import type { Facts } from './facts.ts'
-import type { Surface } from './surface.ts'
+import type { Core } from './surface.ts'
 
 /** What the features have added to the agent. No part is started. */
 export interface Features extends FeatureInterfaces {
   readonly parts: readonly (Schedule & { readonly name: string; readonly part: Part })[]
 }
 
-interface FeatureCollaborators {
-  readonly settings: NodeSettings
-  readonly logger: (part: string) => Logger
-  readonly metrics: Registry
-  readonly views: FeatureViews
-}
-
 /** Loads each feature and lets it set itself up. */
-export async function setUpFeatures(
-  features: readonly Feature[],
-  { mesh, membership, reports, catalog, health, self }: Facts,
-  { consensus: { client }, leases }: ConsensusParts,
-  { peerNames, readiness, findings, clusterEvents: events }: Surface,
-  { settings, logger, metrics, views }: FeatureCollaborators,
-): Promise<Features> {
+export async function setUpFeatures(features: readonly Feature[], core: Core): Promise<Features> {
+  const { mesh, membership, reports, catalog, health, client, leases, self } = core
+  const { peerNames, readiness, findings, clusterEvents: events, settings, logger, metrics, views } = core
   const routes: RouteSpec[] = []
   const status: StatusField[] = []
   const parts: Features['parts'][number][] = []

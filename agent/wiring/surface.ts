@@ -1,49 +1,46 @@
-import type { Logger } from 'pino'
-import type { Registry } from 'prom-client'
 import { DnsServer } from '../../discovery/dns/server.ts'
 import type { ClusterKeyring } from '../../discovery/keyring/cluster-keyring.ts'
-import type { ServiceFilesReport } from '../../providers/files/service-files.ts'
 import { systemClock } from '../../runtime/clock.ts'
 import { ExternalNodes } from '../cluster/external/external-nodes.ts'
 import { ForeignCluster } from '../cluster/lease-eligibility/foreign-cluster.ts'
 import { PeerNames } from '../cluster/peer-names/peer-names.ts'
-import type { ClusterSettings } from '../cluster/settings/cluster-settings.ts'
-import type { NodeSettings } from '../cluster/settings/node-settings.ts'
+import { ClusterSettings } from '../cluster/settings/cluster-settings.ts'
 import type { Backups } from '../cluster/snapshot/backups.ts'
 import { BackupMetrics } from '../cluster/snapshot/metrics.ts'
-import type { Config } from '../config/types.ts'
-import type { Codes } from '../findings/catalog.ts'
-import type { Findings } from '../findings/findings.ts'
+import { Findings } from '../findings/findings.ts'
 import { AgentReadiness } from '../findings/readiness.ts'
+import type { FindingSource } from '../findings/source.ts'
+import { PeerViews } from '../findings/views.ts'
 import { KnownHosts } from '../http/base/known-hosts.ts'
-import type { FeatureViews } from '../http/collaborators.ts'
-import type { DescriptorShares } from '../process/descriptors.ts'
 import { isMachineName } from '../process/machine-names.ts'
-import type { AccessControl } from '../security/access/access-control.ts'
-import type { Revocations } from '../security/revocation/revocations.ts'
-import type { RevokedList } from '../security/revocation/revoked-list.ts'
+import { AccessControl } from '../security/access/access-control.ts'
+import { AuditLog } from '../security/audit/audit-log.ts'
+import { ClusterAudit } from '../security/audit/cluster-audit.ts'
+import { RequestLimits } from '../security/limits/request-limits.ts'
+import { Revocations } from '../security/revocation/revocations.ts'
+import { RevokedList } from '../security/revocation/revoked-list.ts'
+import { Https } from '../security/tls/https.ts'
 import { ClusterEventLog } from '../telemetry/cluster-events/event-log.ts'
 import { ClusterEventSource } from '../telemetry/cluster-events/event-source.ts'
-import type { Journal } from '../telemetry/timeline/journal.ts'
-import type { Timeline } from '../telemetry/timeline/timeline.ts'
-import { composeAccess } from './access.ts'
+import { Journal } from '../telemetry/timeline/journal.ts'
+import { Timeline } from '../telemetry/timeline/timeline.ts'
 import { composeBackups } from './backups.ts'
 import type { ConsensusParts } from './consensus.ts'
-import type { Facts } from './facts.ts'
-import { composeFindings } from './findings.ts'
-import { composeKeyring, composeRevocations } from './keyring.ts'
-import { composeProtection, type Protection, protectionFindings } from './protection.ts'
-import { addSettingFindings, composeSettings } from './settings.ts'
-import { composeTimeline } from './timeline.ts'
+import { clusterSources, livingOthers, meshSources } from './finding-sources/cluster.ts'
+import { hostSources } from './finding-sources/host.ts'
+import { protectionSource } from './finding-sources/protection.ts'
+import { serviceSources } from './finding-sources/services.ts'
+import { settingSources } from './finding-sources/settings.ts'
+import { composeKeyring } from './keyring.ts'
 
-/** The parts of the core that stand on the facts and the replicated state. None is started. */
-export interface Surface {
+/** The whole core: the facts, the replicated state, and the parts that stand on both. None is started. */
+export interface Core extends ConsensusParts {
   readonly access: AccessControl
   readonly keyring: ClusterKeyring
   readonly revoked: RevokedList
   readonly revocations: Revocations
   readonly externalNodes: ExternalNodes
-  readonly settings: ClusterSettings
+  readonly clusterSettings: ClusterSettings
   readonly peerNames: PeerNames
   readonly foreign: ForeignCluster
   readonly readiness: AgentReadiness
@@ -54,85 +51,101 @@ export interface Surface {
   readonly eventSource: ClusterEventSource
   readonly journal: Journal
   readonly timeline: Timeline
-  readonly protection: Protection
+  readonly https: Https
+  readonly auditLog: AuditLog
+  readonly audit: ClusterAudit
+  readonly requestLimits: RequestLimits
   /** Under which names HTTP answers. */
   readonly hosts: KnownHosts
   readonly dns: DnsServer
 }
 
-/** What the surface needs from the agent itself. */
-interface SurfaceCollaborators {
-  readonly log: Logger
-  readonly logger: (part: string) => Logger
-  readonly metrics: Registry
-  readonly descriptors: DescriptorShares
-  readonly settings: NodeSettings
-  readonly codes: Codes
-  readonly views: FeatureViews
-  /** The state of the service files; null if the agent follows none. */
-  readonly files: () => ServiceFilesReport | null
-}
-
-/** Builds the surface. */
-export function composeSurface(
-  config: Config,
-  facts: Facts,
-  replicated: ConsensusParts,
-  collaborators: SurfaceCollaborators,
-): Surface {
-  const { log, logger, metrics, descriptors } = collaborators
-  const { leases, consensus } = replicated
-  const { client } = consensus
-  const { membership, catalog, events, mesh } = facts
-  const { store } = catalog
+/** Builds these parts. */
+export function composeCore(below: ConsensusParts): Core {
+  const { config, log, logger, metrics, mesh, ring, membership, reports, client } = below
+  const { dataDir } = config
+  const node = config.node.name
+  const catalog = below.catalog.store
   const { now, wall } = systemClock
-  const externalNodes = new ExternalNodes({ client, catalog: store, log: logger('catalog'), metrics })
-  const foreign = new ForeignCluster({ consensus: client, membership, log, now })
-  const readiness = new AgentReadiness({
-    consensus: client,
-    catalog: store,
-    mesh,
-    externalNodes,
-    foreign,
-    membership,
-    now,
-  })
-  const clusterEvents = new ClusterEventLog({ wall, log: logger('events') })
-  const parts: Omit<Surface, 'findings' | 'revoked' | 'revocations'> = {
-    keyring: composeKeyring(facts, { client, log: logger('keyring') }),
-    externalNodes,
-    settings: composeSettings(collaborators.settings, facts, client),
-    peerNames: new PeerNames(config, { client, membership, log }),
-    foreign,
-    readiness,
-    access: composeAccess(config, facts, { client, log: logger('access') }),
-    backups: composeBackups(collaborators.settings, facts, client),
+  const shared = { client, catalog, membership, reports, mesh, metrics, log, now, wall }
+  const externalNodes = new ExternalNodes({ ...shared, log: logger('catalog') })
+  const peerNames = new PeerNames(config, shared)
+  const foreign = new ForeignCluster({ ...shared, consensus: client })
+  const readiness = new AgentReadiness({ ...shared, consensus: client, externalNodes, foreign })
+  const events = new ClusterEventLog({ wall, log: logger('events') })
+  const caughtUpIndex = (): number | null => readiness.caughtUpIndex
+  const journal = new Journal(
+    { node, dataDir },
+    { events, hasCaughtUp: () => caughtUpIndex() !== null, clock: systemClock, log: logger('events') },
+  )
+  const access = new AccessControl(
+    { node, dataDir, isRequired: config.access.required, joins: config.cluster.join.length > 0 },
+    { ...shared, log: logger('access') },
+  )
+  const auditLog = new AuditLog(
+    { ...config.audit, node },
+    { ...shared, stdout: process.stdout, log: logger('audit') },
+  )
+  const revoked = new RevokedList(dataDir, shared)
+  const core: Core = {
+    ...below,
+    ...{ externalNodes, peerNames, foreign, readiness, journal, access, auditLog, revoked },
+    keyring: composeKeyring(below, { client, log: logger('keyring') }),
+    revocations: new Revocations({ ...below, peerNames, list: revoked }),
+    clusterSettings: new ClusterSettings({ ...shared, settings: below.settings }),
+    findings: composeFindings(below),
+    backups: composeBackups(below),
     backupMetrics: new BackupMetrics(metrics),
-    clusterEvents,
+    clusterEvents: events,
     eventSource: new ClusterEventSource({
-      events: clusterEvents,
-      membership,
-      catalog: store,
-      client,
-      leases,
-      userEvents: events,
-      caughtUpIndex: () => readiness.caughtUpIndex,
+      ...shared,
+      events,
+      leases: below.leases,
+      userEvents: below.events,
+      caughtUpIndex,
     }),
-    ...composeTimeline(config, facts, { events: clusterEvents, readiness, log: logger('events') }),
+    timeline: new Timeline({ ...shared, journal }),
+    https: new Https(config, { ...shared, ring, log: logger('tls') }),
+    audit: new ClusterAudit({ ...shared, auditLog }),
+    requestLimits: new RequestLimits(config.limits, shared),
     hosts: new KnownHosts(config, isMachineName),
-    protection: composeProtection(config, facts, replicated, collaborators),
     dns: new DnsServer(
-      { ...config.dns, datacenter: 'dc1', maxConnections: descriptors.dnsClients },
-      {
-        catalog: store,
-        complete: (): boolean => readiness.complete && !parts.access.lacksRules,
-        log: logger('dns'),
-        metrics,
-      },
+      { ...config.dns, datacenter: 'dc1', maxConnections: below.descriptors.dnsClients },
+      { catalog, complete: () => readiness.complete && !access.lacksRules, log: logger('dns'), metrics },
     ),
   }
-  const findings = composeFindings(config, facts, replicated, parts, collaborators)
-  findings.add(protectionFindings(config, parts.protection))
-  addSettingFindings(findings, collaborators.settings, facts)
-  return { ...parts, findings, ...composeRevocations(config, facts, { ...parts, findings }, { client, log }) }
+  addFindingSources(core)
+  return core
+}
+
+function composeFindings({
+  config,
+  codes,
+  log,
+  reports,
+  membership,
+  catalog,
+  views,
+}: ConsensusParts): Findings {
+  const peerViews = new PeerViews({
+    reports,
+    others: () => livingOthers(membership),
+    versionOf: (name) => JSON.stringify(catalog.store.node(name)?.record.version ?? null),
+    unpolledMs: () => views.traefik?.unpolledMs() ?? null,
+    clock: systemClock,
+  })
+  return new Findings({ node: config.node.name }, { codes, views: peerViews, timers: systemClock, log })
+}
+
+function addFindingSources(parts: Core): void {
+  const sources: readonly FindingSource[] = [
+    ...clusterSources(parts),
+    ...meshSources(parts),
+    ...hostSources(parts, parts.dns),
+    ...serviceSources(parts),
+    protectionSource(parts.config, parts.https, parts.auditLog),
+    ...settingSources(parts),
+    { find: () => parts.revocations.findings(), isShared: true },
+  ]
+  for (const source of sources) parts.findings.add(source)
 }

@@ -1,10 +1,8 @@
-import type { ConsensusClient } from '../../../consensus/client.ts'
 import { hostOf } from '../../../discovery/catalog/node-view.ts'
 import type { Member, Membership } from '../../../discovery/membership/types.ts'
 import type { ForeignCluster } from '../../cluster/lease-eligibility/foreign-cluster.ts'
 import type { PeerNames } from '../../cluster/peer-names/peer-names.ts'
 import { parseHostPort } from '../../config/host-port.ts'
-import type { Config } from '../../config/types.ts'
 import { ok, skipped } from '../../findings/finding.ts'
 import { readAddresses } from '../../findings/probes/addresses.ts'
 import { Dials } from '../../findings/probes/dials.ts'
@@ -17,10 +15,10 @@ import { answering, raftFindings } from '../../findings/rules/raft.ts'
 import { reachFindings } from '../../findings/rules/reach.ts'
 import { readinessFindings, strayFinding } from '../../findings/rules/readiness.ts'
 import type { FindingSource } from '../../findings/source.ts'
-import type { Facts } from '../facts.ts'
+import type { ConsensusParts } from '../consensus.ts'
 
 /** The parts that know how this node stands in the cluster. */
-export interface ClusterParts {
+interface ClusterParts extends ConsensusParts {
   readonly readiness: AgentReadiness
   readonly peerNames: PeerNames
   readonly foreign: ForeignCluster
@@ -34,12 +32,9 @@ export function livingOthers(membership: Membership): readonly Member[] {
 }
 
 /** Readiness, members, Raft and clocks. */
-export function clusterSources(
-  node: string,
-  { membership, mesh }: Facts,
-  client: ConsensusClient,
-  { readiness, peerNames, foreign }: ClusterParts,
-): readonly FindingSource[] {
+export function clusterSources(parts: ClusterParts): readonly FindingSource[] {
+  const { membership, mesh, client, readiness, peerNames, foreign } = parts
+  const node = parts.config.node.name
   const nameOf = (id: string) => (membership.get(id) ?? peerNames.get(id))?.name ?? id
   const known = () => [
     ...new Set([...membership.members(), ...client.status().peers].map(({ id }) => nameOf(id))),
@@ -99,7 +94,8 @@ export function clusterSources(
 }
 
 /** The addresses of this node, and the ways between it and the others. */
-export function meshSources(config: Config, facts: Facts, client: ConsensusClient): readonly FindingSource[] {
+export function meshSources(facts: ConsensusParts): readonly FindingSource[] {
+  const { config, client } = facts
   const { membership, mesh, ring } = facts
   if (ring.keys().length === 0)
     return [{ summaries: () => [skipped('mesh', 'without a cluster key the mesh does not listen')] }]

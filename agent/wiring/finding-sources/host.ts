@@ -1,6 +1,5 @@
 import type { DnsServer } from '../../../discovery/dns/server.ts'
 import { formatHostPort } from '../../../discovery/host-port.ts'
-import type { Config } from '../../config/types.ts'
 import { ok } from '../../findings/finding.ts'
 import { readDisk, SyncTimer } from '../../findings/probes/disk.ts'
 import { askResolvers } from '../../findings/probes/resolvers.ts'
@@ -17,7 +16,7 @@ import { VERSION } from '../../version.ts'
 import type { Facts } from '../facts.ts'
 
 /** Processor, disk and resolvers of this host. */
-export function hostSources(config: Config, { membership }: Facts, dns: DnsServer): readonly FindingSource[] {
+export function hostSources({ config, membership }: Facts, dns: DnsServer): readonly FindingSource[] {
   const node = config.node.name
   const syncTimer = new SyncTimer(config.dataDir)
   let reading: Promise<Disk> | null = null

@@ -1,4 +1,3 @@
-import type { ServiceFilesReport } from '../../../providers/files/service-files.ts'
 import { ok } from '../../findings/finding.ts'
 import { listeners } from '../../findings/probes/sockets.ts'
 import { checkFindings, loopbackFindings, serviceFileFindings } from '../../findings/rules/services.ts'
@@ -7,11 +6,8 @@ import { counted } from '../../findings/words.ts'
 import type { Facts } from '../facts.ts'
 
 /** The checks of all nodes, and the ports and service files of this one. */
-export function serviceSources(
-  node: string,
-  { catalog: { store } }: Facts,
-  files: () => ServiceFilesReport | null,
-): readonly FindingSource[] {
+export function serviceSources({ config, catalog: { store }, files }: Facts): readonly FindingSource[] {
+  const node = config.node.name
   return [
     {
       isShared: true,
