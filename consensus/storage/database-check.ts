@@ -1,5 +1,6 @@
 import { readdir, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
+import { readIfThere } from '../../runtime/read.ts'
 import { maskedCrc32c } from './crc32c.ts'
 import { VarintReader } from './varint-reader.ts'
 import { findDamage, readRecords } from './write-ahead-log.ts'
@@ -104,13 +105,6 @@ function isSoundTable(table: Uint8Array): boolean {
     if (error instanceof RangeError) return false
     throw error
   }
-}
-
-function readIfThere(path: string): Promise<Uint8Array | null> {
-  return readFile(path).catch((error: NodeJS.ErrnoException) => {
-    if (error.code === 'ENOENT') return null
-    throw error
-  })
 }
 
 async function tableDamage(directory: string, number: number, size: number): Promise<string | null> {

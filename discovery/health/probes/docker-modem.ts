@@ -5,6 +5,7 @@ import { addAbortSignal } from 'node:stream'
 import { inspect } from 'node:util'
 import Modem from 'docker-modem'
 import Docker from 'dockerode'
+import { fieldsOf, parseJson } from '../../../runtime/json.ts'
 import { readUpTo } from '../../../runtime/read.ts'
 import { formatHostPort } from '../../host-port.ts'
 import { DockerRefusal } from './docker-refusal.ts'
@@ -73,7 +74,7 @@ class EngineModem extends Modem {
     }
     if (options.isStream) return response
     const body = await bodyOf(response)
-    return jsonOf(body) ?? body
+    return parseJson(body.toString()) ?? body
   }
 }
 
@@ -123,17 +124,8 @@ function bodyOf(response: IncomingMessage): Promise<Buffer> {
   return readUpTo(response, ANSWER_BYTES_MAX, tooLarge)
 }
 
-/** Null if the body is no JSON. */
-function jsonOf(body: Buffer): Readonly<Record<string, unknown>> | null {
-  try {
-    return JSON.parse(body.toString('utf8'))
-  } catch {
-    return null
-  }
-}
-
 /** The sentence in an error's body: `{"message": "…"}`, or the text of a proxy. */
 function messageOf(body: Buffer): string {
-  const message = jsonOf(body)?.message
+  const { message } = fieldsOf(parseJson(body.toString()))
   return typeof message === 'string' ? message.trim() : body.toString('utf8').trim().slice(0, 300)
 }
