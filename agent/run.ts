@@ -1,5 +1,6 @@
 import { Agent } from './agent.ts'
 import type { Config } from './config/types.ts'
+import { onSignals } from './process/signals.ts'
 import { SystemdNotifier, takeSystemdEnvironment } from './process/systemd-notify.ts'
 import { createLogger } from './telemetry/log.ts'
 import { LogFeed } from './telemetry/log-feed.ts'
@@ -37,25 +38,23 @@ export async function runAgent(config: Config, options: { reload: () => Config }
     onLeave: finish,
     onReload: reload,
   })
-  const onHangup = () => {
-    reload().catch((error: Error) => log.error(`the configuration was not reloaded: ${error.message}`))
-  }
-  const onSignal = (signal: NodeJS.Signals) => {
-    log.info({ signal }, 'stopping')
-    finish()
-  }
   const onBug = (error: unknown) => {
     log.fatal({ err: error }, 'unexpected error; the agent ends, so that a restart finds a sound state')
     exitCode = 1
     finish()
   }
-  // Without this Node would open a debugger to every user of the host. People send this signal to Consul to see its metrics.
-  const onUsr1 = () => log.info('SIGUSR1 does nothing; metrics are at /metrics')
-  process.on('SIGUSR1', onUsr1)
   process.on('uncaughtException', onBug)
-  process.on('SIGHUP', onHangup)
-  process.on('SIGTERM', onSignal)
-  process.on('SIGINT', onSignal)
+  const releases = [
+    // Without this Node would open a debugger to every user of the host. People send this signal to Consul to see its metrics.
+    onSignals(['SIGUSR1'], () => log.info('SIGUSR1 does nothing; metrics are at /metrics')),
+    onSignals(['SIGHUP'], () => {
+      reload().catch((error: Error) => log.error(`the configuration was not reloaded: ${error.message}`))
+    }),
+    onSignals(['SIGTERM', 'SIGINT'], (signal) => {
+      log.info({ signal }, 'stopping')
+      finish()
+    }),
+  ]
   let statusTimer: NodeJS.Timeout | undefined
   try {
     await agent.start()
@@ -72,11 +71,7 @@ export async function runAgent(config: Config, options: { reload: () => Config }
   await notifier.stopping()
   await agent.stop()
   await notifier.stop()
-  process
-    .off('uncaughtException', onBug)
-    .off('SIGUSR1', onUsr1)
-    .off('SIGHUP', onHangup)
-    .off('SIGTERM', onSignal)
-    .off('SIGINT', onSignal)
+  process.off('uncaughtException', onBug)
+  for (const release of releases) release()
   return exitCode
 }

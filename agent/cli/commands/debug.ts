@@ -1,13 +1,13 @@
 import { access, constants } from 'node:fs/promises'
 import { dirname } from 'node:path'
 import { type Command, Option } from 'commander'
+import { untilSignal } from '../../process/signals.ts'
 import { visible } from '../../visible-text.ts'
 import { duration, nonEmpty } from '../argument-values.ts'
 import { type ClientOptions, clientCommand, connect } from '../client-command.ts'
 import { CliError } from '../errors.ts'
 import type { CliIo } from '../io.ts'
 import { paragraphs } from '../table.ts'
-import { untilSignal } from '../watch/until-signal.ts'
 
 const PRIVACY = [
   'Left out: values of keys, cluster keys, tokens, the environment, tags, values of labels, output of checks.',

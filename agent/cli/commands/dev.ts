@@ -1,4 +1,5 @@
 import { type Command, InvalidArgumentError, Option } from 'commander'
+import { ENDING_SIGNALS, onSignals } from '../../process/signals.ts'
 import { newCommand } from '../client-command.ts'
 import type { CliIo } from '../io.ts'
 
@@ -40,13 +41,11 @@ export function devCommand(io: CliIo): Command {
       const kill = new AbortController()
       let firstMs: number | undefined
       // A second Ctrl-C ends the wait.
-      const onSignal = (): void => {
+      const release = onSignals(ENDING_SIGNALS, () => {
         firstMs ??= performance.now()
         stop.abort()
         if (performance.now() - firstMs > SAME_SIGNAL_MS) kill.abort()
-      }
-      const signals = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const
-      for (const signal of signals) process.on(signal, onSignal)
+      })
       try {
         io.exitCode = await runDev(
           {
@@ -64,7 +63,7 @@ export function devCommand(io: CliIo): Command {
           },
         )
       } finally {
-        for (const signal of signals) process.off(signal, onSignal)
+        release()
       }
     })
 }

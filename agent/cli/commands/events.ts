@@ -43,7 +43,7 @@ async function followEvents(
   options: ClientOptions & { readonly recent: string; readonly type: readonly string[] },
 ): Promise<void> {
   const { follow } = await import('../watch/follow.ts')
-  const { untilSignal } = await import('../watch/until-signal.ts')
+  const { untilSignal } = await import('../../process/signals.ts')
   const api = await connect(options, io)
   const query = new URLSearchParams([
     ['recent', options.recent],

@@ -1,8 +1,8 @@
 import { type Command, InvalidArgumentError, Option } from 'commander'
+import { untilSignal } from '../../process/signals.ts'
 import { type ClientOptions, clientCommand, connect } from '../client-command.ts'
 import { CliError } from '../errors.ts'
 import type { CliIo } from '../io.ts'
-import { untilSignal } from '../watch/until-signal.ts'
 
 const REFUSAL_BYTES_MAX = 64 * 1024
 

@@ -1,6 +1,7 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import type { Timers } from '../../../runtime/clock.ts'
 import { formatGoDuration } from '../../../runtime/duration.ts'
+import { relaySignals } from '../../process/signals.ts'
 import type { ApiClient } from '../api-client.ts'
 import { CliError } from '../errors.ts'
 import type { CliIo } from '../io.ts'
@@ -8,7 +9,6 @@ import { GroupGuard } from './group-guard.ts'
 import { HeldCommand, signalExitCode } from './held-command.ts'
 import { LockApi, type LockEntry } from './lock-api.ts'
 import { SessionKeeper } from './session-keeper.ts'
-import { SignalRelay } from './signals.ts'
 import { type Acquired, waitForLock } from './wait-for-lock.ts'
 
 const SESSION_RETRY_MS = 1000
@@ -76,7 +76,7 @@ class LockRun {
 
   async run(): Promise<number> {
     const { timeoutMs } = this.#options
-    const relay = new SignalRelay((signal) => {
+    const stopRelay = relaySignals((signal) => {
       if (this.#command === null) this.#stop.abort(signal)
       else this.#command.signal(signal)
     })
@@ -96,7 +96,7 @@ class LockRun {
       return signalExitCode(reason as NodeJS.Signals)
     } finally {
       cancelTimeout()
-      relay.close()
+      stopRelay()
     }
   }
 

@@ -1,6 +1,6 @@
+import { untilSignal } from '../../process/signals.ts'
 import type { CliIo } from '../io.ts'
 import { type CommandInput, CommandRunner } from './command-runner.ts'
-import { untilSignal } from './until-signal.ts'
 
 /** The command of a watch, and its input. */
 interface WatchingOptions {

@@ -5,7 +5,7 @@ import { formatGoDuration } from '../../../runtime/duration.ts'
 import { CliError } from '../../cli/errors.ts'
 import type { CliIo } from '../../cli/io.ts'
 import { endOf, signalExitCode } from '../../cli/lock/held-command.ts'
-import { SignalRelay } from '../../cli/lock/signals.ts'
+import { relaySignals } from '../../process/signals.ts'
 import { bootIdOf } from './boot-id.ts'
 import { hasProgram, isGoingDown } from './host.ts'
 import type { RebootLockClient } from './lock-client.ts'
@@ -57,7 +57,7 @@ export class RebootRun {
         `there is no program '${this.#program}' in PATH; run this as root on the host itself, with any other command behind --`,
       )
     }
-    const signals = new SignalRelay((signal) => {
+    const stopRelay = relaySignals((signal) => {
       this.#stop.abort(signal)
       this.#child?.kill(signal)
     })
@@ -69,7 +69,7 @@ export class RebootRun {
       this.#io.note('stopped: the command was not run')
       return signalExitCode(this.#stop.signal.reason)
     } finally {
-      signals.close()
+      stopRelay()
     }
   }
 
