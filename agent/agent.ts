@@ -31,11 +31,11 @@ import { collectRuntimeMetrics } from './telemetry/runtime-metrics.ts'
 import { followAccess } from './wiring/access.ts'
 import { scheduleFindings } from './wiring/backups.ts'
 import { composeConsensus } from './wiring/consensus.ts'
+import { type Core, composeCore } from './wiring/core.ts'
 import { composeFacts } from './wiring/facts.ts'
 import { type Features, setUpFeatures } from './wiring/features.ts'
 import { composeHttp } from './wiring/http.ts'
 import { openJoinServer } from './wiring/join-server.ts'
-import { type Core, composeCore } from './wiring/surface.ts'
 import { startTracing } from './wiring/tracing.ts'
 
 const BEAT_MS = 1000

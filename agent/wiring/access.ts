@@ -4,8 +4,8 @@ import type { AccessControl } from '../security/access/access-control.ts'
 import { accessMeta, isOlder } from '../security/access/announcement.ts'
 import { ANYBODY } from '../security/access/caller.ts'
 import { visibleCatalog } from '../security/access/visible-catalog.ts'
+import type { Core } from './core.ts'
 import type { Facts } from './facts.ts'
-import type { Core } from './surface.ts'
 
 /** Makes gossip, the catalog, DNS, the findings and the log follow access control. Call it before that starts. */
 export function followAccess(parts: Core): void {

@@ -6,7 +6,7 @@ import type { Host, Schedule } from '../contract/host.ts'
 import type { FeatureInterfaces, StatusField } from '../http/collaborators.ts'
 import type { RouteSpec } from '../http/route-table.ts'
 import type { Part } from '../process/parts.ts'
-import type { Core } from './surface.ts'
+import type { Core } from './core.ts'
 
 /** What the features have added to the agent. No part is started. */
 export interface Features extends FeatureInterfaces {

@@ -4,8 +4,8 @@ import type { HttpCollaborators } from '../http/collaborators.ts'
 import { buildHttpServer } from '../http/server.ts'
 import { HttpListeners } from '../process/listeners.ts'
 import { VERSION } from '../version.ts'
+import type { Core } from './core.ts'
 import { joinThrough } from './join.ts'
-import type { Core } from './surface.ts'
 
 interface AgentParts extends Pick<HttpCollaborators, 'features' | 'logFeed' | 'traceRequests'> {
   readonly leave: () => Promise<void>
