@@ -4,6 +4,7 @@ import type { Test } from 'tap'
 import { stringify } from 'yaml'
 import type { SettingRow } from '../../../agent/cluster/settings/rows.ts'
 import { toWritten } from '../../../agent/config/written.ts'
+import { SCHEMA } from '../../agent/tables.ts'
 import { Place } from '../../nemesis/nodes.ts'
 import { AgentProcess } from '../agent-process.ts'
 import type { Cluster } from '../cluster.ts'
@@ -50,7 +51,7 @@ export class Installation extends Place {
     const paths = Object.keys(SETTINGS).filter((path) => rows.get(path)?.from !== 'flag')
     t.strictSame(
       paths.map((path) => [path, rows.get(path)?.value]),
-      paths.map((path) => [path, toWritten(SETTINGS[path], SETTINGS[path].read(config))]),
+      paths.map((path) => [path, toWritten(SCHEMA.settings.get(path), SETTINGS[path].read(config))]),
       `${this.name} has the ${paths.length} settings that it had`,
     )
   }
