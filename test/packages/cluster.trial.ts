@@ -37,7 +37,7 @@ t.test('hosts with the Debian package', { skip: hostsUnavailable() ?? false }, a
   await t.test('an upgrade goes on without a leader', async (t) => {
     await n1.must('ip link set eth0 down')
     const before = await n1.must(RUN)
-    t.match(await n1.must(AS_AFTER_UPGRADE), 'restarting without one')
+    t.match(await n1.must(AS_AFTER_UPGRADE), 'restarting without it')
     t.not(await n1.must(RUN), before)
   })
 })
