@@ -78,7 +78,7 @@ async function formerData({ config, file, keyFile }: Installation): Promise<read
   const names = await readdir(config.dataDir)
   // No agent has run here, so whatever is there belongs to somebody else.
   if (!names.includes('raft') && !names.includes(IDENTITY_FILE)) return []
-  const needed = JSON.stringify([file, keyFile, { ...config, snapshots: null }])
+  const needed = JSON.stringify([file, keyFile, { ...config, snapshots: null }, ...config.features.values()])
   const isNeeded = (name: string): boolean => {
     const path = JSON.stringify(join(config.dataDir, name))
     return needed.includes(path) || needed.includes(`${path.slice(0, -1)}/`)

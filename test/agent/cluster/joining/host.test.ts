@@ -58,6 +58,13 @@ t.test('what the configuration names stays in the data directory', async (t) => 
   t.same(readdirSync(aside ?? ''), ['constellation.yaml', 'raft', 'services.json'])
 })
 
+t.test('what the settings of a feature name stays there too', async (t) => {
+  const text = 'data_dir: .\nnotify: { gotify: { url: "http://127.0.0.1:1", token_file: gotify.token } }'
+  const base = t.testdir({ 'c.yaml': text, 'gotify.token': 'secret', raft: {} })
+  const aside = await joinWith(join(base, 'c.yaml'))
+  t.same(readdirSync(aside ?? ''), ['constellation.yaml', 'raft'])
+})
+
 t.test('the copy of a configuration in UTF-16 has the same bytes', async (t) => {
   const bytes = Buffer.from('\ufeffdata_dir: data # für alle', 'utf16le')
   const aside = await joinWith(join(t.testdir({ 'c.yaml': bytes, data: { raft: {} } }), 'c.yaml'))
