@@ -17,6 +17,8 @@ interface FollowerCollaborators {
   readonly log: Logger
   /** Takes over the state, which may be unchanged. `isCurrent`: a leader has confirmed it. The view ends with the next await. */
   readonly take: (view: StateView, isCurrent: boolean, call: CallOptions) => void | Promise<void>
+  /** Hears that a read or `take` has failed, so that what `take` has kept may be out of date. */
+  readonly failed?: () => void
   /** Subscribes to other events that call for a new read. Returns the function that ends the subscription. */
   readonly alsoOn?: (wake: () => void) => () => void
 }
@@ -82,5 +84,6 @@ export class Follower {
       { err, ...this.#options.selector },
       'cannot follow the replicated state, trying again',
     )
+    this.#with.failed?.()
   }
 }

@@ -190,9 +190,11 @@ export class AccessControl implements Callers {
   }
 
   #judge(): AccessStatus {
-    const { basis, directory } = this.#copy
+    const { basis, directory, hasFailed } = this.#copy
     const status = this.#with.client.status()
     if (isShutOut(this.#with.membership.members(), status)) return 'foreign'
+    // The change that it could not read may revoke a token, or switch access control on.
+    if (hasFailed) return 'behind'
     if (this.#isSwitchedOn || basis === 'unusable') {
       if (basis === 'file') return this.#isListening ? 'listening' : 'on'
       // A new node that is half-way through the log would accept tokens that were revoked later.

@@ -45,6 +45,24 @@ t.test('a token ends although the first read after its revocation fails', async 
   t.ok(await until(() => !isAllowed()))
 })
 
+t.test('a node refuses every token for as long as it cannot read the rules', async (t) => {
+  const consensus = new FakeConsensus()
+  const server = await closedServer(t, { consensus })
+  const revoked = await server.grant(rules('agent n1 read'))
+  const kept = await server.grant(rules('agent n1 read'))
+  const client = unreliable(consensus)
+  const { access } = await startAccess(t, client)
+  const isAllowed = ({ secret }) => access.identify(secret, new Socket()).may('agent:read', 'n1')
+  await until(() => isAllowed(revoked) && isAllowed(kept))
+  client.failures = Infinity
+  await revoked.revoke()
+  await until(() => access.lacksRules)
+  t.same([revoked, kept].map(isAllowed), [false, false])
+  client.failures = 0
+  await until(() => isAllowed(kept))
+  t.notOk(isAllowed(revoked))
+})
+
 t.test('a node that cannot read rules or revocations does not start', async (t) => {
   const client = unreliable(new FakeConsensus())
   client.failures = 2

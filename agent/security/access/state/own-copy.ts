@@ -40,6 +40,8 @@ export class OwnCopy {
   basis: 'nothing' | 'unusable' | 'file' | 'leader' = 'nothing'
   /** The log index up to which it has every change. */
   seenIndex = 0
+  /** Whether it may lack a change, because its last attempt to read the replicated state has failed. */
+  hasFailed = false
   readonly #with: CopyCollaborators
   readonly #file: KeptFile
   readonly #follower: Follower
@@ -50,7 +52,14 @@ export class OwnCopy {
     this.#file = new KeptFile({ path: join(dataDir, FILE), throttleMs: SAVE_THROTTLE_MS }, collaborators)
     this.#follower = new Follower(
       { selector: { kind: 'prefix', prefix: ACCESS_PREFIX } },
-      { ...collaborators, take: (view, isCurrent) => this.#take(view, isCurrent) },
+      {
+        ...collaborators,
+        take: (view, isCurrent) => {
+          this.#take(view, isCurrent)
+          this.#setFailed(false)
+        },
+        failed: () => this.#setFailed(true),
+      },
     )
   }
 
@@ -84,6 +93,12 @@ export class OwnCopy {
         if (!isConsensusError(error, 'CST_NO_LEADER')) return
       }
     }
+  }
+
+  #setFailed(hasFailed: boolean): void {
+    if (hasFailed === this.hasFailed) return
+    this.hasFailed = hasFailed
+    this.#with.onChange()
   }
 
   #take(view: StateView, isCurrent: boolean): void {
