@@ -78,7 +78,9 @@ function switchCommand(io: CliIo, verb: 'enable' | 'disable'): Command {
     if (options.json === true) {
       io.writeJson({ maintenance: enable, service: service ?? null })
     } else {
-      const what = service === undefined ? 'the node and all its services' : `the service ${service}`
+      // A service that has its own maintenance stays in it when that of the node ends.
+      const node = enable ? 'the node and all its services' : 'the node'
+      const what = service === undefined ? node : `the service ${service}`
       io.print(`maintenance ${verb}d: ${what}`)
     }
   })

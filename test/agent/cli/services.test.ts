@@ -176,7 +176,7 @@ n1    (all)    Maintenance mode is enabled for this node, but no reason was prov
     JSON.parse((await run(['maint', '--json'])).out).map(({ CheckID }: { CheckID: string }) => CheckID),
     ['_service_maintenance:web 1', '_node_maintenance'],
   )
-  t.equal((await run(['maint', 'disable'])).out, 'maintenance disabled: the node and all its services\n')
+  t.equal((await run(['maint', 'disable'])).out, 'maintenance disabled: the node\n')
   await run(['maint', 'disable', '--service', 'web 1'])
   t.equal((await run(['maint'])).out, 'nothing is in maintenance\n')
   t.match(await run(['maint', 'enable', '--service', 'none']), { code: 1, err: /Unknown service ID "none"/ })
