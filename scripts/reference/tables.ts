@@ -36,7 +36,10 @@ export function withRows(text: string, kind: string, head: readonly string[], ro
     .toSorted((a, b) => b.length - a.length)
   const placed = rows.map(({ name, cells }) => {
     const prefix = prefixes.find((each) => name.startsWith(each))
-    if (prefix === undefined) throw new Error(`no block of ${kind} takes ${name}: add its prefix to one`)
+    if (prefix === undefined)
+      throw new Error(
+        `no block of ${kind} takes ${name}: add its prefix to a line <!-- ${kind} from scripts/docs.ts: PREFIX --> in docs/reference`,
+      )
     return { prefix, cells }
   })
   return withBlocks(text, kind, (own) => {
