@@ -47,6 +47,18 @@ t.test('each file is in the short run or in the long one, and runs when it is na
   }
 })
 
+t.test('a file with a teardown does not end the next one, which is slow to load', async (t) => {
+  const { status, output } = runTests(t, {
+    'test/a/1.test.ts':
+      "const open = setInterval(() => {}, 1000)\nt.teardown(() => clearInterval(open))\nt.test('x', async (t) => t.pass())",
+    'test/a/2.test.ts':
+      "await new Promise((done) => setTimeout(done, 100))\nt.test('y', async (t) => t.pass())",
+  })
+  t.notMatch(output, /FAILED/)
+  t.match(output, /\n2 passed, 0 failed\n$/)
+  t.equal(status, 0)
+})
+
 /** Fails when it runs for the first time. */
 const UNSTEADY = `t.test('outer', async (t) => {
   t.ok(true, 'before')

@@ -7,6 +7,8 @@ import { BEGIN } from './report.ts'
 import './strict-patterns.ts'
 
 const root = process.cwd()
+// After `teardown`, tap ends the root test whenever it is idle, which it is between two files. `after` lacks only that.
+t.teardown = t.after
 
 for (const file of (process.env.TEST_FILES ?? '').split('\n')) {
   t.comment(`${BEGIN}${file}`)
@@ -14,3 +16,4 @@ for (const file of (process.env.TEST_FILES ?? '').split('\n')) {
   // A test may change the folder or the environment for a while. The next file would load under that, and skip what needs PATH.
   while (!t.idle) await once(t, 'idle')
 }
+t.end()
