@@ -11,6 +11,7 @@ export interface TraefikConfig {
   readonly nodeHosts: boolean
   readonly entryPoints: readonly string[]
   readonly certResolver: string | null
+  readonly retries: boolean
   readonly graceMs: number
   readonly guardPercent: number
   readonly holdMs: number
@@ -56,6 +57,12 @@ const TABLE = {
     unset(),
     'Certificate resolver of HTTP routers that name none. Routers that name no entry points either get TLS with it.',
     'certResolver',
+  ),
+  'providers.traefik.retries': traefik(
+    flag(),
+    'false',
+    'Whether Traefik sends a request to another server if it cannot reach the first, wherever labels say nothing else.',
+    'retries',
   ),
   'providers.traefik.grace': traefik(
     duration('0s', '24h'),

@@ -364,6 +364,7 @@ const TRAEFIK = {
   nodeHosts: true,
   entryPoints: [],
   certResolver: null,
+  retries: false,
   graceMs: 600_000,
   guardPercent: 50,
   holdMs: 60_000,
@@ -809,6 +810,7 @@ t.test('the settings of the Traefik provider', (t) => {
     grace: 0s
     guard: 100
     hold: 5s
+    retries: true
     settle: 2s`
   t.strictSame(load(file).providers.traefik, {
     version: '3.4.1',
@@ -816,6 +818,7 @@ t.test('the settings of the Traefik provider', (t) => {
     nodeHosts: false,
     entryPoints: ['websecure'],
     certResolver: 'le',
+    retries: true,
     graceMs: 0,
     guardPercent: 100,
     holdMs: 5000,
