@@ -96,7 +96,7 @@ const BAD: readonly (readonly [yaml: string, ...lines: string[]])[] = [
   ],
   [
     'providers: { traefik: { entrypoints: [web] } }',
-    'F:1: providers.traefik.entrypoints: unknown key; did you mean "entry_points"? allowed: version, domain, node_hosts, entry_points, cert_resolver, grace, guard, hold, settle',
+    'F:1: providers.traefik.entrypoints: unknown key; did you mean "entry_points"? allowed: version, domain, node_hosts, entry_points, cert_resolver, retries, grace, guard, hold, settle',
   ],
   [
     'node: { name: a }\nhttp: { listen: "127.0.0.1:1" }\nnode: { name: b }',
