@@ -11,16 +11,19 @@ interface DevFlags {
   readonly dataDir?: string
   readonly httpPort: number
   readonly logLevel: string
+  readonly demo?: boolean
 }
 
 /** `constellation dev`: a cluster of several agents on this machine, for trying things out. */
 export function devCommand(io: CliIo): Command {
   return newCommand('dev', 'Run a cluster of agents on loopback until Ctrl-C, each in its own process.', [
     'constellation dev',
+    'constellation dev --demo',
     'constellation dev --nodes 5 --http-port 18500',
     'constellation dev --data-dir ./cluster --log-level info',
   ])
     .option('--nodes <n>', 'how many nodes (default: 3, or as many as the folder holds)', wholeNumber(1, 100))
+    .option('--demo', 'run a small web service on each node, behind Traefik if it is on the PATH')
     .option('--data-dir <folder>', 'keep state and logs here (default: a temporary folder)')
     .option(
       '--http-port <port>',
@@ -53,6 +56,7 @@ export function devCommand(io: CliIo): Command {
             dataDir: flags.dataDir ?? null,
             httpPort: flags.httpPort,
             logLevel: flags.logLevel,
+            demo: flags.demo ?? false,
           },
           {
             program: ownProgram(),

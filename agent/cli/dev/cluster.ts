@@ -3,8 +3,10 @@ import { pause } from '../../../runtime/wait.ts'
 import { ApiClient } from '../api-client.ts'
 import { record, records } from '../client-command.ts'
 import { CliError } from '../errors.ts'
-import { cell, renderTable } from '../table.ts'
+import { DemoCopy } from './demo.ts'
+import { DemoTraefik } from './demo-traefik.ts'
 import { type DevFolder, openFolder } from './folder.ts'
+import { hints } from './hints.ts'
 import type { Invocation } from './invocation.ts'
 import { NodeProcess, type Program } from './node-process.ts'
 import { type NodePlan, planNodes, portsOf } from './plan.ts'
@@ -23,6 +25,8 @@ interface DevOptions {
   readonly dataDir: string | null
   readonly httpPort: number
   readonly logLevel: string
+  /** Whether each node gets a copy of the demo service, behind a Traefik if the PATH has one. */
+  readonly demo?: boolean
 }
 
 /** What `runDev` works with. */
@@ -49,6 +53,7 @@ export async function runDev(options: DevOptions, collaborators: DevCollaborator
     await requirePorts(planNodes(options.nodes ?? 3, options.httpPort), 0, collaborators)
   const folder = await openFolder(options.dataDir, options.nodes)
   const started: NodeProcess[] = []
+  let traefik: DemoTraefik | null = null
   try {
     const plans = planNodes(folder.nodes, options.httpPort)
     // After a run was killed, its nodes stop by themselves, but not immediately.
@@ -56,23 +61,29 @@ export async function runDev(options: DevOptions, collaborators: DevCollaborator
     const kept = options.dataDir === null ? 'removed at the end' : 'kept'
     print(`starting ${plans.length} nodes; state and logs in ${folder.path} (${kept})`)
     if (stop.aborted) return 0
-    for (const plan of plans) started.push(startNode(plan, plans, folder, options, collaborators))
+    for (const plan of plans) started.push(await startNode(plan, plans, folder, options, collaborators))
     if (!(await waitReady(started, print, stop))) return stop.aborted ? 0 : 1
-    print(await describe(started, collaborators))
+    if (options.demo) traefik = await DemoTraefik.start(started, folder.path)
+    const url = traefik !== null && (await traefik.serves(stop)) ? traefik.url : null
+    if (stop.aborted) return 0
+    if (traefik !== null && url === null) print(`Traefik does not serve the demo; see ${traefik.logFile}`)
+    const roles = await askRoles(started, stop)
+    print(hints({ nodes: started, roles, demo: options.demo ? { url } : null }, collaborators.invocation))
     return await watch(started, print, stop)
   } finally {
+    await traefik?.stop()
     await stopAll(started, collaborators)
     folder.close()
   }
 }
 
-function startNode(
+async function startNode(
   plan: NodePlan,
   plans: readonly NodePlan[],
   folder: DevFolder,
   options: DevOptions,
   collaborators: DevCollaborators,
-): NodeProcess {
+): Promise<NodeProcess> {
   const others = plans.filter((other) => other !== plan)
   const isFirst = plans.indexOf(plan) < folder.firstNodes
   // The node of a cluster founded by one node has nobody to join, and with `join` it would never found one.
@@ -88,7 +99,11 @@ function startNode(
     ...(isFirst ? ['--bootstrap-expect', String(folder.firstNodes)] : []),
     ...(alone ? [] : others.flatMap((other) => ['--join', `127.0.0.1:${other.meshPort}`])),
   ]
-  return new NodeProcess({ plan, args, logFile: join(folder.path, `${plan.name}.log`) }, collaborators)
+  const copy = options.demo ? await DemoCopy.start(plan.name, folder.path) : null
+  const logFile = join(folder.path, `${plan.name}.log`)
+  const node = new NodeProcess({ plan, args, env: copy?.env ?? {}, logFile }, collaborators)
+  void node.exited.then(() => copy?.stop())
+  return node
 }
 
 async function requirePorts(
@@ -155,44 +170,6 @@ async function askReady(node: NodeProcess): Promise<string> {
   } catch (error) {
     return (error as Error).message
   }
-}
-
-async function describe(
-  nodes: readonly NodeProcess[],
-  { stop, invocation }: DevCollaborators,
-): Promise<readonly string[]> {
-  const roles = await askRoles(nodes, stop)
-  const address = (port: number): string => `127.0.0.1:${port}`
-  const rows = nodes.map(({ plan, pid }) => [
-    plan.name,
-    cell(roles.get(plan.name)),
-    address(plan.httpPort),
-    address(plan.meshPort),
-    address(plan.dnsPort),
-    cell(pid),
-  ])
-  const table = renderTable(['NODE', 'ROLE', 'HTTP', 'MESH', 'DNS', 'PID'], rows, 'no nodes')
-  const url = (index: number): string => `http://${address(nodes[index % nodes.length]?.plan.httpPort ?? 0)}`
-  const agent = `--http-addr ${address(nodes[0]?.plan.httpPort ?? 0)}`
-  const leader = nodes.find((node) => roles.get(node.plan.name) === 'leader') ?? nodes[0]
-  return [
-    '',
-    ...table,
-    '',
-    `Web UI: ${url(0)}/ui`,
-    '',
-    'Try:',
-    `  curl -X PUT -d hello ${url(0)}/v1/kv/greeting`,
-    `  curl '${url(1)}/v1/kv/greeting?raw'`,
-    `  curl -X PUT -d '{"Name":"web","Port":8080,"Tags":["traefik.enable=true","traefik.http.routers.web.rule=Host(\`web.localhost\`)"]}' ${url(0)}/v1/agent/service/register`,
-    `  curl ${url(1)}/v1/health/service/web`,
-    `  curl ${url(2)}/api/v1/traefik`,
-    `  ${invocation.program} resolve web.service.constellation ${agent}`,
-    `  ${invocation.program} members ${agent}`,
-    `  kill -9 ${leader?.pid}   # ${leader?.plan.name}, the leader: another node takes over`,
-    '',
-    'Ctrl-C stops the cluster.',
-  ]
 }
 
 /** Roles by node name. Waits a little for a leader. */

@@ -43,7 +43,13 @@ export class NodeProcess {
 
   /** Starts the process. Its standard input is a pipe, which closes when this process ends, and that stops the agent. */
   constructor(
-    options: { readonly plan: NodePlan; readonly args: readonly string[]; readonly logFile: string },
+    options: {
+      readonly plan: NodePlan
+      readonly args: readonly string[]
+      /** Settings that have no flag. */
+      readonly env: NodeJS.ProcessEnv
+      readonly logFile: string
+    },
     collaborators: { readonly program: Program; readonly print: (line: string) => void },
   ) {
     this.plan = options.plan
@@ -52,7 +58,7 @@ export class NodeProcess {
     const offset = fstatSync(log).size
     this.#child = spawn(program.command, [...program.args, 'agent', ...options.args], {
       stdio: ['pipe', log, log],
-      env: nodeEnvironment(process.env),
+      env: { ...nodeEnvironment(process.env), ...options.env },
       // In its own process group, so that Ctrl-C reaches only this process, which then stops the nodes in order.
       detached: true,
     })
