@@ -89,6 +89,10 @@ export class AgentReadiness {
     this.#stopping = true
   }
 
+  get isStopping(): boolean {
+    return this.#stopping
+  }
+
   state(): ReadinessState {
     return {
       status: this.#consensus.status(),

@@ -42,6 +42,8 @@ interface TraefikViewCollaborators {
 
 /** Most documents kept for Traefiks that name their node. */
 const VARIANTS_MAX = 256
+/** A container that starts or is replaced makes several changes in a row, and only the last one brings its server. */
+const HELD_BURST = 5
 /** Fewer missing services than this do not make the document untrustworthy. */
 const MISSING_MIN = 3
 
@@ -103,10 +105,16 @@ export class TraefikView {
   /**
    * The document for the current catalog. If nothing has changed since the last poll, this only costs a comparison.
    * @param local name of the poller's node; an unknown name has no effect
+   * @param isHeld the poller waits for changes, so it sees each step of them
    */
-  document(local?: string): TraefikDocument {
+  document(local?: string, isHeld = false): TraefikDocument {
     const { settling, next } = atOnce(this.#variant(local))
-    return settling.take(next, this.#options.settleMs, this.#with.clock.now())
+    return settling.take(next, this.#options.settleMs, this.#with.clock.now(), isHeld ? HELD_BURST : 1)
+  }
+
+  /** What `document` returned last; null if it was never called for this node. */
+  served(local?: string): TraefikDocument | null {
+    return (this.#variants.get(local ?? '') ?? this.#variants.get(''))?.settling.served ?? null
   }
 
   /** The latest document, for people. `document` may lag behind it until a burst of changes is over. */

@@ -106,6 +106,7 @@ export class Subject {
           withoutServer: [],
         }),
         polls: { note: () => {}, list: () => [] },
+        held: { hold: async () => {} },
       },
     })
     const port = await listen(server.app)

@@ -9,7 +9,9 @@ import type { TraefikConfig } from './settings.ts'
 export function setUp(host: Host<TraefikConfig | null>): void {
   const options = host.options()
   const synced = (): boolean => host.readiness.synced()
-  const traefik = options && new ReloadableTraefik(options, { ...host, catalog: host.catalog.store, synced })
+  const isStopping = (): boolean => host.readiness.isStopping
+  const traefik =
+    options && new ReloadableTraefik(options, { ...host, catalog: host.catalog.store, synced, isStopping })
   addTraefikRoutes(host.routes, host.node, traefik)
   host.status.add(traefikStatus(traefik))
   for (const source of traefikSources(host, traefik)) host.findings.add(source)
@@ -23,4 +25,5 @@ export function setUp(host: Host<TraefikConfig | null>): void {
   host.views.traefik = traefik
   host.onConfig(() => traefik.configure(host.options() ?? options))
   host.run('traefik', traefik.memory)
+  host.run('held polls', traefik.held)
 }

@@ -3,9 +3,10 @@ import type { ConsensusClient, Leases } from '../../../consensus/client.ts'
 import type { Catalog } from '../../../discovery/catalog/types.ts'
 import type { Membership } from '../../../discovery/membership/types.ts'
 import { explainEmpty, explainService } from '../../../providers/traefik/explain.ts'
+import { HeldPolls } from '../../../providers/traefik/held-polls.ts'
 import { type Poll, PollLog } from '../../../providers/traefik/polls.ts'
 import { TraefikView } from '../../../providers/traefik/view.ts'
-import type { Clock } from '../../../runtime/clock.ts'
+import type { Clock, Timers } from '../../../runtime/clock.ts'
 import { prioritiesOf, traefikOptions } from './options.ts'
 import { RouteMemory } from './route-memory.ts'
 import type { TraefikConfig } from './settings.ts'
@@ -17,7 +18,8 @@ interface TraefikCollaborators {
   readonly leases: Leases
   /** Whether this node knows enough to replace the routes of a running Traefik. */
   readonly synced: () => boolean
-  readonly clock: Clock
+  readonly isStopping: () => boolean
+  readonly clock: Clock & Timers
   readonly log: Logger
 }
 
@@ -29,7 +31,9 @@ interface TraefikCollaborators {
 export class ReloadableTraefik {
   readonly memory: RouteMemory
   readonly polls: PollLog
+  readonly held: HeldPolls
   readonly #synced: () => boolean
+  readonly #isStopping: () => boolean
   readonly #clock: Clock
   readonly #view: TraefikView
   #settings: TraefikConfig
@@ -38,6 +42,8 @@ export class ReloadableTraefik {
   constructor(settings: TraefikConfig, collaborators: TraefikCollaborators) {
     const { catalog, membership, client, leases, synced, clock, log } = collaborators
     this.#synced = synced
+    this.#isStopping = collaborators.isStopping
+    this.held = new HeldPolls(clock)
     this.#clock = clock
     this.#settings = settings
     this.polls = new PollLog({ wall: clock.wall })
@@ -81,9 +87,12 @@ export class ReloadableTraefik {
     return this.traefikPolls()[0]?.agoMs ?? process.uptime() * 1000
   }
 
-  /** The body as it is sent, and its entity tag in quotes. `local`: name of the node that the poller runs on. */
-  document(local?: string) {
-    return this.#view.document(local)
+  /**
+   * The body as it is sent, and its entity tag in quotes. `local`: name of the node that the poller runs on. An agent that stops
+   * has no more news: it sees itself leave, and Traefik would be left without the servers of this host.
+   */
+  document(local?: string, isHeld = false): { readonly body: string; readonly etag: string } {
+    return (this.#isStopping() ? this.#view.served(local) : null) ?? this.#view.document(local, isHeld)
   }
 
   current() {

@@ -1,15 +1,13 @@
-import type { FastifyReply, FastifyRequest } from 'fastify'
 import { Type } from 'typebox'
-import { HttpError, notFound } from '../../http/base/errors.ts'
-import { sendJsonText } from '../../http/base/replies.ts'
+import { notFound } from '../../http/base/errors.ts'
 import { nullable } from '../../http/base/schemas.ts'
 import type { StatusField } from '../../http/collaborators.ts'
 import type { Routes } from '../../http/route-table.ts'
+import { type Polled, PollRoute } from './poll-route.ts'
 import type { ReloadableTraefik } from './reloadable-traefik.ts'
 
-type TraefikView = Pick<ReloadableTraefik, 'document' | 'reason' | 'explain' | 'polls'>
+type TraefikView = Polled & Pick<ReloadableTraefik, 'explain'>
 
-const RETRY_AFTER_SECONDS = 2
 const NOT_CONFIGURED = 'The provider is not configured'
 const TextOrNull = nullable(Type.String())
 
@@ -68,10 +66,7 @@ export function traefikStatus(traefik: TraefikView | null): StatusField {
 
 /** The document that Traefik polls, and an explanation of it: /api/v1/traefik and /api/v1/traefik/explain. */
 export function addTraefikRoutes(routes: Routes, node: string, view: TraefikView | null): void {
-  const configured = (): TraefikView => {
-    if (view === null) throw notFound('the traefik provider is not configured')
-    return view
-  }
+  const polls = view && new PollRoute(node, view)
   routes.add({
     method: 'GET',
     url: '/api/v1/traefik',
@@ -84,13 +79,20 @@ export function addTraefikRoutes(routes: Routes, node: string, view: TraefikView
           description: 'Node the poller runs on, for services with constellation.local-first; 1 = this one',
         }),
       ),
+      wait: Type.Optional(
+        Type.String({
+          description:
+            'Holds the poll for up to this time, such as 4s, while the poller has the current document',
+        }),
+      ),
     }),
     responses: {
       200: { description: 'Dynamic configuration', json: Type.Object({}) },
+      400: '`wait` is not a duration',
       404: NOT_CONFIGURED,
       503: 'The view is not trustworthy yet; Traefik keeps what it has',
     },
-    handler: (request, reply) => sendDocument(configured(), request, reply, node),
+    handler: (request, reply) => configured(polls).answer(request, reply),
   })
   routes.add({
     method: 'GET',
@@ -101,7 +103,7 @@ export function addTraefikRoutes(routes: Routes, node: string, view: TraefikView
     query: Type.Object({ service: Type.Optional(Type.String()) }),
     responses: { 200: { description: 'OK', json: TraefikExplainSchema }, 404: NOT_CONFIGURED },
     answer: (request) => {
-      const traefik = configured()
+      const traefik = configured(view)
       const { service } = request.query as { service?: string }
       const reason = traefik.reason()
       return { ready: reason === null, reason, ...traefik.explain(service) }
@@ -109,28 +111,7 @@ export function addTraefikRoutes(routes: Routes, node: string, view: TraefikView
   })
 }
 
-/** Answers one poll and notes it for /api/v1/status. `node`: name of this node, which `?local=1` means. */
-function sendDocument(
-  traefik: TraefikView,
-  request: FastifyRequest,
-  reply: FastifyReply,
-  node: string,
-): FastifyReply {
-  const { local: asked } = request.query as { local?: string }
-  const local = asked === '1' ? node : asked
-  const note = (answer: { status: number; bytes: number; etag: string | null }): void => {
-    if (request.method !== 'GET') return
-    const userAgent = request.headers['user-agent'] ?? ''
-    traefik.polls.note({ address: request.ip, local: local ?? null, userAgent, ...answer })
-  }
-  const reason = traefik.reason()
-  if (reason !== null) {
-    note({ status: 503, bytes: 0, etag: null })
-    reply.header('retry-after', String(RETRY_AFTER_SECONDS))
-    throw new HttpError('HTTP_UNAVAILABLE', 503, reason)
-  }
-  const { body, etag } = traefik.document(local)
-  note({ status: 200, bytes: Buffer.byteLength(body), etag })
-  // Never 304, because Traefik takes every status other than 200 for an error.
-  return sendJsonText(reply.header('etag', etag), body)
+function configured<T>(part: T | null): T {
+  if (part === null) throw notFound('the traefik provider is not configured')
+  return part
 }

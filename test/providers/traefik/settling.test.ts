@@ -1,5 +1,5 @@
 import t from 'tap'
-import { isRemovalOnly } from '../../../providers/traefik/settling.ts'
+import { Settling, takesServerAway } from '../../../providers/traefik/settling.ts'
 import type { JsonObject } from '../../../providers/traefik/syntax/json.ts'
 
 /** A document with one router and the servers of one service. */
@@ -8,24 +8,31 @@ function document(rule: string, urls: readonly string[], more: JsonObject = {}):
   return { http: { routers: { web: { rule, service: 'web' } }, services, ...more } }
 }
 
-t.test('what only takes servers away', (t) => {
+t.test('what takes a server away, whatever else it does', (t) => {
   const before = document('a', ['1', '2'])
-  t.ok(isRemovalOnly(before, document('a', ['1'])))
-  t.ok(isRemovalOnly(before, document('a', [])))
-  t.ok(isRemovalOnly(before, before))
+  t.ok(takesServerAway(before, document('a', ['1'])))
+  t.ok(takesServerAway(before, document('a', [])))
+  t.ok(takesServerAway(before, document('b', ['1', '3'])), 'one copy comes back while another stops')
+  t.ok(takesServerAway(before, { http: {} }), 'with its service')
+  const tcp = (address: string) => ({
+    tcp: { services: { db: { loadBalancer: { servers: [{ address }] } } } },
+  })
+  t.ok(takesServerAway(tcp('1'), tcp('2')))
+  t.notOk(takesServerAway(before, before))
+  t.notOk(takesServerAway(before, document('b', ['2', '1'])), 'another rule')
+  t.notOk(takesServerAway(before, document('a', ['1', '2', '3'])), 'one more server')
   t.end()
 })
 
-t.test('what does more than that', (t) => {
-  const before = document('a', ['1', '2'])
-  t.notOk(isRemovalOnly(before, document('b', ['1'])), 'another rule')
-  t.notOk(isRemovalOnly(before, document('a', ['1', '3'])), 'another server')
-  t.notOk(isRemovalOnly(before, document('a', ['1'], { middlewares: { x: { compress: {} } } })), 'more')
-  t.notOk(isRemovalOnly(document('a', ['1'], { middlewares: {} }), document('a', [])), 'less')
-  const sticky = document('a', ['1'])
-  const service = { loadBalancer: { servers: [{ url: '1' }], sticky: {} } }
-  t.notOk(isRemovalOnly(before, { http: { ...(sticky.http as JsonObject), services: { web: service } } }))
-  const renamed = { http: { routers: { web: { rule: 'a', service: 'web' } }, services: { api: service } } }
-  t.notOk(isRemovalOnly(before, renamed), 'another service')
+t.test('a held poll gets a few changes in a row at once, and then one for each settling time', (t) => {
+  const settling = new Settling()
+  const passes = (now: number): boolean => {
+    const next = { body: String(now), document: document(String(now), []) }
+    return settling.take(next, 1000, now, 3) === next
+  }
+  passes(0)
+  t.same([10, 20, 30, 40, 1009].map(passes), [true, true, true, false, false])
+  t.same([1010, 1020, 2010].map(passes), [true, false, true])
+  t.same([9000, 9001, 9002, 9003].map(passes), [true, true, true, false], 'after a quiet time')
   t.end()
 })

@@ -96,25 +96,26 @@ t.test('other settings and other priorities of nodes make another document', (t)
 t.test(
   'of a burst of changes the first and the last are served, and what changes back changes no byte',
   (t) => {
-    const { view, time, set } = setUp([{ labels, port: 1 }])
-    const port = () => Number(/:(\d+)"/.exec(view.document().body)?.[1])
-    t.equal(port(), 1)
-    set([{ labels, port: 2 }])
-    t.equal(port(), 2, 'at once')
+    const withHost = (n: number) => [{ labels: { 'traefik.http.routers.web.rule': `Host(\`x${n}\`)` } }]
+    const { view, time, set } = setUp(withHost(1))
+    const host = () => Number(/`x(\d+)`/.exec(view.document().body)?.[1])
+    t.equal(host(), 1)
+    set(withHost(2))
+    t.equal(host(), 2, 'at once')
     time.at += 400
-    set([{ labels, port: 3 }])
-    t.equal(port(), 2)
-    set([{ labels, port: 4 }])
-    t.equal(port(), 2)
+    set(withHost(3))
+    t.equal(host(), 2)
+    set(withHost(4))
+    t.equal(host(), 2)
     time.at += 500
-    t.equal(port(), 2)
-    t.equal(Number(/:(\d+)"/.exec(view.current().body)?.[1]), 4)
+    t.equal(host(), 2)
+    t.equal(Number(/`x(\d+)`/.exec(view.current().body)?.[1]), 4)
     time.at += 100
-    t.equal(port(), 4)
+    t.equal(host(), 4)
     const { body } = view.document()
-    set([{ labels, port: 5 }])
-    t.equal(port(), 4)
-    set([{ labels, port: 4 }])
+    set(withHost(5))
+    t.equal(host(), 4)
+    set(withHost(4))
     time.at += 5000
     t.equal(view.document().body, body)
     t.end()

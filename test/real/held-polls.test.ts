@@ -1,0 +1,96 @@
+// @long: run by `npm run test:long`
+
+import t from 'tap'
+import { until } from '../until.ts'
+import type { AgentProcess } from './agent-process.ts'
+import { runCli } from './cli.ts'
+import { Cluster } from './cluster.ts'
+import { lastPoll, NO_TRAEFIK, register, startApp, Traefik } from './polls/site.ts'
+
+/** Longer than the patience of the test, so an answer shows that something ended the wait. */
+const LONG = '?wait=1m'
+
+t.test('held polls', { timeout: 110_000, skip: NO_TRAEFIK }, async (t) => {
+  const cluster = await Cluster.create(t)
+  await cluster.addFounders(['n1', 'n2', 'n3'], () => ({
+    env: { CONSTELLATION_PROVIDERS_TRAEFIK_SETTLE: '10s' },
+  }))
+  await cluster.start()
+  const [n1, n2] = [cluster.agent('n1'), cluster.agent('n2')]
+  const app = await startApp(t, cluster)
+  const traefik = new Traefik(t, await cluster.freePort())
+  await traefik.start(n1, { query: '?wait=4s&local=1' })
+  await until(() => lastPoll(n1))
+
+  await t.test('a copy that starts on another node answers before `settle` is over', async (t) => {
+    await register(n2, 'web', app, { Check: { TTL: '10m' } })
+    await until(async () => (await traefik.visit('web')) === 503)
+    const began = performance.now()
+    await n2.ask('/v1/agent/check/pass/service:web', { method: 'PUT' })
+    await traefik.serves('web')
+    t.ok(performance.now() - began < 3000, `${Math.round(performance.now() - began)} ms`)
+  })
+
+  await t.test('an idle Traefik polls once in each wait', async (t) => {
+    const before = await until(() => lastPoll(n1))
+    const next = await until(async () => {
+      const poll = await lastPoll(n1)
+      return poll?.count !== before.count && poll
+    })
+    t.match(next, { count: before.count + 1, status: 200, etag: before.etag })
+    t.ok(Date.parse(next.time) - Date.parse(before.time) >= 3900)
+  })
+
+  await t.test('a client without a steady connection names what it has', async (t) => {
+    const first = await n1.ask(`/api/v1/traefik${LONG}`)
+    const same = await poll(n1, first.headers.etag, '?wait=300ms')
+    t.match(same, { status: 200, text: first.text })
+    t.ok(same.ms >= 290)
+    const held = poll(n1, first.headers.etag)
+    await register(n1, 'own', app)
+    t.match((await held).text, 'Host(`own`)')
+    t.match(await n1.ask('/api/v1/traefik?wait=4'), { status: 400, text: /such as 4s/ })
+  })
+
+  await t.test('an agent that stops answers at once, and leaves Traefik its routes', async (t) => {
+    await traefik.serves('own')
+    const before = await n1.ask('/api/v1/traefik')
+    const held = poll(n1, before.headers.etag)
+    await n1.status()
+    await n1.stop()
+    t.match(await held, { status: 200, text: before.text })
+    t.equal(await traefik.visit('own'), 200)
+  })
+
+  await t.test('an agent that starts holds the poll instead of refusing it', async (t) => {
+    const others = cluster.running
+    for (const other of others) other.signal('SIGSTOP')
+    n1.start()
+    await until(async () => (await n1.ask('/api/v1/traefik')).status === 503)
+    const held = poll(n1, undefined)
+    await n1.status()
+    for (const other of others) other.signal('SIGCONT')
+    t.match(await held, { status: 200, text: /Host\(`own`\)/ })
+    await cluster.settled()
+  })
+
+  await t.test('a token that is revoked ends its poll', async (t) => {
+    const made = await runCli(n1, ['access', 'token', 'create', '--policy', 'builtin/traefik', '--json'])
+    const { secret, accessor } = JSON.parse(made.out)
+    const operator = (await runCli(n1, ['access', 'enable'])).out.trim()
+    n1.secret = secret
+    const held = poll(n1, (await n1.ask('/api/v1/traefik')).headers.etag)
+    n1.secret = operator
+    await n1.status()
+    await n1.ask(`/v1/acl/token/${accessor}`, { method: 'DELETE' })
+    t.match(await held, { status: 403, text: /ACL not found/ })
+  })
+})
+
+function poll(agent: AgentProcess, etag: string | undefined, query = LONG) {
+  const headers = {
+    ...(etag && { 'if-none-match': etag }),
+    ...(agent.secret && { 'x-consul-token': agent.secret }),
+  }
+  return agent.ask(`/api/v1/traefik${query}`, { headers, timeoutMs: 30_000 })
+}
