@@ -27,3 +27,9 @@ export function cell(value: unknown): string {
   if (value === undefined || value === null || value === '') return '-'
   return typeof value === 'object' ? JSON.stringify(value) : String(value)
 }
+
+/** The holder of a lease. `isStale`: the agent has no leader, so it knows only who held it last. */
+export function holderText(holder: unknown, isStale: boolean): string {
+  if (!isStale) return cell(holder)
+  return holder === null ? 'unknown' : `unknown (last: ${cell(holder)})`
+}

@@ -60,6 +60,8 @@ export interface Kind {
   readonly remedy: string
   /** Its possible causes. While one of them is found for the same node, this one is hidden. */
   readonly dependsOn?: readonly string[]
+  /** Completes `"web" … on n1 and n2`. With it, several such failures of one service are shown as one finding. */
+  readonly ofAll?: string
   /** How long it must last before subscribers hear of it. Default 0. */
   readonly afterMs?: number
 }

@@ -1,6 +1,7 @@
 import { compareText } from '../../runtime/text.ts'
 import type { Codes } from './catalog.ts'
 import { CUT_OFF } from './codes/network.ts'
+import { joinCopies } from './copies.ts'
 import type { Finding } from './finding.ts'
 
 /** What is wrong, with the causes apart from their effects. */
@@ -13,7 +14,7 @@ export interface Diagnosis {
 
 /**
  * Sorts findings into causes and effects. Of several with one id the first counts. A warning never hides a failure, so hiding
- * cannot make a broken cluster pass.
+ * cannot make a broken cluster pass. The copies of a service that fail in the same way are hidden behind one finding.
  * @param alone the node that looks, if it reaches no other: what cuts it off also explains how the others look to it
  */
 export function diagnose(codes: Codes, found: readonly Finding[], alone?: string): Diagnosis {
@@ -42,7 +43,13 @@ export function diagnose(codes: Codes, found: readonly Finding[], alone?: string
     if (cause === undefined) findings.push(effect)
     else hidden.push({ ...effect, cause: cause.id })
   }
-  return { findings, hidden }
+  const joined = joinCopies(codes, findings)
+  const copies = findings.flatMap((each) => {
+    const cause = joined.get(each.id)?.id
+    return cause === undefined ? [] : { ...each, cause }
+  })
+  const shown = new Set(findings.map((each) => joined.get(each.id) ?? each))
+  return { findings: [...shown].sort(worstFirst), hidden: [...hidden, ...copies] }
 }
 
 /** A cause explains effects on its nodes and on the cluster. One that is about a service explains only effects on that service. */

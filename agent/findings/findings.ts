@@ -46,9 +46,11 @@ export class Findings {
     views.offer(async (probe) => {
       const own = this.#sources.filter(({ isShared }) => isShared !== true)
       const probed = probe ? await this.#probe(own) : []
-      const { findings, hidden } = diagnose(codes, [...probed, ...(await this.#find(own, new Map()))])
-      // The list may be cut, so the worst come first.
-      return [...findings, ...hidden.map(({ cause: _, ...effect }) => effect)]
+      const found = [...probed, ...(await this.#find(own, new Map()))]
+      const ids = new Set(found.map(({ id }) => id))
+      const { findings, hidden } = diagnose(codes, found)
+      // The list may be cut, so the worst come first. Only the node that asks has all copies of a service, so it joins them.
+      return [...findings.filter(({ id }) => ids.has(id)), ...hidden.map(({ cause: _, ...effect }) => effect)]
     })
     this.#subscriptions = new Subscriptions({
       ...collaborators,

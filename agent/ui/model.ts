@@ -81,6 +81,8 @@ export interface Lease {
   readonly holder: string | null
   readonly fencingToken: number | null
   readonly address?: string
+  /** Nothing is set up that its holder would do. */
+  readonly idle?: boolean
 }
 
 /** What the web UI shows of a finding. */

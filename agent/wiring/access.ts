@@ -26,7 +26,7 @@ export function followAccess(parts: Core): void {
     if (isExposed() && !wasExposed) {
       log.warn(
         { http: self.http },
-        'the HTTP API listens beyond loopback without access control: run `constellation access enable`',
+        'the HTTP API listens beyond loopback without access control: give Traefik and other programs a token, then run `constellation access enable`',
       )
     }
     wasExposed = isExposed()

@@ -168,7 +168,7 @@ export function readLabels({ labels: all, ports }: Container): Wishes {
     const read = Object.hasOwn(LABELS, name) ? LABELS[name] : undefined
     if (read === undefined) {
       const near = suggest(name, Object.keys(LABELS))
-      const hint = near === null ? 'see docs/reference/docker.md' : `did you mean ${PREFIX}${near}?`
+      const hint = near === null ? 'see the Docker reference' : `did you mean ${PREFIX}${near}?`
       problems.push({ code: 'unknown', about: label, message: `${label} is not a label of ours; ${hint}` })
       return
     }

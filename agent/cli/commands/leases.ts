@@ -1,7 +1,7 @@
 import type { Command } from 'commander'
 import { type ClientOptions, clientCommand, printAnswer, record, records } from '../client-command.ts'
 import type { CliIo } from '../io.ts'
-import { cell, renderTable } from '../table.ts'
+import { cell, holderText, renderTable } from '../table.ts'
 
 /** Longer than the agent takes to answer, so that its own message arrives. */
 const ORDER_TIMEOUT_MS = 25_000
@@ -29,7 +29,12 @@ function leaseTable(answer: unknown): readonly string[] {
   const leases = records(answer)
   const further = FURTHER_COLUMNS.filter(([, field]) => leases.some((lease) => field in lease))
   const rows = leases.map((lease) =>
-    [lease.name, lease.holder, lease.fencingToken, ...further.map(([, field]) => lease[field])].map(cell),
+    [
+      lease.name,
+      holderText(lease.holder, lease.stale === true),
+      lease.fencingToken,
+      ...further.map(([, field]) => lease[field]),
+    ].map(cell),
   )
   return renderTable(['LEASE', 'HOLDER', 'TOKEN', ...further.map(([title]) => title)], rows, 'no leases')
 }

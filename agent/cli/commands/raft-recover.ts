@@ -75,6 +75,7 @@ function warnings({ clusterId, dataDir, lost, lastTerm, lastIndex }: Finding): r
   const text = `Nothing was changed. Recovering makes a new cluster of this node alone, out of all its entries, committed or not.
 
 - Only for when a majority of the voters is gone for good. If they can come back, wait for them: nothing is lost then.
+- Look at those hosts first. If only this one is cut off, they work on, and recovering makes a second cluster beside them.
 - Do this with every survivor first and take the one with the highest term of the last entry (here ${lastTerm}), and of
   those with the same term the highest index (here ${lastIndex}). Writes that another survivor has beyond it, or that only
   the dead nodes had, are lost although they were confirmed.

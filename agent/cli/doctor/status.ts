@@ -18,7 +18,7 @@ export async function showStatus(client: ApiClient, io: CliIo, isJson: boolean):
     if (!isAbsent(error)) throw error
     throw new CliError(
       'CLI_FAILED',
-      `no agent answers at ${client.address}; \`sudo constellation doctor\` says why. A new host begins with \`sudo constellation init\` or \`join\``,
+      `no agent answers at ${client.address}; \`sudo constellation doctor\` says why. The first host begins with \`sudo constellation init\`, each further one with \`join\``,
     )
   })
   const [self, hosts, services] = await Promise.all([
@@ -35,6 +35,8 @@ export async function showStatus(client: ApiClient, io: CliIo, isJson: boolean):
   const status = verdict(findings)
   if (isJson)
     return io.writeJson({ status, cluster, node, leader, hosts: hosts.map(hostOf), services, findings })
+  // Without a majority no lease is renewed, and the agent knows only who held it last.
+  const isLed = leader !== null && !findings.some(({ code }) => code === 'no-quorum')
   const present = hosts.filter((host) => host.status !== 'left' || host.role !== 'none')
   io.print(
     paragraphs([
@@ -44,7 +46,7 @@ export async function showStatus(client: ApiClient, io: CliIo, isJson: boolean):
         `leader    ${cell(leader ?? 'none')}`,
         `services  ${services === null ? 'not known' : servicesLine(services)}`,
       ],
-      hostLines(present),
+      hostLines(isLed ? present : present.map((host) => ({ ...host, leases: 'unknown' }))),
       [
         ...findings.slice(0, FINDINGS_MAX).map(rowOf).flatMap(linesOf),
         ...more(findings.length - FINDINGS_MAX, 'doctor'),

@@ -26,6 +26,14 @@ export interface LeasePolicy {
   readonly ttlMs?: number
 }
 
+/** A lease as people see it. */
+export interface ShownLease extends LeaseInfo {
+  /** Without a leader `holder` is only the last one that this node has heard of. */
+  readonly stale?: true
+  /** Nothing is set up that its holder would do. */
+  readonly idle?: true
+}
+
 interface LeaseCollaborators extends Pick<EligibilityCollaborators, 'membership'> {
   readonly client: ConsensusClient
   readonly clock: Clock
@@ -37,7 +45,7 @@ export class ClusterLeases extends LeaseKeeper {
   readonly #cluster: EligibilityCollaborators
   readonly #client: ConsensusClient
   readonly #policies = new Map<string, LeasePolicy>()
-  readonly #annotators: ((lease: LeaseInfo) => LeaseInfo)[] = []
+  readonly #annotators: ((lease: ShownLease) => ShownLease)[] = []
 
   constructor({ node }: { readonly node: string }, collaborators: LeaseCollaborators) {
     super(
@@ -62,13 +70,16 @@ export class ClusterLeases extends LeaseKeeper {
   }
 
   /** Lets a feature add what it knows about a lease to `annotated`. */
-  annotate(annotator: (lease: LeaseInfo) => LeaseInfo): void {
+  annotate(annotator: (lease: ShownLease) => ShownLease): void {
     this.#annotators.push(annotator)
   }
 
   /** The leases as people see them. */
-  annotated(): readonly LeaseInfo[] {
-    return this.list().map((lease) => this.#annotators.reduce((each, annotator) => annotator(each), lease))
+  annotated(): readonly ShownLease[] {
+    const isLed = this.#client.status().leader !== null
+    return this.list()
+      .map((lease): ShownLease => (isLed || lease.heldBySelf ? lease : { ...lease, stale: true }))
+      .map((lease) => this.#annotators.reduce((each, annotator) => annotator(each), lease))
   }
 
   /** Also refuses a move that would be undone at once. */

@@ -16,7 +16,7 @@ export const DOCKER_CODES = {
     afterMs: 5000,
     meaning: '`providers.docker` is on, and no engine answers.',
     remedy:
-      'Start the engine. Rootless Docker and Podman use another path: set `providers.docker.socket` as docs/reference/docker.md describes. Without containers, turn `providers.docker` off.',
+      'Start the engine. Rootless Docker and Podman use another path: set `providers.docker.socket`. On a host without containers, set `providers.docker: false`.',
   },
   'container-label': {
     check: 'docker',
@@ -24,7 +24,7 @@ export const DOCKER_CODES = {
     dependsOn: ['docker-forbidden', 'docker-missing'],
     meaning: 'A `constellation.*` label of a container is unknown, has a wrong value or has no effect.',
     remedy:
-      'Correct the label and create the container again; `constellation docker` shows what became of it.',
+      'Correct the label and create the container again, one host at a time; `constellation docker` shows what became of it.',
   },
 } as const
 

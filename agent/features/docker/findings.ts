@@ -24,7 +24,7 @@ interface Engine {
 const ENGINE_REMEDIES: Partial<Record<DockerErrorCode, string>> = {
   DKR_FILTERED: 'Allow this request in the proxy of the socket.',
   DKR_FOLDER_CLOSED:
-    'Let systemd pass the socket on to the agent: see "Podman and rootless engines" in docs/reference/docker.md.',
+    'Let systemd pass the socket on to the agent: see "Podman and rootless engines" in the Docker reference.',
 }
 
 /** An engine that cannot be used, and mistakes in labels. Ports are judged from the catalog. */

@@ -6,7 +6,8 @@ export const LB_CODES = {
     check: 'entry',
     severity: 'fail',
     meaning: 'A machine outside the cluster answers for a floating address.',
-    remedy: 'Take the address from that machine and out of the DHCP range, or choose another `lb.address`.',
+    remedy:
+      'If that machine need not have the address, take it from there and out of the DHCP range. Otherwise choose another `lb.address`, and point DNS and port forwardings at it.',
   },
   'address-unable': {
     check: 'entry',

@@ -17,6 +17,10 @@ export function setUp(host: Host<LbConfig>): void {
   for (const name of names) leases.define(name, { placement })
   const balancer = new LoadBalancer(host)
   leases.annotate((lease) => balancer.describe(lease))
+  // Visitors come to the holder only by a floating address or by public DNS.
+  const isUsed = (): boolean =>
+    addresses.length > 0 || membership.members().some(({ meta }) => meta.dns !== undefined)
+  leases.annotate((lease) => (lease.name !== 'lb_leader' || isUsed() ? lease : { ...lease, idle: true }))
   host.findings.add({
     find: () => ingressFindings(host.node, balancer.ingress()),
     summaries: () => [ingressSummary(balancer.ingress())],

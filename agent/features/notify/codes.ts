@@ -19,7 +19,7 @@ export const NOTIFY_CODES = {
     severity: 'warn',
     meaning:
       'A node lacks a receiver that another one has. While this node sends, that receiver hears nothing.',
-    remedy: 'Give all nodes the same receivers below `notify`, and restart them.',
+    remedy: 'Give all nodes the same receivers below `notify`, and restart them one host at a time.',
     afterMs: 600_000,
   },
 } as const

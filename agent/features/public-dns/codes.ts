@@ -23,7 +23,8 @@ export const PUBLIC_DNS_CODES = {
     dependsOn: ['zone-failing', 'entry-down'],
     meaning:
       'A name cannot be published, for example because a foreign record has it, or it may not work as it is published.',
-    remedy: 'See `constellation dns plan`; `constellation dns adopt NAME` takes a foreign record over.',
+    remedy:
+      'See `constellation dns plan`. If nobody needs the foreign record any more, `constellation dns adopt NAME` replaces it.',
   },
 } as const
 

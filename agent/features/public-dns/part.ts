@@ -38,7 +38,17 @@ export function setUp(host: Host<PublicDnsConfig | null>): void {
     ...writerPolicy({ membership, status: () => client.status() }),
     ...(inForce !== null && { ttlMs: LEASE_TTL_MS }),
   })
-  addDnsRoutes(host.routes, new DnsRpc({ dns: zones, mesh: host.mesh, membership }))
+  const hasZones = (): boolean => membership.members().some(({ meta }) => meta.dns !== undefined)
+  host.leases.annotate((lease) =>
+    lease.name !== 'dns_writer' || hasZones() ? lease : { ...lease, idle: true },
+  )
+  const rpc = new DnsRpc({ dns: zones, mesh: host.mesh, membership })
+  addDnsRoutes(host.routes, {
+    ask: async (request, to) => {
+      const answer = await rpc.ask(request, to)
+      return client.status().leader === null ? { ...answer, stale: true } : answer
+    },
+  })
   host.findings.add(zoneSource(node, zones))
   host.run('public DNS', zones)
 }

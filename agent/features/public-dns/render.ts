@@ -1,14 +1,14 @@
 import type { Answers, DnsResponse, PlanReport } from '../../../providers/dns/keeper/requests.ts'
-import { cell, paragraphs, renderTable } from '../../cli/table.ts'
+import { cell, holderText, paragraphs, renderTable } from '../../cli/table.ts'
 
 type Lines = readonly string[]
 
 /** The state of each zone, and what is wrong with single names. */
-export function statusText({ writer, zones }: DnsResponse<Answers['status']>): Lines {
+export function statusText({ writer, stale, zones }: DnsResponse<Answers['status']>): Lines {
   const rows = zones.map(({ zone, provider, state, pending, detail }) => [
     zone,
     provider,
-    cell(writer),
+    holderText(writer, stale === true),
     state,
     cell(pending),
     detail ?? '',

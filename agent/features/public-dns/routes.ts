@@ -75,6 +75,11 @@ export function addDnsRoutes(routes: Routes, publicDns: Pick<DnsRpc, 'ask'>): vo
     const json = Type.Object({
       node: Type.String(),
       writer: nullable(Type.String()),
+      stale: Type.Optional(
+        Type.Boolean({
+          description: 'This node has no leader, so the writer is only the last that is known',
+        }),
+      ),
       zones: Type.Array(zone),
     })
     routes.add({

@@ -6,6 +6,7 @@ export const TRAEFIK_CODES = {
     check: 'traefik',
     severity: 'fail',
     dependsOn: ['host-failed', 'port-on-loopback', 'port-not-published'],
+    ofAll: 'has a mistake in its labels',
     meaning:
       'A `traefik.*` label has a mistake, so a route is missing. A label that only has no effect is a warning.',
     remedy: 'Correct the label; `constellation traefik explain SERVICE` shows what became of each.',

@@ -5,14 +5,15 @@ export const ACCESS_CODES = {
     severity: 'warn',
     meaning:
       'The HTTP API listens beyond loopback without access control, so whoever reaches it may do everything.',
-    remedy: 'Run `constellation access enable`, or set `http.listen` to 127.0.0.1:8500.',
+    remedy:
+      'First give a token to each program that uses this API; a Traefik without one gets no more routes. Then run `constellation access enable`. If all of them can use loopback, set `http.listen` to 127.0.0.1:8500 instead.',
   },
   'access-not-enforced': {
     check: 'members',
     severity: 'fail',
     meaning:
       'Access control is on, but a node runs a release without it. Whoever reaches that node may do everything.',
-    remedy: 'Upgrade or stop that node, then look through `constellation access token list`.',
+    remedy: 'Upgrade that node, then look through `constellation access token list`.',
   },
   'revoked-holds-key': {
     check: 'members',

@@ -10,8 +10,10 @@ const SILENCED = [
   'superseded',
   'own-cluster',
 ] as const
-const REJOIN =
-  'Run `constellation invite` in the cluster that stays, and then on the host that the finding names the `constellation join` that it prints, with `--replace`.'
+/** Belongs to each advice to join with `--replace`. */
+export const OWN_KEYS_LOST =
+  'Keys that only that host has are lost to the cluster, so first save them there with `constellation snapshot save --stale FILE`.'
+const REJOIN = `Run \`constellation invite\` in the cluster that stays, and then on the host that the finding names the \`constellation join\` that it prints, with \`--replace\`. ${OWN_KEYS_LOST}`
 
 /** What can be wrong with the members and with Raft. */
 export const CLUSTER_CODES = {
@@ -19,7 +21,8 @@ export const CLUSTER_CODES = {
     check: 'members',
     severity: 'fail',
     meaning: 'Two hosts have the same node name. The later one is not admitted.',
-    remedy: 'Give the later one another `node.name` and restart its agent.',
+    remedy:
+      'Give the later one another `node.name` and restart its agent. If it is the same host, reinstalled, run `constellation join` there with `--replace`.',
   },
   'cloned-disk': {
     check: 'members',
@@ -27,7 +30,7 @@ export const CLUSTER_CODES = {
     meaning:
       'Two hosts have the same identity, because a disk or a `data_dir` was copied. The later one is refused.',
     remedy:
-      'On the copy: stop the agent, empty its `data_dir`, give it a `node.name` of its own and start it again.',
+      'Make sure which host is the copy: it need not be the later one. There stop the agent, empty its `data_dir`, and run the `constellation join` that `constellation invite` prints on a member, with `--node` and a new name.',
   },
   'own-cluster': {
     check: 'members',
@@ -72,8 +75,9 @@ export const CLUSTER_CODES = {
     dependsOn: [...CUT_OFF, 'superseded'],
     afterMs: 500,
     meaning:
-      'No majority of the voters answers. Nothing is written and no lease is held; services are still found.',
-    remedy: 'Bring the silent hosts back. If they are lost for good: `constellation raft recover --help`.',
+      'No majority of the voters answers this node. On its side nothing is written, and nobody holds a lease or a floating address; services are still found. `constellation raft recover --help` is only for a majority whose disks are lost: on a host that is merely cut off, it makes a second cluster.',
+    remedy:
+      'Check the network of this host first: it may be the one that is cut off, while the others work on. Otherwise start the silent hosts. The cluster then goes on by itself.',
   },
   'no-leader': {
     check: 'leader',

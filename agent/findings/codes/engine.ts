@@ -12,14 +12,16 @@ export const ENGINE_CODES = {
     severity: 'fail',
     meaning:
       'etcd has reached its quota and takes no writes. No session ends, and no other agent can become the leader.',
-    remedy: 'Run `etcdctl compact`, `etcdctl defrag` and `etcdctl alarm disarm`.',
+    remedy:
+      'Run `etcdctl compact` with the current revision, `etcdctl defrag` on one member at a time, and `etcdctl alarm disarm`.',
   },
   'etcd-filling': {
     check: 'etcd',
     severity: 'warn',
     dependsOn: ['etcd-full'],
     meaning: 'The store of etcd has reached three quarters of its quota. The agents never compact it.',
-    remedy: 'Start etcd with `--auto-compaction-retention`, then run `etcdctl defrag`.',
+    remedy:
+      'On one member at a time, start etcd with `--auto-compaction-retention`, then run `etcdctl defrag`.',
   },
   'etcd-member-silent': {
     check: 'etcd',

@@ -4,7 +4,7 @@ export const HOST_CODES = {
     check: 'unit',
     severity: 'fail',
     meaning: 'The unit for systemd is not installed. Only `doctor --installed` asks for it.',
-    remedy: 'Install the package, or run `scripts/install.sh`.',
+    remedy: 'Install the Debian package, which has the unit.',
   },
   'unit-inactive': {
     check: 'unit',
@@ -23,20 +23,20 @@ export const HOST_CODES = {
     check: 'config',
     severity: 'fail',
     meaning: 'The agent would refuse its configuration at the next start.',
-    remedy: 'Correct it; `constellation validate FILE` checks it again.',
+    remedy: 'Correct it before the agent restarts; `constellation validate FILE` checks it again.',
   },
   'bad-key-file': {
     check: 'key',
     severity: 'fail',
     meaning: 'The file of the cluster key is missing, holds no key, or is open to other users.',
     remedy:
-      'On a new host run `constellation init` or `join`. Otherwise copy it from another node, with the owner root:constellation and the mode 640.',
+      'Copy it from another node, with the owner root:constellation and the mode 640. A new or reinstalled host runs the `constellation join` that `constellation invite` prints on a member; only the first host runs `constellation init`.',
   },
   'port-taken': {
     check: 'http',
     severity: 'fail',
     meaning: 'Another program listens on a port of the agent.',
-    remedy: 'Stop that program, or give the agent another port.',
+    remedy: 'Give the agent another port, or stop that program if nothing needs it.',
   },
   'agent-down': {
     check: 'http',
@@ -44,7 +44,7 @@ export const HOST_CODES = {
     dependsOn: ['bad-config', 'bad-key-file', 'port-taken', 'disk-full'],
     meaning: 'No agent answers, so only the host and its configuration were checked.',
     remedy:
-      'Run `systemctl start constellation`; `journalctl -u constellation` tells why it ended. On a new host: `constellation init` or `join`.',
+      'Run `systemctl start constellation`; `journalctl -u constellation` tells why it ended. A new or reinstalled host runs the `constellation join` that `constellation invite` prints on a member; only the first host runs `constellation init`.',
   },
   'not-examined': {
     check: 'health',
@@ -79,7 +79,7 @@ export const HOST_CODES = {
     meaning:
       'The disk of `data_dir` has less than 256 MB free, or has refused a write. Below 1 GB this is a warning.',
     remedy:
-      'Make room, for example with `docker system prune` or `journalctl --vacuum-size=100M`. The agent needs no restart.',
+      'Make room, for example with `docker image prune` or `journalctl --vacuum-size=100M`. Keep the files in `data_dir`, and the stopped containers of run-once services. The agent needs no restart.',
   },
   'slow-disk': {
     check: 'disk',
@@ -87,8 +87,7 @@ export const HOST_CODES = {
     dependsOn: ['overloaded'],
     meaning:
       'Two synced writes in a row took more than half a second each. A slow voter delays writes and elections.',
-    remedy:
-      'Put `data_dir` on a faster disk. `constellation cordon NAME` takes its vote, and its traffic too.',
+    remedy: 'Find what else writes to that disk, or put `data_dir` on a faster disk, one host at a time.',
   },
   'unsafe-data-dir': {
     check: 'disk',
@@ -96,7 +95,8 @@ export const HOST_CODES = {
     dependsOn: ['disk-full'],
     meaning:
       '`data_dir` is in memory or on a network file system. A trial on loopback in the folder for temporary files is exempt.',
-    remedy: 'Stop the agent, move the folder to a local disk and set `data_dir`.',
+    remedy:
+      'One host at a time: stop the agent, move the folder with its owner to a local disk, and set `data_dir`. The unit may write only to /var/lib/constellation and what `ReadWritePaths=` names.',
   },
   'dns-loop': {
     check: 'dns',

@@ -58,7 +58,8 @@ export const NETWORK_CODES = {
     check: 'mesh',
     severity: 'fail',
     meaning: 'An agent answers, but its cluster has another name.',
-    remedy: 'Give both the same `cluster.name`, or take that address out of `cluster.join`.',
+    remedy:
+      'Take that address out of `cluster.join`. Give both the same `cluster.name` only if they are meant to be one cluster: of two that have data, one loses it.',
   },
   'behind-nat': {
     check: 'mesh',

@@ -2,21 +2,28 @@
 const NO_ENGINE = ['docker-forbidden', 'docker-missing'] as const
 const NO_PORT = ['port-on-loopback', 'port-not-published'] as const
 
+/** Belongs to each advice to publish a port. */
+export const PAST_FIREWALL =
+  'Docker opens a published port past ufw, so on a host that faces the internet choose a private address.'
+
 /** What can be wrong with services. */
 export const SERVICE_CODES = {
   'port-on-loopback': {
     check: 'docker',
     severity: 'fail',
     dependsOn: NO_ENGINE,
+    ofAll: 'is published on loopback only',
     meaning: 'The port of a container is published on loopback, so other hosts cannot use it.',
-    remedy: 'Publish it on all addresses, or on that of the node.',
+    remedy: `Publish it on the address of the node, or on all. ${PAST_FIREWALL}`,
   },
   'port-not-published': {
     check: 'docker',
     severity: 'fail',
     dependsOn: NO_ENGINE,
-    meaning: 'A container is a service, but other hosts have no way to its port.',
-    remedy: 'Add `ports:` to the container, or list its network in `providers.docker.routable_networks`.',
+    ofAll: 'has no port for other hosts',
+    meaning:
+      'A container is a service, but other hosts have no way to its port. A bridge network is no such way: each host has its own, with the same addresses.',
+    remedy: `Add \`ports:\` to the container. ${PAST_FIREWALL}`,
   },
   'service-file': {
     check: 'config',
@@ -29,13 +36,16 @@ export const SERVICE_CODES = {
     severity: 'warn',
     afterMs: 500,
     dependsOn: ['host-failed', ...NO_ENGINE, ...NO_PORT],
+    ofAll: 'is down',
     meaning:
       'A health check does not pass. This is a failure if it leaves a service without a usable instance. Maintenance and cordons are no findings.',
-    remedy: 'Look at what is checked. If it is down on purpose, say so with `constellation maint`.',
+    remedy:
+      'Look at what is checked. If it is down on purpose, run `constellation maint enable --service ID` on its host.',
   },
   'service-on-loopback': {
     check: 'services',
     severity: 'fail',
+    ofAll: 'listens on loopback only',
     meaning:
       'A service passes its checks and is registered at the address of its node, but listens on loopback only.',
     remedy: 'Make the program listen on 0.0.0.0 or on the address of the node.',

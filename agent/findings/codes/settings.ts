@@ -32,6 +32,7 @@ export const SETTINGS_CODES = {
     check: 'settings',
     severity: 'warn',
     meaning: 'A setting has changed that an agent reads only at its start.',
-    remedy: 'Run `systemctl restart constellation`, on one host at a time.',
+    remedy:
+      'Run `systemctl restart constellation` on one host at a time, and wait until `constellation status` shows it alive again.',
   },
 } as const

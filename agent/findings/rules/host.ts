@@ -88,7 +88,7 @@ export function portFindings(node: string, taken: readonly TakenPort[]): readonl
   return [...byOwner].map(([owner, ports]) => {
     const check = ports[0]?.check ?? 'http'
     const seen = `${owner} listens on ${listed(ports.map(({ port }) => `port ${port}`))}`
-    const remedy = `Stop it, or set ${listed(ports.map((each) => `\`${each.check}.listen\``))}.`
+    const remedy = `Set ${listed(ports.map((each) => `\`${each.check}.listen\``))}, or stop that program if nothing needs it.`
     return finding('port-taken', { node, check, subject: check, seen, remedy })
   })
 }

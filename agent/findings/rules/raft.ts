@@ -46,6 +46,13 @@ export function raftFindings(
   })
 }
 
+/** Adds to a lost quorum what that means for visitors of the floating addresses. Any other finding stays as it is. */
+export function withoutAddress(found: Finding, addresses: readonly string[]): Finding {
+  if (found.code !== 'no-quorum' || addresses.length === 0) return found
+  const what = `${addresses.length === 1 ? 'address' : 'addresses'} ${listed(addresses)}`
+  return { ...found, seen: `${found.seen}. Without a majority nobody has the floating ${what}` }
+}
+
 /**
  * What is wrong with Raft as this node sees it, in one line; null if nothing is. `nameOf`: the name of a node by its id.
  * `answers`: whether this node can reach a voter.

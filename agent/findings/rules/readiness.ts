@@ -1,6 +1,7 @@
 import type { ConsensusStatus } from '../../../consensus/client.ts'
 import { rejoinAdvice, type Stray } from '../../cluster/lease-eligibility/foreign-cluster.ts'
 import type { Code } from '../catalog.ts'
+import { OWN_KEYS_LOST } from '../codes/cluster.ts'
 import { type Finding, finding } from '../finding.ts'
 
 /** What the readiness of a node depends on. */
@@ -68,14 +69,14 @@ export function readinessFindings(
   return [...obstacles(state)].map(([code, reason]) => {
     const seen = seenIn(code, reason)
     if (code !== 'superseded' && code !== 'own-cluster') return finding(code, { node, seen })
-    const remedy = `Run ${rejoinAdvice([node], staying)}.`
+    const remedy = `Run ${rejoinAdvice([node], staying)}. ${OWN_KEYS_LOST}`
     return finding(code, { node, seen, remedy, affects: code === 'superseded' ? known : [] })
   })
 }
 
 /** What a node of another cluster would find about itself. */
 export function strayFinding({ node, isSuperseded, theirs, ours }: Stray): Finding {
-  const remedy = `Run ${rejoinAdvice([node], ours)}.`
+  const remedy = `Run ${rejoinAdvice([node], ours)}. ${OWN_KEYS_LOST}`
   if (isSuperseded)
     return finding('superseded', { node, remedy, seen: `the cluster was recovered without ${node}` })
   const seen = `two clusters share this name and key: one of ${theirs.join(', ')}, and one of ${ours.join(', ')}`

@@ -15,6 +15,10 @@ export const LeaseSchema = Type.Object({
   fencingToken: nullable(Type.Integer()),
   session: nullable(Type.String()),
   heldBySelf: Type.Boolean(),
+  stale: Type.Optional(
+    Type.Boolean({ description: 'This node has no leader, so the holder is only the last that it knows' }),
+  ),
+  idle: Type.Optional(Type.Boolean({ description: 'Nothing is set up that its holder would do' })),
   address: Type.Optional(Type.String({ description: 'The floating address that follows it' })),
   problem: Type.Optional(Type.String({ description: 'What keeps this node from serving traffic under it' })),
 })

@@ -103,7 +103,7 @@ export class Revocations {
     if (left.length * 2 > voters.length) return
     throw refused(
       `without ${name}, ${left.length} of ${voters.length} voters can vote, which is no quorum. ` +
-        'Bring voters back or add a host; or cut it off with a firewall, run "constellation raft recover", and repeat this',
+        'Bring voters back or add a host. If neither can be done, cut it off with a firewall, read "constellation raft recover --help", and repeat this',
     )
   }
 

@@ -4,6 +4,7 @@ import {
   type ConsensusStatus,
   type LeaseInfo,
 } from '../../../consensus/client.ts'
+import { SERF_HEALTH } from '../../../discovery/catalog/shapes.ts'
 import type { CatalogInstance } from '../../../discovery/catalog/types.ts'
 import type { UserEvents } from '../../../discovery/events/types.ts'
 import type { Member, Membership } from '../../../discovery/membership/types.ts'
@@ -221,6 +222,8 @@ export function reasonOf({ checks }: Pick<CatalogInstance, 'checks'>): string | 
   const check =
     checks.find(({ status }) => status === 'critical') ?? checks.find(({ status }) => status === 'warning')
   if (check === undefined) return null
+  // Only the clients of Consul need the name that this check has there.
+  if (check.id === SERF_HEALTH) return 'its host does not answer'
   const [line = ''] = check.output.trim().split('\n')
   return line === '' ? `${check.name} is ${check.status}` : `${check.name}: ${line}`
 }

@@ -11,7 +11,7 @@ import { addressFindings } from '../../findings/rules/addresses.ts'
 import { etcdFindings, etcdSummaries } from '../../findings/rules/etcd.ts'
 import { clockFindings } from '../../findings/rules/host.ts'
 import { memberFindings } from '../../findings/rules/members.ts'
-import { answering, raftFindings } from '../../findings/rules/raft.ts'
+import { answering, raftFindings, withoutAddress } from '../../findings/rules/raft.ts'
 import { reachFindings } from '../../findings/rules/reach.ts'
 import { readinessFindings, strayFinding } from '../../findings/rules/readiness.ts'
 import type { FindingSource } from '../../findings/source.ts'
@@ -72,7 +72,9 @@ export function clusterSources(parts: ClusterParts): readonly FindingSource[] {
         // A node that is cut off keeps its connections, and is slow to call the others failed.
         const isMute = (id: string) =>
           status.leader === null && id !== status.id && (!isAlive(id) || views.get(nameOf(id)) === null)
-        return raftFindings(status, nameOf, (id) => reaches(id) && !isMute(id))
+        return raftFindings(status, nameOf, (id) => reaches(id) && !isMute(id)).map((each) =>
+          withoutAddress(each, parts.config.addresses.floating),
+        )
       },
       summaries: () => {
         const { leader } = client.status()

@@ -30,6 +30,8 @@ export interface DnsResponse<Zone = Answers[keyof Answers]> {
   readonly node: string
   /** The holder of the lease; null while it is free. */
   readonly writer: string | null
+  /** The node that was asked has no leader, so `writer` is only the last that is known. */
+  readonly stale?: true
   readonly zones: readonly Zone[]
 }
 

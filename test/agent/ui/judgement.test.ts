@@ -97,3 +97,13 @@ t.test('hosts that disagree are named, and one without a view is on neither side
     doubts: 'n2 does not hear it; n1 does',
   })
 })
+
+t.test('a host has no duty from a lease for which nothing is set up', async (t) => {
+  const host = { id: 'n1', name: 'n1', status: 'alive', role: 'leader', misses: null, maintenance: null }
+  const duties = (idle: boolean) => {
+    const leases = ['dns_writer', 'lb_leader'].map((name) => ({ name, holder: 'n1', fencingToken: 1, idle }))
+    return judgeHosts({ hosts: [host], leases, findings: [], raft })[0].duties
+  }
+  t.equal(duties(true), 'leads')
+  t.equal(duties(false), 'leads, writes DNS, is the load balancer')
+})

@@ -145,7 +145,7 @@ export const NETWORK_SETUPS: Readonly<Record<string, Setup>> = {
   },
   'quorum-lost': {
     code: 'no-quorum',
-    says: /1 of 3 voters answer, 2 are needed; silent: n2, n3.*Bring/,
+    says: /1 of 3 voters answer, 2 are needed; silent: n2, n3.*cut off.*start the silent hosts/,
     make: async (lab) => {
       await lab.three()
       await lab.n2.kill()

@@ -33,7 +33,7 @@ export function judgeHosts({
     const finding = findings?.find(({ node, service }) => node === host.name && service === null)
     const doubts = doubtsAbout(host, witnesses)
     const held = inForce
-      .filter(({ holder }) => holder === host.name)
+      .filter(({ holder, idle }) => holder === host.name && idle !== true)
       .map((lease) => describeLease(lease).duty)
     const duties =
       host.status === 'alive'
@@ -67,11 +67,21 @@ function doubtsAbout({ id }: Host, witnesses: readonly Host[]): string {
 }
 
 /** What a lease is for, what its holder does, and whether an operator can move it. */
-export function describeLease({ name, address }: Lease): { what: string; duty: string; moves: boolean } {
+export function describeLease({ name, address, idle }: Lease): {
+  what: string
+  duty: string
+  moves: boolean
+} {
   if (address !== undefined)
     return { what: `address ${address}`, duty: `has the address ${address}`, moves: true }
-  if (name === 'lb_leader') return { what: 'load balancer', duty: 'is the load balancer', moves: true }
-  if (name === 'dns_writer') return { what: 'DNS writer', duty: 'writes DNS', moves: true }
+  if (name === 'lb_leader')
+    return {
+      what: 'load balancer',
+      duty: idle ? 'holds it, unused: no address or zone is set' : 'is the load balancer',
+      moves: true,
+    }
+  if (name === 'dns_writer')
+    return { what: 'DNS writer', duty: idle ? 'holds it, unused: no zone is set' : 'writes DNS', moves: true }
   if (name === 'notifier') return { what: 'notification sender', duty: 'sends notifications', moves: true }
   const what = name.replace(/^run-once\//, '')
   return { what, duty: `${what === name ? 'holds' : 'runs'} ${what}`, moves: what === name }

@@ -73,7 +73,7 @@ function wordsFor(
   if (code === 'no-quorum') return ['The cluster has no leader: too few voters answer.', `${seen}.`]
   if (code === 'host-failed')
     return [joined([`${node} does not answer.`, fateOfServices(node, services)], '\n'), '']
-  if (code === 'route-label' || code === 'container-label')
+  if ((code === 'route-label' || code === 'container-label') && node !== null)
     return [
       `A label of ${service ?? 'a container'} on ${node} has a mistake.`,
       service === null ? seen : (detail ?? seen),

@@ -62,9 +62,9 @@ export function OverviewScreen({ cluster }: { readonly cluster: Cluster }): VNod
           <Table
             kind="pairs"
             columns={['Lease', 'Holder']}
-            rows={cluster.leases}
+            rows={cluster.leases.filter(({ idle }) => idle !== true)}
             first={ROWS}
-            empty="No lease is held."
+            empty="No lease is in use."
           >
             {(lease) => (
               <tr key={lease.name}>

@@ -8,7 +8,7 @@ import { Await, Head, Section, Table } from '../parts/layout.tsx'
 import { Prose } from '../parts/text.tsx'
 
 const OFF =
-  'Access control is off: whoever reaches this port may do everything. `constellation access enable` switches it on.'
+  'Access control is off: whoever reaches this port may do everything. `constellation access enable` switches it on; Traefik and other programs need their tokens first.'
 const BUILT_IN = '00000000-0000-0000-0000-'
 
 /** A policy or a role. */

@@ -121,7 +121,7 @@ t.test('an instance comes up, goes down with the reason, and what the others are
     {
       type: 'service-down',
       node: 'c',
-      reason: 'Serf Health Status: Agent not live or unreachable',
+      reason: 'its host does not answer',
       healthy: 0,
     },
   ])
