@@ -111,6 +111,7 @@ export const LABELS: Readonly<Record<string, Reader>> = {
   'run-once': flag,
   ...DNS_LABELS,
   drain: flag,
+  retries: flag,
   restart: (value) => {
     if (value !== 'on-unhealthy' && value !== 'no') throw new Error('must be on-unhealthy or no')
     return value === 'on-unhealthy'

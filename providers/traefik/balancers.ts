@@ -1,3 +1,4 @@
+import type { Contribution } from './instance/contribution.ts'
 import type { MergedObject, Shared } from './merge.ts'
 import { problem, type TraefikProblem } from './problem.ts'
 import { isObject, type JsonObject, newObject } from './syntax/json.ts'
@@ -8,6 +9,10 @@ interface Balanced {
   /** By name. Besides the service itself there may be parts such as "web.canary". */
   readonly services: ReadonlyMap<string, JsonObject>
   readonly problems: readonly TraefikProblem[]
+  /** One of its instances says `constellation.retries=false`. */
+  readonly declinesRetries: boolean
+  /** The instances that are left out because their node is silent. */
+  readonly avoided: readonly Contribution[]
 }
 
 /** Most results kept for one load balancer, one for each node that a poller may name. */
@@ -43,23 +48,34 @@ function balance(
   options: Omit<ComposeOptions, 'protocol'>,
 ): Balanced {
   const protocol = section === 'tcp' || section === 'udp' ? section : 'http'
-  const { services, remarks } = composeService(name, balancer, shared.copies, { ...options, protocol })
+  const declinesRetries = shared.members.some(({ placement }) => placement.retries === false)
+  const silent = declinesRetries ? new Set<string>() : options.silent
+  const { services, remarks, avoided } = composeService(name, balancer, shared.copies, {
+    ...options,
+    silent,
+    protocol,
+  })
   // A second type besides the load balancer is an error, which is reported elsewhere.
   const { loadBalancer: _, ...others } = value
   const own = services.get(name)
   const complete =
     own === undefined ? services : new Map([...services, [name, Object.assign(newObject(), others, own)]])
   const problems = remarks.map(({ from, label, what }) => problem('unused', from.instance, label, what))
-  return { services: complete, problems }
+  return { services: complete, problems, declinesRetries, avoided }
 }
 
 /** The properties of the poller and the nodes that matter to these copies. */
-function placeOf({ copies }: Shared, { local, priorities }: Omit<ComposeOptions, 'protocol'>): string {
+function placeOf(
+  { copies }: Shared,
+  { local, priorities, silent }: Omit<ComposeOptions, 'protocol'>,
+): string {
   let [isLocal, isRanked] = [false, false]
+  const quiet: string[] = []
   for (const { from } of copies) {
+    if (silent.has(from.instance.node.record.name)) quiet.push(from.instance.node.record.name)
     isLocal ||= from.placement.localFirst === true
     isRanked ||= from.placement.tier === 'priority'
   }
-  if (!isLocal && !isRanked) return ''
-  return JSON.stringify([isLocal ? (local ?? null) : null, [...priorities]])
+  if (!isLocal && !isRanked && quiet.length === 0) return ''
+  return JSON.stringify([isLocal ? (local ?? null) : null, [...priorities], quiet])
 }

@@ -5,6 +5,7 @@ import type { Merged } from './merge.ts'
 import type { NodeRoute } from './node-hosts.ts'
 import { problem, type TraefikProblem } from './problem.ts'
 import type { RenderCache } from './render-cache.ts'
+import type { Added } from './retries.ts'
 import { STEP_OBJECTS, type Steps } from './steps.ts'
 import { childObject, type JsonObject, newObject } from './syntax/json.ts'
 
@@ -15,6 +16,8 @@ interface DocumentOptions {
   readonly domain: string | null
   /** Whether there are routes `service.node.domain`; needs a domain. */
   readonly nodeHosts: boolean
+  readonly retries: boolean
+  readonly silent: ReadonlySet<string>
   readonly local?: string | undefined
   readonly priorities: ReadonlyMap<string, number>
 }
@@ -25,22 +28,28 @@ export interface BuiltDocument {
   /** The instance from which an object comes, by "section.kind.name". */
   readonly ownerOf: (key: string) => Contribution | undefined
   readonly problems: readonly TraefikProblem[]
+  /** Null without `retries`. */
+  readonly added: Added | null
+  /** The instances that are left out of a load balancer because their node is silent. */
+  readonly avoided: ReadonlySet<Contribution>
 }
 
 /**
- * Fills the load balancers with servers, adds the routes of single nodes and the sentinel, and leaves out routers that could
- * never get a request. The sections and kinds of the document are new objects. The objects in them may be shared with
+ * Fills the load balancers with servers, adds the routes of single nodes, the retries and the sentinel, and leaves out routers
+ * that could never get a request. The sections and kinds of the document are new objects. The objects in them may be shared with
  * `merged` and earlier documents.
  */
 export function* buildDocument(
   merged: Merged,
   options: DocumentOptions,
-  { balancers, nodeRoutes }: Pick<RenderCache, 'balancers' | 'nodeRoutes'>,
+  { balancers, nodeRoutes, retries }: Pick<RenderCache, 'balancers' | 'nodeRoutes' | 'retries'>,
 ): Steps<BuiltDocument> {
   const document = newObject()
   const parts = new Map<string, Contribution>()
   const problems: TraefikProblem[] = []
   const shadowed = new Map(findShadowed(merged).map((each) => [each.router, each.by]))
+  const declined = new Set<string>()
+  const avoided = new Set<Contribution>()
   let seen = 0
   for (const object of merged.values()) {
     if (seen++ % STEP_OBJECTS === 0) yield
@@ -60,17 +69,23 @@ export function* buildDocument(
     }
     for (const [part, service] of balanced.services) {
       objects[part] = service
+      if (balanced.declinesRetries && section === 'http') declined.add(part)
       if (part !== name) parts.set(`${section}.services.${part}`, shared?.members[0] ?? owner)
     }
     for (const each of balanced.problems) problems.push(each)
+    for (const each of balanced.avoided) avoided.add(each)
   }
   const routing = yield* nodeRoutes.of(merged, options.nodeHosts ? options.domain : null)
   addNodeRoutes(document, routing.routes)
   for (const { from, label, what } of routing.notDerived)
     problems.push(problem('link', from.instance, label, what))
+  for (const { serviceName, balancer } of routing.routes)
+    if (declined.has(balancer)) declined.add(serviceName)
+  const http = childObject(document, 'http')
+  const added = options.retries ? yield* retries.addTo(http, declined, options.release) : null
   addSentinel(document)
   const ownerOf = (key: string) => merged.get(key)?.owner ?? parts.get(key) ?? routing.ownerOf(key)
-  return { document, ownerOf, problems }
+  return { document, ownerOf, problems, added, avoided }
 }
 
 function addNodeRoutes(document: JsonObject, routes: readonly NodeRoute[]): void {

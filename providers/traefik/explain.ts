@@ -5,7 +5,8 @@ import type { Contribution } from './instance/contribution.ts'
 import { isPlacementLabel } from './placement.ts'
 import type { TraefikProblem } from './problem.ts'
 import type { Rendered } from './render.ts'
-import { isObject, type JsonObject } from './syntax/json.ts'
+import { ADDITIONS } from './retries.ts'
+import { isObject, type JsonObject, objectAt } from './syntax/json.ts'
 import { isConfigLabel } from './syntax/labels.ts'
 
 /** The effect of one label. */
@@ -17,6 +18,15 @@ interface ExplainedLabel {
    */
   readonly fate: 'used' | 'elsewhere' | 'left out' | 'ignored' | 'refused'
   readonly why: string | null
+}
+
+/** What `providers.traefik.retries` did to a router or a load balancer. */
+interface ExplainedRetries {
+  /** Such as "http.routers.web". */
+  readonly object: string
+  readonly added: boolean
+  /** What was added, or why nothing was. */
+  readonly what: string
 }
 
 /** The place of one instance in the document. */
@@ -34,6 +44,8 @@ interface ExplainedInstance {
   readonly servers: Readonly<Record<string, readonly string[]>>
   /** Routers that lead to it. */
   readonly routers: readonly string[]
+  /** Empty while `providers.traefik.retries` is off. */
+  readonly retries: readonly ExplainedRetries[]
   readonly labels: readonly ExplainedLabel[]
   readonly problems: readonly TraefikProblem[]
 }
@@ -61,12 +73,15 @@ export function explainService(rendered: Rendered, service: string): readonly Ex
 }
 
 function explainInstance(rendered: Rendered, contribution: Contribution): ExplainedInstance {
-  const { instance, excluded, servers, labels } = contribution
+  const { instance, servers, labels } = contribution
+  const isAvoided = rendered.trace.built.avoided.has(contribution)
+  const excluded = isAvoided ? 'its node does not answer, and another copy does' : contribution.excluded
   const { node, service } = instance
   const problems = rendered.problems.filter((each) => isAbout(each, instance))
   const addresses = Object.fromEntries(
     [...servers].map(([key, list]) => [key, list.map(({ url, address }) => String(url ?? address))]),
   )
+  const routers = routersTo(rendered.trace.document, [...servers.keys()])
   const count = Object.values(addresses).flat().length
   return {
     service: service.name,
@@ -76,10 +91,35 @@ function explainInstance(rendered: Rendered, contribution: Contribution): Explai
     inDocument: excluded === null && count > 0,
     why: excluded ?? (count > 0 ? null : whyNoServer(contribution)),
     servers: addresses,
-    routers: routersTo(rendered.trace.document, [...servers.keys()]),
+    routers,
+    retries: explainRetries(rendered, routers, addresses),
     labels: [...labels.keys()].map((label) => explainLabel(rendered, contribution, label, problems)),
     problems,
   }
+}
+
+function explainRetries(
+  { trace: { built, document } }: Rendered,
+  routers: readonly string[],
+  addresses: ExplainedInstance['servers'],
+): readonly ExplainedRetries[] {
+  if (built.added === null) return []
+  const ofRouters = [...built.added.routers]
+    .map(([name, why]) => explainAddition(`http.routers.${name}`, why, 'retry'))
+    .filter(({ object }) => routers.includes(object))
+  // The servers of `web` may lie in parts such as `web.stable`.
+  const ofBalancers = [...built.added.balancers].flatMap(([name, why]) => {
+    const own = addresses[`http.services.${name.split('.', 1)[0]}`] ?? []
+    const { servers } = objectAt(document, 'http', 'services', name, 'loadBalancer')
+    const isIn = Array.isArray(servers) && servers.some(({ url }) => own.includes(url))
+    return isIn ? [explainAddition(`http.services.${name}`, why, 'transport')] : []
+  })
+  return [...ofRouters, ...ofBalancers].sort((a, b) => compareText(a.object, b.object))
+}
+
+function explainAddition(object: string, why: string | null, part: keyof typeof ADDITIONS): ExplainedRetries {
+  if (why === null) return { object, added: true, what: ADDITIONS[part] }
+  return { object, added: false, what: `${part === 'retry' ? 'no retry' : 'no dial timeout'}: ${why}` }
 }
 
 /** The load balancers that have no server, each with the reasons of its first instances. */

@@ -14,6 +14,8 @@ export interface NodeRoute {
   readonly router: JsonObject
   readonly serviceName: string
   readonly service: JsonObject
+  /** Name of the load balancer with the copies of all nodes. */
+  readonly balancer: string
   readonly from: Contribution
 }
 
@@ -162,12 +164,13 @@ function deriveRouter(
   domain: string,
 ): NodeRoute[] | null {
   const routes: NodeRoute[] = []
+  const balancer = String(value.service)
   const matcher = section === 'http' ? 'Host' : 'HostSNI'
   for (const [node, { name: serviceName, host, value: service, from }] of services) {
     const rule = withHost(String(value.rule ?? ''), matcher, `${host}.${domain}`)
     if (rule === null) return null
     const router: JsonObject = Object.assign(newObject(), value, { rule, service: serviceName })
-    routes.push({ section, routerName: `${name}.on.${node}`, router, serviceName, service, from })
+    routes.push({ section, routerName: `${name}.on.${node}`, router, serviceName, service, balancer, from })
   }
   return routes
 }

@@ -23,6 +23,8 @@ export interface Placement {
   readonly drain?: boolean
   /** Statuses after which the request goes to the next tier, such as "502-504". */
   readonly failover?: readonly string[]
+  /** False: `providers.traefik.retries` does not apply to its services. */
+  readonly retries?: boolean
 }
 
 const PREFIX = 'constellation.'
@@ -41,6 +43,7 @@ const READERS: Readonly<Record<string, Reader>> = {
   'local-first': (label, text) => ({ localFirst: bool(label, text) }),
   drain: (label, text) => ({ drain: bool(label, text) }),
   failover: (label, text) => ({ failover: statuses(label, text) }),
+  retries: (label, text) => ({ retries: bool(label, text) }),
 }
 
 /** The labels that this view reads besides Traefik's. */

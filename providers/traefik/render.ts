@@ -17,6 +17,8 @@ import { NEWEST_RELEASE } from './syntax/schema.ts'
 export interface RenderOptions extends InstanceOptions {
   /** Whether there are also routes for `service.node.domain`; needs a domain. Default true. */
   readonly nodeHosts?: boolean
+  /** Whether Traefik tries another server if it cannot connect, where labels say nothing else. Default false. */
+  readonly retries?: boolean
 }
 
 /** What may differ between the documents that one node serves. */
@@ -25,6 +27,8 @@ export interface RenderVariant {
   readonly local?: string
   /** `node.priority` by name of the node; 100 where it is missing. */
   readonly priorities?: ReadonlyMap<string, number>
+  /** Names of nodes that do not answer and have not failed yet. Only with `retries`. */
+  readonly silent?: ReadonlySet<string>
   /** Cache of earlier renderings with the same options. */
   readonly cache?: RenderCache
   /** The caller pauses between steps, so short steps are worth one more pass over the document. */
@@ -52,8 +56,8 @@ export interface Rendered {
 
 /**
  * Renders the dynamic configuration for Traefik's HTTP provider from the labels of every instance in the catalog. Pure:
- * the same records and options give the same bytes on every node. The document contains only what labels ask for, and the
- * strict decoder accepts it. It is never empty: `{}` would remove every route, so there is always a sentinel middleware.
+ * the same records and options give the same bytes on every node. The document contains only what labels and settings ask for, and
+ * the strict decoder accepts it. It is never empty: `{}` would remove every route, so there is always a sentinel middleware.
  */
 export function renderTraefik(
   catalog: Pick<Catalog, 'services' | 'instances'>,
@@ -91,6 +95,8 @@ export function* renderSteps(
     release,
     domain: options.domain ?? null,
     nodeHosts: options.nodeHosts ?? true,
+    retries: options.retries ?? false,
+    silent: (options.retries ? variant.silent : undefined) ?? new Set<string>(),
     local: variant.local,
     priorities: variant.priorities ?? new Map(),
   }

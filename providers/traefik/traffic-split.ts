@@ -14,6 +14,8 @@ export interface ComposeOptions {
   readonly local?: string | undefined
   /** `node.priority` by name of the node; the default is 100. */
   readonly priorities: ReadonlyMap<string, number>
+  /** Names of nodes that do not answer and have not failed yet. */
+  readonly silent: ReadonlySet<string>
 }
 
 /** Services by name, and remarks on labels that have no effect. */
@@ -21,6 +23,8 @@ interface Composed {
   readonly services: ReadonlyMap<string, JsonObject>
   /** Sentences about a label of `from`. */
   readonly remarks: readonly { readonly from: Copy['from']; readonly label: string; readonly what: string }[]
+  /** The instances that are left out because their node is silent. */
+  readonly avoided: readonly Copy['from'][]
 }
 
 /** Priority of a node without a priority of its own. */
@@ -42,7 +46,7 @@ export function composeService(
 ): Composed {
   const composer = new Composer(balancer, copies, options)
   composer.service(name)
-  return { services: composer.services, remarks: composer.remarks }
+  return { services: composer.services, remarks: composer.remarks, avoided: composer.avoided }
 }
 
 type Key = keyof Placement
@@ -50,6 +54,7 @@ type Key = keyof Placement
 class Composer {
   readonly services = new Map<string, JsonObject>()
   readonly remarks: { from: Copy['from']; label: string; what: string }[] = []
+  readonly avoided: Copy['from'][] = []
   readonly #balancer: JsonObject
   readonly #copies: readonly Copy[]
   readonly #options: ComposeOptions
@@ -136,7 +141,7 @@ class Composer {
   /** One load balancer; where the protocol has no weights of servers, one for each weight. */
   #balance(name: string, copies: readonly Copy[]): void {
     const weights = groups(copies, ({ weight }) => weight)
-    const lightened = copies.filter(({ from }) => (from.placement.weight ?? 1) > 0)
+    const lightened = this.#answering(copies.filter(({ from }) => (from.placement.weight ?? 1) > 0))
     if (this.#options.protocol === 'http' || weights.size === 0) {
       const servers = lightened.map(({ server, from }) =>
         weights.size === 0
@@ -159,6 +164,17 @@ class Composer {
       })
     if (children.length === 0) this.services.set(name, this.#loadBalancer([]))
     else this.#weighted(name, children)
+  }
+
+  /**
+   * Leaves out the copies on silent nodes, unless none would remain. The copies are those of one tier, so silence never wakes a
+   * standby, which could be a second writer, and never raises the share of a canary.
+   */
+  #answering(copies: readonly Copy[]): readonly Copy[] {
+    const isSilent = ({ from }: Copy) => this.#options.silent.has(from.instance.node.record.name)
+    if (copies.every(isSilent)) return copies
+    for (const { from } of copies.filter(isSilent)) this.avoided.push(from)
+    return copies.filter((copy) => !isSilent(copy))
   }
 
   #loadBalancer(servers: readonly JsonObject[]): JsonObject {

@@ -36,6 +36,8 @@ interface TraefikViewCollaborators {
   readonly clock: Clock
   /** `node.priority` by name of the node; 100 where it is missing. */
   readonly priorities?: () => ReadonlyMap<string, number>
+  /** Names of nodes that do not answer and have not failed yet. */
+  readonly silent?: () => ReadonlySet<string>
   /** Services whose routers outlive their instances. */
   readonly memory?: { readonly version: number; readonly remembered: ReadonlyMap<string, Remembered> }
 }
@@ -141,10 +143,11 @@ export class TraefikView {
 
   *#variant(local: string | undefined, pauses = false): Steps<Variant> {
     const priorities = this.#with.priorities?.() ?? new Map<string, number>()
+    const silent = this.#with.silent?.() ?? new Set<string>()
     this.#refresh()
     const known = local !== undefined && this.#with.catalog.node(local) !== undefined ? local : undefined
     const key = known ?? ''
-    const inputs = `${this.#revision} ${JSON.stringify([...priorities])}`
+    const inputs = `${this.#revision} ${JSON.stringify([[...priorities], [...silent]])}`
     const before = this.#variants.get(key)
     const variant: Variant =
       before?.inputs === inputs
@@ -155,6 +158,7 @@ export class TraefikView {
             next: yield* this.#render(before?.next, {
               pauses,
               priorities,
+              silent,
               ...(known === undefined ? {} : { local: known }),
             }),
           }

@@ -26,12 +26,20 @@ function instanceLines(instance: Fields): readonly string[] {
   const servers = Object.entries(record(instance.servers)).flatMap(([key, list]) =>
     (Array.isArray(list) ? list : []).map((address) => `  server  ${address} of ${key}`),
   )
+  const retries = records(instance.retries).map(
+    ({ object, added, what }) => `  ${added === true ? 'added ' : 'as is '}  ${object}: ${what}`,
+  )
   const rows = records(instance.labels).map(({ label, fate, why }) => [
     String(label),
     String(fate),
     String(why ?? ''),
   ])
-  return [`${where}: ${fate}`, ...servers, ...renderTable(['LABEL', 'FATE', 'WHY'], rows, 'no labels')]
+  return [
+    `${where}: ${fate}`,
+    ...servers,
+    ...retries,
+    ...renderTable(['LABEL', 'FATE', 'WHY'], rows, 'no labels'),
+  ]
 }
 
 function problemLines({ problems, instances, withoutServer, counts }: Fields): readonly string[] {

@@ -6,9 +6,10 @@ import type { TraefikConfig } from './settings.ts'
 
 /** The settings in the form that the view takes. */
 export function traefikOptions(settings: TraefikConfig): TraefikViewOptions {
-  const { version, domain, nodeHosts, entryPoints, certResolver, guardPercent, holdMs, settleMs } = settings
+  const { version, domain, nodeHosts, entryPoints, certResolver, retries, guardPercent, holdMs, settleMs } =
+    settings
   return {
-    render: { release: version, domain, nodeHosts, entryPoints, certResolver },
+    render: { release: version, domain, nodeHosts, entryPoints, certResolver, retries },
     guard: { percent: guardPercent, holdMs },
     settleMs,
   }

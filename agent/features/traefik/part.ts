@@ -25,5 +25,6 @@ export function setUp(host: Host<TraefikConfig | null>): void {
   host.views.traefik = traefik
   host.onConfig(() => traefik.configure(host.options() ?? options))
   host.run('traefik', traefik.memory)
+  host.run('silent hosts', traefik.silent)
   host.run('held polls', traefik.held)
 }

@@ -10,10 +10,11 @@ import type { Clock, Timers } from '../../../runtime/clock.ts'
 import { prioritiesOf, traefikOptions } from './options.ts'
 import { RouteMemory } from './route-memory.ts'
 import type { TraefikConfig } from './settings.ts'
+import { SilentHosts } from './silent-hosts.ts'
 
 interface TraefikCollaborators {
   readonly catalog: Catalog
-  readonly membership: Pick<Membership, 'members'>
+  readonly membership: Pick<Membership, 'members' | 'onChange'>
   readonly client: Pick<ConsensusClient, 'read' | 'watch' | 'propose'>
   readonly leases: Leases
   /** Whether this node knows enough to replace the routes of a running Traefik. */
@@ -32,6 +33,7 @@ export class ReloadableTraefik {
   readonly memory: RouteMemory
   readonly polls: PollLog
   readonly held: HeldPolls
+  readonly silent: SilentHosts
   readonly #synced: () => boolean
   readonly #isStopping: () => boolean
   readonly #clock: Clock
@@ -54,11 +56,13 @@ export class ReloadableTraefik {
       leases,
       log,
     })
+    this.silent = new SilentHosts({ membership, isWanted: () => this.#settings.retries, clock, log })
     const priorities = () => prioritiesOf(membership.members())
     this.#view = new TraefikView(traefikOptions(settings), {
       catalog,
       log,
       priorities,
+      silent: () => this.silent.names(),
       clock,
       memory: this.memory,
     })

@@ -71,7 +71,7 @@ const ownLabel: fc.Arbitrary<readonly [string, string]> = fc.oneof(
   fc.tuple(fc.constant('constellation.canary'), fc.constantFrom('0', '10', '100')),
   fc.tuple(fc.constant('constellation.mirror'), fc.constantFrom('0', '20')),
   fc.tuple(
-    fc.constantFrom('constellation.local-first', 'constellation.drain'),
+    fc.constantFrom('constellation.local-first', 'constellation.drain', 'constellation.retries'),
     fc.constantFrom('true', 'false'),
   ),
   fc.tuple(fc.constant('constellation.failover'), fc.constantFrom('502-504')),
@@ -93,6 +93,7 @@ const release = fc.constantFrom('3.0', '3.3', '3.4', '3.5', '3.6', '3.7')
 const variant = fc.record({
   local: fc.constantFrom('n1', 'n2'),
   priorities: fc.constantFrom(new Map(), new Map([['n2', 5]])),
+  silent: fc.subarray(['n1', 'n2', 'n3']).map((names) => new Set(names)),
 })
 const bodyOf = (
   list: readonly InstanceSpec[],
@@ -114,8 +115,8 @@ function empties(node: unknown, path: string): string[] {
 
 t.test('every document is accepted by the strict decoder, not empty, and sorted', (t) => {
   fc.assert(
-    fc.property(specs, release, variant, (list, release, poller) => {
-      const body = bodyOf(list, { release }, poller)
+    fc.property(specs, release, variant, fc.boolean(), (list, release, poller, retries) => {
+      const body = bodyOf(list, { release, retries }, poller)
       const { accepted, empty, errors } = decodeBody(body, { release })
       if (!accepted || empty) throw new Error(JSON.stringify(errors))
       const document = JSON.parse(body)
@@ -131,6 +132,26 @@ t.test('every document is accepted by the strict decoder, not empty, and sorted'
         if (String([...new Set(urls)].sort()) !== String(urls)) throw new Error(`servers not sorted: ${urls}`)
       }
       return canonicalJson(document) === body && !/[:,[]null/.test(body)
+    }),
+    { numRuns: 300 },
+  )
+  t.end()
+})
+
+t.test('silent hosts only thin out load balancers, and never empty one', (t) => {
+  type Services = Record<string, { loadBalancer?: { servers: readonly { url: string }[] } }>
+  fc.assert(
+    fc.property(specs, variant, (list, poller) => {
+      const [before, after] = [new Set<string>(), poller.silent].map(
+        (silent): Services =>
+          JSON.parse(bodyOf(list, { retries: true }, { ...poller, silent })).http.services ?? {},
+      )
+      return Object.keys({ ...before, ...after }).every((name) => {
+        const [had = [], has = []] = [before, after].map((all) =>
+          all?.[name]?.loadBalancer?.servers.map(({ url }) => url),
+        )
+        return has.every((url) => had.includes(url)) && has.length > 0 === had.length > 0
+      })
     }),
     { numRuns: 300 },
   )
@@ -182,12 +203,12 @@ const change: fc.Arbitrary<(list: readonly CatalogInstance[]) => readonly Catalo
   })
 
 t.test('a document made out of the one before is the one made from scratch, to the byte', (t) => {
-  const settings = { entryPoints: ['web'], domain: 'example.com', release: '3.4' }
   const everything = ({ body, problems, counts, trace }: Rendered) =>
     `${body}\n${JSON.stringify([problems, counts, trace.quarantined])}\n${canonicalJson(trace.document)}`
   const steps = fc.array(fc.tuple(change, variant), { minLength: 1, maxLength: 10 })
   fc.assert(
-    fc.property(specs, steps, (list, changes) => {
+    fc.property(specs, steps, release, fc.boolean(), (list, changes, release, retries) => {
+      const settings = { entryPoints: ['web'], domain: 'example.com', release, retries }
       const cache = new RenderCache()
       const read = new WeakMap<CatalogInstance, Contribution>()
       let instances: readonly CatalogInstance[] = list.map(instance)
