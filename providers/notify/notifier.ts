@@ -9,8 +9,10 @@ import {
 } from '../../consensus/client.ts'
 import type { Membership } from '../../discovery/membership/types.ts'
 import type { NodeReports } from '../../discovery/mesh/reports.ts'
+import type { Clock, Timers } from '../../runtime/clock.ts'
 import type { Loop } from '../../runtime/loop.ts'
 import { IDLE_MS, type NotifyContext } from './context.ts'
+import { afterQuorumCouldReturn } from './direct.ts'
 import type { AlertSource } from './incidents/situation.ts'
 import { testMessage } from './incidents/wording.ts'
 import { NotifyMetrics } from './metrics.ts'
@@ -23,7 +25,11 @@ import { type Deliver, deliver } from './receivers/deliver.ts'
 import { Relay } from './relay.ts'
 import { startLoop, startWorkers } from './workers.ts'
 
-interface NotifierCollaborators extends Pick<NotifyContext, 'options' | 'clock' | 'log'> {
+/** Longer than a node takes to find its leader once its network is back. */
+const REJOIN_MS = 20_000
+
+interface NotifierCollaborators extends Pick<NotifyContext, 'options' | 'log'> {
+  readonly clock: Clock & Timers
   readonly client: ConsensusClient
   readonly leases: Leases
   readonly membership: Pick<Membership, 'members' | 'local' | 'onChange'>
@@ -187,9 +193,14 @@ export class Notifier {
     log.info('the store cannot be written, so this node sends notifications directly')
     this.#isDirect = true
     this.#memory ??= new MemoryOutboxStore()
+    const settled = afterQuorumCouldReturn(this.#context.deliver, {
+      timers: clock,
+      settleMs: () => Math.min(REJOIN_MS, options().policy.afterMs),
+      isAlone: () => senders(membership).length <= 1,
+    })
     this.#workers = startWorkers(
       true,
-      { ...this.#context, store: this.#memory, maySend: () => true },
+      { ...this.#context, store: this.#memory, deliver: settled, maySend: () => true },
       alertSource(told),
     )
     return IDLE_MS

@@ -1,4 +1,4 @@
-import type { Catalog } from '../../../discovery/catalog/types.ts'
+import type { Catalog, CatalogInstance } from '../../../discovery/catalog/types.ts'
 import { NODE_MAINTENANCE, serviceMaintenanceId } from '../../../discovery/health/maintenance.ts'
 import type { Membership } from '../../../discovery/membership/types.ts'
 import {
@@ -8,6 +8,8 @@ import {
   type Situation,
 } from '../../../providers/notify/incidents/situation.ts'
 import type { Told } from '../../../providers/notify/outbox/records.ts'
+import { parseBool } from '../../../providers/traefik/syntax/scalars.ts'
+import { idOfAll } from '../../findings/copies.ts'
 import type { Diagnosis } from '../../findings/diagnosis.ts'
 import type { Finding } from '../../findings/finding.ts'
 import type { Findings } from '../../findings/findings.ts'
@@ -40,13 +42,16 @@ export function alertSource(cluster: Cluster, toldBefore: readonly Told[] | null
     situation() {
       if (latest === null) return null
       const { findings, hidden } = latest
-      const present = new Set([...findings, ...hidden].map(({ id }) => id))
+      const all = [...findings, ...hidden]
+      // What was told about all copies of a service lasts while one of them fails.
+      const failing = all.filter(({ severity, service }) => severity === 'fail' && service !== null)
+      const present = new Set([...all.map(({ id }) => id), ...failing.map(idOfAll)])
       const unsaid = [...ABOUT_OTHERS, ...(present.has('no-quorum') ? WITHOUT_QUORUM : [])]
       const effects = Map.groupBy(hidden, ({ cause }) => cause)
       const causes = findings
         .filter((each) => toldBefore === null || (isNews(each) && !unsaid.includes(each.code)))
         .map((each) => causeOf(each, effects.get(each.id) ?? [], cluster))
-      return { causes, present, standing: standingIn(cluster) }
+      return { causes, present, standing: standingIn(cluster, new Set(all.map(idOfAll))) }
     },
   }
 }
@@ -83,12 +88,14 @@ function seenOf({ code, node, seen }: Finding): string {
   return node === null || seen.includes(node) ? seen : `${node}: ${seen}`
 }
 
-function standingIn({ catalog, membership }: Cluster): Situation['standing'] {
+/** @param wrong `idOfAll` of each finding */
+function standingIn({ catalog, membership }: Cluster, wrong: ReadonlySet<string>): Situation['standing'] {
   const members = Map.groupBy(
     membership.members().filter(({ status }) => status !== 'left'),
     ({ name }) => name,
   )
-  return ({ code, node, service }) => {
+  const onNode: Situation['standing'] = (told) => {
+    const { code, node, service } = told
     // The node of an unfinished reboot is drained, which is the very thing to tell.
     if (node === null || code === 'reboot-unfinished') return 'watched'
     const host = catalog.node(node)
@@ -100,7 +107,22 @@ function standingIn({ catalog, membership }: Cluster): Situation['standing'] {
     if (service === null) return 'watched'
     const instances = catalog.instances(service).filter((each) => each.node.record.name === node)
     const paused = instances.filter((each) => host.record.checks.has(serviceMaintenanceId(each.service.id)))
-    if (instances.length === 0) return 'removed'
+    if (instances.length === 0) {
+      if (!catalog.instances(service).some(runsOnce)) return 'removed'
+      // The one copy has moved to another host, and may have taken its fault along.
+      return wrong.has(idOfAll(told)) ? 'unseen' : 'watched'
+    }
     return paused.length === 0 ? 'watched' : paused.length === instances.length ? 'silenced' : 'unseen'
   }
+  return (told) => {
+    if (told.service === null || told.id !== idOfAll(told)) return onNode(told)
+    const ofCopies = catalog
+      .instances(told.service)
+      .map(({ node }) => onNode({ ...told, node: node.record.name }))
+    return (['watched', 'unseen', 'silenced'] as const).find((each) => ofCopies.includes(each)) ?? 'removed'
+  }
+}
+
+function runsOnce({ service }: CatalogInstance): boolean {
+  return parseBool(service.labels?.['constellation.run-once'] ?? '') === true
 }

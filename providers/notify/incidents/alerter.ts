@@ -45,6 +45,7 @@ export class Alerter {
       wall,
     })
     if (typeof news === 'number') return Math.min(news, IDLE_MS)
+    if (news.notice === null) return store.write(news.changes).then(() => 0)
     const body = this.#isDirect ? asDirect(news.notice, node) : news.notice
     const message = { id: news.id, time: new Date(wall).toISOString(), cluster, body }
     const isHeld = (body.severity === 'warn' || policy.quietSeverity === 'fail') && isQuiet(policy, wall)

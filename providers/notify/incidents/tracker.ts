@@ -11,10 +11,10 @@ const FINDINGS_MAX = 1000
 /** A silence ends without a sign. */
 const SILENCE_LOOK_MS = 5000
 
-/** Something to tell, with the changes that note it as told. */
+/** Something to tell, with the changes that note it as told. Without a notice there is only something to note. */
 interface News {
   readonly id: string
-  readonly notice: Notice
+  readonly notice: Notice | null
   readonly changes: readonly Change[]
 }
 
@@ -92,6 +92,9 @@ export class Tracker {
     const well = absent.filter((each) => ['watched', 'removed'].includes(situation.standing(each)))
     this.#wellSince = carried(this.#wellSince, well, now)
     const steps = incidents.map((incident) => {
+      const findings = incident.findings.map((each) => this.#withEnd(each, look))
+      if (findings.some((each, i) => each !== incident.findings[i]))
+        return () => ({ id: incident.thread, notice: null, changes: [noted({ ...incident, findings })] })
       const ended = incident.findings.filter(({ id }) => this.#wellSince.has(id))
       const delayMs = policy.endAfterMs * (incident.isFlapping ? CALM_FACTOR : 1)
       const leftOf = ({ id }: Told): number => (this.#wellSince.get(id) ?? now) + delayMs - now
@@ -103,11 +106,18 @@ export class Tracker {
     return well.length < absent.length ? [...steps, SILENCE_LOOK_MS] : steps
   }
 
+  /** The finding with the time of its end, or without one if it is back. It is the same object if nothing has changed. */
+  #withEnd(told: Told, { situation, wall }: Look): Told {
+    const { endedAt, ...open } = told
+    if (endedAt === undefined) return this.#wellSince.has(told.id) ? { ...told, endedAt: wall } : told
+    return situation.present.has(told.id) ? open : told
+  }
+
   #end(incident: Incident, ended: readonly Told[], { situation, policy, now, wall }: Look): News {
     const ids = ended.map(({ id }) => id)
     for (const id of ids) this.#endedAt.set(id, now)
     const rest = without(incident, new Set(ids))
-    const until = wall - now + Math.max(...ids.map((id) => this.#wellSince.get(id) ?? now))
+    const until = Math.max(...ended.map(({ endedAt = wall }) => endedAt))
     const worded = ended.map((each) =>
       situation.standing(each) === 'removed'
         ? { ...each, seen: `(removed, not repaired) ${each.seen}` }

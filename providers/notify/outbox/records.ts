@@ -32,6 +32,8 @@ export interface Told {
   readonly node: string | null
   readonly service: string | null
   readonly seen: string
+  /** When a sender saw it end. That is told only after a while, perhaps by another sender. */
+  readonly endedAt?: number
 }
 
 /** Findings that were told in one notification and whose end is still to be told. */

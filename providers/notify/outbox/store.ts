@@ -7,7 +7,7 @@ import {
 } from '../../../consensus/client.ts'
 import { refused } from '../../../consensus/errors.ts'
 import { Listeners } from '../../../runtime/listeners.ts'
-import type { Breaker, Change, Entry, Incident, Records } from './records.ts'
+import { type Breaker, type Change, type Entry, type Incident, isWaiting, type Records } from './records.ts'
 import { StoredTable } from './stored-table.ts'
 
 /** The holder of this lease sends. */
@@ -69,6 +69,8 @@ export class ReplicatedOutboxStore implements OutboxStore {
 export class MemoryOutboxStore implements OutboxStore {
   readonly #tables = { outbox: new Map(), breakers: new Map(), incidents: new Map() }
   readonly #listeners = new Listeners()
+  /** The threads of which somebody has got a notification. */
+  readonly #heard = new Set<string>()
 
   async read(): Promise<Records> {
     const { outbox, breakers, incidents } = this.#tables
@@ -79,6 +81,7 @@ export class MemoryOutboxStore implements OutboxStore {
     for (const [table, name, record] of changes) {
       if (record === null) this.#tables[table].delete(name)
       else this.#tables[table].set(name, record)
+      if (table === 'outbox' && record !== null) this.#noteHeard(record)
     }
     if (changes.length > 0) this.#listeners.notify()
   }
@@ -87,13 +90,33 @@ export class MemoryOutboxStore implements OutboxStore {
     return this.#listeners.add(listener)
   }
 
-  /** Moves the notifications and the open incidents, so that the holder of the lease sends what is left and tells the ends. */
+  /**
+   * Moves the notifications and the open incidents, so that the holder of the lease tells the ends. What nobody has heard is
+   * dropped: it is how things looked without a quorum, and the holder finds by itself what is still wrong.
+   */
   async moveTo(store: OutboxStore): Promise<void> {
+    this.#dropUnheard()
     for (const table of ['outbox', 'incidents'] as const) {
       for (const [name, record] of this.#tables[table]) {
         await store.write([[table, name, record]])
         this.#tables[table].delete(name)
       }
     }
+  }
+
+  #noteHeard({ state, partly, message: { body } }: Entry): void {
+    if (body.type !== 'events' && (state === 'sent' || partly !== undefined)) this.#heard.add(body.thread)
+  }
+
+  #dropUnheard(): void {
+    const outbox: Map<string, Entry> = this.#tables.outbox
+    for (const [name, entry] of outbox) {
+      const { body } = entry.message
+      if (body.type === 'events' || !isWaiting(entry)) continue
+      const isOver = body.type === 'problem' && body.findings.includes('no-quorum')
+      if (isOver || !this.#heard.has(body.thread)) outbox.delete(name)
+    }
+    for (const thread of this.#tables.incidents.keys())
+      if (!this.#heard.has(thread)) this.#tables.incidents.delete(thread)
   }
 }

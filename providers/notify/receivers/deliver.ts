@@ -1,3 +1,4 @@
+import type { HostPort } from '../../../discovery/host-port.ts'
 import { asDeliveryError, type DeliveryError } from '../errors.ts'
 import type { Message, Notice } from '../message.ts'
 import type { ReceiverOptions } from '../options.ts'
@@ -5,6 +6,7 @@ import { email } from './email.ts'
 import { heartbeatObjection, serviceObjection } from './objections.ts'
 import { send } from './request.ts'
 import { readUrl } from './secrets.ts'
+import { serverAt } from './server.ts'
 import { SERVICES } from './services.ts'
 import { webhook } from './webhook.ts'
 
@@ -39,6 +41,15 @@ export function whyUnusable(receiver: ReceiverOptions): Promise<string | null> {
     () => null,
     (error) => asDeliveryError(error).message,
   )
+}
+
+/** The server to which a notification would go. @throws DeliveryError `NTF_UNUSABLE` */
+export async function serverOf(receiver: ReceiverOptions, message: Message): Promise<HostPort> {
+  const { name } = receiver
+  if (name === 'email') return serverAt(new URL(receiver.url))
+  if (name === 'heartbeat' || name === 'webhook' || name === 'relay')
+    return serverAt(await readUrl(receiver.urlFile))
+  return serverAt((await SERVICES[name](receiver))(message as Message<Notice>).url)
 }
 
 async function open(

@@ -6,8 +6,8 @@ import type { Message, Notice } from '../message.ts'
 import type { ReceiverOptions } from '../options.ts'
 import { subjectOf, textOf } from './layout.ts'
 import { readSecret } from './secrets.ts'
+import { serverAt } from './server.ts'
 
-const PORTS: Readonly<Record<string, number>> = { 'smtp:': 587, 'smtps:': 465, 'smtp+plain:': 25 }
 const REASONS: Readonly<Record<string, string>> = {
   EAUTH: 'the server refused the user or the password',
   EENVELOPE: 'the server refused the sender',
@@ -33,8 +33,8 @@ export async function email({
   to,
 }: ReceiverOptions): Promise<(message: Message<Notice>, signal: AbortSignal) => Promise<void>> {
   const login = user === '' ? {} : { auth: { user, pass: await readSecret(secretFile) } }
-  const { protocol, hostname, port } = new URL(url)
-  const server = { host: hostname.replace(/^\[|\]$/g, ''), port: Number(port || PORTS[protocol]) }
+  const { protocol } = new URL(url)
+  const server = serverAt(new URL(url))
   const tls = {
     secure: protocol === 'smtps:',
     requireTLS: protocol === 'smtp:',

@@ -138,3 +138,22 @@ t.test('a warning that shared its message with a failure is told again when it b
   await bench.run(900, [web, cause('db')])
   t.same(bench.heard(), ['30 Failure: web is down (and 1 more)', '130 Failure: db is down'])
 })
+
+t.test('a new sender tells the end that the last one saw', async (t) => {
+  const bench = new Bench()
+  await bench.run(120, [cause('web')])
+  await bench.run(50, [])
+  bench.nowMs += 90_000
+  bench.replaceSender()
+  await bench.run(100)
+  t.match(bench.attempts.at(-1)?.body, { type: 'resolved', text: /^From .*12:00.* until .*12:02/ })
+})
+
+t.test('an end that did not last is not the one that is told', async (t) => {
+  const bench = new Bench()
+  await bench.run(120, [cause('web')])
+  await bench.run(30, [])
+  await bench.run(150, [cause('web')])
+  await bench.run(100, [])
+  t.match(bench.attempts.at(-1)?.body, { type: 'resolved', text: / until .*12:05/ })
+})

@@ -1,14 +1,22 @@
+import { once } from 'node:events'
+import { writeFileSync } from 'node:fs'
+import { createServer } from 'node:http'
+import type { AddressInfo } from 'node:net'
+import { join } from 'node:path'
+import { json } from 'node:stream/consumers'
 import { Registry } from 'prom-client'
 import t, { type Test } from 'tap'
 import { alertSource } from '../../../agent/features/notify/alert-source.ts'
 import { type Finding, finding } from '../../../agent/findings/finding.ts'
+import { afterQuorumCouldReturn } from '../../../providers/notify/direct.ts'
 import { Notifier } from '../../../providers/notify/notifier.ts'
 import type { QueueReport } from '../../../providers/notify/outbox/queue.ts'
 import { systemClock } from '../../../runtime/clock.ts'
 import { localCluster } from '../../agent/local-cluster.ts'
 import { FakeMembership } from '../../discovery/catalog/fixtures.ts'
+import { FakeTimers } from '../../fake-timers.ts'
 import { until } from '../../until.ts'
-import { Bench, cause } from './fixtures.ts'
+import { Bench, cause, messageOf, NEVER } from './fixtures.ts'
 
 t.setTimeout(120_000)
 
@@ -51,9 +59,27 @@ async function startOn(
   return { notifier, titles }
 }
 
-t.test('each side of a partition has one sender, which hands over its incident afterwards', async (t) => {
-  const bench = new Bench()
+/** A receiver on loopback that is cut off until `plugIn`, and a bench without a leader that sends to it. */
+async function cutOff(t: Test) {
+  const titles: string[] = []
+  const server = createServer(async (request, response) => {
+    titles.push(Object(await json(request)).title)
+    response.end()
+  })
+  t.teardown(() => void server.close())
+  await once(server.listen(0, '127.0.0.1'), 'listening')
+  const { port } = server.address() as AddressInfo
+  await once(server.close(), 'close')
+  const file = join(t.testdir(), 'url')
+  writeFileSync(file, `http://127.0.0.1:${port}/topic`, { mode: 0o600 })
+  const bench = new Bench({ ntfy: { url_file: file } })
   bench.client.leader = null
+  return { bench, titles, plugIn: () => once(server.listen(port, '127.0.0.1'), 'listening') }
+}
+
+t.test('each side of a partition has one sender, which hands over its incident afterwards', async (t) => {
+  const { bench, plugIn } = await cutOff(t)
+  await plugIn()
   const sides = [
     ['n1', 'n3'],
     ['n2', 'n4'],
@@ -61,14 +87,55 @@ t.test('each side of a partition has one sender, which hands over its incident a
   const all = await Promise.all(
     sides.flatMap((side) => side.map((node) => startOn(t, bench, node, side, noQuorum))),
   )
-  const counts = async () =>
-    (await Promise.all(all.map(({ titles }) => titles()))).map(({ length }) => length)
-  await until(async () => (await counts()).join() === '1,0,1,0')
+  const states = async () =>
+    (await Promise.all(all.map(({ notifier }) => notifier.queue()))).map(({ messages }) =>
+      messages.map(({ state }) => state),
+    )
+  await until(async () => (await states()).join() === 'sent,,sent,', { why: states })
   bench.client.leader = 'peer-2'
   for (const { notifier } of all) notifier.reconsider()
   await until(async () => (await bench.context.store.read()).incidents.size > 0)
   await bench.run(100, [])
   t.match(bench.heard().at(-1), 'Resolved: no quorum')
+})
+
+t.test('what could not leave without a quorum is dropped when the quorum is back', async (t) => {
+  const { bench } = await cutOff(t)
+  const { notifier } = await startOn(t, bench, 'n3', ['n3'], noQuorum)
+  await until(async () => (await notifier.queue()).messages[0]?.attempts === 1)
+  bench.client.leader = 'peer-2'
+  notifier.reconsider()
+  await until(async () => (await notifier.queue()).receivers[0]?.state === 'ok')
+  await bench.run(300, [])
+  t.same(bench.heard(), [])
+})
+
+t.test('a receiver that is back before the quorum does not hear that there is none', async (t) => {
+  const { bench, titles, plugIn } = await cutOff(t)
+  const { context, answer } = bench
+  const timers = new FakeTimers()
+  const direct = afterQuorumCouldReturn(context.deliver, {
+    timers,
+    settleMs: () => 15_000,
+    isAlone: () => true,
+  })
+  const [receiver] = context.options().receivers
+  const quorum = new AbortController()
+  t.match(await direct(receiver, messageOf('a'), quorum.signal), { code: 'NTF_UNREACHABLE' })
+  await plugIn()
+  const attempt = direct(receiver, messageOf('a'), quorum.signal)
+  await until(() => timers.pending().length > 0)
+  timers.advance(14_000)
+  quorum.abort()
+  t.match(await attempt, { code: 'NTF_UNREACHABLE' })
+  t.same([...bench.attempts, ...titles], [])
+  timers.advance(1000)
+  t.equal(
+    await direct(receiver, messageOf('a'), NEVER),
+    answer('ntfy'),
+    'without a quorum it leaves after all',
+  )
+  t.equal(bench.attempts.length, 1)
 })
 
 t.test('the only voter tells of its full disk, although it is not the first by name', async (t) => {

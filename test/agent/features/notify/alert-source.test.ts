@@ -11,7 +11,7 @@ const reboot = finding('reboot-unfinished', { node: 'n2', seen: 'n2 stays draine
 /** The situation with these findings, while n2 is as described. */
 function situationOf(
   found: readonly Finding[],
-  { status = 'alive', cordoned = false, checks = [''], ids = ['a', 'b'] } = {},
+  { status = 'alive', cordoned = false, checks = [''], ids = ['a', 'b'], others = [] as object[] } = {},
   toldBefore: readonly Finding[] | null = null,
 ) {
   const node = { cordoned, record: { name: 'n2', checks: new Set(checks), services: new Map() } }
@@ -23,7 +23,10 @@ function situationOf(
           return () => {}
         },
       },
-      catalog: { node: () => node, instances: () => ids.map((id) => ({ node, service: { id } })) } as never,
+      catalog: {
+        node: () => node,
+        instances: () => [...ids.map((id) => ({ node, service: { id } })), ...others],
+      } as never,
       membership: { members: () => [{ name: 'n2', status }] } as never,
     },
     toldBefore,
@@ -58,4 +61,28 @@ t.test('effects go with their cause, each on one line', async (t) => {
 
 t.test('without a quorum, dead hosts and what was told are no news', async (t) => {
   t.same(situationOf([host, reboot], {}, [reboot])?.causes, [])
+})
+
+t.test('a run-once copy that has moved is not removed', async (t) => {
+  const onN1 = (labels: object) => ({
+    ids: [],
+    others: [{ node: { record: { name: 'n1' } }, service: { id: 'c', labels } }],
+  })
+  const once = onN1({ 'constellation.run-once': 'true' })
+  const again = finding('check-failing', { node: 'n1', service: 'web', seen: '' })
+  t.equal(situationOf([], once)?.standing(check), 'watched')
+  t.equal(situationOf([again], once)?.standing(check), 'unseen', 'the fault has moved with it')
+  t.equal(situationOf([], onN1({}))?.standing(check), 'removed')
+})
+
+t.test('a dead service is one cause, which ends with its last copy', async (t) => {
+  const on = (node: string) =>
+    finding('check-failing', { node, service: 'web', severity: 'fail', seen: node })
+  const [dead, ...more] = situationOf([on('n1'), on('n2')])?.causes ?? []
+  t.match([dead, ...more], [{ id: 'check-failing::web', seen: '"web" is down on n1 and n2' }])
+  t.ok(situationOf([on('n2')])?.present.has(dead.id))
+  t.equal(situationOf([])?.standing(dead), 'watched')
+  t.equal(situationOf([], { cordoned: true })?.standing(dead), 'silenced')
+  t.equal(situationOf([], { status: 'failed' })?.standing(dead), 'unseen')
+  t.equal(situationOf([], { ids: [] })?.standing(dead), 'removed')
 })

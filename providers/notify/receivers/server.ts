@@ -1,0 +1,14 @@
+import type { HostPort } from '../../../discovery/host-port.ts'
+
+const PORTS: Readonly<Record<string, number>> = {
+  'http:': 80,
+  'https:': 443,
+  'smtp:': 587,
+  'smtps:': 465,
+  'smtp+plain:': 25,
+}
+
+/** Where the URL of a receiver leads. */
+export function serverAt({ protocol, hostname, port }: URL): HostPort {
+  return { host: hostname.replace(/^\[|\]$/g, ''), port: Number(port || PORTS[protocol]) }
+}
