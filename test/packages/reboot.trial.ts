@@ -1,5 +1,6 @@
 import t from 'tap'
-import { type Host, Hosts, hostsUnavailable } from '../real/hosts/hosts.ts'
+import type { Host } from '../real/hosts/host.ts'
+import { Hosts, hostsUnavailable } from '../real/hosts/hosts.ts'
 import { safety } from '../safety.ts'
 import { until } from '../until.ts'
 import { debOnHost, PACKAGES } from './built.ts'

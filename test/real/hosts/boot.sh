@@ -4,27 +4,50 @@
 set -eu
 for group; do echo 0 >"$group/cgroup.procs"; done
 
-mkdir "$DISKS/$NUMBER"
+make_disk() {
+  mkdir root changes work
+  mount -t overlay -o "lowerdir=$LAYERS,upperdir=changes,workdir=work" disk root
+  echo "$NAME" >root/etc/hostname
+  echo "127.0.0.1 localhost $NAME" >root/etc/hosts
+  : >root/etc/resolv.conf
+  systemd-id128 new >root/etc/machine-id
+  if [ -e root/usr/sbin/dockerd ]; then make_docker_store "${LAYERS%%:*}/var/lib/docker"; fi
+}
+
+# Docker cannot store containers on an overlay. The files of the images are large and never change, so all hosts share them.
+make_docker_store() {
+  mkdir -p docker root/var/lib/docker
+  if [ -d "$1/overlay2" ]; then
+    tar -C "$1" --exclude='./overlay2/*/diff/*' -c . | tar -C docker -x
+    for files in "$1"/overlay2/*/diff; do mount --bind -o ro "$files" "docker${files#"$1"}"; done
+  fi
+  mount --rbind docker root/var/lib/docker
+}
+
+# Each boot gets a new network namespace, so that no address or firewall rule outlives it.
+connect() {
+  flock /run ip netns add "$net"
+  ip link add "$net" type veth peer name eth0 address "02:00:00:00:00:$(printf %02x "$NUMBER")" netns "$net"
+  ip link set "$net" master lan up
+  ip -n "$net" address add "$ADDRESS/24" dev eth0
+  ip -n "$net" link set eth0 up
+  ip -n "$net" link set lo up
+  if [ -n "$GATEWAY" ]; then ip -n "$net" route add default via "$GATEWAY"; fi
+}
+
+mkdir -p "$DISKS/$NUMBER"
 cd "$DISKS/$NUMBER"
-mkdir root changes work
-mount -t overlay -o "lowerdir=$BASE,upperdir=changes,workdir=work" disk root
-echo "$NAME" >root/etc/hostname
-echo "127.0.0.1 localhost $NAME" >root/etc/hosts
-: >root/etc/resolv.conf
-systemd-id128 new >root/etc/machine-id
+[ -d root ] || make_disk
 
 net=host$NUMBER
-flock /run ip netns add "$net"
-ip link add "$net" type veth peer name eth0 netns "$net"
-ip link set "$net" master lan up
-ip -n "$net" address add "10.0.0.$NUMBER/24" dev eth0
-ip -n "$net" link set eth0 up
-ip -n "$net" link set lo up
-
 # systemd-nspawn ends with 133 when the host reboots.
 status=133
 while [ $status = 133 ]; do
   status=0
+  connect
   systemd-nspawn --boot --directory=root --machine="$net" --hostname="$NAME" --register=no --keep-unit --resolv-conf=off \
-    --capability=CAP_NET_ADMIN --link-journal=no --network-namespace-path="/run/netns/$net" --bind-ro="$SHARED:/mnt" || status=$?
+    --capability=CAP_NET_ADMIN --system-call-filter='@keyring bpf' --link-journal=no \
+    --network-namespace-path="/run/netns/$net" --bind-ro="$SHARED:/mnt" || status=$?
+  ip link delete "$net"
+  ip netns delete "$net"
 done

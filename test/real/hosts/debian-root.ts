@@ -7,30 +7,39 @@ import { tryLock, unlock } from '../exclusive.ts'
 
 /** The hosts reach no mirror, so they already have libatomic1, which apt would fetch for our package. */
 const PACKAGES = 'systemd,systemd-sysv,dbus,iproute2,curl,procps,sudo,libatomic1'
-const CACHE = resolve(import.meta.dirname, '../../../node_modules/.cache')
-const KEPT = join(CACHE, `debian-root-${hash('sha256', PACKAGES).slice(0, 8)}`)
-const BUILD_MS_MAX = 240_000
+/** Where the files of hosts are kept between runs. Checkouts can share them through `TEST_HOSTS_CACHE`. */
+export const CACHE = resolve(
+  process.env.TEST_HOSTS_CACHE ?? join(import.meta.dirname, '../../../node_modules/.cache'),
+)
+const BUILD_MS_MAX = 480_000
 
 /**
- * The files of a minimal Debian with systemd, of this machine's release and from its apt sources. They are made once and
- * kept. `TEST_DEBIAN_ROOT` names another folder for them.
+ * The files of a minimal Debian with systemd and the packages `more`, of this machine's release and from its apt sources.
+ * They are made once and kept. `TEST_DEBIAN_ROOT` names another folder for those without more packages.
  * @throws Error with the output of mmdebstrap
  */
-export async function debianRoot(): Promise<string> {
-  const root = process.env.TEST_DEBIAN_ROOT ?? KEPT
-  if (existsSync(root)) return root
-  mkdirSync(dirname(root), { recursive: true })
-  const lock = `${root}.lock`
+export function debianRoot(more: readonly string[] = []): Promise<string> {
+  const packages = [PACKAGES, ...more].join()
+  const named = more.length === 0 ? process.env.TEST_DEBIAN_ROOT : undefined
+  const root = named ?? join(CACHE, `debian-root-${hash('sha256', packages).slice(0, 8)}`)
+  return madeOnce(root, () => bootstrap(root, packages))
+}
+
+/** Calls `make` unless the folder exists, in one process at a time, and answers the folder. */
+export async function madeOnce(folder: string, make: () => Promise<void>): Promise<string> {
+  if (existsSync(folder)) return folder
+  mkdirSync(dirname(folder), { recursive: true })
+  const lock = `${folder}.lock`
   await until(() => tryLock(lock), { within: BUILD_MS_MAX, why: 'another test has made the files' })
   try {
-    if (!existsSync(root)) await bootstrap(root)
+    if (!existsSync(folder)) await make()
   } finally {
     unlock(lock)
   }
-  return root
+  return folder
 }
 
-async function bootstrap(root: string): Promise<void> {
+async function bootstrap(root: string, packages: string): Promise<void> {
   const work = mkdtempSync(`${root}-`)
   const release = await runCommand('sh', ['-c', '. /etc/os-release && printf %s "$VERSION_CODENAME"'])
   const download = await runCommand('apt-config', ['dump', '--no-empty', 'Acquire::http', 'Acquire::https'])
@@ -38,7 +47,7 @@ async function bootstrap(root: string): Promise<void> {
   const made = await runCommand(
     'mmdebstrap',
     [
-      ...['--variant=apt', `--include=${PACKAGES}`, '--dpkgopt=force-unsafe-io'],
+      ...['--variant=apt', `--include=${packages}`, '--dpkgopt=force-unsafe-io'],
       ...aptOptions.map((option) => `--aptopt=${option}`),
       ...[release.out, join(work, 'root')],
       ...globSync(['/etc/apt/sources.list', '/etc/apt/sources.list.d/debian.sources']),

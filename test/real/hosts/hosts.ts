@@ -4,13 +4,12 @@ import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:f
 import { tmpdir } from 'node:os'
 import { basename, join } from 'node:path'
 import { until } from '../../until.ts'
-import { type Finished, type Running, runCommand, startCommand } from '../command.ts'
+import { runCommand, startCommand } from '../command.ts'
 import { unavailable } from '../docker/own-namespace.ts'
 import { debianRoot } from './debian-root.ts'
+import { childrenOf, Host, PATH } from './host.ts'
 
-const PATH = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin'
-const COMMAND_MS_MAX = 120_000
-const LIFE_MS_MAX = 1_800_000
+const LIFE_MS_MAX = 12 * 3_600_000
 
 /** The first process of the namespaces around all hosts. It ends with its input, and the kernel then ends all others. */
 const SWITCH = `mount -t tmpfs run /run && mount -t tmpfs hosts "$1" &&
@@ -33,17 +32,28 @@ export function hostsUnavailable(): string | null {
   return tried.status === 0 ? null : `this machine forbids what systemd-nspawn needs: ${tried.stderr.trim()}`
 }
 
-/** Minimal Debian hosts that run systemd, on a network that leads nowhere else. Their disks are in memory. */
+/** What hosts are made of, if not of a minimal Debian alone. */
+export interface HostModel {
+  /** Folders whose files make up the disk; the first lies on top. */
+  readonly layers: readonly string[]
+  /** The target of the default route. Nothing answers there. */
+  readonly gateway?: string
+  /** Variables for systemd-nspawn. */
+  readonly env?: Readonly<Record<string, string>>
+}
+
+/** Debian hosts that run systemd, on a network that leads nowhere else. Their disks are in memory. */
 export class Hosts {
   readonly #folder = mkdtempSync(join(tmpdir(), 'cst-hosts-'))
   readonly #groups = ownControlGroups().map((group) => join(group, basename(this.#folder)))
   readonly #switch: ChildProcess
-  readonly #root: string
+  readonly #model: HostModel
   readonly #shared: string
+  #enterSwitch: readonly string[] = []
   #count = 0
 
-  private constructor(root: string, shared: string) {
-    this.#root = root
+  private constructor(model: HostModel, shared: string) {
+    this.#model = model
     this.#shared = shared
     const namespaces = ['--net', '--pid', '--kill-child', '--mount-proc']
     this.#switch = spawn('unshare', [...namespaces, 'sh', '-c', SWITCH, 'sh', this.#folder], {
@@ -52,9 +62,16 @@ export class Hosts {
   }
 
   /** Makes the network. Each host will see the folder `shared` of this machine as /mnt, and cannot write to it. */
-  static async open(shared: string): Promise<Hosts> {
-    const hosts = new Hosts(await debianRoot(), shared)
+  static async open(shared: string, model?: HostModel): Promise<Hosts> {
+    const hosts = new Hosts(model ?? { layers: [await debianRoot()] }, shared)
     await until(() => hosts.#switch.stdout?.read(), { why: 'the network of the hosts is there' })
+    hosts.#enterSwitch = [
+      '--target',
+      String(childrenOf(hosts.#switch.pid ?? 0)[0]),
+      '--net',
+      '--mount',
+      '--pid',
+    ]
     return hosts
   }
 
@@ -63,90 +80,75 @@ export class Hosts {
     const number = ++this.#count
     // Each systemd needs control groups of its own, or it would stop the services of the other hosts.
     const groups = this.#groups.map((group) => join(group, String(number)))
-    for (const group of groups) mkdirSync(group, { recursive: true })
-    const enter = ['--target', String(childrenOf(this.#switch.pid ?? 0)[0]), '--net', '--mount', '--pid']
     const env = {
+      ...this.#model.env,
+      PATH,
       NAME: name,
       NUMBER: String(number),
-      BASE: this.#root,
+      LAYERS: this.#model.layers.join(':'),
+      GATEWAY: this.#model.gateway ?? '',
       SHARED: this.#shared,
       DISKS: this.#folder,
     }
-    const power = startCommand('nsenter', [...enter, 'sh', join(import.meta.dirname, 'boot.sh'), ...groups], {
-      env: { ...env, PATH },
-      timeoutMs: LIFE_MS_MAX,
+    const host = new Host(name, `10.0.0.${number}`, {
+      powerOn: async (address) => {
+        await removeGroups(groups)
+        for (const group of groups) mkdirSync(group, { recursive: true })
+        const script = ['sh', join(import.meta.dirname, 'boot.sh'), ...groups]
+        return startCommand('nsenter', [...this.#enterSwitch, ...script], {
+          env: { ...env, ADDRESS: address },
+          timeoutMs: LIFE_MS_MAX,
+        })
+      },
+      setPort: (state) => this.#onSwitch(`ip link set host${number} ${state}`),
     })
-    const host = new Host(name, `10.0.0.${number}`, power)
-    await host.booted()
+    await host.boot()
     return host
+  }
+
+  /**
+   * Connects a machine that is only a network namespace with this address. `name` has at most 15 letters.
+   * Answers the words that run a program of this machine there, when they are put before it.
+   */
+  async connect(name: string, address: string): Promise<string[]> {
+    await this.#onSwitch(`flock /run ip netns add ${name}
+      ip link add ${name} type veth peer name eth0 netns ${name}; ip link set ${name} master lan up
+      ip -n ${name} address add ${address}/24 dev eth0; ip -n ${name} link set eth0 up; ip -n ${name} link set lo up`)
+    return ['nsenter', ...this.#enterSwitch, 'nsenter', `--net=/run/netns/${name}`]
+  }
+
+  /** Has the switch drop this share of the packets between hosts, at random and in each direction. 0 ends the loss. */
+  async losePackets(percent: number): Promise<void> {
+    const rule = `iifname "host*" oifname "host*" numgen random mod 100 < ${percent} counter drop`
+    const chain = `chain forward { type filter hook forward priority 0; ${rule}; }`
+    await this.#onSwitch(`nft flush ruleset; ${percent > 0 ? `nft 'table bridge loss { ${chain}; }'` : ''}`)
+  }
+
+  /** How many packets the switch has dropped since `losePackets`. */
+  async packetsLost(): Promise<number> {
+    return Number(/counter packets (\d+)/.exec(await this.#onSwitch('nft list ruleset'))?.[1] ?? 0)
   }
 
   /** Ends all hosts at once and removes their files. */
   async close(): Promise<void> {
     this.#switch.stdin?.end()
-    if (this.#switch.exitCode === null) await once(this.#switch, 'exit')
-    for (const group of this.#groups) await runCommand('find', [group, '-depth', '-type', 'd', '-delete'])
+    if (this.#switch.exitCode === null && this.#switch.signalCode === null) await once(this.#switch, 'exit')
+    await removeGroups(this.#groups)
     rmSync(this.#folder, { recursive: true })
   }
-}
 
-/** One host. After `systemctl reboot` it boots again with its disk; after `systemctl poweroff` it stays away. */
-export class Host {
-  readonly name: string
-  readonly address: string
-  readonly #power: Running
-
-  constructor(name: string, address: string, power: Running) {
-    this.name = name
-    this.address = address
-    this.#power = power
-  }
-
-  /**
-   * Runs a shell command on the host as root, for at most two minutes.
-   * @throws Error if the host is down
-   */
-  async run(command: string): Promise<Finished> {
-    const systemd = systemdBelow(this.#power.pid)
-    if (systemd === undefined) throw new Error(`${this.name} is down`)
-    const enter = ['--target', String(systemd), '--all', '--root', '--wd']
-    // The clock and the kernel belong to this machine.
-    const limited = ['setpriv', '--bounding-set=-sys_time,-sys_module']
-    return runCommand('nsenter', [...enter, ...limited, 'sh', '-ec', command], {
-      env: { PATH, HOME: '/root', DEBIAN_FRONTEND: 'noninteractive' },
-      timeoutMs: COMMAND_MS_MAX,
+  async #onSwitch(script: string): Promise<string> {
+    const { code, out, err } = await runCommand('nsenter', [...this.#enterSwitch, 'sh', '-ec', script], {
+      env: { PATH },
     })
-  }
-
-  /**
-   * Runs a shell command and answers its trimmed output.
-   * @throws Error with all its output unless it ends with 0
-   */
-  async must(command: string): Promise<string> {
-    const { code, out, err } = await this.run(command)
-    if (code !== 0) throw new Error(`${this.name}: ${command} ended with ${code}:\n${out}${err}`)
-    return out.trim()
-  }
-
-  /** Waits until the host has started its services. Answers an id that differs for each boot. */
-  booted(): Promise<string> {
-    const ask = 'systemctl is-active --quiet multi-user.target; cat /proc/sys/kernel/random/boot_id'
-    return until(() => this.must(ask), {
-      within: 60_000,
-      why: () => [`${this.name} boots`, this.#power.out().slice(-1000), this.#power.err().slice(-1000)],
-    })
+    if (code !== 0) throw new Error(`on the switch, ${script} ended with ${code}: ${err}`)
+    return out
   }
 }
 
-function childrenOf(pid: number): number[] {
-  const { stdout } = spawnSync('ps', ['-o', 'pid=', '--ppid', String(pid)], { encoding: 'utf8' })
-  return stdout.split('\n').filter(Boolean).map(Number)
-}
-
-function systemdBelow(pid: number): number | undefined {
-  if (!existsSync(`/proc/${pid}`)) return undefined
-  if (readFileSync(`/proc/${pid}/comm`, 'utf8') === 'systemd\n') return pid
-  return childrenOf(pid).map(systemdBelow).find(Boolean)
+async function removeGroups(groups: readonly string[]): Promise<void> {
+  for (const group of groups.filter((each) => existsSync(each)))
+    await runCommand('find', [group, '-depth', '-type', 'd', '-delete'])
 }
 
 /** The folders of this process's control groups, in the hierarchies in which systemd keeps track of processes. */

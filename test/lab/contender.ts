@@ -1,0 +1,39 @@
+import type { Host } from '../real/hosts/host.ts'
+import type { Lab } from './lab.ts'
+
+/** A way to keep the site up: one column of the table. `contenders/all.ts` lists them. */
+export interface Contender {
+  /** For `--contender`, and the head of its column. */
+  readonly name: string
+  /** What it is, for `--help`. */
+  readonly summary: string
+  /** The systemd unit of its agent. */
+  readonly unit: string
+  /**
+   * Makes three new hosts serve `SITE` at `FLOATING_ADDRESS`. Each runs one copy of the image `nginx`, which `admin` has
+   * started with `docker compose` from the file `COMPOSE_FILE`, with a port published.
+   */
+  install(lab: Lab): Promise<void>
+  /** Why the cluster is not whole: all hosts take part, and every Traefik can have all copies. Null if it is. */
+  trouble(lab: Lab): Promise<string | null>
+  /** The host that leads Raft. */
+  leader(lab: Lab): Promise<Host>
+  /** The shell command for root that routes `NAME.example.com` to a port of its host. It should start fast: its time counts. */
+  register(name: string, port: number): string
+  /** The shell command that ends such a route. */
+  deregister(name: string): string
+  /** Counters that stand still unless something flaps, by names that people can read. The lab itself watches the address. */
+  counters(lab: Lab): Promise<Record<string, number>>
+  /**
+   * What `constellation status` finds on this host. Only a contender that has this is held to the targets and the
+   * invariants, and plays the rows that are marked `isOurs`.
+   */
+  findings?(host: Host): Promise<readonly Found[]>
+}
+
+/** One finding of `constellation status`. */
+export interface Found {
+  readonly code: string
+  readonly node: string | null
+  readonly seen: string
+}

@@ -1,0 +1,5 @@
+import type { Contender } from '../contender.ts'
+import { constellation } from './constellation.ts'
+
+/** The columns of the table. */
+export const CONTENDERS: readonly Contender[] = [constellation('off'), constellation('on')]

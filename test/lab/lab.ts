@@ -1,0 +1,98 @@
+import type { Host } from '../real/hosts/host.ts'
+import { Hosts } from '../real/hosts/hosts.ts'
+import { until } from '../until.ts'
+import type { Contender } from './contender.ts'
+import { AddressWatch } from './machines/address-watch.ts'
+import { dockerHosts } from './machines/docker-hosts.ts'
+import { Visitor } from './machines/visitor.ts'
+
+/** These three are those of the quick start in docs/start/guide.md. */
+export const FLOATING_ADDRESS = '10.0.0.50'
+export const SITE = 'www.example.com'
+export const COMPOSE_FILE = '/home/admin/shop/compose.yaml'
+const VISITOR_ADDRESS = '10.0.0.100'
+
+/** Three hosts with Docker on one switch, a visitor, and the contender that is to serve it. */
+export class Lab {
+  readonly contender: Contender
+  readonly network: Hosts
+  readonly hosts: readonly [Host, Host, Host]
+  /** The words that run a program of this machine in the visitor's place, when they are put before it. */
+  readonly enterVisitor: readonly string[]
+  readonly visitor: Visitor
+  readonly address: AddressWatch
+
+  private constructor(contender: Contender, network: Hosts, hosts: Lab['hosts'], enterVisitor: string[]) {
+    this.contender = contender
+    this.network = network
+    this.hosts = hosts
+    this.enterVisitor = enterVisitor
+    this.visitor = new Visitor(enterVisitor, FLOATING_ADDRESS, SITE)
+    this.address = new AddressWatch(hosts, FLOATING_ADDRESS)
+  }
+
+  /** Boots n1, n2 and n3, which see the folder `shared` as /mnt. The contender is not installed yet. */
+  static async open(contender: Contender, shared: string): Promise<Lab> {
+    const network = await Hosts.open(shared, await dockerHosts())
+    try {
+      const hosts = await Promise.all([network.boot('n1'), network.boot('n2'), network.boot('n3')])
+      return new Lab(contender, network, hosts, await network.connect('visitor', VISITOR_ADDRESS))
+    } catch (error) {
+      await network.close()
+      throw error
+    }
+  }
+
+  /** @throws Error if no host has this name */
+  host(name: string): Host {
+    const found = this.hosts.find((host) => host.name === name)
+    if (found === undefined) throw new Error(`no host is called "${name}": take n1, n2 or n3`)
+    return found
+  }
+
+  /** Waits until exactly one host has the floating address, and answers it. */
+  holder(): Promise<Host> {
+    const only = ([first, second]: Host[]) => second === undefined && first
+    return until(() => only(this.address.holders()), { within: 60_000, why: 'one host has the address' })
+  }
+
+  /** The other two hosts. */
+  others(host: Host): [Host, Host] {
+    return this.hosts.filter((other) => other !== host) as [Host, Host]
+  }
+
+  /** Runs a shell command as root on all hosts at once. @throws Error if it fails on one */
+  onAll(command: string): Promise<string[]> {
+    return Promise.all(this.hosts.map((host) => host.must(command)))
+  }
+
+  /** Waits until the cluster is whole and the visitor is served. */
+  async whole(): Promise<void> {
+    let trouble: string | null = null
+    const isWhole = async (): Promise<boolean> => {
+      trouble = await this.contender.trouble(this).catch((error: Error) => error.message)
+      return trouble === null
+    }
+    await until(isWhole, { within: 120_000, why: () => `the cluster is whole; ${trouble}` })
+    await this.holder()
+    await this.visitor.served(500)
+  }
+
+  async close(): Promise<void> {
+    this.visitor.stop()
+    this.address.stop()
+    await this.network.close()
+  }
+}
+
+/** Runs a shell command as the user `admin`, in the home folder. @throws Error with its output if it fails */
+export function asAdmin(host: Host, command: string): Promise<string> {
+  return host.must(
+    `cd /home/admin; HOME=$PWD setpriv --reuid admin --regid admin --init-groups sh -ec ${quoted(command)}`,
+  )
+}
+
+/** A text as one word for the shell. */
+export function quoted(text: string): string {
+  return `'${text.replaceAll("'", "'\\''")}'`
+}

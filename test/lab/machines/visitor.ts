@@ -1,0 +1,128 @@
+import { type ChildProcessByStdio, spawn } from 'node:child_process'
+import { join } from 'node:path'
+import { createInterface } from 'node:readline'
+import type { Readable, Writable } from 'node:stream'
+import { until } from '../../until.ts'
+
+/** The time between two GET requests. */
+export const EVERY_MS = 50
+/** The visitor gives up on a request after this time. */
+export const TIMEOUT_MS = 2000
+/** More than two hours of requests. */
+const KEPT_MAX = 200_000
+
+/** Milliseconds on a monotonic clock that all processes of this machine share. */
+export function nowMs(): number {
+  return Number(process.hrtime.bigint() / 1000n) / 1000
+}
+
+/** One request. Its times are those of {@link nowMs}. */
+export interface Visit {
+  readonly method: 'GET' | 'POST'
+  /** The host name that was asked for. */
+  readonly name: string
+  /** Counts the requests with this method and name. */
+  readonly number: number
+  readonly at: number
+  readonly connectedAt: number | null
+  readonly endedAt: number
+  /** The status of the answer, `timeout`, or the code of the error. Only `200` is a success. */
+  readonly result: string
+}
+
+/** What the GET requests of a period have met. */
+export interface Outage {
+  readonly asked: number
+  readonly failed: number
+  /** From the start of the first request that failed to the start of the last. */
+  readonly spanMs: number
+  /** The longest time in which the address accepted no connection. */
+  readonly silenceMs: number
+  /** How many failed in each way. */
+  readonly results: Readonly<Record<string, number>>
+}
+
+/** Asks for a site 20 times a second with GET and 5 times with POST, each time on a new connection. */
+export class Visitor {
+  /** The GET requests for the site, in the order of their ends. */
+  readonly #visits: Visit[] = []
+  readonly #routes = new Map<string, number>()
+  readonly #child: ChildProcessByStdio<Writable, Readable, null>
+
+  /** @param enter the words that run a program in the visitor's network namespace */
+  constructor([program = '', ...words]: readonly string[], address: string, site: string) {
+    const command = [process.execPath, join(import.meta.dirname, 'visit.ts'), address, site]
+    this.#child = spawn(program, [...words, ...command], { stdio: ['pipe', 'pipe', 'inherit'] })
+    this.#child.stdin.on('error', () => {})
+    createInterface({ input: this.#child.stdout }).on('line', (line) => {
+      const visit: Visit = JSON.parse(line)
+      if (visit.name !== site) this.#routes.set(visit.name, visit.endedAt)
+      else if (visit.method === 'GET') this.#visits.push(visit)
+      if (this.#visits.length > KEPT_MAX) this.#visits.splice(0, KEPT_MAX / 2)
+    })
+  }
+
+  /** The GET requests that began in this period and have ended, in the order of their starts. */
+  between(from: number, to = Number.POSITIVE_INFINITY): Visit[] {
+    const first = this.#visits.findLastIndex(({ endedAt }) => endedAt < from) + 1
+    return this.#visits
+      .slice(first)
+      .filter(({ at }) => at >= from && at <= to)
+      .sort((a, b) => a.at - b.at)
+  }
+
+  /** Waits until the requests of the last `forMs` have all ended, and with success. They all begin after this call. */
+  async served(forMs: number, within = 60_000): Promise<void> {
+    const since = nowMs()
+    const isServed = (): boolean => {
+      const visits = this.between(since)
+      // Requests are numbered without a gap, so a missing one is still on its way.
+      const lastBad = visits.findLastIndex(
+        ({ result, number }, i) => result !== '200' || (i > 0 && visits[i - 1]?.number !== number - 1),
+      )
+      return (visits.at(-1)?.at ?? 0) - (visits[lastBad + 1]?.at ?? Number.POSITIVE_INFINITY) >= forMs
+    }
+    await until(isServed, {
+      within,
+      why: () => ['the visitor is served', outageOf(this.between(nowMs() - 5000))],
+    })
+  }
+
+  /** Waits for the end of all requests that began between `from` and now, and sums them up. */
+  async outageSince(from: number): Promise<Outage> {
+    const to = nowMs()
+    const haveEnded = (): boolean => {
+      const visits = this.between(from - 2 * TIMEOUT_MS)
+      const next = visits.findIndex(({ at }) => at > to)
+      return next >= 0 && visits[next]?.number === (visits[0]?.number ?? 0) + next
+    }
+    await until(haveEnded, { why: 'the requests of the visitor end' })
+    return outageOf(this.between(from, to))
+  }
+
+  /** Asks for another host name until it is served. Answers the time of that answer. */
+  firstAnswerFor(name: string): Promise<number> {
+    this.#child.stdin.write(`${name}\n`)
+    return until(() => this.#routes.get(name), { within: 60_000, why: `${name} is served` })
+  }
+
+  stop(): void {
+    this.#child.stdin.end()
+  }
+}
+
+/** Sums up requests, which are in the order of their starts. */
+export function outageOf(visits: readonly Visit[]): Outage {
+  const failures = visits.filter(({ result }) => result !== '200')
+  const results: Record<string, number> = {}
+  for (const { result } of failures) results[result] = (results[result] ?? 0) + 1
+  const connections = visits.flatMap(({ connectedAt }) => connectedAt ?? [])
+  const marks = [visits[0]?.at ?? 0, visits.at(-1)?.at ?? 0, ...connections].sort((a, b) => a - b)
+  return {
+    asked: visits.length,
+    failed: failures.length,
+    spanMs: (failures.at(-1)?.at ?? 0) - (failures[0]?.at ?? 0),
+    silenceMs: marks.reduce((longest, at, i) => Math.max(longest, at - (marks[i - 1] ?? at)), 0),
+    results,
+  }
+}

@@ -1,0 +1,153 @@
+import { spawnSync } from 'node:child_process'
+import { readFileSync } from 'node:fs'
+import { until } from '../../until.ts'
+import { type Finished, type Running, runCommand } from '../command.ts'
+
+/** The search path of root on Debian. */
+export const PATH = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin'
+const COMMAND_MS_MAX = 120_000
+
+/** The power cord of a host, and its port on the switch. */
+interface Cords {
+  powerOn(address: string): Promise<Running>
+  setPort(state: 'up' | 'down'): Promise<unknown>
+}
+
+/** One host. After `systemctl reboot` it boots again with its disk; after `systemctl poweroff` it stays away until `boot`. */
+export class Host {
+  readonly name: string
+  readonly #cords: Cords
+  #address: string
+  #power: Running | undefined
+  #systemd: number | undefined
+  #isPlugged = true
+
+  constructor(name: string, address: string, cords: Cords) {
+    this.name = name
+    this.#address = address
+    this.#cords = cords
+  }
+
+  /** The address of eth0 at the last boot. */
+  get address(): string {
+    return this.#address
+  }
+
+  /** False while the host has no power. */
+  get isOn(): boolean {
+    return this.#power !== undefined
+  }
+
+  /** False while its cable is pulled. */
+  get isPlugged(): boolean {
+    return this.#isPlugged
+  }
+
+  /** The process id of the host's systemd on this machine, as `booted` or a command last found it. */
+  get pid(): number | undefined {
+    return this.#systemd
+  }
+
+  /**
+   * The words that run a program on the host as root, when they are put before it.
+   * @throws Error if the host is down
+   */
+  enter(): string[] {
+    if (!isSystemd(this.#systemd)) this.#systemd = this.#power && systemdBelow(this.#power.pid)
+    if (this.#systemd === undefined) throw new Error(`${this.name} is down`)
+    // The clock and the kernel belong to this machine.
+    const limited = ['setpriv', '--bounding-set=-sys_time,-sys_module']
+    return ['nsenter', '--target', String(this.#systemd), '--all', '--root', '--wd', ...limited]
+  }
+
+  /**
+   * Runs a shell command on the host as root, for at most two minutes.
+   * @throws Error if the host is down
+   */
+  async run(command: string, input = ''): Promise<Finished> {
+    const [program = '', ...words] = this.enter()
+    return runCommand(program, [...words, 'sh', '-ec', command], {
+      env: { PATH, HOME: '/root', DEBIAN_FRONTEND: 'noninteractive' },
+      timeoutMs: COMMAND_MS_MAX,
+      input,
+    })
+  }
+
+  /**
+   * Runs a shell command and answers its trimmed output.
+   * @throws Error with all its output unless it ends with 0
+   */
+  async must(command: string, input = ''): Promise<string> {
+    const { code, out, err } = await this.run(command, input)
+    if (code !== 0) throw new Error(`${this.name}: ${command} ended with ${code}:\n${out}${err}`)
+    return out.trim()
+  }
+
+  /** Waits until the host has started its services. Answers an id that differs for each boot. */
+  booted(): Promise<string> {
+    const ask = 'systemctl is-active --quiet multi-user.target; cat /proc/sys/kernel/random/boot_id'
+    return until(() => this.must(ask), {
+      within: 120_000,
+      why: () => [`${this.name} boots`, this.#power?.out().slice(-1000), this.#power?.err().slice(-1000)],
+    })
+  }
+
+  /**
+   * Switches the host on, with its cable plugged in and this address in 10.0.0.0/24, and waits for its services.
+   * @throws Error if it is on already
+   */
+  async boot(address = this.#address): Promise<void> {
+    if (this.isOn) throw new Error(`${this.name} is on already`)
+    this.#address = address
+    this.#isPlugged = true
+    this.#power = await this.#cords.powerOn(address)
+    void this.#power.ended.then(() => {
+      this.#power = undefined
+      this.#systemd = undefined
+    })
+    await this.booted()
+  }
+
+  /** Shuts the host down in order, and waits until it is off. */
+  async powerOff(): Promise<void> {
+    await this.run('systemctl poweroff')
+    await this.#power?.ended
+  }
+
+  /** Ends the host at once, so that no last packet leaves it. Its disk keeps what was written. */
+  async cutPower(): Promise<void> {
+    this.enter()
+    await this.pullCable()
+    if (this.#systemd !== undefined) process.kill(this.#systemd, 'SIGKILL')
+    await this.#power?.ended
+  }
+
+  /** The host runs on, and its eth0 loses the carrier. */
+  async pullCable(): Promise<void> {
+    await this.#cords.setPort('down')
+    this.#isPlugged = false
+  }
+
+  async plugCable(): Promise<void> {
+    await this.#cords.setPort('up')
+    this.#isPlugged = true
+  }
+}
+
+/** The ids of the processes that this one has started. */
+export function childrenOf(pid: number): number[] {
+  const { stdout } = spawnSync('ps', ['-o', 'pid=', '--ppid', String(pid)], { encoding: 'utf8' })
+  return stdout.split('\n').filter(Boolean).map(Number)
+}
+
+function isSystemd(pid: number | undefined): boolean {
+  try {
+    return readFileSync(`/proc/${pid}/comm`, 'utf8') === 'systemd\n'
+  } catch {
+    return false
+  }
+}
+
+function systemdBelow(pid: number): number | undefined {
+  return isSystemd(pid) ? pid : childrenOf(pid).map(systemdBelow).find(Boolean)
+}
