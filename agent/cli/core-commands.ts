@@ -32,6 +32,7 @@ import { rttCommand } from './commands/rtt.ts'
 import { servicesCommand } from './commands/services.ts'
 import { sessionCommand } from './commands/session.ts'
 import { settingsCommand } from './commands/settings.ts'
+import { setupCommand } from './commands/setup.ts'
 import { snapshotCommand } from './commands/snapshot.ts'
 import { statusCommand } from './commands/status.ts'
 import { tlsCommand } from './commands/tls.ts'
@@ -47,6 +48,7 @@ export const CORE_COMMANDS: readonly CommandEntry[] = [
   { group: 'Get started', summary: 'Make this host a member of a cluster', build: joinCommand },
   { group: 'Get started', summary: 'Show hosts, leader, services and what is wrong', build: statusCommand },
   { group: 'Get started', summary: 'Print the line with which another host joins', build: inviteCommand },
+  { group: 'Get started', summary: 'Arrange a host of a cluster for serving a site', build: setupCommand },
   { group: 'Get started', summary: 'Try a cluster of three on this machine', build: devCommand },
   { group: 'Get started', summary: 'Run the agent of this host', build: agentCommand },
   { group: 'Inspect', summary: 'Say what is wrong and what to do about it', build: doctorCommand },

@@ -2,6 +2,7 @@ import type { FeatureSettings } from '../config/feature-settings.ts'
 import type { Config } from '../config/types.ts'
 import { type Codes, codesOf, type Kind } from '../findings/catalog.ts'
 import type { Finding } from '../findings/finding.ts'
+import type { FeatureSetup } from './setup.ts'
 
 /** What a feature declares. Commands need it too, so it must load nothing of the running agent. */
 export interface FeatureTables<Options = unknown> {
@@ -10,6 +11,8 @@ export interface FeatureTables<Options = unknown> {
   readonly codes?: Readonly<Record<string, Kind>>
   /** What `doctor` can tell from the configuration and the host, while no agent answers. */
   examine?(config: Config): readonly Finding[]
+  /** Its flags and steps in `init`, `join` and `setup`. */
+  readonly setup?: FeatureSetup
 }
 
 /** What all features declare. The core is handed this, and imports no feature. */
@@ -17,6 +20,7 @@ export interface Tables {
   readonly settings: readonly FeatureSettings[]
   /** Those of the core too. */
   readonly codes: Codes
+  readonly setups: readonly FeatureSetup[]
   examine(config: Config): readonly Finding[]
 }
 
@@ -25,6 +29,7 @@ export function tablesOf(features: readonly FeatureTables[]): Tables {
   return {
     settings: features.flatMap(({ settings }) => settings ?? []),
     codes: codesOf(features.map(({ codes = {} }) => codes)),
+    setups: features.flatMap(({ setup }) => setup ?? []),
     examine: (config) => features.flatMap((feature) => feature.examine?.(config) ?? []),
   }
 }

@@ -73,8 +73,6 @@ function explain(code: number | null, errors: string, withinMs: number): Address
   if (code === 127) return failure('the program ip is missing: install iproute2')
   // Without the capability, `ip` tries to drop all others. The shipped unit forbids that call, and `ip` ends without a word.
   if ((code === 1 && errors === '') || errors.includes('Operation not permitted'))
-    return failure(
-      'the agent lacks CAP_NET_ADMIN: give its unit the drop-in floating-address.conf from /usr/share/constellation, or run install.sh --floating-address',
-    )
+    return failure('the agent lacks CAP_NET_ADMIN: run "sudo constellation setup" on its host')
   return failure(`ip failed: ${errors.split('\n')[0]}`)
 }

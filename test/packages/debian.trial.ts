@@ -43,7 +43,7 @@ t.test('the Debian package on one host', { skip: hostsUnavailable() ?? false }, 
 
 async function installs(t: Test, host: Host): Promise<void> {
   await host.must('groupadd docker')
-  t.match(await host.must(INSTALL), /constellation init\n.*constellation join.*\n.*usermod -aG docker/)
+  t.match(await host.must(INSTALL), /constellation init\n.*constellation join.*\n.*init offers.*Docker/)
   t.match(await host.run('systemctl start constellation'), { code: 1, err: 'Assertion failed' }, 'too early')
   t.equal(await host.must(STATE), 'inactive disabled')
   t.equal(await host.must('find /etc/systemd -name "constellation*"'), '', 'no unit is enabled')

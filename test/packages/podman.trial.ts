@@ -53,7 +53,7 @@ t.test('under the unit the agent reaches Podman as the docs say', { skip }, asyn
     await use(socket)
     const said = await until(() => host.must('constellation doctor | grep -A3 "the engine at"'))
     t.match(said.replace(/\s+/g, ' '), /may not enter.*Podman and rootless engines/, owner)
-    t.notMatch(said, 'usermod')
+    t.notMatch(said, 'setup --docker')
     await host.must(`OWNER=${owner} SOCKET=${socket}\n${RECIPE}systemctl try-restart container-engine`)
     await use('/run/container-engine.sock')
     t.equal(await connected(), 'podman', owner)

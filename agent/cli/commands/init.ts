@@ -6,6 +6,8 @@ import { CliError } from '../errors.ts'
 import type { CliIo } from '../io.ts'
 import { printInvitation } from '../joining/invitation.ts'
 import { addHostOptions, addTermOptions, findSetup, type TermOptions } from '../joining/options.ts'
+import { Dialogue } from '../setup/dialogue.ts'
+import { addSetupFlags, allFlags, choicesIn } from '../setup/flags.ts'
 
 const USES = 10
 
@@ -13,15 +15,23 @@ const USES = 10
 export function initCommand(io: CliIo): Command {
   const command = newCommand(
     'init',
-    'Create a cluster on this host, start its agent, and print the line that the other hosts join with.',
-    ['constellation init', 'constellation init --advertise 10.0.0.1'],
+    'Create a cluster on this host, start its agent, and print the line that the other hosts join with. On a terminal it offers what it finds, unless flags say what to set up.',
+    [
+      'constellation init',
+      'constellation init --docker --traefik --address 192.168.1.50 --domain example.com',
+      'constellation init --advertise 10.0.0.1',
+    ],
   )
-  return addTermOptions(addHostOptions(command), USES).action(
+  return addTermOptions(addSetupFlags(addHostOptions(command), allFlags(io)), USES).action(
     async (options: Places & TermOptions & { readonly advertise?: string }) => {
       const { initCluster } = await import('../../cluster/joining/host/init.ts')
+      const { HostSetup } = await import('../setup/host-setup.ts')
+      using dialogue = Dialogue.on(io)
+      const setup = await findSetup(options, io)
+      const wishes = { choices: choicesIn(options, io), dialogue, needsFlags: true }
       const hosts = await initCluster(
-        { ...options, choose: (found) => choose(found, io) },
-        await findSetup(options, io),
+        { ...options, choose: (found) => choose(found, dialogue) },
+        { ...setup, steps: new HostSetup(wishes, setup, io.tables.setups) },
       )
       if (hosts === null) return
       await printInvitation(options, io)
@@ -30,19 +40,13 @@ export function initCommand(io: CliIo): Command {
   )
 }
 
-async function choose(found: readonly OwnAddress[], io: CliIo): Promise<string> {
+async function choose(found: readonly OwnAddress[], dialogue: Dialogue | null): Promise<string> {
   const shown = found.map(({ ip, device }) => `${ip} (${device})`)
-  if (io.isTerminal && 'isTTY' in io.stdin && io.stdin.isTTY === true) {
-    // In the executable, `import()` of a module of Node prints a warning.
-    const { createInterface } = process.getBuiltinModule('node:readline')
-    const question = `At which address do the other hosts reach this one? Type 1-${found.length}:`
-    io.print([...shown.map((text, i) => `  ${i + 1}  ${text}`), question])
-    using lines = createInterface({ input: io.stdin })
-    for await (const line of lines) {
-      const chosen = found.find(({ ip }, i) => [ip, String(i + 1)].includes(line.trim()))
-      if (chosen !== undefined) return chosen.ip
-      io.print(question)
-    }
+  const question = `At which address do the other hosts reach this one? Type 1-${found.length}:`
+  let line = await dialogue?.ask([...shown.map((text, i) => `  ${i + 1}  ${text}`), question])
+  for (; typeof line === 'string'; line = await dialogue?.ask([question])) {
+    const chosen = found.find(({ ip }, i) => line === ip || line === String(i + 1))
+    if (chosen !== undefined) return chosen.ip
   }
   throw new CliError(
     'CLI_USAGE',

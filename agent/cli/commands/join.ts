@@ -7,6 +7,7 @@ import { examplesText } from '../client-command.ts'
 import { CliError } from '../errors.ts'
 import type { CliIo } from '../io.ts'
 import { addHostOptions, findSetup } from '../joining/options.ts'
+import { addSetupFlags, choicesIn, hostFlags } from '../setup/flags.ts'
 
 const INPUT_BYTES_MAX = 32_768
 
@@ -15,7 +16,7 @@ export function joinCommand(io: CliIo): Command {
   const command = new Command('join')
     .description('Make this host a member of the cluster that invited it, and start its agent.')
     .argument('<token>', 'what init or invite printed; a file with it; or - for standard input')
-  return addHostOptions(command)
+  return addSetupFlags(addHostOptions(command), hostFlags(io))
     .option('--replace', "take the place of a dead node with the same name, or of this host's former node")
     .option('--discard-own', 'join although this host has keys or services of its own; they are moved aside')
     .addHelpText(
@@ -26,6 +27,7 @@ export function joinCommand(io: CliIo): Command {
       'after',
       examplesText([
         'constellation join invitation.txt',
+        'constellation join invitation.txt --docker --traefik',
         'constellation join - --advertise 10.0.0.2 --node n2',
       ]),
     )
@@ -36,7 +38,10 @@ export function joinCommand(io: CliIo): Command {
       const text = looksLikeToken(source) ? source : find(await readSource(source, io))
       const token = parseToken(text ?? '')
       const { joinCluster } = await import('../../cluster/joining/host/join.ts')
-      await joinCluster(token, options, await findSetup(options, io))
+      const { HostSetup } = await import('../setup/host-setup.ts')
+      const setup = await findSetup(options, io)
+      const steps = new HostSetup({ choices: choicesIn(options, io) }, setup, io.tables.setups)
+      await joinCluster(token, options, { ...setup, steps })
     })
 }
 

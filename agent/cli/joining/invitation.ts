@@ -1,7 +1,8 @@
 import type { Places } from '../../cluster/joining/host/installation.ts'
 import type { OperatorRequest, OperatorResults } from '../../cluster/joining/messages.ts'
 import type { CliIo } from '../io.ts'
-import type { TermOptions } from './options.ts'
+import { flagWords } from '../setup/flags.ts'
+import { findSetup, type TermOptions } from './options.ts'
 
 /** Gives an order to the agent of this host. @throws ConfigError, JoinError */
 export async function order<Given extends OperatorRequest>(
@@ -28,11 +29,13 @@ export async function printInvitation(
       'warning: only this machine reaches the agent; "constellation init --advertise IP" opens it to other hosts',
     )
   }
-  if (options.json === true) return io.writeJson(made, 2)
+  const { presentChoices } = await import('../setup/present.ts')
+  const flags = flagWords(await presentChoices(await findSetup(options, io), io.tables.setups))
+  if (options.json === true) return io.writeJson({ ...made, flags }, 2)
   io.print([
     `Run this on ${uses === 1 ? 'the new host' : 'each other host'}:`,
     '',
-    `  sudo constellation join ${made.token}`,
+    `  sudo constellation join ${[made.token, ...flags].join(' ')}`,
     '',
     `It admits ${name ?? (uses === 1 ? 'one host' : `up to ${uses} hosts`)} until ${timeText(made.expires)}. Keep it secret; "constellation invite revoke ${made.id}" ends it sooner.`,
   ])

@@ -1,13 +1,18 @@
 import { isDeepStrictEqual } from 'node:util'
 import type { Logger } from 'pino'
-import { type ConsensusClient, SETTINGS_KEY, type StateView } from '../../../consensus/client.ts'
+import {
+  type CallOptions,
+  type ConsensusClient,
+  SETTINGS_KEY,
+  type StateView,
+} from '../../../consensus/client.ts'
 import { Follower } from '../../../consensus/records/follower.ts'
 import { KeptFile } from '../../../runtime/kept-file.ts'
 import type { NodeSettings } from './node-settings.ts'
-import { type SeenRecord, seenFile, seenIn } from './record.ts'
+import { encodeRecord, type SeenRecord, seenFile, seenIn } from './record.ts'
 
 interface FollowerCollaborators {
-  readonly client: Pick<ConsensusClient, 'read' | 'watch' | 'status' | 'onStatus'>
+  readonly client: Pick<ConsensusClient, 'read' | 'propose' | 'watch' | 'status' | 'onStatus'>
   readonly settings: NodeSettings
   readonly log: Logger
 }
@@ -37,7 +42,10 @@ export class RecordFollower {
       {
         client,
         log,
-        take: (view, isCurrent) => this.#take(view, isCurrent),
+        take: (view, isCurrent, call) =>
+          this.#seen.isProposal && view.kvGet(SETTINGS_KEY) === undefined
+            ? this.#propose(call)
+            : this.#take(view, isCurrent),
         alsoOn: (wake) => client.onStatus(wake),
       },
     )
@@ -57,6 +65,17 @@ export class RecordFollower {
     return [null, this.#with.client.status().clusterId].includes(this.#seen.clusterId)
   }
 
+  /** Commits the settings of `init`. The agent runs with them meanwhile, so those that are read at the start need no restart. */
+  async #propose(call: CallOptions): Promise<void> {
+    const { client } = this.#with
+    const { leader, peers } = client.status()
+    if (leader === null) return
+    // The configuration was changed after `init`, and the host has joined others. Their behaviour must stay.
+    if (peers.length > 1) return this.#take((await client.read('default', call)).view, true)
+    const value = encodeRecord(this.#seen.settings)
+    await client.propose({ type: 'kv.set', key: SETTINGS_KEY, value, flags: 0n, cas: 0 }, call)
+  }
+
   #take(view: StateView, isCurrent: boolean): void {
     // After a start the state is older than the file for a while, and without a quorum it may stay so.
     if (!isCurrent && (!this.#isSameCluster() || view.appliedIndex < this.#seen.index)) return
@@ -68,7 +87,7 @@ export class RecordFollower {
       return
     }
     const isNew = !isDeepStrictEqual(seen.settings, this.#seen.settings)
-    if (!isNew && this.#isSameCluster()) return
+    if (!isNew && this.#isSameCluster() && !this.#seen.isProposal) return
     this.#seen = seen
     this.#file.save(() => JSON.stringify(this.#seen))
     if (isNew) this.#with.settings.follow(seen.settings)

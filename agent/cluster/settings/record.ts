@@ -21,6 +21,8 @@ export interface SeenRecord {
   /** The state had this record at this index of the log. */
   readonly index: number
   readonly settings: SettingsRecord
+  /** No cluster has these settings yet: `init` left them for the agent to commit in the one that it creates. */
+  readonly isProposal?: boolean
 }
 
 export const RECORD_BYTES_MAX = 64 * 1024

@@ -8,7 +8,7 @@ export const DOCKER_CODES = {
     meaning:
       'The agent may not use the socket of the container engine. For Podman, a rootless engine or a proxy the finding names another remedy.',
     remedy:
-      'Run `usermod -aG docker constellation` and restart the agent; a container gets the group with `--group-add`. That group is as good as root.',
+      'Run `sudo constellation setup --docker`, which gives the agent the group of the socket; a container gets the group with `--group-add`. That group is as good as root.',
   },
   'docker-missing': {
     check: 'docker',

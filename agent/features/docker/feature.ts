@@ -13,5 +13,14 @@ export const DOCKER: Feature<DockerConfig | null> = {
   commands: [
     { group: 'Services', summary: 'List the containers of a host and their services', build: dockerCommand },
   ],
+  setup: {
+    flags: [
+      {
+        name: 'docker',
+        description: 'register the containers of this host; the agent gets the power of root',
+      },
+    ],
+    load: () => import('./setup.ts'),
+  },
   load: () => import('./part.ts'),
 }

@@ -17,6 +17,9 @@ export interface DockerConfig {
   readonly runOnce: boolean
 }
 
+/** Where Docker listens unless it was told otherwise. */
+export const USUAL_SOCKET = '/var/run/docker.sock'
+
 const feature = settingsOf((options: DockerConfig | null) => ({ isOn: options !== null }))
 const docker = settingsOf((options: DockerConfig | null) => options)
 
@@ -29,7 +32,7 @@ const TABLE = {
   ),
   'providers.docker.socket': docker(
     engineAddress(),
-    '/var/run/docker.sock',
+    USUAL_SOCKET,
     'Socket of Docker or Podman, or the address of a proxy for it.',
     'socket',
   ),

@@ -14,7 +14,7 @@ export const LB_CODES = {
     severity: 'fail',
     meaning: 'A host cannot take a floating address. This is a warning while another host holds its lease.',
     remedy:
-      'Check `lb.address` and `lb.interface`, and that the agent has the capabilities of `floating-address.conf`.',
+      'Check `lb.address` and `lb.interface`. `sudo constellation setup` on that host gives the agent the right to add addresses.',
   },
   'entry-down': {
     check: 'entry',

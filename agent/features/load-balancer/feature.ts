@@ -7,5 +7,16 @@ export const LOAD_BALANCER: Feature<LbConfig> = {
   name: 'lb',
   settings: LB_SETTINGS,
   codes: LB_CODES,
+  setup: {
+    flags: [
+      {
+        name: 'address',
+        value: 'ip',
+        description: 'unused address of the local network that follows a living host',
+        setting: 'lb.address',
+      },
+    ],
+    load: () => import('./setup.ts'),
+  },
   load: () => import('./part.ts'),
 }

@@ -10,6 +10,7 @@ import {
 import { CliError } from '../../cli/errors.ts'
 import { readInput, utf8Text } from '../../cli/input.ts'
 import type { CliIo } from '../../cli/io.ts'
+import { configCommand } from './setup/config-command.ts'
 
 const FILE_BYTES_MAX = 16 * 1024 * 1024
 
@@ -17,16 +18,18 @@ const FILE_BYTES_MAX = 16 * 1024 * 1024
 export function traefikCommand(io: CliIo): Command {
   return newCommand(
     'traefik',
-    'Show and explain the document that Traefik polls, and check configuration files.',
+    'Show and explain the document that Traefik polls, and print or check configuration files.',
     [
       'constellation traefik show',
       'constellation traefik explain web',
       'constellation traefik check dynamic.yaml --traefik 3.4',
+      'constellation traefik config',
     ],
   )
     .addCommand(showCommand(io), { isDefault: true })
     .addCommand(explainCommand(io))
     .addCommand(checkCommand(io))
+    .addCommand(configCommand(io))
 }
 
 interface ShowOptions extends ClientOptions {

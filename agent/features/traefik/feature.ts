@@ -2,6 +2,7 @@ import type { Feature } from '../../contract/feature.ts'
 import { TRAEFIK_CODES } from './codes.ts'
 import { traefikCommand } from './command.ts'
 import { TRAEFIK_SETTINGS, type TraefikConfig } from './settings.ts'
+import { IMAGE } from './setup/static-config.ts'
 
 /** The dynamic configuration for the HTTP provider of Traefik. */
 export const TRAEFIK: Feature<TraefikConfig | null> = {
@@ -11,5 +12,19 @@ export const TRAEFIK: Feature<TraefikConfig | null> = {
   commands: [
     { group: 'Services', summary: 'Show, explain and check the routes for Traefik', build: traefikCommand },
   ],
+  setup: {
+    flags: [
+      { name: 'traefik', description: 'run Traefik in a container on ports 80 and 443' },
+      { name: 'traefik-image', value: 'image', description: `image for that (default: ${IMAGE})` },
+      {
+        name: 'domain',
+        value: 'domain',
+        description: 'route SERVICE.DOMAIN to each service whose labels give no rule',
+        setting: 'providers.traefik.domain',
+      },
+    ],
+    defaults: { 'providers.traefik.retries': true },
+    load: () => import('./setup/steps.ts'),
+  },
   load: () => import('./part.ts'),
 }

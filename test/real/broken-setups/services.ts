@@ -22,7 +22,7 @@ function poll(host: Host, agent: string): void {
 export const SERVICE_SETUPS: Readonly<Record<string, Setup>> = {
   'docker-forbidden': {
     code: 'docker-forbidden',
-    says: /may not be opened.*usermod -aG docker constellation.*as good as root/,
+    says: /may not be opened.*constellation setup --docker.*as good as root/,
     needs: [...DOCKER, 'setpriv'],
     make: async ({ n1 }) => {
       const engine = new RealEngine('docker')

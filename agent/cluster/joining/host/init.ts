@@ -29,7 +29,7 @@ interface InitOptions {
  * cluster has; null if the operator has yet to start the agent. @throws JoinError
  */
 export async function initCluster(options: InitOptions, setup: Setup): Promise<number | null> {
-  const { installation, unit, say } = setup
+  const { installation, unit, steps, say } = setup
   const { dataDir, cluster } = installation.config
   await installation.checkWritable()
   const data = await inspect(dataDir)
@@ -41,7 +41,9 @@ export async function initCluster(options: InitOptions, setup: Setup): Promise<n
   if (data.others.length > 0 && (options.advertise ?? options.node) !== undefined) {
     say(`This host has other members, so its address and name stay as ${installation.file} has them.`)
   }
+  await steps?.check(data.cluster === null)
   const isChanged = data.others.length === 0 && (await prepare(options, setup))
+  await steps?.prepare()
   const prepared = installation.reread()
   if (unit !== null) {
     await unit.run('enable')
@@ -57,6 +59,7 @@ export async function initCluster(options: InitOptions, setup: Setup): Promise<n
   }
   const { hosts } = await untilMember(prepared)
   say(`This host ${data.cluster === null ? 'has created' : 'is a member of'} the cluster "${cluster.name}".`)
+  await steps?.finish()
   return hosts
 }
 

@@ -5,7 +5,7 @@ import { type Document, isMap, isScalar, parseDocument, YAMLMap } from 'yaml'
 import { decodeText } from '../../../../runtime/encoding.ts'
 import { readIfThere } from '../../../../runtime/read.ts'
 import { type ConfigFlags, type ConfigSources, loadConfig } from '../../../config/load.ts'
-import { envName, type SettingPath } from '../../../config/schema.ts'
+import { envName } from '../../../config/schema.ts'
 import type { Config } from '../../../config/types.ts'
 import { makeDirectory } from '../../../process/data-dir.ts'
 import { refusal } from '../errors.ts'
@@ -27,7 +27,7 @@ export interface Places {
 }
 
 /** New values of settings. Null takes a setting out of the file. */
-export type Changes = { readonly [Path in SettingPath]?: string | readonly string[] | null }
+export type Changes = Readonly<Record<string, string | boolean | readonly string[] | null>>
 
 type Surroundings = Pick<ConfigSources, 'env' | 'tables'>
 
@@ -107,7 +107,8 @@ export class Installation {
         if (document.hasIn(path)) document.deleteIn(path)
         continue
       }
-      if (path.length > 1) document.set(path[0], asMap(document.get(path[0], true)))
+      for (let depth = 1; depth < path.length; depth++)
+        document.setIn(path.slice(0, depth), asMap(document.getIn(path.slice(0, depth), true)))
       document.setIn(path, value)
     }
     return JSON.stringify(document) === before ? null : document.toString({ lineWidth: 0 })

@@ -31,7 +31,7 @@ export interface JoinOptions {
 
 /** Makes this host a member of the cluster of the token. It may be repeated, also after a crash. @throws JoinError */
 export async function joinCluster(token: Token, options: JoinOptions, setup: Setup): Promise<void> {
-  const { installation, unit, say } = setup
+  const { installation, unit, steps, say } = setup
   const { dataDir, mesh } = installation.config
   const named = namedPlace(options.advertise, mesh)
   await installation.checkWritable()
@@ -42,7 +42,11 @@ export async function joinCluster(token: Token, options: JoinOptions, setup: Set
   }
   const isOver = options.replace === true && (await isSuperseded(data, token, setup))
   if (!isOver) checkDispensable(data, dataDir, options.discardOwn === true)
+  await steps?.check(false)
   const { hosts, isOnEtcd } = await enter(token, { ...options, named }, setup)
+  // Only now does this host know the settings of the cluster.
+  await steps?.check(false)
+  await steps?.prepare()
   if (isOver && data.services > 0)
     say('warning: register the services again that this host got through the API.')
   const joined = installation.reread()
@@ -52,6 +56,7 @@ export async function joinCluster(token: Token, options: JoinOptions, setup: Set
     await unit.run('restart')
     await untilMember(joined)
     say(`${joined.config.node.name} has joined. The cluster has ${hosts} hosts.`)
+    await steps?.finish()
   }
   if (hosts === 2 && !isOnEtcd) say(TWO_HOSTS)
 }
@@ -66,7 +71,7 @@ async function isSuperseded(data: OwnData, token: Token, { installation }: Setup
 }
 
 /** Sees that the agent of a host that belongs already runs. */
-async function stay({ id, secret }: Token, { installation, unit, say }: Setup): Promise<void> {
+async function stay({ id, secret }: Token, { installation, unit, steps, say }: Setup): Promise<void> {
   const { node, dataDir } = installation.config
   say(`${node.name} is already a member of this cluster.`)
   const keys = await keysOf(installation).catch(() => [])
@@ -75,10 +80,13 @@ async function stay({ id, secret }: Token, { installation, unit, say }: Setup): 
       `warning: this host lacks the key that the invitation was made with. If the invitation is new, the host has missed a change of keys: stop its agent, move ${dataDir} away, and join with --replace.`,
     )
   }
+  await steps?.check(false)
   if (unit === null) return
+  await steps?.prepare()
   await unit.run('enable')
   await unit.run('start')
   if (!unit.wasActive) await untilMember(installation)
+  await steps?.finish()
 }
 
 /** Redeems the invitation and writes the files. Returns how many hosts the cluster has with this one. */

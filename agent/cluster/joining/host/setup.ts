@@ -1,11 +1,22 @@
 import type { Installation } from './installation.ts'
 import type { Unit } from './unit.ts'
 
+/** The steps of the features, at the points where `init` and `join` call them. All throw JoinError. */
+export interface Steps {
+  /** Checks the host as its files are now, and changes nothing. `isFounding`: its agent will create a cluster. */
+  check(isFounding: boolean): Promise<void>
+  /** Does what must be done before the agent starts. */
+  prepare(): Promise<void>
+  /** Does the rest, after systemd has started the agent. */
+  finish(): Promise<void>
+}
+
 /** What `init` and `join` work with. */
 export interface Setup {
   readonly installation: Installation
   /** Null where the operator starts the agent. */
   readonly unit: Unit | null
+  readonly steps?: Steps
   /** Prints lines for the operator. */
   readonly say: (...lines: readonly string[]) => void
 }

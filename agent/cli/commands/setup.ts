@@ -1,0 +1,25 @@
+import type { Command } from 'commander'
+import { newCommand } from '../client-command.ts'
+import type { CliIo } from '../io.ts'
+import { findSetup } from '../joining/options.ts'
+import { addSetupFlags, allFlags, choicesIn } from '../setup/flags.ts'
+
+/** `constellation setup`: the steps of `init` and `join`, on a host that is a member already. */
+export function setupCommand(io: CliIo): Command {
+  const command = newCommand(
+    'setup',
+    'Arrange on a member what init and join arrange on a new host. Without flags it checks and mends what the host has. Run it as root, on one host at a time: it restarts the agent if it must.',
+    [
+      'constellation setup --docker --traefik --address 192.168.1.50 --domain example.com',
+      'constellation setup --traefik --dry-run',
+      'constellation setup',
+    ],
+  )
+  return addSetupFlags(command, allFlags(io))
+    .option('--dry-run', 'check, and print what would change')
+    .action(async (options: { readonly dryRun?: boolean }) => {
+      const { setUpMember } = await import('../setup/member.ts')
+      const wishes = { choices: choicesIn(options, io), isDryRun: options.dryRun === true }
+      await setUpMember(wishes, await findSetup({}, io), io.tables.setups)
+    })
+}

@@ -1,0 +1,33 @@
+import type { Interface } from 'node:readline'
+import type { CliIo } from '../io.ts'
+
+/** Questions to the person at the terminal. One reader serves them all, so that no line that was typed ahead is lost. */
+export class Dialogue {
+  readonly #io: CliIo
+  #input: { readonly reader: Interface; readonly lines: AsyncIterator<string> } | null = null
+
+  private constructor(io: CliIo) {
+    this.#io = io
+  }
+
+  /** Null unless both input and output are a terminal. */
+  static on(io: CliIo): Dialogue | null {
+    return io.isTerminal && 'isTTY' in io.stdin && io.stdin.isTTY === true ? new Dialogue(io) : null
+  }
+
+  /** Prints the lines and answers the next one that is typed, trimmed; null at the end of the input. */
+  async ask(lines: readonly string[]): Promise<string | null> {
+    this.#io.print(lines)
+    if (this.#input === null) {
+      // In the executable, `import()` of a module of Node prints a warning.
+      const reader = process.getBuiltinModule('node:readline').createInterface({ input: this.#io.stdin })
+      this.#input = { reader, lines: reader[Symbol.asyncIterator]() }
+    }
+    const { done, value } = await this.#input.lines.next()
+    return done ? null : value.trim()
+  }
+
+  [Symbol.dispose](): void {
+    this.#input?.reader.close()
+  }
+}

@@ -1,0 +1,71 @@
+import type { ApiClient } from '../cli/api-client.ts'
+import type { Unit } from '../cluster/joining/host/unit.ts'
+import type { Config } from '../config/types.ts'
+
+/** A flag of `init`, `join` and `setup`. */
+export interface SetupFlag {
+  /** Without the dashes. */
+  readonly name: string
+  /** What the help calls its value. A flag without one is a switch. */
+  readonly value?: string
+  readonly description: string
+  /** The setting of the cluster that gets the value. `join` lacks such a flag, because the cluster hands the setting on. */
+  readonly setting?: string
+}
+
+/** The flags that were given, by name. A switch is true. */
+export type SetupChoices = Readonly<Record<string, string | true>>
+
+/** Values by the path of their setting, as the configuration file has them. */
+export type SettingValues = Readonly<Record<string, string | boolean | readonly string[]>>
+
+/** What a feature adds to `init`, `join` and `setup`. */
+export interface FeatureSetup {
+  readonly flags: readonly SetupFlag[]
+  /** Settings that `init` gives a new cluster, unless the configuration has them. Existing clusters stay as they are. */
+  readonly defaults?: SettingValues
+  load(): Promise<SetupSteps>
+}
+
+/** The steps of a feature. None of these functions changes anything. */
+export interface SetupSteps {
+  /** What a bare `init` asks on a terminal, by the name of the flag. It leaves out what this host cannot have. */
+  questions?(host: SetupHost): Promise<Readonly<Record<string, string>>>
+  /** The flags that make another host like this one. `invite` prints them, and `setup` without flags repeats them. */
+  present?(config: Config): Promise<SetupChoices>
+  /** Checks all it can, and answers what to do; null for nothing. @throws JoinError that says what to change */
+  plan(choices: SetupChoices, host: SetupHost): Promise<SetupPlan | null>
+}
+
+/** The host that is being set up. */
+export interface SetupHost {
+  /** The configuration under the settings of the cluster, with the flags that are settings. */
+  readonly config: Config
+  /** The same without these flags. */
+  readonly before: Config
+  /** The configuration file. */
+  readonly file: string
+  /** Null where the operator starts the agent. */
+  readonly unit: Unit | null
+  say(line: string): void
+  /** Does `work` and prints "`did` `what`.", or for `--dry-run` only "Would `verb` `what`.". */
+  change(
+    verbs: readonly [verb: string, did: string],
+    what: string,
+    work: () => Promise<unknown>,
+  ): Promise<void>
+}
+
+/** What a feature does to a host. Each step looks at what is there, so that running it again mends a failure. */
+export interface SetupPlan {
+  /** For the configuration file of this host. */
+  readonly settings?: SettingValues
+  /** Like `FeatureSetup.defaults`. */
+  readonly defaults?: SettingValues
+  /** Runs before the agent is started. */
+  prepare?(): Promise<void>
+  /** Whether an agent with this /proc/PID/status has to restart, because it lacks what `prepare` gave. */
+  needsRestart?(status: string): boolean
+  /** Runs when the agent is a member and has all settings. `api` needs no token. */
+  finish?(api: ApiClient): Promise<void>
+}

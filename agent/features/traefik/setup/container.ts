@@ -1,0 +1,160 @@
+import { setTimeout as sleep } from 'node:timers/promises'
+import { stripVTControlCharacters } from 'node:util'
+import { httpRequest } from '../../../../runtime/http-request.ts'
+import { type Printed, runProgram } from '../../../cli/setup/program.ts'
+import { refusal } from '../../../cluster/joining/errors.ts'
+import { USUAL_SOCKET } from '../../docker/settings.ts'
+import type { TraefikFolder } from './folder.ts'
+import { CONTAINER, IMAGE, PING_URL } from './static-config.ts'
+
+export const NAME = 'constellation-traefik'
+/** The container that is being replaced has this name until the new one answers. */
+const FORMER = `${NAME}-former`
+/** Marks a container as ours. Its value is a hash of all that the container was made from. */
+const MADE_FROM = 'constellation-setup.made-from'
+/** The image, if the operator chose it. Otherwise the container follows the default of each release. */
+const CHOSEN_IMAGE = 'constellation-setup.image'
+const PULL_MS_MAX = 600_000
+const START_MS_MAX = 60_000
+const PAUSE_MS = 200
+
+/** The managed container as the engine has it. */
+export interface Found {
+  readonly isRunning: boolean
+  readonly madeFrom: string
+  readonly chosenImage: string | null
+}
+
+interface Inspected {
+  readonly State: { readonly Status: string }
+  readonly RestartCount: number
+  readonly Config: { readonly Labels: Readonly<Record<string, string>> | null }
+}
+
+/** Null if there is none. @throws JoinError if no engine answers, or the name belongs to a container of the user */
+export async function findContainer(name = NAME): Promise<Found | null> {
+  const found = await inspect(name)
+  if (found === null) return null
+  const { [MADE_FROM]: madeFrom, [CHOSEN_IMAGE]: chosenImage } = found.Config.Labels ?? {}
+  if (madeFrom === undefined)
+    throw refusal(
+      `the container ${name} was not made by this command: rename it with "docker rename", or leave --traefik out`,
+    )
+  return { isRunning: found.State.Status === 'running', madeFrom, chosenImage: chosenImage || null }
+}
+
+/** The names of the running containers that publish this port. */
+export async function publishers(port: number): Promise<string> {
+  const { out } = await docker('ps', '--format', '{{.Names}} {{.Ports}}')
+  const lines = out.split('\n').filter((line) => line.includes(`:${port}->`))
+  return lines.map((line) => line.split(' ')[0]).join(', ')
+}
+
+export async function hasImage(image: string): Promise<boolean> {
+  return await docker('image', 'inspect', '--format', '{{.Id}}', image).then(
+    () => true,
+    () => false,
+  )
+}
+
+/** @throws JoinError */
+export async function pull(image: string): Promise<void> {
+  const explain = (reason: string): string =>
+    `cannot pull ${image} (${reason}). Let Docker reach its registry, or bring the image with "docker load". Then repeat this command`
+  await runProgram(command('pull', '--quiet', image), explain, PULL_MS_MAX)
+}
+
+/** The arguments of `docker run` but for name and label. They hold no secret: the token is in a file. */
+export function runArguments(folder: TraefikFolder, chosenImage: string | null): readonly string[] {
+  const { restart, stopSeconds, capability, securityOption, configFolder, dataFolder, log } = CONTAINER
+  return [
+    ...['--restart', restart, '--stop-timeout', String(stopSeconds)],
+    // An engine that remaps users lets no container into the network of the host otherwise.
+    ...['--network', 'host', '--userns', 'host'],
+    ...['--cap-drop', 'ALL', '--cap-add', capability, '--security-opt', securityOption],
+    ...['--volume', `${folder.path}:${configFolder}:ro,z`, '--volume', `${NAME}:${dataFolder}`],
+    ...['--log-driver', log.driver],
+    ...Object.entries(log.options).flatMap(([key, value]) => ['--log-opt', `${key}=${value}`]),
+    ...(folder.variables === null ? [] : ['--env-file', folder.variables.file]),
+    ...['--label', 'constellation.enable=false', '--label', `${CHOSEN_IMAGE}=${chosenImage ?? ''}`],
+    chosenImage ?? IMAGE,
+  ]
+}
+
+/** The files of a new container, and how to get the former ones back. */
+interface Replacement {
+  readonly args: readonly string[]
+  readonly madeFrom: string
+  write(): Promise<void>
+  undo(): Promise<void>
+}
+
+/** Starts a new container in place of the present one, which comes back if the new one does not answer. @throws JoinError */
+export async function replaceContainer({ args, madeFrom, write, undo }: Replacement): Promise<void> {
+  // An interrupted run may have left it.
+  if ((await findContainer(FORMER)) !== null) await docker('rm', '--force', FORMER)
+  const former = await findContainer()
+  if (former !== null) {
+    await docker('stop', NAME)
+    await docker('rename', NAME, FORMER)
+  }
+  try {
+    await write()
+    await docker('run', '--detach', '--name', NAME, '--label', `${MADE_FROM}=${madeFrom}`, ...args)
+    await untilAnswering()
+  } catch (error) {
+    if ((await findContainer()) !== null) await docker('rm', '--force', NAME)
+    if (former === null) throw error
+    await undo()
+    await docker('rename', FORMER, NAME)
+    if (!former.isRunning) throw error
+    await startContainer()
+    throw refusal(`${(error as Error).message}. The former Traefik runs again`)
+  }
+  if (former !== null) await docker('rm', FORMER)
+}
+
+/** Starts the container that is there, and waits until it answers. @throws JoinError */
+export async function startContainer(): Promise<void> {
+  await docker('restart', NAME)
+  await untilAnswering()
+}
+
+async function untilAnswering(): Promise<void> {
+  for (
+    const deadline = performance.now() + START_MS_MAX;
+    performance.now() < deadline;
+    await sleep(PAUSE_MS)
+  ) {
+    // A proxy of the environment must not be asked for loopback.
+    const request = { bytesMax: 4096, timeoutMs: 1000, connection: { agent: false } }
+    const answer = await httpRequest(PING_URL, request).catch(() => null)
+    const found = await inspect(NAME)
+    if (found?.State.Status !== 'running' || found.RestartCount > 0) break
+    if (answer?.status === 200) return
+  }
+  const { out, err } = await docker('logs', '--tail', '1', NAME)
+  const said = stripVTControlCharacters(err || out).replace(/Bearer [\w-]+/g, 'Bearer …')
+  throw refusal(
+    `Traefik does not answer at ${PING_URL} (its log: ${said.slice(0, 500) || 'empty'}). Check custom.yml and the image, then repeat this command`,
+  )
+}
+
+async function inspect(name: string): Promise<Inspected | null> {
+  const { out } = await docker('ps', '--all', '--format', '{{.Names}}')
+  if (!out.split('\n').includes(name)) return null
+  return JSON.parse((await docker('container', 'inspect', name)).out)[0]
+}
+
+function docker(verb: string, ...args: readonly string[]): Promise<Printed> {
+  const advice =
+    verb === 'ps'
+      ? 'Install Docker ("apt install docker.io") or start it ("systemctl start docker"), or leave --traefik out'
+      : 'Mend that, then repeat this command'
+  return runProgram(command(verb, ...args), (reason) => `"docker ${verb}" failed (${reason}). ${advice}`)
+}
+
+/** A context or DOCKER_HOST may name the engine of another machine. */
+function command(...args: readonly string[]): readonly [string, ...string[]] {
+  return ['docker', '--host', `unix://${USUAL_SOCKET}`, ...args]
+}

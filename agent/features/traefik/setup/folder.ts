@@ -1,0 +1,111 @@
+import { hash } from 'node:crypto'
+import { existsSync } from 'node:fs'
+import { mkdir } from 'node:fs/promises'
+import { join } from 'node:path'
+import { parse, stringify } from 'yaml'
+import { replaceFile } from '../../../../runtime/atomic-file.ts'
+import { decodeText } from '../../../../runtime/encoding.ts'
+import { isObject } from '../../../../runtime/json.ts'
+import { readIfThere } from '../../../../runtime/read.ts'
+import { refusal } from '../../../cluster/joining/errors.ts'
+import { type AgentAccess, CONTAINER, staticConfig } from './static-config.ts'
+
+type Tree = Readonly<Record<string, unknown>>
+
+const HEADER =
+  '# Written by `constellation setup --traefik`. Put your changes into custom.yml, and run that again.\n# sha256 '
+const CUSTOM = `# Your own static configuration of Traefik. \`sudo constellation setup --traefik\` lays it over traefik.yml.
+# The container sees this folder as ${CONTAINER.configFolder}, keeps ${CONTAINER.dataFolder} in a volume, and gets the variables of custom.env.
+#
+# certificatesResolvers:
+#   letsencrypt:
+#     acme:
+#       email: you@example.com
+#       storage: ${CONTAINER.dataFolder}/acme.json
+#       dnsChallenge: { provider: cloudflare }
+`
+
+/** The files of the managed Traefik, as they were found. Only root can enter their folder. */
+export class TraefikFolder {
+  readonly path: string
+  readonly file: string
+  /** The text of traefik.yml; null without one. */
+  readonly written: string | null
+  /** The file with the user's variables and its text; null without one. */
+  readonly variables: { readonly file: string; readonly text: string } | null
+  readonly #custom: Tree
+
+  private constructor(path: string, written: string | null, custom: Tree, variables: string | null) {
+    this.path = path
+    this.file = join(path, 'traefik.yml')
+    this.written = written
+    this.variables = variables === null ? null : { file: join(path, 'custom.env'), text: variables }
+    this.#custom = custom
+  }
+
+  /** @throws JoinError if traefik.yml has changes by hand, which would be lost, or custom.yml is no YAML mapping */
+  static async read(path: string): Promise<TraefikFolder> {
+    const [written = null, custom = null, variables = null] = await Promise.all(
+      ['traefik.yml', 'custom.yml', 'custom.env'].map((name) => readIfThere(join(path, name))),
+    )
+    const text = written?.toString() ?? null
+    if (text !== null && text !== sealed(text.split('\n').slice(2).join('\n')))
+      throw refusal(
+        `${path}/traefik.yml was changed by hand. Move your changes to custom.yml beside it, delete traefik.yml, and repeat this command`,
+      )
+    return new TraefikFolder(
+      path,
+      text,
+      parseCustom(join(path, 'custom.yml'), custom),
+      variables?.toString() ?? null,
+    )
+  }
+
+  /** The secret of the token in traefik.yml; null without one. */
+  get secret(): string | null {
+    return /^ +Authorization: Bearer ([\da-f-]{36})$/m.exec(this.written ?? '')?.[1] ?? null
+  }
+
+  /** The text of traefik.yml: ours, with the user's laid over it. */
+  render(access: AgentAccess): string {
+    return sealed(stringify(merged(staticConfig(access), this.#custom), { lineWidth: 0 }))
+  }
+
+  /** Writes traefik.yml, and an example of custom.yml if there is none. */
+  async write(text: string): Promise<void> {
+    await mkdir(this.path, { recursive: true, mode: 0o700 })
+    const custom = join(this.path, 'custom.yml')
+    if (!existsSync(custom)) await replaceFile(custom, CUSTOM)
+    await replaceFile(this.file, text)
+  }
+}
+
+/** The hash leaves the token out, so that a wrong one is replaced and does not count as the user's work. */
+function sealed(body: string): string {
+  return `${HEADER}${hash('sha256', body.replace(/^ +Authorization: .*$/m, ''))}\n${body}`
+}
+
+function parseCustom(file: string, bytes: Buffer | null): Tree {
+  let tree: unknown
+  try {
+    tree = parse(bytes === null ? '' : decodeText(bytes)) ?? {}
+  } catch (error) {
+    // The further lines of the message quote the file, which may hold a secret.
+    const [reason = ''] = (error as Error).message.split('\n')
+    throw refusal(`${file} cannot be read: ${reason.replace(/:$/, '')}`)
+  }
+  if (isObject(tree)) return tree
+  throw refusal(`${file} must be a mapping, as the static configuration of Traefik is`)
+}
+
+/** Mappings are joined, null takes a key out, and any other value replaces ours. Traefik ignores the case of its keys. */
+function merged(ours: Tree, theirs: Tree): Tree {
+  const result = new Map(Object.entries(ours))
+  for (const [written, value] of Object.entries(theirs)) {
+    const key = Object.keys(ours).find((each) => each.toLowerCase() === written.toLowerCase()) ?? written
+    const before = result.get(key)
+    if (value === null && result.has(key)) result.delete(key)
+    else result.set(key, isObject(before) && isObject(value) ? merged(before, value) : value)
+  }
+  return Object.fromEntries(result)
+}

@@ -1,0 +1,72 @@
+import { formatHostPort } from '../../../../discovery/host-port.ts'
+import { isWildcard } from '../../../config/host-port.ts'
+import type { Config } from '../../../config/types.ts'
+
+/** The release that the tests run. */
+export const IMAGE = 'traefik:v3.7.1'
+export const PING_PORT = 8580
+/** For `lb.check`. It fails as soon as Traefik is asked to stop. */
+export const PING_URL = `http://127.0.0.1:${PING_PORT}/ping`
+
+/** A Traefik that is asked to stop accepts visitors this much longer. The floating address moves meanwhile. */
+const ACCEPT_SECONDS = 5
+/** Then requests in flight get this long. */
+const FINISH_SECONDS = 10
+
+/** How the container of Traefik runs, by the names of Compose. */
+export const CONTAINER = {
+  restart: 'unless-stopped',
+  stopSeconds: ACCEPT_SECONDS + FINISH_SECONDS + 2,
+  capability: 'NET_BIND_SERVICE',
+  securityOption: 'no-new-privileges',
+  /** Traefik looks for traefik.yml here. */
+  configFolder: '/etc/traefik',
+  /** A volume, for the certificates of ACME. */
+  dataFolder: '/data',
+  log: { driver: 'json-file', options: { 'max-size': '10m', 'max-file': '3' } },
+} as const
+
+/** How a Traefik reaches the agent of its host. */
+export interface AgentAccess {
+  /** Scheme, host and port. */
+  readonly origin: string
+  readonly secret: string
+  /** The root certificate, as a path in the container. */
+  readonly caFile?: string
+  readonly isInBridge?: boolean
+}
+
+/** The static configuration of every Traefik that this program runs or describes. */
+export function staticConfig({ origin, secret, caFile, isInBridge }: AgentAccess): Record<string, unknown> {
+  const transport = () => ({
+    lifeCycle: { requestAcceptGraceTimeout: `${ACCEPT_SECONDS}s`, graceTimeOut: `${FINISH_SECONDS}s` },
+  })
+  return {
+    global: { checkNewVersion: false, sendAnonymousUsage: false },
+    entryPoints: {
+      web: { address: ':80', transport: transport() },
+      websecure: { address: ':443', http: { tls: {} }, transport: transport() },
+      // Routers that name no entry point are served on all others, but never on the one with this name.
+      traefik: { address: `${isInBridge ? '' : '127.0.0.1'}:${PING_PORT}` },
+    },
+    ping: { entryPoint: 'traefik' },
+    providers: {
+      providersThrottleDuration: '50ms',
+      http: {
+        endpoint: `${origin}/api/v1/traefik?wait=4s`,
+        pollInterval: '50ms',
+        pollTimeout: '10s',
+        headers: { Authorization: `Bearer ${secret}` },
+        ...(caFile === undefined ? {} : { tls: { ca: caFile } }),
+      },
+    },
+  }
+}
+
+/** Where a program on this host reaches the agent by plain HTTP; null if its only port speaks TLS. */
+export function plainOrigin({ http, tls }: Config): string | null {
+  if (tls !== null && tls.listen === null) return null
+  const { host, port } = http.listen
+  const loopback = host === '0.0.0.0' ? '127.0.0.1' : '::1'
+  return `http://${formatHostPort({ host: isWildcard(host) ? loopback : host, port })}`
+}
