@@ -7,6 +7,7 @@ import { systemClock } from '../runtime/clock.ts'
 import { OutlivedHosts } from './cluster/external/outlived-hosts.ts'
 import { OwnIds } from './cluster/external/own-ids.ts'
 import { LeaseYield } from './cluster/lease-eligibility/lease-yield.ts'
+import type { AddressFollower } from './cluster/own-address/follower.ts'
 import { dropBackupOnceLeading } from './cluster/recovery/recovery-backup.ts'
 import { SessionInvalidation } from './cluster/session-invalidation/session-invalidation.ts'
 import { type Applied, NodeSettings } from './cluster/settings/node-settings.ts'
@@ -47,6 +48,8 @@ interface AgentCollaborators {
   readonly log: Logger
   /** The lines of `log`, for clients that follow it over HTTP. */
   readonly logFeed?: LogFeed
+  /** What is known of the host's address. The process starts a new agent when it moves. */
+  readonly address?: AddressFollower
   /** Called when storage has failed or an invariant is broken. The process must end. */
   readonly onFatal: (error: Error) => void
   /** Called when a client asks over HTTP that the agent leaves. */
@@ -116,6 +119,7 @@ export class Agent {
     const facts = await composeFacts({
       ...{ config, metrics, descriptors },
       settings: this.#settings,
+      address: this.#collaborators.address ?? null,
       log: this.#log,
       logger: (part) => this.#logger(part),
       codes: tablesOf(all).codes,

@@ -25,6 +25,7 @@ import { maintCommand } from './commands/maint.ts'
 import { manCommand } from './commands/man.ts'
 import { membersCommand } from './commands/members.ts'
 import { raftCommand } from './commands/raft.ts'
+import { reconnectCommand } from './commands/reconnect.ts'
 import { reloadCommand } from './commands/reload.ts'
 import { resolveCommand } from './commands/resolve.ts'
 import { revokeCommand } from './commands/revoke.ts'
@@ -71,6 +72,11 @@ export const CORE_COMMANDS: readonly CommandEntry[] = [
   { group: 'Nodes', summary: 'End the cordon or drain of a node', build: uncordonCommand },
   { group: 'Nodes', summary: 'Make an agent leave the cluster and end', build: leaveCommand },
   { group: 'Nodes', summary: 'Declare that a failed node has left', build: forceLeaveCommand },
+  {
+    group: 'Nodes',
+    summary: 'Find the other members after all addresses have changed',
+    build: reconnectCommand,
+  },
   { group: 'Nodes', summary: 'Make an agent read its configuration again', build: reloadCommand },
   { group: 'Nodes', summary: 'Show the configuration of this node', build: configCommand },
   { group: 'Nodes', summary: 'Check a configuration file and its service files', build: validateCommand },

@@ -1,6 +1,7 @@
 import type { Logger } from 'pino'
 import type { Registry } from 'prom-client'
 import type { ServiceFilesReport } from '../../providers/files/service-files.ts'
+import type { AddressFollower } from '../cluster/own-address/follower.ts'
 import type { NodeSettings } from '../cluster/settings/node-settings.ts'
 import type { Config } from '../config/types.ts'
 import type { Codes } from '../findings/catalog.ts'
@@ -12,6 +13,8 @@ export interface Context {
   /** The configuration at the start. `settings` has the one in force. */
   readonly config: Config
   readonly settings: NodeSettings
+  /** Null if nobody follows the address of the host. */
+  readonly address: AddressFollower | null
   readonly log: Logger
   readonly logger: (part: string) => Logger
   readonly metrics: Registry

@@ -26,8 +26,10 @@ import { Journal } from '../telemetry/timeline/journal.ts'
 import { Timeline } from '../telemetry/timeline/timeline.ts'
 import { composeBackups } from './backups.ts'
 import type { ConsensusParts } from './consensus.ts'
+import { absentVoterSource } from './finding-sources/absent-voters.ts'
 import { clusterSources, livingOthers, meshSources } from './finding-sources/cluster.ts'
 import { hostSources } from './finding-sources/host.ts'
+import { ownAddressSources } from './finding-sources/own-address.ts'
 import { protectionSource } from './finding-sources/protection.ts'
 import { serviceSources } from './finding-sources/services.ts'
 import { settingSources } from './finding-sources/settings.ts'
@@ -140,7 +142,9 @@ function composeFindings({
 function addFindingSources(parts: Core): void {
   const sources: readonly FindingSource[] = [
     ...clusterSources(parts),
+    absentVoterSource(parts, systemClock.now),
     ...meshSources(parts),
+    ...ownAddressSources(parts),
     ...hostSources(parts, parts.dns),
     ...serviceSources(parts),
     protectionSource(parts.config, parts.https, parts.auditLog),

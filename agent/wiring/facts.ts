@@ -11,6 +11,7 @@ import { NodeReports } from '../../discovery/mesh/reports.ts'
 import { mayResume, resultBeforeFirstLook } from '../../providers/docker/checks.ts'
 import { FactMonitor } from '../../providers/node-facts/monitor.ts'
 import { systemClock } from '../../runtime/clock.ts'
+import { readPeerNames } from '../cluster/peer-names/peer-names.ts'
 import { SelfDescription } from '../cluster/self-description.ts'
 import { ClusterBoundary } from '../security/access/cluster-boundary.ts'
 import type { Context } from './context.ts'
@@ -32,7 +33,7 @@ export interface Facts extends Context {
 
 /** Builds these parts. @throws MeshError, KeyringError, CatalogError and others, each with a sentence for the operator */
 export async function composeFacts(context: Context): Promise<Facts> {
-  const { config, logger, metrics, descriptors } = context
+  const { config, logger, metrics, descriptors, address } = context
   const { dataDir, cluster, node } = config
   const fileKey = cluster.keyFile === null ? null : await readClusterKey(cluster.keyFile)
   const ring = await RingStore.open({ dataDir, fileKey }, { log: logger('keyring') })
@@ -55,10 +56,14 @@ export async function composeFacts(context: Context): Promise<Facts> {
       meta: self.meta({ clusterId: null }),
       dataDir,
       join: cluster.join.map(formatHostPort),
+      alsoTry: await placesAfterMove(context, mesh.id),
       timings: { connectionsMax },
     },
     { mesh, log: logger('membership'), metrics },
   )
+  membership.onChange(({ id, status }) => {
+    if (id !== mesh.id && status === 'alive') address?.met()
+  })
   const results = new ResultStore({ dataDir }, { log: logger('health') })
   await results.load()
   const catalog = new GossipCatalog(
@@ -92,6 +97,18 @@ export async function composeFacts(context: Context): Promise<Facts> {
     events,
     reports: new NodeReports({ mesh }),
   }
+}
+
+/**
+ * Where a node that has moved looks for the others, since they cannot find it. The membership has forgotten those that stopped
+ * before it did. One that has swapped addresses with it is at its former address.
+ */
+async function placesAfterMove({ address, config }: Context, self: string): Promise<readonly string[]> {
+  const former = address?.former ?? null
+  if (former === null) return []
+  const peers = await readPeerNames(config.dataDir).catch(() => null)
+  const others = [...(peers?.values() ?? [])].flatMap((peer) => (peer.id === self ? [] : peer.address))
+  return others.length === 0 ? [] : [...others, formatHostPort({ ...config.mesh.listen, host: former })]
 }
 
 function composeBoundary({

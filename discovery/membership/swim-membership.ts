@@ -27,6 +27,8 @@ export interface SwimMembershipOptions {
   readonly dataDir: string
   /** host:port to find the cluster by. */
   readonly join: readonly string[]
+  /** host:port where members may be. They are tried like those of an earlier run. */
+  readonly alsoTry?: readonly string[]
   readonly timings?: Partial<SwimTimings>
 }
 
@@ -214,7 +216,7 @@ export class SwimMembership implements Membership {
   #run(lastIncarnation: number, peers: readonly string[]): void {
     const { name, address = this.#mesh.advertise } = this.#options
     const join = this.#options.join.filter((a) => a !== address)
-    const remembered = peers.filter((a) => a !== address)
+    const remembered = [...new Set([...peers, ...(this.#options.alsoTry ?? [])])].filter((a) => a !== address)
     this.#remembered = remembered
     this.#sorted = null
     const running = new SwimRun(

@@ -1,5 +1,5 @@
 import type { Command } from 'commander'
-import { type ClientOptions, clientCommand, connect } from '../client-command.ts'
+import { type ClientOptions, clientCommand } from '../client-command.ts'
 import type { CliIo } from '../io.ts'
 
 /** `constellation status`: the summary of `doctor`. */
@@ -12,6 +12,6 @@ export function statusCommand(io: CliIo): Command {
     .option('--json', 'print JSON, with every host, service and finding')
     .action(async (options: ClientOptions) => {
       const { showStatus } = await import('../doctor/status.ts')
-      await showStatus(await connect(options, io), io, options.json === true)
+      await showStatus(options, io)
     })
 }

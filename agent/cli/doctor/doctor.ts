@@ -14,6 +14,7 @@ import type { CliIo } from '../io.ts'
 import { askAgent, isAbsent } from './ask-agent.ts'
 import { type Installation, readInstallation } from './installation.ts'
 import { exitCodeOf, linesOf, rowsOf, verdict } from './lines.ts'
+import { examineAddresses } from './own-address.ts'
 import { examineSystem } from './system.ts'
 
 /** The flags of `doctor`. */
@@ -41,6 +42,8 @@ export async function runDoctor(options: DoctorOptions, io: CliIo): Promise<void
     ok('binary', `constellation ${VERSION}`),
     ...(host?.results ?? []),
     ...(host === null ? [] : await examineSystem(host.node, { root, installed })),
+    // Another node may answer at an address that this host has lost.
+    ...(host?.own && remote?.node !== host.node ? await examineAddresses(host.own) : []),
     ...(answer instanceof CliError
       ? await withoutAgent(client, answer, host, io)
       : [ok('http', `${client.address} answers`)]),

@@ -4,6 +4,7 @@ import { dirname, resolve } from 'node:path'
 import type { HostPort } from '../../../discovery/host-port.ts'
 import { checkFolder } from '../../../providers/files/content.ts'
 import { outputOf } from '../../../runtime/program.ts'
+import { followed } from '../../cluster/own-address/record.ts'
 import { effectiveConfig } from '../../cluster/settings/effective.ts'
 import { readSeen } from '../../cluster/settings/record.ts'
 import { ConfigError, type ConfigProblem, formatProblem } from '../../config/errors.ts'
@@ -25,6 +26,8 @@ export interface Installation {
   readonly node: string
   /** Null if it is not valid, or closed to this user. */
   readonly config: Config | null
+  /** What the file alone says: without the settings of the cluster, and with an address that the agent may have left. */
+  readonly own: Config | null
   /** Where the agent listens, if that is set. */
   readonly http: HostPort | undefined
   readonly results: readonly (Finding | Summary)[]
@@ -49,6 +52,7 @@ export async function readInstallation(
   const unread = {
     node: String(written('node.name') ?? hostname()),
     config: null,
+    own: null,
     http: written('http.listen') as HostPort | undefined,
   }
   const closed = (what: string) => ({
@@ -73,12 +77,12 @@ export async function readInstallation(
     return closed('the cluster key')
   try {
     const own = loadConfig({ file, flags, env, tables, hostname: hostname() })
-    const { config } = effectiveConfig(own, readSeen(own.dataDir, () => {}).settings)
+    const { config } = effectiveConfig(followed(own), readSeen(own.dataDir, () => {}).settings)
     const results =
       file === null
         ? [skipped('config', `there is no ${path}`)]
         : [ok('config', `${file} is valid`), await examineKey(config), ...(await examineFiles(config))]
-    return { node: config.node.name, config, http: config.http.listen, results }
+    return { node: config.node.name, config, own, http: config.http.listen, results }
   } catch (error) {
     if (!(error instanceof ConfigError)) throw error
     return { ...unread, results: error.details.map((problem) => refusal(unread.node, problem)) }

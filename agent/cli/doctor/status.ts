@@ -1,6 +1,5 @@
 import { counted, listed } from '../../findings/words.ts'
-import type { ApiClient } from '../api-client.ts'
-import { type Fields, record, records } from '../client-command.ts'
+import { type ClientOptions, connect, type Fields, namesAgent, record, records } from '../client-command.ts'
 import { CliError } from '../errors.ts'
 import type { CliIo } from '../io.ts'
 import { cell, paragraphs, renderTable } from '../table.ts'
@@ -12,10 +11,16 @@ const HOSTS_MAX = 7
 const FINDINGS_MAX = 3
 
 /** Prints the cluster on one screen, or all of it as JSON. @throws CliError if the agent does not answer */
-export async function showStatus(client: ApiClient, io: CliIo, isJson: boolean): Promise<void> {
+export async function showStatus(options: ClientOptions, io: CliIo): Promise<void> {
+  const client = await connect(options, io)
   const get = async (path: string) => client.parse(await client.expect(`/api/v1/${path}`))
-  const { node, findings } = await askAgent(client).catch((error: Error) => {
+  const { node, findings } = await askAgent(client).catch(async (error: Error) => {
     if (!isAbsent(error)) throw error
+    const cause = namesAgent(options, io) ? [] : await lackingAddresses(io)
+    if (cause.length > 0) {
+      io.note(cause)
+      throw new CliError('CLI_FAILED', `no agent answers at ${client.address}`)
+    }
     throw new CliError(
       'CLI_FAILED',
       `no agent answers at ${client.address}; \`sudo constellation doctor\` says why. The first host begins with \`sudo constellation init\`, each further one with \`join\``,
@@ -33,7 +38,7 @@ export async function showStatus(client: ApiClient, io: CliIo, isJson: boolean):
   io.exitCode = exitCodeOf(findings)
   const { cluster, leader } = self
   const status = verdict(findings)
-  if (isJson)
+  if (options.json === true)
     return io.writeJson({ status, cluster, node, leader, hosts: hosts.map(hostOf), services, findings })
   // Without a majority no lease is renewed, and the agent knows only who held it last.
   const isLed = leader !== null && !findings.some(({ code }) => code === 'no-quorum')
@@ -54,6 +59,15 @@ export async function showStatus(client: ApiClient, io: CliIo, isJson: boolean):
       [`status: ${status}`],
     ]),
   )
+}
+
+/** The lines about listen addresses that this host lacks; none if this user may not read its configuration. */
+async function lackingAddresses(io: CliIo): Promise<readonly string[]> {
+  const { readInstallation } = await import('./installation.ts')
+  const { examineAddresses } = await import('./own-address.ts')
+  const file = io.env.CONSTELLATION_CONFIG || undefined
+  const { own } = await readInstallation({ file, root: '', installed: false }, io)
+  return own === null ? [] : (await examineAddresses(own)).map(rowOf).flatMap(linesOf)
 }
 
 function hostOf({ name, status, address, role, cordoned, leases }: Fields): Fields {

@@ -88,11 +88,20 @@ export const CLUSTER_CODES = {
     remedy:
       'Wait some seconds for the election. If it stays so, compare `constellation raft status` on the voters.',
   },
+  'voter-away': {
+    check: 'leader',
+    severity: 'fail',
+    dependsOn: [...SILENCED, 'host-failed'],
+    meaning:
+      'A voter has stopped and has not come back for ten minutes, which is longer than a reboot takes. A cordoned node is exempt.',
+    remedy:
+      'Start that host, or run `sudo constellation doctor` on it. If it is gone for good: `constellation raft remove NAME`.',
+  },
   'voter-silent': {
     check: 'leader',
     severity: 'warn',
     afterMs: 5000,
-    dependsOn: [...SILENCED, 'host-failed', 'host-suspect'],
+    dependsOn: [...SILENCED, 'host-failed', 'host-suspect', 'voter-away'],
     meaning: 'A voter has stopped or is not connected. The cluster bears one failure less.',
     remedy: 'Start its agent. If it is gone for good: `constellation raft remove NAME`.',
   },

@@ -9,7 +9,7 @@ export const HOST_CODES = {
   'unit-inactive': {
     check: 'unit',
     severity: 'fail',
-    dependsOn: ['bad-config', 'bad-key-file', 'port-taken', 'agent-down'],
+    dependsOn: ['bad-config', 'bad-key-file', 'port-taken', 'address-gone', 'cannot-listen', 'agent-down'],
     meaning: 'The unit is installed and does not run. Only `doctor --installed` asks for it.',
     remedy: 'See why with `journalctl -u constellation`, then `systemctl start constellation`.',
   },
@@ -38,10 +38,18 @@ export const HOST_CODES = {
     meaning: 'Another program listens on a port of the agent.',
     remedy: 'Give the agent another port, or stop that program if nothing needs it.',
   },
+  'cannot-listen': {
+    check: 'http',
+    severity: 'fail',
+    afterMs: 20_000,
+    meaning:
+      'The host lacks the address of `http.listen`, `tls.listen` or `dns.listen`, so the agent cannot start. While it still runs, this is a warning.',
+    remedy: 'Give the host that address back, or set an address that it has and restart the agent.',
+  },
   'agent-down': {
     check: 'http',
     severity: 'fail',
-    dependsOn: ['bad-config', 'bad-key-file', 'port-taken', 'disk-full'],
+    dependsOn: ['bad-config', 'bad-key-file', 'port-taken', 'address-gone', 'cannot-listen', 'disk-full'],
     meaning: 'No agent answers, so only the host and its configuration were checked.',
     remedy:
       'Run `systemctl start constellation`; `journalctl -u constellation` tells why it ended. A new or reinstalled host runs the `constellation join` that `constellation invite` prints on a member; only the first host runs `constellation init`.',

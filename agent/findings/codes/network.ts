@@ -1,5 +1,7 @@
 /** Causes that keep a node from the others. Each explains that they look dead to it and that it has no leader. */
 export const CUT_OFF = [
+  'address-gone',
+  'alone-after-move',
   'listens-on-loopback',
   'bridge-address',
   'join-is-loopback',
@@ -14,11 +16,36 @@ export const CUT_OFF = [
   'mtu',
 ] as const
 
-const BAD_ADDRESS = ['listens-on-loopback', 'bridge-address'] as const
-const NOT_DIALLED = [...BAD_ADDRESS, 'join-is-loopback', 'no-ipv4', 'no-quorum', 'cloned-disk'] as const
+const BAD_ADDRESS = ['address-gone', 'listens-on-loopback', 'bridge-address'] as const
+const NOT_DIALLED = [
+  ...BAD_ADDRESS,
+  'alone-after-move',
+  'join-is-loopback',
+  'no-ipv4',
+  'no-quorum',
+  'cloned-disk',
+] as const
 
 /** What can be wrong between the nodes. */
 export const NETWORK_CODES = {
+  'address-gone': {
+    check: 'mesh',
+    severity: 'fail',
+    afterMs: 20_000,
+    meaning:
+      'The host lacks the address of `mesh.listen`, and the agent has not moved to another. No other host can connect to it.',
+    remedy: 'Give the host that address back, or set `mesh.listen` to its new one and restart the agent.',
+  },
+  'alone-after-move': {
+    check: 'mesh',
+    severity: 'fail',
+    afterMs: 10_000,
+    dependsOn: ['address-gone', 'cloned-disk', 'wrong-key'],
+    meaning:
+      'The host has a new address and has met no member since. If all hosts have moved, none knows where the others are.',
+    remedy:
+      'If the other hosts have new addresses too, run `sudo constellation reconnect ADDRESS...` here with those. If they are off, start them. Only if they are lost for good: `constellation raft recover --help`.',
+  },
   'listens-on-loopback': {
     check: 'mesh',
     severity: 'fail',

@@ -49,8 +49,14 @@ export class Host {
 
   /** @throws Error if the script fails */
   async must(script: string): Promise<void> {
+    await this.output(script)
+  }
+
+  /** What a script prints. @throws Error if it fails */
+  async output(script: string): Promise<string> {
     const { code, out, err } = await this.run(script)
     if (code !== 0) throw new Error(`${this.name}: ${script}: ${out}${err}`)
+    return out
   }
 
   /** Starts a script, which ends with the lab. */
@@ -90,11 +96,16 @@ export class Host {
   async start(settings: Settings = {}, wrapper = ''): Promise<Host> {
     await this.kill('SIGTERM')
     this.configure(settings)
+    this.launch(wrapper)
+    await this.answers('healthz')
+    return this
+  }
+
+  /** Starts the agent with the configuration as it is, and does not wait for it. */
+  launch(wrapper = ''): void {
     this.#agent = this.spawn(
       `exec ${wrapper} constellation agent --config /etc/constellation/constellation.yaml`,
     )
-    await this.answers('healthz')
-    return this
   }
 
   async kill(signal: NodeJS.Signals = 'SIGKILL'): Promise<void> {

@@ -21,13 +21,18 @@ export function setupUnavailable(name: string): string | null {
 }
 
 /** Makes one set-up in namespaces of its own. The code is 0 if `doctor` said what it must. */
-export async function trial(name: string): Promise<Finished> {
+export function trial(name: string): Promise<Finished> {
+  return inNamespaces(join(import.meta.dirname, 'inside.ts'), name)
+}
+
+/** Runs a script as the first process of the namespaces that a `Lab` needs. */
+export async function inNamespaces(script: string, argument: string): Promise<Finished> {
   const program = await executable()
   // /tmp may be in memory, which is a finding.
   const folder = mkdtempSync('/var/tmp/constellation-lab-')
   chmodSync(folder, 0o755)
   const namespaces = ['--net', '--mount', '--pid', '--kill-child', '--mount-proc']
-  const command = [process.execPath, join(import.meta.dirname, 'inside.ts'), name]
+  const command = [process.execPath, script, argument]
   const env = { PATH: `/run/bin:${process.env.PATH}:/usr/sbin:/sbin`, TMPDIR: '/srv' }
   try {
     return await runCommand(

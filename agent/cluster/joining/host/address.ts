@@ -7,11 +7,9 @@ import { parseAddress, resolveHost } from '../../../../discovery/mesh/address.ts
 import { isLoopback, isWildcard } from '../../../config/host-port.ts'
 import type { Config } from '../../../config/types.ts'
 import { dialAddress } from '../../../config/values.ts'
+import { INNER_BRIDGE } from '../../own-address/interfaces.ts'
 import { JoinError } from '../errors.ts'
 import type { Changes } from './installation.ts'
-
-/** Bridges that lead only to containers and virtual machines of this host. `br0` and `vmbr0` usually lead to the LAN. */
-const INNER_BRIDGE = /^(docker|br-[0-9a-f]{12}$|podman|cni|virbr|lxcbr|lxdbr|incusbr|veth[0-9a-f]{7})/
 
 /** An IP address of this host. */
 export interface OwnAddress {

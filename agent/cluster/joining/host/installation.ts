@@ -8,6 +8,7 @@ import { type ConfigFlags, type ConfigSources, loadConfig } from '../../../confi
 import { envName } from '../../../config/schema.ts'
 import type { Config } from '../../../config/types.ts'
 import { makeDirectory } from '../../../process/data-dir.ts'
+import { followed } from '../../own-address/record.ts'
 import { refusal } from '../errors.ts'
 import { checkWritable, rewrite } from './files.ts'
 
@@ -35,7 +36,7 @@ type Surroundings = Pick<ConfigSources, 'env' | 'tables'>
 export class Installation {
   readonly file: string
   readonly keyFile: string
-  /** As it was when this object was made. */
+  /** As it was when this object was made, with the address that the agent has moved to. */
   readonly config: Config
   readonly #surroundings: Surroundings
   readonly #places: Places
@@ -52,7 +53,9 @@ export class Installation {
       'cluster.key_file': places.clusterKeyFile,
     }
     const file = existsSync(this.file) ? this.file : null
-    this.config = loadConfig({ file, flags, env, tables, hostname: hostname(), isKeyOptional: true })
+    this.config = followed(
+      loadConfig({ file, flags, env, tables, hostname: hostname(), isKeyOptional: true }),
+    )
     this.keyFile = this.config.cluster.keyFile ?? join(dirname(this.file), 'cluster.key')
   }
 

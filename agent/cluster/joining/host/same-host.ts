@@ -1,7 +1,5 @@
-import { createSocket } from 'node:dgram'
-import { once } from 'node:events'
-import { isIP, isIPv6 } from 'node:net'
 import { formatHostPort } from '../../../../discovery/host-port.ts'
+import { isForeign } from '../../own-address/interfaces.ts'
 import type { NamedPeer } from '../../peer-names/peer-names.ts'
 import { type JoinError, refusal } from '../errors.ts'
 import { namedPlace, placeAt } from './address.ts'
@@ -33,18 +31,4 @@ export async function checkSameHost(
       throw differs(`which is at ${address} and not at ${wanted}`)
   }
   if (await isForeign(mesh.listen.host)) throw differs(`but this host lacks its address ${mesh.listen.host}`)
-}
-
-/** Tries to bind the address, because Node's list of interfaces leaves out those without a link. */
-async function isForeign(host: string): Promise<boolean> {
-  if (isIP(host) === 0) return false
-  const socket = createSocket(isIPv6(host) ? 'udp6' : 'udp4')
-  try {
-    await once(socket.bind(0, host), 'listening')
-    return false
-  } catch (error) {
-    return (error as NodeJS.ErrnoException).code === 'EADDRNOTAVAIL'
-  } finally {
-    socket.close()
-  }
 }

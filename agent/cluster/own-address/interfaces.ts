@@ -1,0 +1,53 @@
+import { createSocket } from 'node:dgram'
+import { once } from 'node:events'
+import { isIP, isIPv6 } from 'node:net'
+import { networkInterfaces } from 'node:os'
+import { isLinkLocal } from '../../../providers/node-facts/addresses.ts'
+import { systemInterfaces } from '../../../providers/node-facts/interfaces.ts'
+
+/** Bridges that lead only to containers and virtual machines of this host. `br0` and `vmbr0` usually lead to the LAN. */
+export const INNER_BRIDGE = /^(docker|br-[0-9a-f]{12}$|podman|cni|virbr|lxcbr|lxdbr|incusbr|veth[0-9a-f]{7})/
+
+const NO_MAC = '00:00:00:00:00:00'
+
+/** An IP address of this host, and where it is. */
+export interface HostAddress {
+  readonly ip: string
+  /** Length of the prefix of its network. */
+  readonly prefix: number
+  readonly device: string
+  /** Null for a tunnel such as WireGuard. */
+  readonly mac: string | null
+}
+
+/** The lasting addresses at which other hosts may reach this one. Interfaces without a link are left out. Never throws. */
+export function hostAddresses(): readonly HostAddress[] {
+  const lasting = new Set(systemInterfaces().map(({ address }) => address))
+  // A sandbox may forbid the list of interfaces.
+  if (lasting.size === 0) return []
+  return Object.entries(networkInterfaces()).flatMap(([device, entries = []]) =>
+    entries
+      .filter(({ address, internal }) => lasting.has(address) && !internal && !isLinkLocal(address))
+      .filter(() => !INNER_BRIDGE.test(device))
+      .map(({ address: ip, cidr, mac }) => ({
+        ip,
+        prefix: Number(cidr?.split('/')[1] ?? (isIPv6(ip) ? 128 : 32)),
+        device,
+        mac: mac === NO_MAC ? null : mac,
+      })),
+  )
+}
+
+/** Whether this is an IP address that the host lacks. It tries to bind it, because the list leaves out interfaces without a link. */
+export async function isForeign(host: string): Promise<boolean> {
+  if (isIP(host) === 0) return false
+  const socket = createSocket(isIPv6(host) ? 'udp6' : 'udp4')
+  try {
+    await once(socket.bind(0, host), 'listening')
+    return false
+  } catch (error) {
+    return (error as NodeJS.ErrnoException).code === 'EADDRNOTAVAIL'
+  } finally {
+    socket.close()
+  }
+}

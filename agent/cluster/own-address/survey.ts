@@ -1,0 +1,60 @@
+import type { HostPort } from '../../../discovery/host-port.ts'
+import type { Config } from '../../config/types.ts'
+import { effectiveConfig } from '../settings/effective.ts'
+import { readSeen } from '../settings/record.ts'
+import { type HostAddress, hostAddresses, isForeign } from './interfaces.ts'
+import { type AddressRecord, followed } from './record.ts'
+import { judge, type Verdict } from './successor.ts'
+
+/** The network of this host. Tests replace it. */
+export interface Network {
+  addresses(): readonly HostAddress[]
+  isForeign(host: string): Promise<boolean>
+}
+
+export const systemNetwork: Network = { addresses: hostAddresses, isForeign }
+
+/** The addresses that an agent should listen on and cannot. */
+export interface Survey {
+  readonly node: string
+  readonly dataDir: string
+  /** The configuration file, if there is one. */
+  readonly file: string | null
+  /** The settings whose address the host lacks. */
+  readonly lacking: readonly { readonly setting: string; readonly listen: HostPort }[]
+  /** What the host has, without the floating addresses. */
+  readonly addresses: readonly HostAddress[]
+  /** Null if the agent never had the address of `mesh.listen`. */
+  readonly verdict: Verdict | null
+}
+
+/** The floating addresses, by the file and by what the node last knew of the cluster's settings. */
+export function floatingOf(own: Config): readonly string[] {
+  return effectiveConfig(own, readSeen(own.dataDir, () => {}).settings).config.addresses.floating
+}
+
+/** Tries each listen address, with or without an agent; null if the host has them all. It changes nothing. */
+export async function survey(
+  own: Config,
+  record: AddressRecord | null,
+  network: Network = systemNetwork,
+): Promise<Survey | null> {
+  const { node, dataDir, cluster, mesh, http, tls, dns } = followed(own, record)
+  const listeners = { mesh: cluster.keyFile === null ? null : mesh, http, tls, dns }
+  const lacking = []
+  for (const [name, section] of Object.entries(listeners)) {
+    const listen = section?.listen
+    if (listen && (await network.isForeign(listen.host))) lacking.push({ setting: `${name}.listen`, listen })
+  }
+  if (lacking.length === 0) return null
+  const [all, floating] = [network.addresses(), floatingOf(own)]
+  const addresses = all.filter(({ ip }) => !floating.includes(ip))
+  return {
+    node: node.name,
+    dataDir,
+    file: own.file,
+    lacking,
+    addresses,
+    verdict: record && judge(record, all, () => floating),
+  }
+}
