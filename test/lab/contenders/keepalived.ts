@@ -1,0 +1,150 @@
+import type { Host } from '../../real/hosts/host.ts'
+import type { Contender } from '../contender.ts'
+import { asAdmin, COMPOSE_FILE, FLOATING_ADDRESS, type Lab, SITE } from '../lab.ts'
+
+const CURL = 'curl -sS --fail-with-body --max-time 10'
+const CONSUL = 'http://127.0.0.1:8500/v1'
+
+const CONSUL_UNIT = `[Service]
+ExecStart=/usr/local/bin/consul agent -config-dir=/etc/consul.d
+Restart=on-failure
+[Install]
+WantedBy=multi-user.target`
+
+const APP = `services:
+  web:
+    image: nginx
+    restart: unless-stopped
+    ports: [ "8080:80" ]`
+
+/**
+ * What people build otherwise: keepalived moves the address, Consul checks the copies, and Traefik reads Consul's catalog.
+ * keepalived has its default times. Consul and Traefik are set to react fast: `watch`, stale reads, a check each second, and
+ * the Raft timing for production.
+ * @param isTuned Traefik also gets a retry middleware and a short dial timeout, which an expert would add by hand
+ */
+export function keepalived(isTuned: boolean): Contender {
+  return {
+    name: isTuned ? 'keepalived-tuned' : 'keepalived',
+    summary: `keepalived, Consul and Traefik's consulCatalog${isTuned ? ', with retries set up by hand' : ''}`,
+    unit: 'consul',
+    install: async (lab) => {
+      await Promise.all(lab.hosts.map((host) => install(lab, host, isTuned)))
+    },
+    trouble,
+    leader: async (lab) => {
+      const leader = await consul<string>(await lab.holder(), 'status/leader')
+      return lab.hosts.find(({ address }) => leader.startsWith(`${address}:`)) ?? lab.host(leader)
+    },
+    register: (name, port) => {
+      const service = JSON.stringify({ Name: name, Port: port, Tags: tags(name, `${name}.example.com`) })
+      return `${CURL} -X PUT ${CONSUL}/agent/service/register -d '${service}'`
+    },
+    deregister: (name) => `${CURL} -X PUT ${CONSUL}/agent/service/deregister/${name}`,
+    counters: async (lab) => {
+      const count = async (unit: string, line: string): Promise<number> => {
+        const counts = await lab.onAll(`journalctl -u ${unit} | grep -c '${line}' || true`)
+        return counts.reduce((sum, each) => sum + Number(each), 0)
+      }
+      return {
+        'moves of the address': await count('keepalived', 'Entering MASTER STATE'),
+        elections: await count('consul', 'cluster leadership acquired'),
+        'failed members': await count('consul', 'EventMemberFailed'),
+      }
+    },
+  }
+}
+
+function tags(router: string, hostName: string): string[] {
+  return ['traefik.enable=true', `traefik.http.routers.${router}.rule=Host(\`${hostName}\`)`]
+}
+
+async function consul<T>(host: Host, path: string): Promise<T> {
+  return JSON.parse(await host.must(`${CURL} '${CONSUL}/${path}'`))
+}
+
+async function trouble(lab: Lab): Promise<string | null> {
+  for (const host of lab.hosts) {
+    const { length } = await consul<unknown[]>(host, 'health/service/web?passing')
+    if (length !== 3) return `${host.name} knows ${length} healthy copies`
+    const service = await host.must(`${CURL} 127.0.0.1:8081/api/http/services/web@consulcatalog`)
+    if (JSON.parse(service).loadBalancer.servers.length !== 3) return `Traefik on ${host.name} lacks a copy`
+  }
+  // After a cable is back, the preferred host takes the address back.
+  return lab.address.holders().includes(lab.hosts[0]) ? null : 'n1 lacks the address'
+}
+
+async function install(lab: Lab, host: Host, isTuned: boolean): Promise<void> {
+  const files = {
+    '/etc/systemd/system/consul.service': CONSUL_UNIT,
+    '/etc/consul.d/consul.json': JSON.stringify(consulConfiguration(lab, host, isTuned)),
+    '/etc/keepalived/keepalived.conf': keepalivedConfiguration(102 - lab.hosts.indexOf(host)),
+    '/etc/traefik/traefik.yml': JSON.stringify(traefikConfiguration(isTuned)),
+  }
+  for (const [path, text] of Object.entries(files))
+    await host.must(`install -Dm644 /dev/null ${path}; cat >${path} <<'END'\n${text}\nEND`)
+  await asAdmin(host, `mkdir shop; cat >${COMPOSE_FILE} <<'END'\n${APP}\nEND\ncd shop; docker compose up -d`)
+  await host.must(`systemctl enable --now consul
+docker run -d --name traefik --restart always --network host -v /etc/traefik:/etc/traefik:ro traefik:v3.7.1
+systemctl enable --now keepalived`)
+}
+
+function consulConfiguration(lab: Lab, host: Host, isTuned: boolean): object {
+  const retry = [
+    'traefik.http.middlewares.retry.retry.attempts=3',
+    'traefik.http.routers.web.middlewares=retry',
+  ]
+  return {
+    server: true,
+    bootstrap_expect: 3,
+    bind_addr: host.address,
+    retry_join: lab.others(host).map(({ address }) => address),
+    retry_interval: '1s',
+    data_dir: '/var/lib/consul',
+    disable_update_check: true,
+    performance: { raft_multiplier: 1 },
+    service: {
+      name: 'web',
+      port: 8080,
+      tags: [...tags('web', SITE), ...(isTuned ? retry : [])],
+      check: { http: 'http://127.0.0.1:8080/', interval: '1s', timeout: '1s' },
+    },
+  }
+}
+
+function traefikConfiguration(isTuned: boolean): object {
+  return {
+    global: { checkNewVersion: false, sendAnonymousUsage: false },
+    entryPoints: {
+      web: { address: ':80', asDefault: true },
+      traefik: { address: '127.0.0.1:8081' },
+    },
+    api: { insecure: true },
+    ping: {},
+    providers: {
+      providersThrottleDuration: '50ms',
+      consulCatalog: { exposedByDefault: false, watch: true, stale: true },
+    },
+    ...(isTuned && { serversTransport: { forwardingTimeouts: { dialTimeout: '400ms' } } }),
+  }
+}
+
+function keepalivedConfiguration(priority: number): string {
+  return `global_defs {
+  script_user root
+}
+vrrp_script traefik {
+  script "/usr/bin/curl -sf --max-time 1 http://127.0.0.1:8081/ping"
+}
+vrrp_instance site {
+  interface eth0
+  virtual_router_id 50
+  priority ${priority}
+  virtual_ipaddress {
+    ${FLOATING_ADDRESS}
+  }
+  track_script {
+    traefik
+  }
+}`
+}
