@@ -95,7 +95,7 @@ function containerOf(
     bindings: ports.map(bindingOf),
     networkMode: networkModeOf(service, ids),
     networks: networks.map((key) => ({
-      name: project.networks.get(key) ?? `${project.name}_${key}`,
+      name: project.networks.get(key)?.name ?? `${project.name}_${key}`,
       // The real address is unknown before the start, so this one is from the block for documentation (RFC 5737).
       ipv4: `192.0.2.${(index % 250) + 2}`,
       ipv6: '',

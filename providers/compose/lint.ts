@@ -8,6 +8,7 @@ import { isObject, type JsonObject } from '../traefik/syntax/json.ts'
 import { type PlannedContainer, plannedContainers } from './containers.ts'
 import type { Finding, Severity } from './finding.ts'
 import { formFindings } from './form-findings.ts'
+import { announcedNetwork, orRoutable } from './network-findings.ts'
 import type { ComposeProject } from './project.ts'
 import type { ComposeService } from './service.ts'
 import { projectFindings, stackFindings } from './stack-findings.ts'
@@ -103,7 +104,7 @@ export function lintProject(project: ComposeProject, options: LintOptions): Lint
     })
     const translation = each.stranger === null ? seen : throughStranger(seen, each.stranger, planned)
     translations.set(service.name, translation)
-    findings.push(...dockerFindings(each, translation))
+    findings.push(...dockerFindings(each, translation, project))
     if (translation.service === null) continue
     instances.set(service.name, { ...translation.service, id: `${translation.service.name}@${options.node}` })
   }
@@ -153,8 +154,9 @@ function throughStranger(
 }
 
 function dockerFindings(
-  { service, stranger }: PlannedContainer,
-  { service: made, problems }: Translation,
+  { service, container, stranger }: PlannedContainer,
+  { service: made, problems, runOnce }: Translation,
+  project: ComposeProject,
 ): Finding[] {
   const found = problems.map(({ code, about, message }): Finding => {
     // A port other than the main one may be meant for neighbouring containers only.
@@ -163,10 +165,12 @@ function dockerFindings(
       severity: isSide ? 'note' : DOCKER_SEVERITY[code],
       where: whereOf(service, about),
       service: service.name,
-      message,
+      message: message.endsWith(': publish it') ? message + orRoutable(container, project) : message,
     }
   })
-  if (made !== null && stranger === null && (made.endpoints ?? []).length === 0) {
+  const network = announcedNetwork(container, made?.endpoints?.[0]?.address, project)
+  if (network !== null) found.push({ ...network, where: service.where, service: service.name })
+  if (made !== null && stranger === null && runOnce === null && (made.endpoints ?? []).length === 0) {
     const message =
       'no port is known: publish one with ports, or name one with constellation.port if the image exposes it'
     found.push({ severity: 'warning', where: service.where, service: service.name, message })

@@ -13,8 +13,18 @@ export interface ComposeProject extends Remarks {
   readonly name: string
   /** By name, after merges and `extends`; in the order of the files. */
   readonly services: ReadonlyMap<string, Tree & { readonly kind: 'map' }>
-  /** The engine's name of each network, by its name in the files. */
-  readonly networks: ReadonlyMap<string, string>
+  /** By their names in the files. */
+  readonly networks: ReadonlyMap<string, ComposeNetwork>
+}
+
+/** A network that the files name. */
+export interface ComposeNetwork {
+  /** The engine's name for it. */
+  readonly name: string
+  /** Null for an external network, which the files do not describe. */
+  readonly driver: string | null
+  /** Whether the files choose its addresses. */
+  readonly hasSubnet: boolean
 }
 
 const PROJECT_NAME = 'COMPOSE_PROJECT_NAME'
@@ -50,7 +60,7 @@ export async function loadProject(files: readonly string[], reader: ComposeReade
   if (services.size === 0)
     throw new ComposeError(`${first}: there are no services in it; they stand below "services:"`)
   const networks = new Map(
-    [...entriesOf(root, 'networks')].map(([key, tree]) => [key, networkName(name, key, tree)]),
+    [...entriesOf(root, 'networks')].map(([key, tree]) => [key, networkOf(name, key, tree)]),
   )
   return { name, services, networks, ...remarks }
 }
@@ -78,10 +88,16 @@ function projectName(given: string, folder: string): string {
     .replace(/^[_-]+/, '')
 }
 
-function networkName(project: string, key: string, tree: Tree): string {
-  const field = (name: string) => scalarText(tree.kind === 'map' ? tree.entries.get(name) : undefined)
-  if (field('name') !== '') return field('name')
-  return field('external') === 'true' ? key : `${project}_${key}`
+function networkOf(project: string, key: string, tree: Tree): ComposeNetwork {
+  const entries = tree.kind === 'map' ? tree.entries : new Map<string, Tree>()
+  const field = (name: string) => scalarText(entries.get(name))
+  const isExternal = field('external') === 'true'
+  const ipam = entries.get('ipam')
+  return {
+    name: field('name') || (isExternal ? key : `${project}_${key}`),
+    driver: isExternal ? null : field('driver') || 'bridge',
+    hasSubnet: ipam?.kind === 'map' && ipam.entries.has('config'),
+  }
 }
 
 /** Adds the labels of `label_file` to those of a service, which take precedence. */

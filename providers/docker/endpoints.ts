@@ -158,7 +158,7 @@ function why(port: ContainerPort, bindings: readonly PortBinding[], owner: Conta
     return `port ${nameOf(port)} is published on ${loopback.hostIp}:${loopback.hostPort}, which is for its own host only: publish it on all addresses or on one others reach`
   }
   if (owner.networkMode === 'none') return `port ${nameOf(port)} cannot be reached: it has no network`
-  return `port ${nameOf(port)} is not published: publish it, or list its network in providers.docker.routable_networks`
+  return `port ${nameOf(port)} is not published: publish it`
 }
 
 /**

@@ -65,7 +65,8 @@ export function translate(container: Container, options: TranslateOptions): Tran
   if (container.state === 'removing') return without('it is being removed', asked)
   if (hasFinished(container)) return without('it has done its work: it ended with exit code 0', asked)
   if (name === '') return without('its name has no letter and no digit: set constellation.service')
-  const [main, endpoints] = endpointsOf(container, wishes, options)
+  const found = endpointsOf(container, wishes, options)
+  const [main, endpoints] = isWorker(container, wishes, found[1]) ? [null, []] : found
   const { status, output } = healthOf(container, main)
   const isRunning = container.state === 'running' || container.state === 'paused'
   const { probe, problems: ofProbe } = isRunning
@@ -125,6 +126,14 @@ export function serviceName({ labels, name }: Pick<Container, 'labels' | 'name'>
 
 /** States in which a container that runs once in the cluster is at rest. That is no failure, as it runs on another host. */
 const RESTING: ReadonlySet<ContainerState> = new Set(['created', 'exited', 'dead'])
+
+/** A container that runs once, and that nobody is meant to call: its ports are only what its image exposes. */
+function isWorker({ labels, bindings }: Container, wishes: Wishes, endpoints: readonly Endpoint[]): boolean {
+  const wantsPort = [wishes.port, wishes.check, wishes.network].some((wish) => wish !== null)
+  const wantsRoute = Object.keys(labels).some((label) => /^traefik\./i.test(label))
+  const isClosed = bindings.length === 0 && endpoints.every(({ problem }) => problem !== undefined)
+  return wishes.runOnce && isClosed && !wantsPort && !wantsRoute
+}
 
 function ofRunOnce(
   { restartPolicy }: Container,

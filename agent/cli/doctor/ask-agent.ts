@@ -3,6 +3,7 @@ import type { Examination } from '../../findings/findings.ts'
 import type { ApiClient } from '../api-client.ts'
 import { record, records } from '../client-command.ts'
 import { NotAnAgentError } from '../errors.ts'
+import type { CliIo } from '../io.ts'
 
 /** Has the agent examine the cluster. @throws CliError if no agent answers */
 export async function askAgent(client: ApiClient): Promise<Examination> {
@@ -43,6 +44,13 @@ export async function askAgent(client: ApiClient): Promise<Examination> {
     message: String(message),
   }))
   return { node: String(node), findings, hidden, checks: summaries } as Examination
+}
+
+/** Adds what the user of the command can see on the host of the agent. It takes the place of a finding with the same id. */
+export async function withCallerView(examination: Examination, { tables, env }: CliIo): Promise<Examination> {
+  const own = await tables.examineAsCaller({ ...examination, env })
+  const rest = examination.findings.filter(({ id }) => !own.some((each) => each.id === id))
+  return { ...examination, findings: [...rest, ...own] }
 }
 
 /** Whether a request failed because nothing listens at the address. */

@@ -11,7 +11,7 @@ import type { ApiClient } from '../api-client.ts'
 import { type ClientOptions, connect, DEFAULT_ADDRESS, namesAgent } from '../client-command.ts'
 import { CliError, NotAnAgentError } from '../errors.ts'
 import type { CliIo } from '../io.ts'
-import { askAgent, isAbsent } from './ask-agent.ts'
+import { askAgent, isAbsent, withCallerView } from './ask-agent.ts'
 import { type Installation, readInstallation } from './installation.ts'
 import { exitCodeOf, linesOf, rowsOf, verdict } from './lines.ts'
 import { examineAddresses } from './own-address.ts'
@@ -37,7 +37,7 @@ export async function runDoctor(options: DoctorOptions, io: CliIo): Promise<void
     if (error instanceof CliError) return error
     throw error
   })
-  const remote = answer instanceof CliError ? null : answer
+  const remote = answer instanceof CliError ? null : isLocal ? await withCallerView(answer, io) : answer
   const results = [
     ok('binary', `constellation ${VERSION}`),
     ...(host?.results ?? []),

@@ -3,7 +3,7 @@ import { type ClientOptions, connect, type Fields, namesAgent, record, records }
 import { CliError } from '../errors.ts'
 import type { CliIo } from '../io.ts'
 import { cell, paragraphs, renderTable } from '../table.ts'
-import { askAgent, isAbsent } from './ask-agent.ts'
+import { askAgent, isAbsent, withCallerView } from './ask-agent.ts'
 import { exitCodeOf, linesOf, rowOf, verdict } from './lines.ts'
 
 /** With these bounds the text has at most 24 lines. */
@@ -14,7 +14,7 @@ const FINDINGS_MAX = 3
 export async function showStatus(options: ClientOptions, io: CliIo): Promise<void> {
   const client = await connect(options, io)
   const get = async (path: string) => client.parse(await client.expect(`/api/v1/${path}`))
-  const { node, findings } = await askAgent(client).catch(async (error: Error) => {
+  const examination = await askAgent(client).catch(async (error: Error) => {
     if (!isAbsent(error)) throw error
     const cause = namesAgent(options, io) ? [] : await lackingAddresses(io)
     if (cause.length > 0) {
@@ -26,6 +26,7 @@ export async function showStatus(options: ClientOptions, io: CliIo): Promise<voi
       `no agent answers at ${client.address}; \`sudo constellation doctor\` says why. The first host begins with \`sudo constellation init\`, each further one with \`join\``,
     )
   })
+  const { node, findings } = namesAgent(options, io) ? examination : await withCallerView(examination, io)
   const [self, hosts, services] = await Promise.all([
     get('status').then(record),
     get('nodes').then(records),

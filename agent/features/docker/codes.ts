@@ -1,4 +1,7 @@
+import { PAST_FIREWALL } from '../../findings/codes/services.ts'
 import { findingsOf } from '../../findings/finding.ts'
+
+const PUBLISH = `One host at a time, add \`ports:\` to the container and remove its label \`constellation.network\`, if any. Afterwards take the bridge out of \`providers.docker.routable_networks\`. ${PAST_FIREWALL}`
 
 /** What can be wrong with the container engine and the labels of containers. */
 export const DOCKER_CODES = {
@@ -17,6 +20,33 @@ export const DOCKER_CODES = {
     meaning: '`providers.docker` is on, and no engine answers.',
     remedy:
       'Start the engine. Rootless Docker and Podman use another path: set `providers.docker.socket`. On a host without containers, set `providers.docker: false`.',
+  },
+  'docker-off': {
+    check: 'docker',
+    severity: 'warn',
+    afterMs: 60_000,
+    meaning:
+      'A host has Docker, and nobody has set `providers.docker`, so its containers get no traffic. The agent tells this if other hosts have containers as services. `status` and `doctor` also look for labelled containers on their own host.',
+    remedy:
+      'Run `sudo constellation setup --docker` on that host. If its containers are not meant to be services, set `providers.docker: false` there.',
+  },
+  'container-address-twice': {
+    check: 'docker',
+    severity: 'fail',
+    afterMs: 5000,
+    ofAll: 'shares its address with another container',
+    meaning:
+      'Containers of several hosts are announced at one address, so their network does not span the hosts.',
+    remedy: PUBLISH,
+  },
+  'container-address-local': {
+    check: 'docker',
+    severity: 'fail',
+    dependsOn: ['container-address-twice'],
+    ofAll: 'is announced in a bridge that other hosts have too',
+    meaning:
+      'A container is announced at an address that on another host leads into a bridge of that host. The Traefik there does not get this server. On a host without a Traefik this is a warning.',
+    remedy: PUBLISH,
   },
   'container-label': {
     check: 'docker',

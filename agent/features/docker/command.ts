@@ -30,7 +30,7 @@ function containerRows(container: Readonly<Record<string, unknown>>): string[][]
   const { note } = record(container.runOnce)
   const failing = status === 'critical' ? container.output : null
   const why = typeof note === 'string' ? note : instance === null ? reason : failing
-  const notes = typeof why !== 'string' ? problems : [cell(why), ...problems]
+  const notes = typeof why !== 'string' ? problems : [...new Set([cell(why), ...problems])]
   const stateAndHealth = typeof health === 'string' ? `${cell(state)} (${health})` : cell(state)
   const [first = '', ...rest] = notes
   return [

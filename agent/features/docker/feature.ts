@@ -3,6 +3,7 @@ import { DOCKER_CODES } from './codes.ts'
 import { dockerCommand } from './command.ts'
 import { missingEngine } from './findings.ts'
 import { DOCKER_SETTINGS, type DockerConfig } from './settings.ts'
+import { labelledContainers } from './unread.ts'
 
 /** Containers as services, with restarts and run-once services. */
 export const DOCKER: Feature<DockerConfig | null> = {
@@ -10,6 +11,7 @@ export const DOCKER: Feature<DockerConfig | null> = {
   settings: DOCKER_SETTINGS,
   codes: DOCKER_CODES,
   examine: missingEngine,
+  examineAsCaller: labelledContainers,
   commands: [
     { group: 'Services', summary: 'List the containers of a host and their services', build: dockerCommand },
   ],

@@ -9,10 +9,12 @@ import type { Host } from '../../contract/host.ts'
 import { skipped } from '../../findings/finding.ts'
 import type { Part } from '../../process/parts.ts'
 import type { ClusterEventType } from '../../telemetry/cluster-events/event-types.ts'
+import { addressSources } from './address-findings.ts'
 import { engineSource } from './findings.ts'
 import { addDockerRoutes } from './routes.ts'
 import { ClusterRunOnceLeases } from './run-once-leases.ts'
 import type { DockerConfig } from './settings.ts'
+import { besideOthers, NOT_SET } from './unread.ts'
 
 /** Turns the containers of this host into services of this node. If that is off, it removes those of an earlier run. */
 export function setUp(host: Host<DockerConfig | null>): void {
@@ -21,8 +23,13 @@ export function setUp(host: Host<DockerConfig | null>): void {
     const start = async (): Promise<void> =>
       forgetContainers({ local: host.catalog.local, health: host.health })
     host.run('the Docker source', { start, stop: async () => {} }, { startsEarly: true })
-    host.findings.add({ summaries: () => [skipped('docker', 'providers.docker is off')] })
+    const isChosen = () => host.config().origin.found.has('providers.docker')
+    host.findings.add({
+      find: () => (isChosen() ? [] : besideOthers(host.node, host.catalog.store)),
+      summaries: () => [isChosen() ? skipped('docker', 'providers.docker is off') : NOT_SET],
+    })
   } else host.views.docker = followEngine(host, settings)
+  for (const source of addressSources(host)) host.findings.add(source)
   addDockerRoutes(host.routes, host.views.docker ?? null)
 }
 

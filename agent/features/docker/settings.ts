@@ -51,7 +51,7 @@ const TABLE = {
   'providers.docker.routable_networks': docker(
     list(networkName()),
     '[]',
-    'Networks, such as an overlay, whose container addresses other hosts can reach directly. They are used for ports that are not published.',
+    'Networks that span hosts, such as an overlay; not an ordinary bridge. The addresses of containers in them are used for ports that are not published.',
     'routableNetworks',
   ),
   'providers.docker.restart': docker(

@@ -20,6 +20,8 @@ import { visible } from '../../visible-text.ts'
 const ABOUT_OTHERS = ['host-failed', 'host-suspect', 'voter-silent']
 /** Each further node of such a side reports these about itself. */
 const WITHOUT_QUORUM = ['no-leader', 'catching-up', 'catalogue-incomplete']
+/** An operator has asked for these. */
+const ON_PURPOSE = ['no-server']
 /** What only another node knows is fetched about every 15 s, or 25 s after a look just too early. */
 const VIEW_LAG_MS = 26_000
 
@@ -49,6 +51,7 @@ export function alertSource(cluster: Cluster, toldBefore: readonly Told[] | null
       const unsaid = [...ABOUT_OTHERS, ...(present.has('no-quorum') ? WITHOUT_QUORUM : [])]
       const effects = Map.groupBy(hidden, ({ cause }) => cause)
       const causes = findings
+        .filter(({ code }) => !ON_PURPOSE.includes(code))
         .filter((each) => toldBefore === null || (isNews(each) && !unsaid.includes(each.code)))
         .map((each) => causeOf(each, effects.get(each.id) ?? [], cluster))
       return { causes, present, standing: standingIn(cluster, new Set(all.map(idOfAll))) }

@@ -5,7 +5,13 @@ export const TRAEFIK_CODES = {
   'route-label': {
     check: 'traefik',
     severity: 'fail',
-    dependsOn: ['host-failed', 'port-on-loopback', 'port-not-published'],
+    dependsOn: [
+      'host-failed',
+      'port-on-loopback',
+      'port-not-published',
+      'container-address-twice',
+      'container-address-local',
+    ],
     ofAll: 'has a mistake in its labels',
     meaning:
       'A `traefik.*` label has a mistake, so a route is missing. A label that only has no effect is a warning.',

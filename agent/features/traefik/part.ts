@@ -3,6 +3,7 @@ import type { Host } from '../../contract/host.ts'
 import { traefikSources } from './findings.ts'
 import { ReloadableTraefik } from './reloadable-traefik.ts'
 import { addTraefikRoutes, traefikStatus } from './routes.ts'
+import { serverSources } from './server-findings.ts'
 import type { TraefikConfig } from './settings.ts'
 
 /** Serves the document that Traefik polls. While the provider is off, its routes say so. */
@@ -23,6 +24,7 @@ export function setUp(host: Host<TraefikConfig | null>): void {
   )
   if (options === null || traefik === null) return
   host.views.traefik = traefik
+  for (const source of serverSources(host, traefik)) host.findings.add(source)
   host.onConfig(() => traefik.configure(host.options() ?? options))
   host.run('traefik', traefik.memory)
   host.run('silent hosts', traefik.silent)

@@ -2,6 +2,8 @@ import type { Logger } from 'pino'
 import type { ConsensusClient, Leases } from '../../../consensus/client.ts'
 import type { Catalog } from '../../../discovery/catalog/types.ts'
 import type { Membership } from '../../../discovery/membership/types.ts'
+import { withoutWrongBridges } from '../../../providers/docker/container-addresses.ts'
+import { HostBridges } from '../../../providers/docker/host-bridges.ts'
 import { explainEmpty, explainService } from '../../../providers/traefik/explain.ts'
 import { HeldPolls } from '../../../providers/traefik/held-polls.ts'
 import { type Poll, PollLog } from '../../../providers/traefik/polls.ts'
@@ -13,6 +15,7 @@ import type { TraefikConfig } from './settings.ts'
 import { SilentHosts } from './silent-hosts.ts'
 
 interface TraefikCollaborators {
+  readonly node: string
   readonly catalog: Catalog
   readonly membership: Pick<Membership, 'members' | 'onChange'>
   readonly client: Pick<ConsensusClient, 'read' | 'watch' | 'propose'>
@@ -59,7 +62,7 @@ export class ReloadableTraefik {
     this.silent = new SilentHosts({ membership, isWanted: () => this.#settings.retries, clock, log })
     const priorities = () => prioritiesOf(membership.members())
     this.#view = new TraefikView(traefikOptions(settings), {
-      catalog,
+      catalog: withoutWrongBridges(catalog, { node: collaborators.node, bridges: new HostBridges(clock) }),
       log,
       priorities,
       silent: () => this.silent.names(),

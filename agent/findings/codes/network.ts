@@ -44,7 +44,7 @@ export const NETWORK_CODES = {
     meaning:
       'The host has a new address and has met no member since. If all hosts have moved, none knows where the others are.',
     remedy:
-      'If the other hosts have new addresses too, run `sudo constellation reconnect ADDRESS...` here with those. If they are off, start them. Only if they are lost for good: `constellation raft recover --help`.',
+      'If the other hosts have new addresses too, run `sudo constellation reconnect ADDRESS...` here with those. If they are off, start them. If they work, check that this host is in the right network.',
   },
   'listens-on-loopback': {
     check: 'mesh',

@@ -370,6 +370,14 @@ t.test('docker: what became of each container, and what is wrong', async (t) => 
         problems: [],
       },
       {
+        name: 'shut',
+        state: 'running',
+        instance: 'shut@n1',
+        status: 'critical',
+        output: 'port 80/tcp is not published',
+        problems: [problem('port 80/tcp is not published')],
+      },
+      {
         name: 'once',
         state: 'created',
         health: null,
@@ -393,6 +401,7 @@ db         exited             -         -         it is off
 web        running (healthy)  web@n1    passing   one
                                                   two
 old        exited             old@n1    critical  it has ended with exit code 1
+shut       running            shut@n1   critical  port 80/tcp is not published
 once       created            -         -         stands by: n2 holds the lease
                                                   three
 `,

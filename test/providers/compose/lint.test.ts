@@ -213,3 +213,29 @@ t.test('environment variables of registrator are named', async (t) => {
     t.match(await findings(yaml, { exposeByDefault: true }), [/warning web .*SERVICE_NAME.* a label/])
   }
 })
+
+t.test('container addresses are offered and accepted only in networks that span hosts', async (t) => {
+  const yaml = `
+networks:
+  wide: { driver: overlay }
+  routed: { ipam: { config: [{ subnet: 172.30.1.0/24 }] } }
+  proxy: { external: true }
+services:
+  a: { expose: [80], networks: [wide], labels: [constellation.enable=true] }
+  b: { expose: [80], networks: [routed], labels: [constellation.enable=true] }
+  c: { expose: [80], networks: [proxy], labels: [constellation.enable=true] }
+  d: { expose: [80], labels: [constellation.enable=true] }
+  e: { expose: [80], labels: [constellation.enable=true, constellation.run-once=true] }`
+  t.match(await findings(yaml), [
+    /error a .*publish it, or list shop_wide in providers.docker.routable_networks$/,
+    /error b .*publish it$/,
+    /error c .*publish it$/,
+    /error d .*publish it$/,
+  ])
+  const routableNetworks = new Set(['shop_wide', 'shop_routed', 'proxy', 'shop_default'])
+  t.match(await findings(yaml.replace(/\n.*$/, ''), { routableNetworks }), [
+    /note b .*each host needs a subnet of its own/,
+    /note c .*if that is a bridge, publish the port/,
+    /error d .*bridge shop_default.*same addresses on each host/,
+  ])
+})

@@ -64,7 +64,7 @@ t.test('an address of a bridge network is not told to others unless it is declar
   const parts = { exposed: ['80/tcp'], networks: { front: '172.20.0.2', overlay: '10.99.0.2' } }
   const { service, problems } = made(parts)
   t.equal(service?.port, 0)
-  t.match(problems, [{ code: 'unreachable', message: /not published.*routable_networks/ }])
+  t.match(problems, [{ code: 'unreachable', message: /not published: publish it$/ }])
   t.equal(main(parts, { routableNetworks: new Set(['overlay']) }), '10.99.0.2:80')
   const both = { routableNetworks: new Set(['overlay', 'front']) }
   t.equal(main(parts, both), '172.20.0.2:80', 'the first by name')
@@ -455,4 +455,21 @@ t.test('whatever a container looks like, the catalog takes it and nothing of it 
     }),
     { numRuns: 500 },
   )
+})
+
+t.test('a run-once worker needs no published port, whatever its image exposes', async (t) => {
+  const worker = (more: Record<string, string>, parts: InspectionParts = {}) =>
+    made(
+      { exposed: ['80/tcp'], labels: labels({ 'constellation.run-once': 'true', ...more }), ...parts },
+      { mayRunOnce: true },
+    )
+  t.match(worker({}), { status: 'passing', problems: [], service: { port: 0, endpoints: [] } })
+  t.equal(worker({}, { ports: { '80/tcp': ['0.0.0.0:8080'] } }).service?.port, 8080)
+  t.equal(worker({}, { ports: { '80/tcp': ['127.0.0.1:8080'] } }).status, 'critical')
+  for (const wish of [
+    { 'traefik.enable': 'true' },
+    { 'constellation.port': '80' },
+    { 'constellation.check.tcp': 'true' },
+  ])
+    t.equal(worker(wish).status, 'critical', JSON.stringify(wish))
 })

@@ -86,3 +86,7 @@ t.test('a dead service is one cause, which ends with its last copy', async (t) =
   t.equal(situationOf([], { status: 'failed' })?.standing(dead), 'unseen')
   t.equal(situationOf([], { ids: [] })?.standing(dead), 'removed')
 })
+
+t.test('a service that somebody has removed wakes nobody', async (t) => {
+  t.same(situationOf([finding('no-server', { node: null, service: 'web', seen: '' })])?.causes, [])
+})

@@ -1,0 +1,131 @@
+import { isMaintenance } from '../../../discovery/health/maintenance.ts'
+import { formatHostPort } from '../../../discovery/host-port.ts'
+import type { Contribution } from '../../../providers/traefik/instance/contribution.ts'
+import type { Host } from '../../contract/host.ts'
+import { explained, type Finding } from '../../findings/finding.ts'
+import type { FindingSource } from '../../findings/source.ts'
+import { listed } from '../../findings/words.ts'
+import type { ReloadableTraefik } from './reloadable-traefik.ts'
+import { finding } from './server-codes.ts'
+import { type Outcome, type Server, visit } from './server-probe.ts'
+
+/** The other nodes wait 6 s for the probes of this one. */
+const VISIT_MS = 4000
+const SERVERS_MAX = 128
+/** A Traefik that has not asked for so long gets no visitors. */
+const POLLED_MS = 120_000
+const FAILED = [500, 502, 503, 504]
+
+/** Services whose routes have no server because somebody has removed or taken out every copy. Failed copies are findings of their own. */
+export function emptyRouteFindings(contributions: readonly Contribution[]): readonly Finding[] {
+  const served = new Set(contributions.filter(({ excluded }) => excluded === null).flatMap(rulesOf))
+  return [...Map.groupBy(contributions, ({ instance }) => instance.service.name)].flatMap(
+    ([service, all]) => {
+      const copies = all.filter(({ declared }) => declared.length > 0)
+      // A service under a new name may have taken the routes over.
+      if (!copies.every(isWithdrawn) || copies.flatMap(rulesOf).every((rule) => served.has(rule))) return []
+      const nodes = listed([...new Set(copies.map(({ instance }) => instance.node.record.name))])
+      const why = copies.some(({ gone }) => gone)
+        ? `its last copy, on ${nodes}, has ended or was removed, or its agent has stopped`
+        : `it is taken out on ${nodes}`
+      return finding('no-server', {
+        node: null,
+        service,
+        subject: service,
+        ...explained(`visitors of "${service}" get 503`, why),
+      })
+    },
+  )
+}
+
+function isWithdrawn({ gone, placement, instance }: Contribution): boolean {
+  return (
+    gone === true || placement.drain === true || instance.node.cordoned || instance.checks.some(isMaintenance)
+  )
+}
+
+function rulesOf({ declared }: Contribution): readonly string[] {
+  return declared.flatMap(({ kind, value }) =>
+    kind === 'routers' && typeof value.rule === 'string' ? value.rule : [],
+  )
+}
+
+/**
+ * The servers of a copy that listen at the address of its node. Any other address may come from a label, or lie in a network that
+ * only Traefik is in.
+ */
+export function serversOf(copy: Contribution): readonly Server[] {
+  const { address: host } = copy.instance.node.record
+  const [, name] = /\bHost\([`"]([\w.-]+)[`"]/.exec(rulesOf(copy).join(' ')) ?? []
+  const all = [...copy.servers].flatMap(([key, servers]) =>
+    key.startsWith('udp.') ? [] : servers.map(({ url, address }) => String(url ?? `tcp://${address}`)),
+  )
+  return [...new Set(all)].flatMap((url) => {
+    const [, scheme, place = '', port] = /^(\w+):\/\/(.*:(\d+))$/.exec(url) ?? []
+    if (port === undefined || place !== formatHostPort({ host, port: Number(port) })) return []
+    return { host, port: Number(port), site: scheme === 'http' ? (name ?? place) : null }
+  })
+}
+
+/** What a visit from the node `from` says about a copy. */
+export function visitFindings(
+  from: string,
+  { instance }: Contribution,
+  server: Server,
+  outcome: Outcome,
+): readonly Finding[] {
+  const { node, service, checks } = instance
+  const about = { node: node.record.name, service: service.name, subject: `${service.id}:${server.port}` }
+  const who = `"${service.name}" on ${about.node}`
+  const at = formatHostPort(server)
+  if (outcome.kind === 'unreachable')
+    return [
+      finding('server-unreachable', {
+        ...about,
+        ...explained(`${who} takes no connections`, `${from} cannot reach ${at} (${outcome.how})`),
+      }),
+    ]
+  if (outcome.kind !== 'answered')
+    return [
+      finding('server-failing', {
+        ...about,
+        ...explained(`${who} does not answer`, `${at}: ${outcome.how}`),
+      }),
+    ]
+  // Whoever has written a check knows better which answer is right.
+  if (!FAILED.includes(outcome.status ?? 0) || checks.some(({ type }) => type === 'http')) return []
+  return [
+    finding('server-failing', {
+      ...about,
+      severity: 'warn',
+      ...explained(`${who} answers with an error`, `${at} answers ${outcome.status} to HEAD /`),
+    }),
+  ]
+}
+
+/** Routes without servers, and for `status` and `doctor` one visit to each server from each host with a Traefik. */
+export function serverSources(
+  { node, membership }: Pick<Host, 'node' | 'membership'>,
+  traefik: Pick<ReloadableTraefik, 'latest' | 'traefikPolls'>,
+  visitMs = VISIT_MS,
+): readonly FindingSource[] {
+  const contributions = async () => (await traefik.latest()).trace.contributions
+  const targets = async () =>
+    (await contributions())
+      .filter(({ instance }) => membership.get(instance.node.record.id)?.status === 'alive')
+      .flatMap((copy) => serversOf(copy).map((server) => ({ copy, server })))
+  const probe = async (): Promise<readonly Finding[]> => {
+    if (!traefik.traefikPolls().some(({ agoMs }) => agoMs < POLLED_MS)) return []
+    const visits = await Promise.all(
+      (await targets())
+        .slice(0, SERVERS_MAX)
+        .map(async (each) => ({ ...each, outcome: await visit(each.server, visitMs) })),
+    )
+    // A copy that was stopped meanwhile is no server any more.
+    const still = new Set((await targets()).map(({ server }) => formatHostPort(server)))
+    return visits
+      .filter(({ server }) => still.has(formatHostPort(server)))
+      .flatMap(({ copy, server, outcome }) => visitFindings(node, copy, server, outcome))
+  }
+  return [{ isShared: true, find: async () => emptyRouteFindings(await contributions()) }, { probe }]
+}

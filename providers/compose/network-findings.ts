@@ -1,0 +1,43 @@
+import type { Container } from '../docker/container.ts'
+import type { Finding } from './finding.ts'
+import type { ComposeNetwork, ComposeProject } from './project.ts'
+
+const SPANNING = ['overlay', 'macvlan', 'ipvlan']
+
+/** What the files show about the network in which a container is announced at `address`. */
+export function announcedNetwork(
+  { networks }: Container,
+  address: string | undefined,
+  project: ComposeProject,
+): Pick<Finding, 'severity' | 'message'> | null {
+  const found = networks.find(({ ipv4 }) => ipv4 === address)
+  if (found === undefined) return null
+  const { name } = found
+  const { driver, hasSubnet } = described(name, project) ?? { driver: 'bridge', hasSubnet: false }
+  if (driver === null)
+    return {
+      severity: 'note',
+      message: `it is announced at its address in ${name}, which these files do not describe: if that is a bridge, publish the port instead`,
+    }
+  if (driver !== 'bridge') return null
+  const what = `it is announced at its address in the bridge ${name}`
+  return hasSubnet
+    ? {
+        severity: 'note',
+        message: `${what}: each host needs a subnet of its own, and routes to those of the others`,
+      }
+    : {
+        severity: 'error',
+        message: `${what}, to which Docker gives the same addresses on each host: publish the port instead`,
+      }
+}
+
+/** Completes the advice to publish a port, if the container is in a network that spans hosts; else it is empty. */
+export function orRoutable({ networks }: Container, project: ComposeProject): string {
+  const spanning = networks.find(({ name }) => SPANNING.includes(described(name, project)?.driver ?? ''))
+  return spanning === undefined ? '' : `, or list ${spanning.name} in providers.docker.routable_networks`
+}
+
+function described(name: string, { networks }: ComposeProject): ComposeNetwork | undefined {
+  return networks.values().find((each) => each.name === name)
+}

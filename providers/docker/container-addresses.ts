@@ -1,0 +1,76 @@
+import type { Catalog, CatalogInstance, Endpoint } from '../../discovery/catalog/types.ts'
+import type { HostBridges } from './host-bridges.ts'
+
+/** What the Traefik view reads. */
+type Instances = Pick<Catalog, 'index' | 'services' | 'instances' | 'node'>
+
+/** This node and its bridges. */
+export interface Here {
+  readonly node: string
+  readonly bridges: Pick<HostBridges, 'version' | 'bridgeTo' | 'isHere'>
+}
+
+/** The address at which a port of a container is announced, unless that is the address of its node or comes from a label. */
+export function containerAddress(
+  { node, service }: CatalogInstance,
+  endpoint = service.endpoints?.[0],
+): string | null {
+  if (service.source?.kind !== 'docker' || service.labels?.['constellation.address'] !== undefined)
+    return null
+  return endpoint === undefined || ['', node.record.address].includes(endpoint.address)
+    ? null
+    : endpoint.address
+}
+
+/** The bridge of this host into which a port of another host's container would lead, by default its main port; else null. */
+export function wrongBridge(
+  instance: CatalogInstance,
+  { node, bridges }: Here,
+  endpoint?: Endpoint,
+): string | null {
+  const { record } = instance.node
+  const address = record.name === node ? null : containerAddress(instance, endpoint)
+  return address === null || bridges.isHere(record.address) ? null : bridges.bridgeTo(address)
+}
+
+/**
+ * The catalog as a proxy on this host may use it. Docker gives the bridges of all hosts the same subnets, so the address of
+ * another host's container would lead to whichever container has it here. Such a port is marked as unreachable. Only this host
+ * knows its bridges, and a proxy on the container's own host does reach it, so the catalog itself stays as it is.
+ */
+export function withoutWrongBridges(catalog: Instances, here: Here): Instances {
+  let version = 0
+  // The view renders again only what is another object.
+  let lists = new WeakMap<readonly CatalogInstance[], readonly CatalogInstance[]>()
+  return {
+    get index() {
+      return catalog.index + here.bridges.version
+    },
+    services: () => catalog.services(),
+    node: (name) => catalog.node(name),
+    instances(service) {
+      if (version !== here.bridges.version) lists = new WeakMap()
+      version = here.bridges.version
+      const all = catalog.instances(service)
+      const known = lists.get(all)
+      if (known !== undefined) return known
+      const marked = all.map((instance) => markedIn(instance, here))
+      const list = marked.every((each, i) => each === all[i]) ? all : marked
+      lists.set(all, list)
+      return list
+    },
+  }
+}
+
+function markedIn(instance: CatalogInstance, here: Here): CatalogInstance {
+  const before = instance.service.endpoints ?? []
+  // Without its main port, the visitors of a container would be sent to its only other one.
+  const ofMain = wrongBridge(instance, here)
+  const endpoints = before.map((endpoint) => {
+    const bridge = ofMain ?? wrongBridge(instance, here, endpoint)
+    if (bridge === null) return endpoint
+    return { ...endpoint, port: 0, problem: `on ${here.node} its address leads into the bridge ${bridge}` }
+  })
+  if (endpoints.every((each, i) => each === before[i])) return instance
+  return { ...instance, service: { ...instance.service, endpoints } }
+}

@@ -1,0 +1,109 @@
+import { once } from 'node:events'
+import { type AddressInfo, createServer, type Socket } from 'node:net'
+import t, { type Test } from 'tap'
+import { traefikOptions } from '../../../../agent/features/traefik/options.ts'
+import { emptyRouteFindings, serverSources } from '../../../../agent/features/traefik/server-findings.ts'
+import { contributionOf } from '../../../../providers/traefik/instance/contribution.ts'
+import { type InstanceSpec, instance } from '../../../providers/traefik/fixtures.ts'
+import { until } from '../../../until.ts'
+import { localCluster } from '../../local-cluster.ts'
+import { TRAEFIK_DEFAULTS } from '../../tables.ts'
+
+t.setTimeout(120_000)
+
+const RULE = { 'traefik.http.routers.web.rule': 'Host(`www.example.com`)' }
+const copy = (spec: InstanceSpec = {}, labels: Record<string, string> = {}) =>
+  contributionOf(
+    instance({ nodeAddress: '127.0.0.1', labels: { ...RULE, ...labels }, ...spec }),
+    traefikOptions(TRAEFIK_DEFAULTS).render,
+  )
+
+/** A server on loopback that treats each request so. */
+async function server(t: Test, treat: (socket: Socket) => void) {
+  const requests: string[] = []
+  const listener = createServer((socket) => {
+    socket.on('error', () => {})
+    socket.once('data', (chunk) => {
+      requests.push(String(chunk))
+      treat(socket)
+    })
+  })
+  await once(listener.listen(0, '127.0.0.1'), 'listening')
+  t.teardown(() => void listener.close())
+  return { port: (listener.address() as AddressInfo).port, requests, listener }
+}
+
+const answering = (status: number) => (socket: Socket) => socket.end(`HTTP/1.1 ${status} X\r\n\r\n`)
+
+async function probed(contributions: readonly unknown[], { polls = [{ agoMs: 0 }], status = 'alive' } = {}) {
+  const traefik = { latest: async () => ({ trace: { contributions } }), traefikPolls: () => polls }
+  const sources = serverSources({ node: 'n2', membership: { get: () => ({ status }) } }, traefik, 1000)
+  const found = await Promise.all(sources.map((source) => source.probe?.() ?? []))
+  return found.flat().map(({ severity, code, seen }) => `${severity} ${code} ${seen}`)
+}
+
+t.test('a server that fails its visitors is named', async (t) => {
+  const cases = [
+    [() => {}, /^fail server-failing "web" on n1 .*no answer within 1 s$/],
+    [(socket: Socket) => socket.resetAndDestroy(), /^fail server-failing .*closes the connection/],
+    [(socket: Socket) => socket.end(), /^fail server-failing .*closes the connection/],
+    [answering(502), /^warn server-failing .*answers 502/],
+  ] as const
+  for (const [treat, says] of cases)
+    t.match(await probed([copy({ port: (await server(t, treat)).port })]), [says])
+  const { port, listener } = await server(t, () => {})
+  await once(listener.close(), 'close')
+  t.match(await probed([copy({ port })]), [
+    /^fail server-unreachable .*n2 cannot reach 127\.0\.0\.1:\d+ \(refused\)$/,
+  ])
+})
+
+t.test('any other answer will do, and it is asked for as a visitor would', async (t) => {
+  for (const status of [200, 302, 404, 501]) {
+    const { port, requests } = await server(t, answering(status))
+    t.same(await probed([copy({ port })]), [])
+    t.match(requests, [/^HEAD \/ HTTP\/1\.1\r\nHost: www\.example\.com\r\n/])
+  }
+})
+
+t.test('no request goes to what Traefik on this host would not send plain HTTP to', async (t) => {
+  const { port, requests } = await server(t, () => {})
+  t.same(await probed([copy({ port })], { polls: [] }), [], 'no Traefik here')
+  t.same(await probed([copy({ port })], { status: 'suspect' }), [], 'its host is the finding')
+  t.same(await probed([copy({ port, status: 'critical' })]), [], 'it is no server')
+  t.same(
+    await probed([copy({ port, nodeAddress: '127.0.0.2', address: '127.0.0.1' })]),
+    [],
+    'not the address of its node',
+  )
+  t.same(
+    await probed([copy({ port }, { 'traefik.http.services.web.loadbalancer.server.scheme': 'https' })]),
+    [],
+  )
+  t.same(requests, [])
+})
+
+t.test('routes without a server are named if every copy was taken out', async (t) => {
+  const seen = (...copies: ReturnType<typeof copy>[]) => emptyRouteFindings(copies).map(({ seen }) => seen)
+  const out = copy({ cordoned: true })
+  t.same(seen(out, copy({ node: 'n2' }, { 'constellation.drain': 'true' })), [
+    'visitors of "web" get 503: it is taken out on n1 and n2',
+  ])
+  t.same(seen(out, copy({ node: 'n2' })), [])
+  t.same(seen(copy({ status: 'critical' })), [], 'its check is the finding')
+  t.same(seen(out, copy({ service: 'web2' })), [], 'another service has its rule')
+  t.same(seen(copy({ cordoned: true, labels: {} })), [], 'it has no route')
+})
+
+t.test('status names a service whose last copy is gone', async (t) => {
+  const { n1 } = await localCluster(t, ['n1'])
+  const Tags = Object.entries(RULE).map((label) => label.join('='))
+  await n1.put('/v1/agent/service/register', { Name: 'web', Port: 80, Tags })
+  await until(async () => (await fetch(`http://${n1.address}/v1/kv/constellation/traefik/service/web`)).ok)
+  t.notMatch((await n1.run('status')).out, /no-server/)
+  await n1.put('/v1/agent/service/deregister/web')
+  t.match(
+    (await n1.run('status')).out,
+    /^warn +traefik +visitors of "web" get 503: its last copy, on n1, .*\[no-server\]$/m,
+  )
+})
