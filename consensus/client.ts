@@ -248,6 +248,18 @@ export interface RenewOptions extends CallOptions {
    * session on which nothing relies yet. Default false.
    */
   readonly unconfirmed?: boolean
+  /** While there is no answer, the renewal also goes through other voters, around a connection that stalls. Default false. */
+  readonly relayed?: boolean
+  /**
+   * If the leader is silent, this node campaigns as soon as the others would vote, not after a random time. Only one node of a
+   * cluster should ask for this, or their votes split. Default false.
+   */
+  readonly hurriesElection?: boolean
+  /**
+   * Gets a function that gives the rest of this renewal back: the session may then end `leftMs` after that call, unless it was
+   * renewed again. An older leader offers no such function.
+   */
+  readonly onGranted?: (shorten: (leftMs: number) => void) => void
 }
 
 /**

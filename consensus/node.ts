@@ -175,6 +175,9 @@ export class ConsensusNode {
         }
       case 'renew':
         return this.#raftClient.answerRenewal(request)
+      case 'shorten':
+        this.#replica.shorten(request.session, request.receipt, request.leftMs)
+        return {}
       case 'report':
         return { report: await this.#raftClient.reportHere() }
       case 'transfer':

@@ -239,6 +239,9 @@ export class EtcdNode implements Engine {
         return replica.proposeLocal(request.record)
       case 'renew':
         return this.client.answerRenewal(request)
+      case 'shorten':
+        replica.shorten(request.session, request.receipt, request.leftMs)
+        return {}
       case 'report':
         return { report: await this.client.reportHere() }
       case 'transfer':

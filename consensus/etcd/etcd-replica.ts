@@ -153,10 +153,18 @@ export class EtcdReplica {
   }
 
   /** It promises time only after `confirmRead`: the next leader then begins to count later than the caller. @throws ConsensusError */
-  renew(id: string): Session | null {
+  renew(id: string, receipt?: string): Session | null {
     this.requireLead()
-    return this.timekeeper.renew(id)
+    return this.timekeeper.renew(id, receipt)
   }
+
+  /** `SessionExpiry.shorten`. */
+  shorten(id: string, receipt: string, leftMs: number): void {
+    this.timekeeper.shorten(id, receipt, leftMs)
+  }
+
+  /** Does nothing: a silent leader is replaced through etcd, without votes. */
+  hurryElection(): void {}
 
   /** Answers the term. @throws ConsensusError `CST_NOT_LEADER` */
   requireLead(): number {

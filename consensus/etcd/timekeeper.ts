@@ -59,8 +59,13 @@ export class Timekeeper {
   }
 
   /** `SessionExpiry.renew`. @throws ConsensusError */
-  renew(id: string): Session | null {
-    return this.#sessions.renew(id)
+  renew(id: string, receipt?: string): Session | null {
+    return this.#sessions.renew(id, receipt)
+  }
+
+  /** `SessionExpiry.shorten`. */
+  shorten(id: string, receipt: string, leftMs: number): void {
+    this.#sessions.shorten(id, receipt, leftMs)
   }
 
   /** `silentMs`: how long ago etcd last answered. */

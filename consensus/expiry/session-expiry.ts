@@ -35,24 +35,34 @@ export class SessionExpiry implements Expiry {
     if (command.type === 'session.create') this.#arm(command.session.id)
   }
 
-  #arm(id: string): void {
+  #arm(id: string, receipt?: string): void {
     const session = this.#with.state().session(id)
-    if (session !== undefined && this.#with.isLeader()) this.#timers.arm(session, this.#with.clock.now())
+    if (session !== undefined && this.#with.isLeader())
+      this.#timers.arm(session, this.#with.clock.now(), receipt)
   }
 
   /**
-   * Gives a session its full time again; null if there is no such session.
+   * Gives a session its full time again; null if there is no such session. With `receipt`, its holder can `shorten` that time.
    * @throws ConsensusError `CST_NO_LEADER` while the end of the session is under way: it is not known yet whether it
    *   still counts.
    */
-  renew(id: string): Session | null {
+  renew(id: string, receipt?: string): Session | null {
     // The leader of the next log may be counting already.
     if (this.#with.state().seal !== null) throw new LogSealed()
     const session = this.#with.state().session(id)
     if (session === undefined) return null
     if (this.#timers.isEnding(id)) throw noLeader()
-    this.#arm(id)
+    this.#arm(id, receipt)
     return session
+  }
+
+  /** Lets a session end in `leftMs` if `receipt` is that of its latest renewal. Answers whether its end has come forward. */
+  shorten(id: string, receipt: string, leftMs: number): boolean {
+    return (
+      Number.isFinite(leftMs) &&
+      leftMs >= 0 &&
+      this.#timers.shorten(id, receipt, this.#with.clock.now() + leftMs)
+    )
   }
 
   endExpired(now: number): void {

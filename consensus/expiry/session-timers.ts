@@ -6,14 +6,26 @@ import type { Session } from '../state/types.ts'
  * early.
  */
 export class SessionTimers {
-  readonly #deadlines = new Map<string, number>()
+  readonly #deadlines = new Map<string, { readonly at: number; readonly receipt: string | undefined }>()
   /** Sessions whose end is proposed but not applied yet: a renewal would promise time that they no longer have. */
   readonly #ending = new Set<string>()
 
-  /** Starts or restarts the time of a session. */
-  arm(session: Session, now: number): void {
+  /** Starts or restarts the time of a session. `receipt` names this start for `shorten`, and must be unique. */
+  arm(session: Session, now: number, receipt?: string): void {
     this.#ending.delete(session.id)
-    if (session.expiresAfterMs > 0) this.#deadlines.set(session.id, now + session.expiresAfterMs)
+    if (session.expiresAfterMs > 0)
+      this.#deadlines.set(session.id, { at: now + session.expiresAfterMs, receipt })
+  }
+
+  /**
+   * Brings the end of a session forward to `at`, once, and answers whether it did. It does not if the time has restarted since the
+   * receipt: the request may be late, and the holder may rely on a later renewal by now.
+   */
+  shorten(id: string, receipt: string, at: number): boolean {
+    const deadline = this.#deadlines.get(id)
+    if (deadline?.receipt === undefined || deadline.receipt !== receipt || !(at < deadline.at)) return false
+    this.#deadlines.set(id, { at, receipt: undefined })
+    return true
   }
 
   /** The end of the session was proposed. It counts as ending until it is armed again or removed. */
@@ -45,7 +57,7 @@ export class SessionTimers {
   /** Ids of the sessions whose time is over. They remain until removed, or until their end is proposed. */
   expired(now: number): string[] {
     const ids: string[] = []
-    for (const [id, deadline] of this.#deadlines) if (deadline <= now) ids.push(id)
+    for (const [id, { at }] of this.#deadlines) if (at <= now) ids.push(id)
     return ids
   }
 }

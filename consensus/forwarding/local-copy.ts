@@ -30,6 +30,8 @@ export type LocalReplica = Pick<
   | 'proposeLocal'
   | 'confirmRead'
   | 'renew'
+  | 'shorten'
+  | 'hurryElection'
 >
 
 interface LocalCopyCollaborators {
@@ -165,6 +167,11 @@ export class LocalCopy implements LocalReplica {
   /** The connection to a peer broke, or the failure detector gave it up. */
   peerLost(peer: string): void {
     this.#follower?.peerLost(peer)
+  }
+
+  /** `Replica.hurryElection`. */
+  hurryElection(): void {
+    this.#replica.hurryElection()
   }
 
   // ---- what is read -------------------------------------------------------------------------------------------
@@ -309,5 +316,7 @@ export class LocalCopy implements LocalReplica {
 
   confirmRead: Replica['confirmRead'] = (mayUseLease) => this.#replica.confirmRead(mayUseLease)
 
-  renew: Replica['renew'] = (id) => this.#replica.renew(id)
+  renew: Replica['renew'] = (id, receipt) => this.#replica.renew(id, receipt)
+
+  shorten: Replica['shorten'] = (id, receipt, leftMs) => this.#replica.shorten(id, receipt, leftMs)
 }

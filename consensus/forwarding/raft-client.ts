@@ -30,6 +30,7 @@ import { type Deadline, Deadlines } from './deadline.ts'
 import { ForwardedWrites } from './forwarded-writes.ts'
 import { LeaderCalls } from './leader-calls.ts'
 import type { LocalReplica } from './local-copy.ts'
+import { Renewals } from './renewals.ts'
 import { SharedRounds } from './shared-rounds.ts'
 
 const OUTSTANDING_MAX = 10_000
@@ -57,6 +58,7 @@ export class RaftClient implements ConsensusClient {
   readonly #deadlines: Deadlines
   readonly #forwarded: ForwardedWrites
   readonly #leader: LeaderCalls
+  readonly #renewals: Renewals
   readonly #addVoter: RaftClientCollaborators['addVoter']
   readonly #group: RaftClientCollaborators['group']
   readonly #origin: string
@@ -72,6 +74,12 @@ export class RaftClient implements ConsensusClient {
     this.#deadlines = new Deadlines(collaborators.clock)
     this.#leader = new LeaderCalls(collaborators)
     this.#forwarded = new ForwardedWrites(this.#leader, this.#deadlines)
+    this.#renewals = new Renewals({
+      ...collaborators,
+      leader: this.#leader,
+      deadlines: this.#deadlines,
+      applied: (index, deadline) => this.#applied(index, deadline),
+    })
     this.#group = collaborators.group
     this.#addVoter = collaborators.addVoter
     this.#origin = `${this.#replica.id}/${randomUUID()}`
@@ -184,49 +192,13 @@ export class RaftClient implements ConsensusClient {
     return index
   }
 
-  async renewSession(id: string, options?: RenewOptions): Promise<Session | null> {
-    const deadline = this.#deadlines.begin(options)
-    for (;;) {
-      const leader = await this.#leader.find(deadline, false)
-      try {
-        const known = this.#replica.state.session(id) ?? null
-        const unconfirmed = options?.unconfirmed === true && known !== null
-        if (unconfirmed && this.#prolongHere(id)) return known
-        if (leader === this.#replica.id) return await deadline.race(this.#renewHere(id), noLeader)
-        const answer = await this.#leader.call(leader, { op: 'renew', session: id, unconfirmed }, deadline)
-        if (answer === null) return known
-        const { session, index } = answer
-        // Only a state at least as new as the leader's may say "no such session".
-        if (session === null) await this.#applied(index, deadline)
-        return session
-      } catch (error) {
-        await this.#leader.pause(deadline, error)
-      }
-    }
+  renewSession(id: string, options?: RenewOptions): Promise<Session | null> {
+    return this.#renewals.renew(id, options)
   }
 
-  /** Answers another node that asks this one, the leader, for a renewal. @throws ConsensusError */
-  async answerRenewal({
-    session,
-    unconfirmed,
-  }: Extract<RpcRequest, { op: 'renew' }>): Promise<RpcResponses['renew']> {
-    if (unconfirmed === true && this.#prolongHere(session)) return null
-    return { session: await this.#renewHere(session), index: this.#replica.state.appliedIndex }
-  }
-
-  /**
-   * Renews a session on this node, the leader. A quorum must first confirm that it still leads, or the renewal would be
-   * void.
-   */
-  async #renewHere(id: string): Promise<Session | null> {
-    const index = await this.#replica.confirmRead(false)
-    await this.#replica.waitApplied(index).promise
-    return this.#replica.renew(id)
-  }
-
-  /** Renews a session without asking a quorum. False if this node does not lead or does not know it. @throws ConsensusError */
-  #prolongHere(id: string): boolean {
-    return this.#replica.isLeader && this.#replica.renew(id) !== null
+  /** `Renewals.answer`. @throws ConsensusError */
+  answerRenewal(request: Extract<RpcRequest, { op: 'renew' }>): Promise<RpcResponses['renew']> {
+    return this.#renewals.answer(request)
   }
 
   async report(options?: CallOptions): Promise<LeaderReport> {

@@ -12,12 +12,14 @@ interface AddressLockOptions {
   /** The lock of a silent node is free after this time. */
   readonly ttlMs: number
   readonly renewMs: number
+  /** See `RenewOptions`. Set it for one address of the cluster. */
+  readonly hurriesElection: boolean
 }
 
 /**
  * The lock on a floating address. A lease says which node should have the address; this lock says which node may still have it.
  * A lease moves sooner than the kernel takes an address away. This lock has a session of its own that the API
- * refuses to destroy. So it ends in two ways only: its holder has removed the address, or the whole TTL has passed.
+ * refuses to destroy. So it ends in two ways only: its holder has removed the address, or the time has passed that the holder counts on.
  */
 export class AddressLock {
   readonly #options: AddressLockOptions
@@ -32,14 +34,24 @@ export class AddressLock {
     options: AddressLockOptions,
     collaborators: { client: ConsensusClient; clock: Clock; log: Logger },
   ) {
-    const { node, address, lease, ttlMs, renewMs } = options
+    const { node, address, lease, ttlMs, renewMs, hurriesElection } = options
     this.#options = options
     this.#client = collaborators.client
     this.#key = textToKey(ADDRESS_PREFIX + address)
     this.#leaseKey = textToKey(LEASE_PREFIX + lease)
     // The session is named like its key: that is how the API knows it, even before it has the lock.
     this.#session = new LeaseSession(
-      { node, name: this.#key, ttlMs, renewMs, safetyMs: 0, behavior: 'release', lockDelayMs: 0 },
+      {
+        node,
+        name: this.#key,
+        ttlMs,
+        renewMs,
+        safetyMs: 0,
+        behavior: 'release',
+        lockDelayMs: 0,
+        urgency: { relayed: true, hurriesElection },
+        endsEarly: true,
+      },
       collaborators,
     )
   }
@@ -67,6 +79,11 @@ export class AddressLock {
   /** Creates the session, or renews it if that is due. @throws ConsensusError */
   async keep(signal: AbortSignal): Promise<void> {
     await this.#session.keep(signal)
+  }
+
+  /** The address is surely gone in `leftMs`, so the lock may end then, unless it is renewed. `heldForMs` follows at once. */
+  endIn(leftMs: number): void {
+    this.#session.endIn(leftMs)
   }
 
   /** Takes the lock if it is free; `look` says whether that worked. @throws ConsensusError */

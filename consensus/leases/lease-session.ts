@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto'
 import type { Logger } from 'pino'
 import type { Clock } from '../../runtime/clock.ts'
-import type { CallOptions, ConsensusClient } from '../client.ts'
+import type { CallOptions, ConsensusClient, RenewOptions } from '../client.ts'
 import type { SessionBehavior } from '../state/types.ts'
 
 /** Settings of a session that holds leases. */
@@ -13,6 +13,10 @@ interface LeaseSessionOptions {
   readonly ttlMs: number
   /** Time between renewals. Default: a third of the TTL. */
   readonly renewMs?: number
+  /** What a renewal does while it has no answer, if the session holds something. */
+  readonly urgency?: Pick<RenewOptions, 'relayed' | 'hurriesElection'>
+  /** The holder may call `endIn`. Default false. */
+  readonly endsEarly?: boolean
   /** How long before its end the session stops being valid here. Default: a fifth of the TTL. */
   readonly safetyMs?: number
   /** What happens to the keys it holds when it ends. */
@@ -50,6 +54,8 @@ export class LeaseSession {
   #adopts: boolean
   /** The last renewal asked no quorum, so it did not add to `validForMs`. */
   #unconfirmed = false
+  /** Gives the rest of the last renewal back; null if that is not possible. */
+  #giveBack: ((leftMs: number) => void) | null = null
 
   constructor(
     options: LeaseSessionOptions,
@@ -65,6 +71,11 @@ export class LeaseSession {
   /** Lowers the TTL to at most `ttlMs`. Call it before the session is created. */
   shorten(ttlMs: number): void {
     this.#options = { ...this.#options, ttlMs: Math.min(ttlMs, this.#options.ttlMs) }
+  }
+
+  /** Renews every `renewMs`, also through other nodes if the leader does not answer. */
+  renewUrgently(renewMs: number): void {
+    this.#options = { ...this.#options, renewMs, urgency: { relayed: true } }
   }
 
   /** Null before the session is created, and after it was lost. */
@@ -108,9 +119,23 @@ export class LeaseSession {
     return !this.#unconfirmed || this.#renew(this.#id, signal, false)
   }
 
+  /**
+   * This node needs the session for only `leftMs` more, until its next renewal. It stops counting on the rest before the leader
+   * hears of that.
+   */
+  endIn(leftMs: number): void {
+    const giveBack = this.#giveBack
+    if (giveBack === null || leftMs >= this.validForMs) return
+    this.#giveBack = null
+    this.#validUntil = this.#clock.now() + leftMs
+    this.#validUntilWall = this.#clock.wall() + leftMs
+    giveBack(leftMs)
+  }
+
   /** Stops using the session. In the log it ends when its TTL is over. */
   forget(): void {
     this.#id = null
+    this.#giveBack = null
     this.#validUntil = Number.NEGATIVE_INFINITY
     this.#validUntilWall = Number.NEGATIVE_INFINITY
     this.#renewAt = 0
@@ -171,7 +196,16 @@ export class LeaseSession {
 
   async #renew(id: string, signal: AbortSignal, unconfirmed: boolean): Promise<boolean> {
     const sentAt = this.#now()
-    const session = await this.#client.renewSession(id, { ...this.callOptions(signal), unconfirmed })
+    const { urgency, endsEarly } = this.#options
+    const onGranted = (giveBack: (leftMs: number) => void): void => {
+      this.#giveBack = giveBack
+    }
+    this.#giveBack = null
+    const session = await this.#client.renewSession(id, {
+      ...this.callOptions(signal),
+      ...(unconfirmed ? { unconfirmed } : urgency),
+      ...(endsEarly && { onGranted }),
+    })
     if (session !== null) {
       this.#renewed(sentAt, unconfirmed)
       return true

@@ -109,11 +109,15 @@ export class LeaseKeeper {
     )
   }
 
-  /** Adds to `names`, and shortens the TTL of all leases to `ttlMs`. Call it before the start. */
-  add(name: string, ttlMs = Number.POSITIVE_INFINITY): void {
+  /**
+   * Adds to `names`, and shortens the TTL of all leases to `ttlMs`. With `renewMs` they are renewed that often, and through other
+   * nodes if need be. Call it before the start.
+   */
+  add(name: string, ttlMs = Number.POSITIVE_INFINITY, renewMs?: number): void {
     this.#names.push(name)
     this.#leases = this.#names.sort().map(freeLease)
     this.#session.shorten(ttlMs)
+    if (renewMs !== undefined) this.#session.renewUrgently(renewMs)
   }
 
   async start(): Promise<void> {

@@ -156,6 +156,15 @@ export class Raft {
     this.#timer.leaderLost()
   }
 
+  /**
+   * Skips the random part of the election timeout. A node whose leader has been silent for the shortest timeout asks for pre-votes
+   * now, and again with each call, because the others may protect that leader a moment longer. An election that is under way goes on.
+   */
+  hurryElection(): void {
+    const isLeaderSilent = this.role === 'follower' && this.leader !== '' && this.#timer.isShortestOver
+    if (isLeaderSilent || this.role === 'pre-candidate') this.campaign()
+  }
+
   /** Adds entries to the log if this node leads. */
   propose(payloads: readonly Uint8Array[]): ProposeResult {
     if (this.role !== 'leader' || !this.progress.has(this.id)) return { dropped: 'not-leader' }

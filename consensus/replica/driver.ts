@@ -131,6 +131,13 @@ export class Driver {
     this.pump()
   }
 
+  /** `Raft.hurryElection`. */
+  hurryElection(): void {
+    if (this.#with.participation.hasEnded) return
+    this.#raft?.hurryElection()
+    this.pump()
+  }
+
   /** Persists, sends and applies until the protocol has nothing more to do but wait for the disk. */
   pump(): void {
     const { participation, applier, writer, outbox, reads, noticeStatus } = this.#with

@@ -72,6 +72,13 @@ export class LeaderDuties {
     this.#ticks++
   }
 
+  /** Ends what has expired, between two ticks. */
+  endExpired(now: number): void {
+    if (!this.#with.isLeader()) return
+    // The tick that is due comes first, and notices the pause.
+    if (now - this.#lastTick <= this.#pauseMs) this.#with.expiry.endExpired(now)
+  }
+
   /** Does what is due in this tick. Call only on the leader. */
   perform(raft: Raft, now: number): void {
     const { transport, writer, expiry, members, log } = this.#with

@@ -240,6 +240,11 @@ export class Replica {
     this.#parts.driver.peerLost(peer)
   }
 
+  /** `Raft.hurryElection`. */
+  hurryElection(): void {
+    this.#parts.driver.hurryElection()
+  }
+
   // ---- proposals and reads -------------------------------------------------------------------------------------
 
   /** `ProposalIntake.propose`: proposes on this node. @throws ConsensusError */
@@ -275,7 +280,15 @@ export class Replica {
   }
 
   /** `SessionExpiry.renew`. It promises time only on a leader that has just confirmed its leadership. @throws ConsensusError */
-  renew(id: string): Session | null {
-    return this.#parts.sessions.renew(id)
+  renew(id: string, receipt?: string): Session | null {
+    return this.#parts.sessions.renew(id, receipt)
+  }
+
+  /** `SessionExpiry.shorten`. Somebody waits for the end of such a session, so it is not left to the next tick. */
+  shorten(id: string, receipt: string, leftMs: number): void {
+    const { sessions, duties } = this.#parts
+    if (!sessions.shorten(id, receipt, leftMs)) return
+    // A timer may fire before its time on the clock.
+    setTimeout(() => duties.endExpired(this.#with.clock.now()), leftMs + 2).unref()
   }
 }

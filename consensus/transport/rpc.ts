@@ -20,8 +20,19 @@ export type RpcRequest =
       readonly rulesIndexes?: readonly (number | null)[]
     }
   | { readonly op: 'readIndex'; readonly mayUseLease: boolean }
-  /** `unconfirmed`: see `RenewOptions`. An older leader ignores it. */
-  | { readonly op: 'renew'; readonly session: string; readonly unconfirmed?: boolean }
+  /**
+   * `unconfirmed`: see `RenewOptions`. `relay`: pass it on to the leader. `receipt`: the answer should have one. An older node
+   * ignores all three.
+   */
+  | {
+      readonly op: 'renew'
+      readonly session: string
+      readonly unconfirmed?: boolean
+      readonly relay?: boolean
+      readonly receipt?: boolean
+    }
+  /** The holder needs only `leftMs` more of the renewal with this receipt. */
+  | { readonly op: 'shorten'; readonly session: string; readonly receipt: string; readonly leftMs: number }
   /** Asks the leader for its report on the servers. */
   | { readonly op: 'report' }
   /** `to`: the new leader; null = the voter whose log is furthest. */
@@ -81,7 +92,8 @@ export interface RpcResponses {
   proposeAll: readonly (CommandResult | Pick<ConsensusError, 'code' | 'message'>)[]
   readIndex: { readonly index: number }
   /** Null: the session was prolonged without a quorum. */
-  renew: { readonly session: Session | null; readonly index: number } | null
+  renew: { readonly session: Session | null; readonly index: number; readonly receipt?: string } | null
+  shorten: Record<string, never>
   report: { readonly report: LeaderReport }
   transfer: { readonly to: string }
   remove: Record<string, never>

@@ -5,8 +5,14 @@ import { ConflictProbe } from './conflict-probe.ts'
 import { type HostAddress, KERNEL_LATE_MS } from './host-address.ts'
 import { AddressError } from './ip.ts'
 
-/** The TTL holds a lifetime of 2 s, the kernel's lateness, the run of `ip`, and 150 ms for the answer to the renewal. */
-export const LOCK_TIMES = { ttlMs: 3500, renewMs: 500 } as const
+const LIFETIME_MS = 2000
+/**
+ * The TTL holds a lifetime, the kernel's lateness, and 700 ms each for the answer to the renewal and the run of `ip`. The holder
+ * gives back what it has not used of those. When a renewal is due, the address has 1.4 s left, which is enough for an election.
+ */
+export const LOCK_TIMES = { ttlMs: 4500, renewMs: 600 } as const
+/** The lease ends a second before the lock, so that the successor is chosen and has probed by then. */
+export const LEASE_TIMES = { ttlMs: 2000, renewMs: 400 } as const
 /** The address stays this long while its lease is free, so that visitors are served until there is a successor. */
 const LINGER_MS = 2000
 /** Pauses between announcements. Linux ignores a second change of a neighbour within a second. */
@@ -30,6 +36,7 @@ interface Lock {
   look(): Promise<{ leaseHolder: string | null; lock: 'own' | 'other' | 'released' | 'free' }>
   keep(signal: AbortSignal): Promise<void>
   acquire(signal: AbortSignal): Promise<void>
+  endIn(leftMs: number): void
   release(wasInUse: boolean): Promise<void>
   abandon(): void
   watch(listener: () => void): () => void
@@ -136,7 +143,8 @@ export class FloatingAddress {
     await lock.keep(signal)
     if (this.#phase === 'taking') await this.#take(signal)
     if (this.#phase === 'having') await this.#prolong()
-    return lock.renewInMs
+    // A timer may fire early, and a round in which no renewal is due yet would put it off by a run of `ip`.
+    return Math.ceil(lock.renewInMs) + 1
   }
 
   #isWanted(leaseHolder: string | null): boolean {
@@ -179,6 +187,8 @@ export class FloatingAddress {
     const address = this.#address
     const outcome = await host.put(() => lock.heldForMs)
     this.#putAt = now()
+    // A short lifetime follows a slow renewal, which is no moment to risk the lock.
+    lock.endIn(Math.max(host.goneInMs, LIFETIME_MS + KERNEL_LATE_MS))
     if (outcome !== 'kept') this.#announced = 0
     if (outcome === 'absent' || (this.#announced > 0 && now() < this.#announceAt)) return
     if (this.#announced === 0) log.info({ address }, 'this host has the floating address')

@@ -10,9 +10,7 @@ import { isHostOf, spareAddress } from './subnet.ts'
  */
 export const KERNEL_LATE_MS = 1100
 /** The `ip` that sets a lifetime is killed after this time. */
-const PUT_MS = 250
-/** On a host that was too busy for that, `ip` gets this time, and the lifetime is shorter. */
-const BUSY_PUT_MS = 600
+const PUT_MS = 700
 const ARP_REQUESTS = 2
 const ARP_ANSWER_MS = 120
 const BY_NAME_MAX = 16
@@ -31,7 +29,8 @@ export class HostAddress {
   readonly #now: () => number
   /** When the lifetime that was set last ends. */
   #endsAt = Number.NEGATIVE_INFINITY
-  #isBusy = false
+  /** When the address is surely gone, even from a late kernel. */
+  #goneAt = Number.NEGATIVE_INFINITY
 
   /** `interface`: null = the one whose network holds the address. `now`: a monotonic clock in milliseconds. */
   constructor(
@@ -42,6 +41,11 @@ export class HostAddress {
     this.#interface = options.interface
     this.#survey = ['address show', `route show to match ${options.address}`]
     this.#now = now
+  }
+
+  /** Milliseconds after which no lifetime that `put` may have set still keeps the address here. */
+  get goneInMs(): number {
+    return Math.max(0, this.#goneAt - this.#now())
   }
 
   /** Throws if this host could not take the address. Changes nothing. */
@@ -58,22 +62,23 @@ export class HostAddress {
   async put(leftMs: () => number): Promise<'added' | 'kept' | 'absent'> {
     let outcome: 'added' | 'kept' | 'absent' = 'absent'
     let endsAt = this.#endsAt
-    const withinMs = this.#isBusy ? BUSY_PUT_MS : PUT_MS
-    const startedAt = this.#now()
+    let lastsMs: number | null = null
     const next = (answers: readonly unknown[]): string[] => {
       const { device } = this.#place(answers)
       const isThere = carriersOf(this.#address, answers[0] as Link[]).includes(device)
-      const seconds = Math.floor((leftMs() - withinMs - KERNEL_LATE_MS) / 1000)
+      const seconds = Math.floor((leftMs() - PUT_MS - KERNEL_LATE_MS) / 1000)
       if (isThere) outcome = 'kept'
       if (seconds < 1 || (isThere && this.#now() + seconds * 1000 < endsAt)) return []
       if (!isThere) outcome = 'added'
       endsAt = this.#now() + seconds * 1000
+      lastsMs = seconds * 1000 + KERNEL_LATE_MS
       return [
         `address replace ${this.#address}/32 dev ${device} valid_lft ${seconds} preferred_lft ${seconds}`,
       ]
     }
-    await ip(this.#survey, { withinMs, next }).finally(() => {
-      this.#isBusy = this.#now() - startedAt >= PUT_MS
+    await ip(this.#survey, { withinMs: PUT_MS, next }).finally(() => {
+      // `ip` has ended, so the lifetime has begun by now. One that has failed may have set it, or left the one before.
+      if (lastsMs !== null) this.#goneAt = Math.max(this.#goneAt, this.#now() + lastsMs)
     })
     this.#endsAt = endsAt
     return outcome

@@ -306,6 +306,11 @@ export class SimNode implements Observed, DiskListener {
     })
   }
 
+  /** A renewal of this node has no answer. */
+  hurryElection(): void | Promise<void> {
+    return this.step(() => this.raft?.hurryElection())
+  }
+
   proposeChange(change: ConfigChange): boolean {
     const result = this.raft?.proposeChange(change)
     return result !== undefined && !('dropped' in result)

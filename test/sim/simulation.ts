@@ -218,7 +218,7 @@ class Simulation {
 
   /**
    * One follower can neither hear its leader nor be heard by it, but the others can. The leader must stay (thesis
-   * 4.2.3).
+   * 4.2.3), even if that follower is in a hurry.
    */
   async #checkStickiness(nodes: readonly SimNode[]): Promise<void> {
     const leader = nodes.find((node) => node.isLeader)
@@ -233,7 +233,10 @@ class Simulation {
     this.#world.log('network', 'deaf follower', id, leader.id)
     this.#world.count('deaf follower')
     await this.#nodes.get(id)?.peerLost(leader.id)
-    await this.#world.runUntil(this.#world.now + STABLE_MS)
+    for (const end = this.#world.now + STABLE_MS; this.#world.now < end; ) {
+      await this.#world.runUntil(this.#world.now + STABLE_MS / 16)
+      await this.#nodes.get(id)?.hurryElection()
+    }
     this.#network.healAll()
     await this.#world.runUntil(this.#world.now + STABLE_MS / 4)
     check(

@@ -24,6 +24,8 @@ export interface LeasePolicy {
   readonly placement?: Placement
   /** The longest time that a dead holder may keep it. All leases of a node share the shortest; by default 3,000. */
   readonly ttlMs?: number
+  /** Keeps a short TTL steady: the leases of this node are renewed this often, and through other nodes if need be. */
+  readonly renewMs?: number
 }
 
 /** A lease as people see it. */
@@ -66,7 +68,7 @@ export class ClusterLeases extends LeaseKeeper {
   /** Makes this node a candidate for a lease. Call it before the start. */
   define(name: string, policy: LeasePolicy = {}): void {
     this.#policies.set(name, policy)
-    this.add(name, policy.ttlMs)
+    this.add(name, policy.ttlMs, policy.renewMs)
   }
 
   /** Lets a feature add what it knows about a lease to `annotated`. */

@@ -55,7 +55,11 @@ export class LoadBalancer {
       membership.members().some(({ name, status }) => name !== node && status === 'alive')
     this.#addresses = lb.addresses.map((address, position) => {
       const lease = addressLease(address, position)
-      const lock = new AddressLock({ node, address, lease, ...LOCK_TIMES }, { client, clock, log })
+      const hurriesElection = position === 0
+      const lock = new AddressLock(
+        { node, address, lease, hurriesElection, ...LOCK_TIMES },
+        { client, clock, log },
+      )
       const onHost = new HostAddress({ address, interface: lb.interface }, { now })
       const parts = { lock, host: onHost, leases, hasSuccessor, now, log }
       return { lease, address, floating: new FloatingAddress({ node, address, lease }, parts) }

@@ -96,6 +96,19 @@ const PROMISES: Record<string, (t: Test, scene: Scene) => Promise<void>> = {
     await until(async () => (await view(b)).sessions().length === 1 && (await get(b, 'short')) === undefined)
     t.pass()
   },
+  async 'a session ends early if its holder gives the rest of a renewal back'(t, { a, b, c }) {
+    for (const [i, client] of [a, b, c].entries()) {
+      await client.propose(session(`early${i}`, { expiresAfterMs: 3_600_000 }))
+      let from = Number.NaN
+      const onGranted = (shorten: (leftMs: number) => void): void => {
+        from = performance.now()
+        shorten(200)
+      }
+      await client.renewSession(`early${i}`, { onGranted })
+      await until(async () => (await view(a)).session(`early${i}`) === undefined)
+      t.ok(performance.now() - from >= 200, safety('a session lasts as long as its holder counts on'))
+    }
+  },
   async 'the lead goes where it is sent, and leaves a cordoned node'(t, { a, hosts }) {
     const heir = (await hosts.leader()) === 'b' ? 'c' : 'b'
     const { term } = a.status()

@@ -359,6 +359,10 @@ const leaderUnreachable: Command = (cluster, args) => {
   cluster.input(takeRunning(cluster, args), (raft) => raft.leaderUnreachable())
 }
 
+const hurryElection: Command = (cluster, args) => {
+  cluster.input(takeRunning(cluster, args), (raft) => raft.hurryElection())
+}
+
 /** Every command a script may use. */
 export const COMMANDS: ReadonlyMap<string, Command> = new Map<string, Command>([
   ['add-node', addOne],
@@ -374,6 +378,7 @@ export const COMMANDS: ReadonlyMap<string, Command> = new Map<string, Command>([
   ['elect', elect],
   ['heal', heal],
   ['hold-back', onNetwork(({ network }, filter) => network.holdBack(filter), 'held back')],
+  ['hurry-election', hurryElection],
   ['leader-unreachable', leaderUnreachable],
   ['log', log],
   ['partition', partition],

@@ -7,7 +7,7 @@ import { FloatingAddress } from '../../../providers/floating-address/floating-ad
 import { AddressError, failure } from '../../../providers/floating-address/ip.ts'
 import { systemClock } from '../../../runtime/clock.ts'
 import { silent, TestCluster } from '../../consensus/cluster.ts'
-import { reportAtEnd } from '../../safety.ts'
+import { reportAtEnd, safety } from '../../safety.ts'
 import { until } from '../../until.ts'
 
 const ADDRESS = '192.0.2.250'
@@ -19,6 +19,8 @@ class LateKernel {
   endsAt = 0
   fails: 'put' | 'remove' | null = null
   removals = 0
+  /** No lifetime lasts longer. */
+  lastsMsMax = Number.POSITIVE_INFINITY
   /** So many calls of `put` find the host without an address of its own. */
   gaps = 0
   readonly #onPut: () => void
@@ -31,11 +33,15 @@ class LateKernel {
     return now() < this.endsAt
   }
 
+  get goneInMs(): number {
+    return Math.max(0, this.endsAt - now())
+  }
+
   async put(leftMs: () => number): Promise<'added' | 'kept'> {
     if (this.fails === 'put') throw failure('no right')
     if (this.gaps-- > 0) throw new AddressError('ADDRESS_NO_NETWORK', 'no network')
     const had = this.has
-    this.endsAt = now() + leftMs()
+    this.endsAt = now() + Math.min(leftMs(), this.lastsMsMax)
     this.#onPut()
     return had ? 'kept' : 'added'
   }
@@ -73,13 +79,24 @@ async function pair(t: Test, ttlMs: number) {
     const host = new LateKernel(() => kernels.filter(({ has }) => has).length > 1 && doubles.push(node))
     kernels.push(host)
     const keeper = new LeaseKeeper({ node, names: [LEASE], ttlMs: 60_000 }, parts)
-    const lock = new AddressLock({ node, address: ADDRESS, lease: LEASE, ttlMs, renewMs: 100 }, parts)
+    const lock = new AddressLock(
+      { node, address: ADDRESS, lease: LEASE, ttlMs, renewMs: 100, hurriesElection: true },
+      parts,
+    )
     const floating = new FloatingAddress(
       { node, address: ADDRESS, lease: LEASE },
       { lock, host, leases: keeper, hasSuccessor: () => false, now, log: silent },
     )
     await Promise.all([floating.start(), keeper.start()])
-    return { node, host, keeper, floating, slept, stop: () => Promise.all([keeper.stop(), floating.stop()]) }
+    return {
+      node,
+      host,
+      lock,
+      keeper,
+      floating,
+      slept,
+      stop: () => Promise.all([keeper.stop(), floating.stop()]),
+    }
   }
   const [first, second] = ids.filter((id) => id !== leader)
   const a = await start(first)
@@ -115,6 +132,14 @@ t.test('an address that cannot be removed moves only when its lifetime is over',
   await a.keeper.move(LEASE, b.node)
   await until(() => b.host.has)
   t.strictSame(doubles, [])
+})
+
+t.test('the lock ends with the last lifetime, however much longer its TTL is', async (t) => {
+  const { a } = await pair(t, 600_000)
+  a.host.lastsMsMax = 60_000
+  await until(() => a.lock.heldForMs <= 60_000)
+  // The two clocks of the lock round differently.
+  t.ok(a.lock.heldForMs >= a.host.goneInMs - 5, safety('an address ends before its lock'))
 })
 
 t.test('the end of the session of a holder that is cut off moves the lease, not the address', async (t) => {

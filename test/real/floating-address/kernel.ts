@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs'
 import type { Test } from 'tap'
 import { HostAddress } from '../../../providers/floating-address/host-address.ts'
+import { safety } from '../../safety.ts'
 import { until } from '../../until.ts'
 import { run } from './scene.ts'
 
@@ -22,7 +23,7 @@ export async function kernelTests(t: Test): Promise<void> {
   const host = hostAddress(ADDRESS)
 
   await t.test('with too little time left it is not added', async (t) => {
-    t.equal(await until(() => host.put(() => 2349)), 'absent')
+    t.equal(await until(() => host.put(() => 2799)), 'absent')
     t.notOk(isThere())
   })
 
@@ -34,6 +35,19 @@ export async function kernelTests(t: Test): Promise<void> {
     await t.rejects(host.put(standStill), { code: 'ADDRESS_TOO_SLOW' })
     t.notOk(isThere())
   })
+
+  await t.test(
+    'it is gone when the host says so, although another address makes the kernel late',
+    async (t) => {
+      const late = hostAddress(ADDRESS)
+      await until(async () => (await late.put(() => 2900)) === 'added')
+      const goneAt = performance.now() + late.goneInMs
+      await until(() => late.goneInMs < 1400)
+      await run('ip address replace 10.66.0.1/24 dev k0')
+      await until(() => performance.now() >= goneAt)
+      t.notOk(isThere(), safety('an address ends before its lock'))
+    },
+  )
 
   await t.test(
     'the neighbours hear of it at once, and the router and known ones are asked by name',

@@ -33,6 +33,19 @@ export const electionMutants: readonly Mutant[] = [
     foundBy: { seeds: 20 },
   },
   {
+    name: 'hurry-without-pre-vote',
+    catalogue: 'B14',
+    sentence: 'a node in a hurry raises its term without asking whether it could win',
+    edits: [
+      {
+        file: RAFT,
+        from: "this.role === 'pre-candidate') this.campaign()",
+        to: "this.role === 'pre-candidate') this.#campaign('vote')",
+      },
+    ],
+    foundBy: { seeds: 20 },
+  },
+  {
     name: 'term-not-synced',
     catalogue: 'B6',
     sentence: 'a new term or vote waits for the next entry to be written',

@@ -74,6 +74,28 @@ export const stateMutants: readonly Mutant[] = [
     foundBy: { test: 'test/consensus/leases/leases.test.ts', slow: true },
   },
   {
+    name: 'late-shortening-counts',
+    catalogue: 'B25',
+    sentence: 'a late request to shorten a session takes time from a later renewal',
+    edits: [
+      { file: 'consensus/expiry/session-timers.ts', from: 'deadline.receipt !== receipt', to: 'false' },
+    ],
+    foundBy: { test: 'test/consensus/forwarding/renewals.test.ts', slow: true },
+  },
+  {
+    name: 'shortened-time-still-counted',
+    catalogue: 'B25',
+    sentence: 'a holder counts on time that it has given back',
+    edits: [
+      {
+        file: LEASE_SESSION,
+        from: 'this.#validUntil = this.#clock.now() + leftMs\n    this.#validUntilWall = this.#clock.wall() + leftMs',
+        to: '',
+      },
+    ],
+    foundBy: { test: 'test/consensus/forwarding/renewals.test.ts', slow: true },
+  },
+  {
     name: 'lease-kept-on-hand-over',
     catalogue: 'B25',
     sentence: 'a leader that has asked another to take over still reads by its lease',
