@@ -1,8 +1,13 @@
+import { LEASE_TIMES } from '../../../providers/floating-address/floating-address.ts'
+import { fixedDelayLoop } from '../../../runtime/loop.ts'
 import type { Host } from '../../contract/host.ts'
 import { ingressFindings, ingressSummary } from './findings.ts'
+import { LeadershipApart } from './leadership.ts'
 import { addressLease, LoadBalancer } from './load-balancer.ts'
 import { IngressPlacement } from './placement.ts'
 import type { LbConfig } from './settings.ts'
+
+const LEADERSHIP_LOOK_MS = 500
 
 /** Places `lb_leader` on a node that can serve visitors, and has the floating addresses follow their leases. */
 export function setUp(host: Host<LbConfig>): void {
@@ -14,7 +19,7 @@ export function setUp(host: Host<LbConfig>): void {
     { membership, status: () => client.status(), leases: () => leases.list(), now: host.clock.now },
   )
   host.onConfig(() => placement.configure(host.options()))
-  for (const name of names) leases.define(name, { placement })
+  for (const name of names) leases.define(name, { placement, ...(addresses.length > 0 && LEASE_TIMES) })
   const balancer = new LoadBalancer(host)
   leases.annotate((lease) => balancer.describe(lease))
   // Visitors come to the holder only by a floating address or by public DNS.
@@ -27,4 +32,21 @@ export function setUp(host: Host<LbConfig>): void {
     onChange: (listener) => leases.onChange(listener),
   })
   host.run('the load balancer', balancer, { handsOver: true })
+  if (addresses.length > 0) keepLeadershipApart(host, names)
+}
+
+/** `names`: the leases of the addresses, in their order. */
+function keepLeadershipApart(host: Host<LbConfig>, names: readonly string[]): void {
+  const { leases, membership, client, clock, log } = host
+  const holders = () =>
+    names.map((lease) => {
+      const holder = leases.list().find(({ name }) => name === lease)?.holder
+      return membership.members().find(({ name, status }) => name === holder && status === 'alive')?.id
+    })
+  const apart = new LeadershipApart({ client, holders, now: clock.now, log })
+  const loop = fixedDelayLoop(LEADERSHIP_LOOK_MS, {
+    step: (signal) => apart.look(signal),
+    failed: (err) => log.debug({ err }, 'leadership could not be handed over; trying again'),
+  })
+  host.run('the leadership of a holder', { start: async () => loop.start(), stop: () => loop.stop() })
 }

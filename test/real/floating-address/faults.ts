@@ -31,9 +31,9 @@ export const killProxy: Fault = (scene, holder) => {
   return scene.serving(holder)
 }
 
-export const vanish: Fault = async (scene, holder) => {
+export const pullCable: Fault = async (scene, holder) => {
   await scene.link(holder, 'down')
-  await killAgent(scene, holder)
+  await scene.serving(holder)
 }
 
 /** The agent stands still until another host answers, and for at least `ms`. */
@@ -44,7 +44,7 @@ export function pause(ms: number): Fault {
   }
 }
 
-/** The holder and a follower are cut off from the other three. The client reaches all five. */
+/** The holder is cut off from the majority, with a follower if there are five hosts. The client reaches all. */
 export const cut: Fault = async (scene, holder) => {
   const { leader } = await holder.status()
   const minority = [
@@ -52,7 +52,7 @@ export const cut: Fault = async (scene, holder) => {
     ...scene
       .others(holder)
       .filter(({ name }) => name !== leader)
-      .slice(-1),
+      .slice(0, (scene.agents.length - 3) / 2),
   ]
   await scene.fabric.cut([minority, scene.others(...minority)].map((side) => side.map(({ name }) => name)))
   await scene.serving(...minority)
@@ -78,10 +78,10 @@ export const restartAll: Fault = async (scene) => {
   await scene.serving()
 }
 
-/** The leader of Raft vanishes, whether it is the holder or not. */
+/** The leader of Raft loses its cable, whether it is the holder or not. */
 export const loseLeader: Fault = async (scene, holder) => {
   const { leader } = await holder.status()
   const lost = scene.agents.find(({ name }) => name === leader) ?? holder
-  await vanish(scene, lost)
+  await pullCable(scene, lost)
   await visitFor(scene, 5000)
 }

@@ -1,70 +1,113 @@
-/* `npm run floating-address -- [--rounds N] [--only TEXT]`: how long a client gets no answer after each fault. Needs root. */
+/*
+ * `npm run floating-address -- [--rounds N] [--only TEXT] [--hosts 3|5] [--steady SECONDS]`: how long a client gets no answer after
+ * each fault, and what flaps under packet loss and on busy cores. Needs root.
+ */
 import { parseArgs } from 'node:util'
 import { until } from '../../until.ts'
 import { enterNamespace, isInNamespace } from '../thirty/namespaces.ts'
 import * as faults from './faults.ts'
-import { command, Scene, sceneUnavailable } from './scene.ts'
+import { ADDRESS, command, Scene, sceneUnavailable } from './scene.ts'
+import { busyCores, flapsUnder, packetLoss } from './steadiness.ts'
 
-/** `leads`: whether the holder is also the leader of Raft. */
-const ROWS: readonly { readonly what: string; readonly fault: faults.Fault; readonly leads?: true }[] = [
+interface Row {
+  readonly what: string
+  readonly fault: faults.Fault
+  /** The address first goes to the leader of Raft. `still`: the fault comes before that node has handed leadership over. */
+  readonly leads?: 'at first' | 'still'
+}
+
+const ROWS: readonly Row[] = [
   { what: '`drain`', fault: faults.drain },
-  { what: '`drain`, and the holder leads Raft', fault: faults.drain, leads: true },
   { what: '`leases release`', fault: faults.release },
   { what: 'SIGTERM', fault: faults.stopAgent },
   { what: '`kill -9` of the proxy', fault: faults.killProxy },
   { what: '`kill -9` of the agent', fault: faults.killAgent },
-  { what: '`kill -9` of the agent, which leads Raft', fault: faults.killAgent, leads: true },
-  { what: 'the host vanishes', fault: faults.vanish },
-  { what: 'the host vanishes, and it leads Raft', fault: faults.vanish, leads: true },
+  { what: 'its cable is pulled', fault: faults.pullCable },
+  {
+    what: 'its cable is pulled, and it got the address as the leader',
+    fault: faults.pullCable,
+    leads: 'at first',
+  },
+  {
+    what: 'its cable is pulled before it has handed leadership over',
+    fault: faults.pullCable,
+    leads: 'still',
+  },
   { what: 'the host vanishes, and somebody tries to destroy its sessions', fault: faults.destroySessions },
-  { what: 'another host vanishes, which leads Raft', fault: faults.loseLeader },
+  { what: 'another host loses its cable, which leads Raft', fault: faults.loseLeader },
   { what: 'SIGSTOP for a minute, and the return', fault: faults.pause(60_000) },
-  { what: 'a cut, with the holder among the two', fault: faults.cut },
+  { what: 'a cut, with the holder in the minority', fault: faults.cut },
   { what: '`kill -9` and start of all agents', fault: faults.restartAll },
 ]
+const STRAINS = { '5 % packet loss': packetLoss(5), 'busy cores': busyCores }
 
-/** The longest time without an answer, from the fault until two seconds after its end, in milliseconds. */
-async function measure(scene: Scene, { fault, leads }: (typeof ROWS)[number]): Promise<number> {
-  const holder = await until(
-    async () => {
-      const found = await scene.serving()
-      if (((await found.status()).leader === found.name) === (leads === true)) return found
-      if (leads) await command(found, `leases move lb_leader ${(await found.status()).leader}`)
-      else await command(found, 'leases release lb_leader')
-      return false
-    },
-    { why: 'the holder leads, or does not' },
-  )
-  await faults.visitFor(scene, 3000 + Math.random() * 1000)
+const print = (line: string): boolean => process.stdout.write(`${line}\n`)
+
+/** The longest times without an answer in milliseconds: during the fault, and from its end until all is whole again. */
+async function measure(scene: Scene, { fault, leads }: Row): Promise<{ during: number; after: number }> {
+  let holder = await scene.settled()
+  if (leads !== undefined) {
+    await command(holder, `leases move lb_leader ${(await holder.status()).leader}`)
+    holder = await scene.serving(holder)
+  }
+  await faults.visitFor(scene, (leads === 'still' ? 0 : 3000) + Math.random() * 1200)
   const since = performance.now()
   await fault(scene, holder)
+  const during = scene.visitor.longestSilence(since)
+  const healedAt = performance.now()
   await scene.heal()
   await faults.visitFor(scene, 2000)
-  const silenceMs = scene.visitor.longestSilence(since)
   const allVote = async (): Promise<boolean> =>
     (await holder.nodes()).every(({ role }) => /voter|leader/.test(role))
   await until(allVote, { within: 180_000, why: () => ['all vote again', holder.nodes()] })
-  return silenceMs
+  return { during, after: scene.visitor.longestSilence(healedAt) }
+}
+
+async function printFaults(scene: Scene, rows: readonly Row[], rounds: number): Promise<void> {
+  const seconds = (ms = 0): string => (ms / 1000).toFixed(2)
+  print(
+    '| what happens to the holder | without an answer: least / median / most | most after the return |\n|---|---|---|',
+  )
+  for (const row of rows) {
+    const runs = []
+    while (runs.length < rounds) runs.push(await measure(scene, row))
+    const times = runs.map(({ during }) => during).sort((a, b) => a - b)
+    const spread = [times[0], times[rounds >> 1], times.at(-1)].map(seconds).join(' / ')
+    print(`| ${row.what} | ${spread} s | ${seconds(Math.max(...runs.map(({ after }) => after)))} s |`)
+  }
+}
+
+async function printStrains(scene: Scene, only: string, seconds: number): Promise<void> {
+  print(
+    `\n| for ${seconds} s | moves of the lease | gaps of the address | new Raft terms |\n|---|---|---|---|`,
+  )
+  for (const [what, strain] of Object.entries(STRAINS).filter(([what]) => what.includes(only))) {
+    const { moves, gaps, terms } = await flapsUnder(scene, strain, seconds * 1000)
+    print(
+      `| ${what} | ${moves} | ${gaps.map((ms) => `${Math.round(ms)} ms`).join(', ') || 'none'} | ${terms} |`,
+    )
+  }
 }
 
 async function main(): Promise<number> {
-  const options = { rounds: { type: 'string', default: '3' }, only: { type: 'string', default: '' } } as const
-  const { rounds, only } = parseArgs({ options }).values
-  const reason = /^[1-9]\d*$/.test(rounds) ? sceneUnavailable() : '--rounds must be a whole number above 0'
+  const text = (value: string) => ({ type: 'string', default: value }) as const
+  const options = { rounds: text('3'), only: text(''), hosts: text('3'), steady: text('60') }
+  const { only, ...numbers } = parseArgs({ options }).values
+  for (const [name, value] of Object.entries(numbers))
+    if (!/^[1-9]\d*$/.test(value)) throw new Error(`--${name} must be a whole number above 0`)
+  const reason = ['3', '5'].includes(numbers.hosts) ? sceneUnavailable() : '--hosts must be 3 or 5'
   if (reason !== null) throw new Error(reason)
   if (!isInNamespace()) return enterNamespace()
-  const scene = await Scene.create(20)
-  const print = (line: string): boolean => process.stdout.write(`${line}\n`)
+  const scene = await Scene.create({ hosts: Number(numbers.hosts), addresses: [ADDRESS], visitMs: 20 })
   let isSound = false
   try {
     await scene.heal()
-    print('| what happens to the holder | without an answer |\n|---|---|')
-    for (const row of ROWS.filter(({ what }) => what.includes(only))) {
-      const times: number[] = []
-      while (times.length < Number(rounds)) times.push((await measure(scene, row)) / 1000)
-      times.sort((a, b) => a - b)
-      print(`| ${row.what} | ${times[times.length >> 1]?.toFixed(2)} / ${times.at(-1)?.toFixed(2)} s |`)
-    }
+    await printFaults(
+      scene,
+      ROWS.filter(({ what }) => what.includes(only)),
+      Number(numbers.rounds),
+    )
+    await printStrains(scene, only, Number(numbers.steady))
     const { kernels, visitor } = scene
     print(
       `\ntwo hosts with one address, in ${kernels.samples} looks: ${[...kernels.doubles].join('; ') || 'never'}`,

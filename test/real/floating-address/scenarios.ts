@@ -10,7 +10,7 @@ await t.test('an address in a real kernel', kernelTests)
 await t.test('a host with several interfaces', interfaceTests)
 
 await t.test('five hosts with two floating addresses', async (t) => {
-  const scene = await Scene.create(100)
+  const scene = await Scene.create({ hosts: 5, addresses: [ADDRESS, SECOND_ADDRESS], visitMs: 100 })
   t.teardown(() => scene.close(!t.passing()))
   const { kernels, visitor } = scene
   reportAtEnd(t, 'an address is on one host', () => kernels.doubles)
@@ -40,6 +40,14 @@ await t.test('five hosts with two floating addresses', async (t) => {
     t.match(await command(next, 'leases history lb_leader'), line)
     await t.rejects(command(next, 'leases move lb_leader n9'), /no node has the name or id "n9"/)
     await t.rejects(command(next, 'leases release nothing'), /no lease has the name "nothing"/)
+  })
+
+  await t.test('a leader that gets the address hands leadership over, and keeps the address', async (t) => {
+    const before = await scene.settled()
+    const { leader } = await before.status()
+    await command(before, `leases move lb_leader ${leader}`)
+    await scene.serving(before)
+    t.equal((await scene.settled()).name, leader)
   })
 
   await t.test('every node tells which addresses it can take', async (t) => {

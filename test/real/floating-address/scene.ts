@@ -27,8 +27,16 @@ export async function run(command: string, ...more: readonly string[]): Promise<
   return (await promisify(execFile)(program, [...args, ...more], { timeout: 20_000 })).stdout
 }
 
+interface SceneOptions {
+  readonly hosts: number
+  /** `lb.address`. The client visits `ADDRESS`. */
+  readonly addresses: readonly string[]
+  /** Time between two requests of the client. */
+  readonly visitMs: number
+}
+
 /**
- * Five hosts on a bridge, each a network namespace with an agent and an HAProxy that has a certificate of its own. This process is
+ * Hosts on a bridge, each a network namespace with an agent and an HAProxy that has a certificate of its own. This process is
  * the client. It is no router of the hosts, and nobody touches its neighbour table.
  */
 export class Scene {
@@ -39,7 +47,8 @@ export class Scene {
   readonly #folder: string
   readonly #proxies = new Map<string, ChildProcess>()
 
-  private constructor(fabric: NamespaceFabric, folder: string, program: string, visitMs: number) {
+  private constructor(fabric: NamespaceFabric, folder: string, program: string, options: SceneOptions) {
+    const { hosts, addresses, visitMs } = options
     const { sites } = fabric
     this.fabric = fabric
     this.#folder = folder
@@ -52,18 +61,18 @@ export class Scene {
         program,
         dataDir: join(folder, site.name),
         logFile: join(folder, `${site.name}.log`),
-        args: [...joins, '--bootstrap-expect', '5', '--cluster-key-file', keyFile],
-        env: { CONSTELLATION_LB_ADDRESS: `${ADDRESS},${SECOND_ADDRESS}`, CONSTELLATION_LB_MIN_HOLD: '2s' },
+        args: [...joins, '--bootstrap-expect', String(hosts), '--cluster-key-file', keyFile],
+        env: { CONSTELLATION_LB_ADDRESS: addresses.join(), CONSTELLATION_LB_MIN_HOLD: '2s' },
       })
     })
     const pids = sites.map(({ name, launcher }) => [name, /\d+/.exec(launcher.join(' '))?.[0] ?? ''] as const)
-    this.kernels = new KernelWatch(new Map(pids), [ADDRESS, SECOND_ADDRESS])
+    this.kernels = new KernelWatch(new Map(pids), addresses)
     this.visitor = new Visitor(ADDRESS, readFileSync(join(folder, 'ca.pem')), visitMs)
   }
 
-  /** Nothing runs on the hosts before `heal`. @param visitMs time between two requests of the client */
-  static async create(visitMs: number): Promise<Scene> {
-    const fabric = await NamespaceFabric.create(['n1', 'n2', 'n3', 'n4', 'n5'])
+  /** Nothing runs on the hosts before `heal`. */
+  static async create(options: SceneOptions): Promise<Scene> {
+    const fabric = await NamespaceFabric.create(Array.from({ length: options.hosts }, (_, i) => `n${i + 1}`))
     const program = await executable()
     const folder = mkdtempSync(join(tmpdir(), 'constellation-floating-'))
     const ca = join(folder, 'ca.pem')
@@ -74,7 +83,7 @@ export class Scene {
       await certificate(pem, ...subject, '-CA', ca, '-CAkey', `${ca}.key`)
       writeFileSync(join(folder, `${name}.cfg`), proxyConfiguration(name, pem))
     }
-    return new Scene(fabric, folder, program, visitMs)
+    return new Scene(fabric, folder, program, options)
   }
 
   /** Ends every fault, and waits until every node knows that all are fit. */
@@ -108,6 +117,15 @@ export class Scene {
       )
     }
     return until(find, { within: 60_000, why: () => ['a holder answers', this.kernels.hostsWith(ADDRESS)] })
+  }
+
+  /** Waits until the host that answers does not lead Raft. */
+  settled(): Promise<AgentProcess> {
+    const find = async (): Promise<AgentProcess | false> => {
+      const holder = await this.serving()
+      return ![null, holder.name].includes((await holder.status()).leader) && holder
+    }
+    return until(find, { within: 60_000, why: 'the holder hands leadership over' })
   }
 
   others(...not: readonly AgentProcess[]): [AgentProcess, ...AgentProcess[]] {

@@ -54,6 +54,9 @@ export class KernelWatch {
   /** Each case of two hosts with one address. */
   readonly doubles = new Set<string>()
   samples = 0
+  /** The times in which no host had the first address. */
+  readonly #gaps: { readonly from: number; to: number }[] = []
+  #isMissing = false
   readonly #pids: ReadonlyMap<string, string>
   readonly #timer: NodeJS.Timeout
 
@@ -64,11 +67,17 @@ export class KernelWatch {
       this.samples++
       for (const address of addresses) {
         const [first = '', second] = this.hostsWith(address)
+        if (address === addresses[0]) this.#noteGap(first === '')
         // Hosts are read one after another: only if the first still has it did both have it at once.
         if (second !== undefined && this.#has(first, address))
           this.doubles.add(`${first} and ${second} have ${address}`)
       }
     }, 20)
+  }
+
+  /** For how many milliseconds the first address was on no host, each time that this began after `since`. */
+  gapsSince(since: number): number[] {
+    return this.#gaps.filter(({ from }) => from >= since).map(({ from, to }) => to - from)
   }
 
   hostsWith(address: string): string[] {
@@ -77,6 +86,14 @@ export class KernelWatch {
 
   stop(): void {
     clearInterval(this.#timer)
+  }
+
+  #noteGap(isMissing: boolean): void {
+    const now = performance.now()
+    const last = this.#gaps.at(-1)
+    if (this.#isMissing && last !== undefined) last.to = now
+    else if (isMissing) this.#gaps.push({ from: now, to: now })
+    this.#isMissing = isMissing
   }
 
   #has(host: string, address: string): boolean {
