@@ -7,6 +7,8 @@ export interface Contender {
   readonly name: string
   /** What it is, for `--help`. */
   readonly summary: string
+  /** For Constellation, whether access control is on. */
+  readonly access?: 'off' | 'on'
   /** The systemd unit of its agent. */
   readonly unit: string
   /**
@@ -14,10 +16,16 @@ export interface Contender {
    * started with `docker compose` from the file `COMPOSE_FILE`, with a port published.
    */
   install(lab: Lab): Promise<void>
-  /** Why the cluster is not whole: all hosts take part, and every Traefik can have all copies. Null if it is. */
+  /** Why the cluster is not whole; null if it is. The lab itself sees to it that every Traefik reaches all copies. */
   trouble(lab: Lab): Promise<string | null>
   /** The host that leads Raft. */
   leader(lab: Lab): Promise<Host>
+  /** Makes a host the leader. Without this, the lab restarts the agent of the leader until one leads that suits it. */
+  makeLeader?(host: Host): Promise<void>
+  /** Whether the agent on `witness` has declared a host dead. A pulled cable stays out until then, and until the visitor is served. */
+  isGone?(witness: Host, host: Host): Promise<boolean>
+  /** A text that changes whenever the routes for the Traefik of this host do. It is asked ten times a second. */
+  routesVersion?(host: Host): Promise<string>
   /** The shell command for root that routes `NAME.example.com` to a port of its host. It should start fast: its time counts. */
   register(name: string, port: number): string
   /** The shell command that ends such a route. */
@@ -26,7 +34,7 @@ export interface Contender {
   counters(lab: Lab): Promise<Record<string, number>>
   /**
    * What `constellation status` finds on this host. Only a contender that has this is held to the targets and the
-   * invariants, and plays the rows that are marked `isOurs`.
+   * invariants, and plays the faults of `rows/faults.ts`.
    */
   findings?(host: Host): Promise<readonly Found[]>
 }

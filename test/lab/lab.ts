@@ -1,3 +1,4 @@
+import { setTimeout as sleep } from 'node:timers/promises'
 import type { Host } from '../real/hosts/host.ts'
 import { Hosts } from '../real/hosts/hosts.ts'
 import { until } from '../until.ts'
@@ -9,8 +10,9 @@ import { Visitor } from './machines/visitor.ts'
 /** These three are those of the quick start in docs/start/guide.md. */
 export const FLOATING_ADDRESS = '10.0.0.50'
 export const SITE = 'www.example.com'
-export const COMPOSE_FILE = '/home/admin/shop/compose.yaml'
+export const COMPOSE_FILE = '/home/admin/compose.yaml'
 const VISITOR_ADDRESS = '10.0.0.100'
+const ELECTIONS_MAX = 20
 
 /** Three hosts with Docker on one switch, a visitor, and the contender that is to serve it. */
 export class Lab {
@@ -66,16 +68,51 @@ export class Lab {
     return Promise.all(this.hosts.map((host) => host.must(command)))
   }
 
-  /** Waits until the cluster is whole and the visitor is served. */
+  /** Waits until the cluster is whole, every Traefik reaches all three copies, and the visitor is served. */
   async whole(): Promise<void> {
     let trouble: string | null = null
     const isWhole = async (): Promise<boolean> => {
-      trouble = await this.contender.trouble(this).catch((error: Error) => error.message)
+      trouble = await this.#trouble().catch((error: Error) => error.message)
+      // Asking takes processor time from those who are to recover.
+      if (trouble !== null) await sleep(300)
       return trouble === null
     }
     await until(isWhole, { within: 120_000, why: () => `the cluster is whole; ${trouble}` })
     await this.holder()
     await this.visitor.served(500)
+  }
+
+  /** Gives all hosts their power, their cable and their containers back, and waits until all is whole. */
+  async mend(): Promise<void> {
+    await this.network.losePackets(0)
+    await Promise.all(this.hosts.map((host) => (host.isOn ? host.plugCable() : host.boot())))
+    await this.onAll('docker ps -aq --filter status=exited | xargs -r docker start')
+    await this.whole()
+  }
+
+  /** Makes one of these hosts the leader of Raft, unless one is. */
+  async leadFrom(...hosts: [Host, ...Host[]]): Promise<void> {
+    const { contender } = this
+    for (let tries = 0; ; tries++) {
+      const leader = await until(() => contender.leader(this), { why: 'a host leads' })
+      if (hosts.includes(leader)) return
+      if (tries === ELECTIONS_MAX) throw new Error(`${hosts[0].name} does not become the leader`)
+      await (contender.makeLeader?.(hosts[0]) ?? leader.must(`systemctl restart ${contender.unit}`))
+      await this.whole()
+    }
+  }
+
+  async #trouble(): Promise<string | null> {
+    const trouble = await this.contender.trouble(this)
+    if (trouble !== null) return trouble
+    for (const host of this.hosts) {
+      const { out } = await host.run(
+        `curl -sf -m 1 --fail-early -H 'Host: ${SITE}' 'http://${host.address}/[1-12]'`,
+      )
+      const copies = new Set(out.match(/^nginx in \w+$/gm)).size
+      if (copies !== 3) return `the Traefik of ${host.name} reaches ${copies} copies`
+    }
+    return null
   }
 
   async close(): Promise<void> {

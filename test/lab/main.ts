@@ -1,47 +1,158 @@
-/* `npm run lab`: what a visitor sees of faults on three hosts. See docs/internals/testing/lab.md. */
+/* `npm run lab`: what a visitor sees of faults on three hosts. docs/internals/testing/lab.md describes it. */
 import { chmodSync, copyFileSync, mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { basename, join } from 'node:path'
-import { Command } from 'commander'
+import { availableParallelism, loadavg, tmpdir } from 'node:os'
+import { join, resolve } from 'node:path'
+import { Argument, Command, InvalidArgumentError, Option } from 'commander'
 import { ROOT, run } from '../../scripts/package/files.ts'
+import { ARCHITECTURE } from '../packages/built.ts'
 import { keepUp } from './by-hand.ts'
+import type { Contender } from './contender.ts'
 import { CONTENDERS } from './contenders/all.ts'
 import { Lab } from './lab.ts'
-import { dockerHostsUnavailable } from './machines/docker-hosts.ts'
+import { dockerHosts, dockerHostsUnavailable } from './machines/docker-hosts.ts'
+import { messageOf, play } from './play.ts'
+import { ROWS } from './rows/all.ts'
+import { runAll } from './run.ts'
+import { figuresText, tableText } from './table.ts'
 
-const options = new Command('npm run lab --')
-  .option('--contender <name>', 'what to install', 'constellation')
-  .option('--deb <file>', 'the package to install (default: build one)')
-  .option('--bare', 'install nothing')
-  .requiredOption('--keep <folder>', 'keep the lab up, and write a program into this folder that commands it')
-  .parse()
-  .opts()
-const reason = dockerHostsUnavailable()
-if (reason !== null) throw new Error(reason)
-const contender = CONTENDERS.find(({ name }) => name === options.contender)
-if (contender === undefined) throw new Error('no such contender')
-const shared = mkdtempSync(join(tmpdir(), 'cst-lab-'))
-chmodSync(shared, 0o755)
-if (options.deb) copyFileSync(options.deb, join(shared, basename(options.deb)))
-else
-  await run(process.execPath, [
-    join(ROOT, 'scripts/package/main.ts'),
-    'deb',
-    '--quick',
-    '--arch',
-    'amd64',
-    '--output',
-    shared,
-  ])
-const lab = await Lab.open(contender, shared)
-try {
-  if (!options.bare)
+interface Options {
+  readonly contender?: readonly string[]
+  readonly rounds: number
+  readonly short?: true
+  readonly json?: true
+  readonly deb?: string
+  readonly keep?: string
+  readonly bare?: true
+}
+
+const listed = (lines: readonly (readonly [string, string])[]): string =>
+  lines.map(([name, text]) => `  ${name.padEnd(15)} ${text}`).join('\n')
+const MORE_HELP = `
+Rows:
+${listed(ROWS.map(({ name, what }) => [name, what]))}
+
+Contenders:
+${listed(CONTENDERS.map(({ name, summary }) => [name, summary]))}
+
+Examples:
+  npm run lab
+  npm run lab -- stop cable --contender constellation --rounds 1
+  npm run -s lab -- --json >lab.json
+  npm run lab -- --keep /tmp/lab     # then, in another terminal: /tmp/lab/lab n1 constellation status
+
+Exit code 0 if Constellation meets every target and breaks no invariant, else 1.`
+
+const labs = new Set<Lab>()
+const print = (text: string): boolean => process.stdout.write(`${text}\n`)
+const tell = (line: string): boolean =>
+  process.stderr.write(`${process.uptime().toFixed(0).padStart(4)} s  ${line}\n`)
+
+async function main(names: readonly string[], options: Options): Promise<void> {
+  const reason = dockerHostsUnavailable()
+  if (reason !== null) throw new Error(reason)
+  if (options.bare && options.keep === undefined) throw new Error('--bare needs --keep')
+  const isShort = options.short === true
+  const contenders = CONTENDERS.filter(
+    ({ name, access }) => options.contender?.includes(name) ?? (!isShort || access !== undefined),
+  )
+  const shared = mkdtempSync(join(tmpdir(), 'cst-lab-'))
+  process.once('exit', () => rmSync(shared, { recursive: true, force: true }))
+  chmodSync(shared, 0o755)
+  tell('preparing the package and the files of the hosts')
+  await Promise.all([providePackage(shared, options.deb), dockerHosts()])
+  if (options.keep !== undefined) return keep(contenders[0] as Contender, shared, options.keep, options.bare)
+
+  const rows = ROWS.filter(({ name }) => names.length === 0 || names.includes(name))
+  const rounds = isShort ? 1 : options.rounds
+  const judged = await runAll({ contenders, rows, rounds, isShort, shared, labs, tell })
+  const verdicts = judged.flatMap(({ problems }) => Object.values(problems))
+  const failed = verdicts.filter((problems) => problems.length > 0).length
+  if (judged.length === 0) throw new Error('none of these contenders plays one of these rows')
+  const machine = { cores: availableParallelism(), load: loadavg()[2], seconds: Math.round(process.uptime()) }
+  if (options.json) print(JSON.stringify({ rounds, ...machine, rows: judged }, null, 2))
+  else {
+    print(tableText(judged, contenders))
+    print(
+      `\nmedian of ${rounds}; ${machine.cores} cores, load ${machine.load?.toFixed(1)}; ${machine.seconds} s`,
+    )
+    print(`${verdicts.length - failed} passed, ${failed} failed`)
+  }
+  process.exitCode = failed === 0 ? 0 : 1
+}
+
+async function providePackage(folder: string, deb: string | undefined): Promise<void> {
+  if (deb !== undefined) return copyFileSync(deb, join(folder, `constellation_given_${ARCHITECTURE}.deb`))
+  const flags = ['--quick', '--arch', ARCHITECTURE, '--output', folder]
+  await run(process.execPath, [join(ROOT, 'scripts/package/main.ts'), 'deb', ...flags])
+}
+
+async function keep(contender: Contender, shared: string, folder: string, isBare = false): Promise<void> {
+  const lab = await Lab.open(contender, shared)
+  labs.add(lab)
+  // A set-up that has failed is most worth a look.
+  if (!isBare)
     await contender
       .install(lab)
       .then(() => lab.whole())
-      .catch((error) => process.stderr.write(`${error.message}\n`))
-  await keepUp(lab, { folder: options.keep, shared, play: async () => 'no rows yet' })
+      .catch((error) => tell(messageOf(error)))
+  const playOnce = async (name: string): Promise<string> => {
+    const row = ROWS.find((each) => each.name === name)
+    if (row === undefined) throw new Error(`the rows are: ${ROWS.map((each) => each.name).join(', ')}`)
+    const burden = row.meanwhile?.()
+    const { median, named, violations, error } = await play(lab, row, {
+      rounds: 1,
+      isShort: false,
+      tell() {},
+    })
+    burden?.stop()
+    return [figuresText(median), ...named, ...violations, error ?? ''].join('\n').trim()
+  }
+  await keepUp(lab, { folder: resolve(folder), shared, play: playOnce })
+}
+
+function count(text: string): number {
+  if (!/^[1-9]\d?$/.test(text)) throw new InvalidArgumentError('Give a whole number from 1 to 99.')
+  return Number(text)
+}
+
+async function closeLabs(): Promise<void> {
+  const open = [...labs]
+  labs.clear()
+  await Promise.all(open.map((lab) => lab.close()))
+}
+
+for (const [signal, code] of [
+  ['SIGINT', 130],
+  ['SIGTERM', 143],
+] as const)
+  process.once(signal, () => void closeLabs().finally(() => process.exit(code)))
+try {
+  await new Command('npm run lab --')
+    .description('Put a site on three hosts, break things, and count what a visitor loses. Needs root.')
+    .addArgument(
+      new Argument('[rows...]', 'what to play; all by default').choices(ROWS.map(({ name }) => name)),
+    )
+    .addOption(
+      new Option('--contender <names...>', 'who plays; all by default').choices(
+        CONTENDERS.map(({ name }) => name),
+      ),
+    )
+    .option('--rounds <count>', 'rounds of each event', count, 5)
+    .option('--short', 'one round of some rows, judged by what also holds on a busy machine')
+    .option('--json', 'print every round as JSON instead of the table')
+    .option('--deb <file>', 'install this package instead of building one')
+    .option(
+      '--keep <folder>',
+      'play nothing: keep the first contender up, and write a program here that commands it',
+    )
+    .option('--bare', 'with --keep: install nothing; the package is in /mnt of each host')
+    .addHelpText('after', MORE_HELP)
+    .exitOverride(({ exitCode }) => process.exit(exitCode === 0 ? 0 : 64))
+    .action(main)
+    .parseAsync()
+} catch (error) {
+  process.stderr.write(`lab: ${messageOf(error)}\n`)
+  process.exitCode = 1
 } finally {
-  await lab.close()
-  rmSync(shared, { recursive: true })
+  await closeLabs()
 }

@@ -1,33 +1,72 @@
+import { connect } from 'node:net'
+import { httpRequest } from '../../../runtime/http-request.ts'
 import type { Host } from '../../real/hosts/host.ts'
 import type { Contender, Found } from '../contender.ts'
-import { asAdmin, COMPOSE_FILE, type Lab } from '../lab.ts'
+import type { Lab } from '../lab.ts'
+import { stepsOf, typeSteps } from '../quick-start.ts'
 
-/** Root may use the agent's socket without a token, also with access control. */
-const CURL = 'curl -sS --fail-with-body --max-time 10 --unix-socket /run/constellation/agent.sock'
+/** Root needs no token here, also with access control. */
+const SOCKET = '/run/constellation/agent.sock'
+const PUT = `curl -sS --fail-with-body --max-time 10 --unix-socket ${SOCKET} -X PUT`
+
+interface Node {
+  readonly name: string
+  readonly status: string
+  readonly role: string
+}
+interface Status {
+  readonly leader: string
+  readonly term: number
+  readonly traefik: { readonly etag: string }
+}
 
 /** Constellation, set up by the quick start of the docs, with access control off or on. */
 export function constellation(access: 'off' | 'on'): Contender {
   return {
     name: access === 'on' ? 'access' : 'constellation',
     summary: `the quick start of docs/start/guide.md, with access control ${access}`,
+    access,
     unit: 'constellation',
-    install: (lab) => setUp(lab, access),
+    install: (lab) => install(lab, access),
     trouble,
-    leader: async (lab) => lab.host((await api<{ leader: string }>(await lab.holder(), 'status')).leader),
+    leader: async (lab) => lab.host((await api<Status>(await lab.holder(), 'status')).leader),
+    makeLeader: async (host) => void (await host.must(`constellation raft transfer ${host.name}`)),
+    isGone: async (witness, host) =>
+      (await api<Node[]>(witness, 'nodes')).some(
+        ({ name, status }) => name === host.name && status === 'failed',
+      ),
+    routesVersion: async (host) => (await api<Status>(host, 'status')).traefik.etag,
     register: (name, port) => {
       const tags = ['traefik.enable=true', `traefik.http.routers.${name}.rule=Host(\`${name}.example.com\`)`]
       const service = JSON.stringify({ Name: name, Port: port, Tags: tags })
-      return `${CURL} -X PUT localhost/v1/agent/service/register -d '${service}'`
+      return `${PUT} localhost/v1/agent/service/register -d '${service}'`
     },
-    deregister: (name) => `${CURL} -X PUT localhost/v1/agent/service/deregister/${name}`,
-    counters: async () => ({}),
+    deregister: (name) => `${PUT} localhost/v1/agent/service/deregister/${name}`,
+    counters,
     findings,
   }
 }
 
-/** Asks the agent of a host for `/api/v1/PATH`. This costs far less processor time than a command. */
+/** Asks the agent of a host for `/api/v1/PATH`. This takes far less processor time from the hosts than a command. */
 export async function api<T>(host: Host, path: string): Promise<T> {
-  return JSON.parse(await host.must(`${CURL} 'localhost/api/v1/${path}'`))
+  return JSON.parse(await ask(host, `/api/v1/${path}`))
+}
+
+async function ask(host: Host, path: string): Promise<string> {
+  const connection = { createConnection: () => connect(`/proc/${host.pid}/root${SOCKET}`) }
+  const { status, text } = await httpRequest(`http://localhost${path}`, { connection, bytesMax: 1 << 20 })
+  if (status !== 200) throw new Error(`${host.name} answers ${path} with ${text}`)
+  return text
+}
+
+async function install(lab: Lab, access: 'off' | 'on'): Promise<void> {
+  const steps = stepsOf().filter(
+    (step) => access === 'on' || !('command' in step && step.command.includes('access enable')),
+  )
+  await typeSteps(lab, steps)
+  const { code } = await lab.hosts[0].run('curl -sf localhost:8500/api/v1/nodes')
+  if ((code === 0) !== (access === 'off'))
+    throw new Error(`after the quick start, access control is not ${access}`)
 }
 
 async function findings(host: Host): Promise<readonly Found[]> {
@@ -38,55 +77,23 @@ async function findings(host: Host): Promise<readonly Found[]> {
 
 async function trouble(lab: Lab): Promise<string | null> {
   for (const host of lab.hosts) {
-    const nodes = await api<{ name: string; status: string; role: string }[]>(host, 'nodes')
+    const nodes = await api<Node[]>(host, 'nodes')
     const voters = nodes.filter(({ status, role }) => status === 'alive' && /voter|leader/.test(role))
     if (voters.length !== 3) return `${host.name} knows ${voters.length} living voters`
   }
-  return null
+  const [found] = (await api<{ findings: Found[] }>(await lab.holder(), 'findings')).findings
+  return found === undefined ? null : `${found.seen} [${found.code}]`
 }
 
-async function setUp(lab: Lab, access: 'off' | 'on'): Promise<void> {
-  const [n1, ...others] = lab.hosts
-  await lab.onAll('dpkg -i /mnt/constellation_*.deb')
-  const [join = 'false'] = /constellation join \S+/.exec(await n1.must('constellation init')) ?? []
-  for (const host of others) await host.must(join)
-  await n1.must(
-    'constellation settings set lb.address 10.0.0.50; constellation settings set providers.traefik.version 3.7; constellation settings set providers.traefik.retries true',
-  )
-  const token = await n1.must('constellation acl token create --policy builtin/traefik --json').then(
-    (out) => /"SecretID": *"([^"]+)/i.exec(out)?.[1],
-    () => undefined,
-  )
-  for (const host of lab.hosts) {
-    await host.must(`usermod -aG docker constellation
-sed -i 's/# docker: {}/docker: {}/' /etc/constellation/constellation.yaml
-install -Dm644 -t /etc/systemd/system/constellation.service.d /usr/share/constellation/floating-address.conf
-systemctl daemon-reload; systemctl restart constellation
-mkdir -p /etc/constellation/traefik; cat >/etc/constellation/traefik/traefik.yml <<END
-global: { checkNewVersion: false }
-entryPoints: { web: { address: ":80" } }
-providers:
-  providersThrottleDuration: 50ms
-  http:
-    endpoint: "http://127.0.0.1:8500/api/v1/traefik"
-    pollInterval: 1s
-    ${token ? `headers: { Authorization: "Bearer ${token}" }` : ''}
-END
-docker run -d --name constellation-traefik --restart always --network host -v /etc/constellation/traefik:/etc/traefik traefik:v3.7.1`)
-    await asAdmin(
-      host,
-      `mkdir shop; cat >${COMPOSE_FILE} <<'END'
-services:
-  web:
-    image: nginx
-    restart: unless-stopped
-    ports: [ "8080:80" ]
-    labels:
-      traefik.enable: "true"
-      traefik.http.routers.web.rule: "Host(\`www.example.com\`)"
-END
-docker compose -f ${COMPOSE_FILE} up -d`,
-    )
+async function counters(lab: Lab): Promise<Record<string, number>> {
+  const [n1] = lab.hosts
+  const metrics = (await Promise.all(lab.hosts.map((host) => ask(host, '/metrics')))).join('\n')
+  const failures = [...metrics.matchAll(/^constellation_swim_failures_total\S* (\d+)$/gm)]
+  if (failures.length !== 3) throw new Error('a host does not count the members that it saw fail')
+  const history = await api<{ fencingToken: number }[]>(n1, 'leases/history')
+  return {
+    'members declared dead': failures.reduce((sum, [, count]) => sum + Number(count), 0),
+    'lease moves': history.length,
+    elections: (await api<Status>(n1, 'status')).term,
   }
-  if (access === 'on') await n1.must('constellation access enable --anonymous builtin/traefik')
 }

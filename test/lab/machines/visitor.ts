@@ -46,6 +46,8 @@ export interface Outage {
 export class Visitor {
   /** The GET requests for the site, in the order of their ends. */
   readonly #visits: Visit[] = []
+  /** When each POST request began that has failed. */
+  readonly #failedPosts: number[] = []
   readonly #routes = new Map<string, number>()
   readonly #child: ChildProcessByStdio<Writable, Readable, null>
 
@@ -58,7 +60,9 @@ export class Visitor {
       const visit: Visit = JSON.parse(line)
       if (visit.name !== site) this.#routes.set(visit.name, visit.endedAt)
       else if (visit.method === 'GET') this.#visits.push(visit)
-      if (this.#visits.length > KEPT_MAX) this.#visits.splice(0, KEPT_MAX / 2)
+      else if (visit.result !== '200') this.#failedPosts.push(visit.at)
+      for (const kept of [this.#visits, this.#failedPosts])
+        if (kept.length > KEPT_MAX) kept.splice(0, KEPT_MAX / 2)
     })
   }
 
@@ -69,6 +73,11 @@ export class Visitor {
       .slice(first)
       .filter(({ at }) => at >= from && at <= to)
       .sort((a, b) => a.at - b.at)
+  }
+
+  /** How many POST requests have failed that began at this time or later. */
+  failedPostsSince(from: number): number {
+    return this.#failedPosts.filter((at) => at >= from).length
   }
 
   /** Waits until the requests of the last `forMs` have all ended, and with success. They all begin after this call. */
