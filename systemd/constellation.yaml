@@ -36,14 +36,13 @@ dns:
   listen: "127.0.0.1:8600"
   domain: constellation
 
-# An unused address of the local network that follows a living node. `constellation setup --address IP` sets one for all hosts,
-# and gives the agent the right to add it.
+# An unused address of the local network that follows a living node. It needs the drop-in floating-address.conf.
 # lb: { address: 192.168.1.250, interface: eth0 }
 
 providers:
   traefik: {}
   # Containers of this host with the label traefik.enable=true or constellation.enable=true are services of it. The user
-  # constellation must be in the group that may open the socket: `constellation setup --docker` arranges both.
+  # constellation must be in the group that may open the socket: `usermod -aG docker constellation`, then a restart.
   # docker: {}
   # Public DNS: example.com follows a living node. Take the line for your service, or use `settings set`. Give the file of the
   # secret the owner root:constellation and the mode 640. Nothing is written before `constellation dns apply`.

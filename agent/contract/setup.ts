@@ -48,12 +48,20 @@ export interface SetupHost {
   /** Null where the operator starts the agent. */
   readonly unit: Unit | null
   say(line: string): void
-  /** Does `work` and prints "`did` `what`.", or for `--dry-run` only "Would `verb` `what`.". */
+  /** Does `work` and prints "`did` `what`.", or for `--dry-run` only "Would `verb` `what`.". A list gives several lines. */
   change(
     verbs: readonly [verb: string, did: string],
-    what: string,
+    what: string | readonly string[],
     work: () => Promise<unknown>,
   ): Promise<void>
+}
+
+/** The agent as it runs now. An earlier run may have changed the host, and failed before the restart. */
+export interface RunningAgent {
+  /** The text of its /proc/PID/status. */
+  readonly status: string
+  /** The settings that wait for a restart. */
+  readonly pending: readonly string[]
 }
 
 /** What a feature does to a host. Each step looks at what is there, so that running it again mends a failure. */
@@ -64,8 +72,8 @@ export interface SetupPlan {
   readonly defaults?: SettingValues
   /** Runs before the agent is started. */
   prepare?(): Promise<void>
-  /** Whether an agent with this /proc/PID/status has to restart, because it lacks what `prepare` gave. */
-  needsRestart?(status: string): boolean
+  /** Whether the running agent lacks a right or a setting of this plan. */
+  needsRestart?(agent: RunningAgent): boolean
   /** Runs when the agent is a member and has all settings. `api` needs no token. */
   finish?(api: ApiClient): Promise<void>
 }

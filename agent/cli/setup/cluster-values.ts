@@ -6,11 +6,13 @@ import { ownershipIn } from '../../cluster/joining/host/files.ts'
 import { type Change, edit, ownValues } from '../../cluster/settings/edit.ts'
 import { effectiveConfig } from '../../cluster/settings/effective.ts'
 import { SettingsError } from '../../cluster/settings/errors.ts'
+import type { Listing } from '../../cluster/settings/listing.ts'
 import { readSeen, type SeenRecord, type SettingsRecord, seenFile } from '../../cluster/settings/record.ts'
-import { spoken } from '../../cluster/settings/value-text.ts'
+import { spoken, valueText } from '../../cluster/settings/value-text.ts'
 import type { Config } from '../../config/types.ts'
 import type { SettingValues, SetupChoices, SetupFlag } from '../../contract/setup.ts'
 import { makeDirectory } from '../../process/data-dir.ts'
+import type { ApiClient } from '../api-client.ts'
 
 const ARRIVAL = { attempts: 100, pauseMs: 100 }
 
@@ -61,6 +63,43 @@ export function withDefaults(edited: Edited, own: Config, defaults: SettingValue
     ([name]) => !(name in edited.record) && !own.origin.found.has(name),
   )
   return withValues(edited, own, Object.fromEntries(missing), '')
+}
+
+/** What an earlier `init` left for an agent that has not run yet, without the values that flags now correct. */
+export function proposalWithout(
+  own: Config,
+  flags: readonly SetupFlag[],
+  choices: SetupChoices,
+): SettingsRecord {
+  const { isProposal, settings } = seenBy(own)
+  const given = flags.filter(({ name }) => name in choices).map(({ setting }) => setting)
+  return isProposal
+    ? Object.fromEntries(Object.entries(settings).filter(([name]) => !given.includes(name)))
+    : {}
+}
+
+/**
+ * Checks that the cluster can take the changes now, and that they override the file of no other node.
+ * @throws JoinError, CliError
+ */
+export async function checkCommit(api: ApiClient, changes: readonly Change[]): Promise<void> {
+  if (changes.length === 0) return
+  await commit(api, changes, true)
+  const { settings } = (await api.expectJson('/api/v1/settings')) as Listing
+  for (const { name, value } of changes) {
+    const deviations = settings.find((row) => row.name === name)?.deviations ?? []
+    const other = deviations.find((each) => ![valueText(value), ''].includes(valueText(each.value)))
+    if (other !== undefined)
+      throw refusal(
+        `${other.node} has ${name} ${spoken(other.value)}. To override that on all hosts, first run "constellation settings set ${name} ${spoken(value)}"`,
+      )
+  }
+}
+
+/** Changes the settings of a cluster that exists. @throws CliError */
+export async function commit(api: ApiClient, changes: readonly Change[], isDryRun = false): Promise<void> {
+  const json = Object.fromEntries(changes.map(({ name, value }) => [name, value]))
+  await api.expect('/api/v1/settings', { method: 'PUT', query: { dry_run: isDryRun && 'true' }, json })
 }
 
 /** Leaves the record for the agent, which starts with it and commits it in the cluster that it creates. */

@@ -8,10 +8,27 @@ import { effectiveConfig } from '../../cluster/settings/effective.ts'
 import type { SettingRow } from '../../cluster/settings/rows.ts'
 import { spoken } from '../../cluster/settings/value-text.ts'
 import type { Config } from '../../config/types.ts'
-import type { FeatureSetup, SettingValues, SetupChoices, SetupHost, SetupPlan } from '../../contract/setup.ts'
+import type {
+  FeatureSetup,
+  RunningAgent,
+  SettingValues,
+  SetupChoices,
+  SetupHost,
+  SetupPlan,
+} from '../../contract/setup.ts'
 import { SERVICE_SOCKET } from '../../process/service-socket.ts'
 import { ApiClient } from '../api-client.ts'
-import { type Edited, propose, seenBy, untilSeen, withDefaults, withFlags } from './cluster-values.ts'
+import {
+  checkCommit,
+  commit,
+  type Edited,
+  proposalWithout,
+  propose,
+  seenBy,
+  untilSeen,
+  withDefaults,
+  withFlags,
+} from './cluster-values.ts'
 import type { Dialogue } from './dialogue.ts'
 import { askOffers, type Offer } from './offers.ts'
 
@@ -28,6 +45,7 @@ export interface SetupWishes {
 interface Checked {
   readonly installation: Installation
   readonly isFounding: boolean
+  readonly choices: SetupChoices
   readonly plans: readonly SetupPlan[]
   /** For the configuration file. */
   readonly settings: SettingValues
@@ -58,33 +76,36 @@ export class HostSetup implements Steps {
 
   async prepare(): Promise<void> {
     const { installation, isFounding, plans, settings, cluster } = this.#result()
-    if (!isEmpty(settings))
-      await this.change(['set', 'Set'], `${listed(Object.entries(settings))} in ${installation.file}`, () =>
-        installation.reread().configure(settings),
-      )
+    const lines = Object.entries(settings).map(
+      ([name, value]) => `${name} to ${spoken(value)} in ${installation.file}`,
+    )
+    if (lines.length > 0)
+      await this.change(['set', 'Set'], lines, () => installation.reread().configure(settings))
     for (const plan of plans) await plan.prepare?.()
     if (isFounding) await this.#setInCluster(() => propose(installation.config, cluster.record))
   }
 
   async finish(): Promise<void> {
-    const { installation, isFounding, plans, cluster } = this.#result()
+    const { installation, isFounding, choices, plans, cluster } = this.#result()
     const { config } = installation
     const { unit } = this.#setup
     if (isFounding) await untilSeen(config, cluster.changes)
-    if (unit === null || (plans.length === 0 && (isFounding || cluster.changes.length === 0))) return
-    const api = new ApiClient(`unix://${socketOf(config)}`, 'http.socket')
-    if (!isFounding)
+    if (unit === null) return
+    // A command without flags only gives rights, which works also where the socket is off.
+    const api = this.#api(config, !isEmpty(choices))
+    if (!isFounding && api !== null)
       await this.#setInCluster(async () => {
-        const json = Object.fromEntries(cluster.changes.map(({ name, value }) => [name, value]))
-        await api.expect('/api/v1/settings', { method: 'PUT', json })
+        await commit(api, cluster.changes)
         await untilSeen(config, cluster.changes)
       })
-    if (await this.#needsRestart(unit, api))
+    if (plans.length === 0) return
+    const agent = await this.#runningAgent(unit, api)
+    if (plans.some((plan) => plan.needsRestart?.(agent)))
       await this.change(['restart', 'Restarted'], 'the agent', async () => {
         await unit.run('restart')
         await untilMember(installation.reread())
       })
-    for (const plan of plans) await plan.finish?.(api)
+    if (api !== null) for (const plan of plans) await plan.finish?.(api)
     const waiting = cluster.changes.filter(({ needsRestart }) => needsRestart).map(({ name }) => name)
     if (!isFounding && waiting.length > 0)
       this.#setup.say(
@@ -94,16 +115,16 @@ export class HostSetup implements Steps {
 
   readonly change: SetupHost['change'] = async ([verb, did], what, work) => {
     this.hasChanged = true
-    if (this.#wishes.isDryRun) return this.#setup.say(`Would ${verb} ${what}.`)
-    await work()
-    this.#setup.say(`${did} ${what}.`)
+    const { isDryRun } = this.#wishes
+    if (!isDryRun) await work()
+    this.#setup.say(...[what].flat().map((each) => `${isDryRun ? `Would ${verb}` : did} ${each}.`))
   }
 
   async #plan(choices: SetupChoices, isFounding: boolean): Promise<Checked> {
     const installation = this.#setup.installation.reread()
     const own = installation.config
-    const old = isFounding ? this.#proposalWithout(choices, own) : seenBy(own).settings
     const flags = this.#features.flatMap((feature) => feature.flags)
+    const old = isFounding ? proposalWithout(own, flags, choices) : seenBy(own).settings
     let cluster = withFlags(old, own, flags, choices)
     const host = this.#host(effectiveConfig(own, cluster.record).config, effectiveConfig(own, old).config)
     const plans: SetupPlan[] = []
@@ -120,17 +141,10 @@ export class HostSetup implements Steps {
       const words = cluster.changes.map(({ name, value }) => `${name} ${spoken(value)}`).join(' ')
       throw refusal(`this cluster exists already: run "constellation settings set ${words}"`)
     }
-    if (this.#setup.unit !== null && (plans.length > 0 || (!isFounding && cluster.changes.length > 0)))
-      socketOf(own)
-    return { installation, isFounding, plans, settings, cluster }
-  }
-
-  /** What an earlier `init` left for an agent that has not run yet. A flag may still correct it. */
-  #proposalWithout(choices: SetupChoices, own: Config): Edited['record'] {
-    const { isProposal, settings } = seenBy(own)
-    const given = this.#features.flatMap(({ flags }) => flags).filter(({ name }) => name in choices)
-    const kept = Object.entries(settings).filter(([name]) => !given.some(({ setting }) => setting === name))
-    return isProposal ? Object.fromEntries(kept) : {}
+    const api = this.#setup.unit && this.#api(own, !isEmpty(choices))
+    if (api && !isFounding && (await this.#setup.unit?.property('ActiveState')) === 'active')
+      await checkCommit(api, cluster.changes)
+    return { installation, isFounding, choices, plans, settings, cluster }
   }
 
   async #offers(): Promise<readonly Offer[]> {
@@ -152,23 +166,34 @@ export class HostSetup implements Steps {
   }
 
   async #setInCluster(work: () => Promise<void>): Promise<void> {
-    const values = this.#result().cluster.changes.map(({ name, value }) => [name, value] as const)
-    if (values.length > 0) await this.change(['set', 'Set'], `${listed(values)} for all hosts`, work)
+    const { changes } = this.#result().cluster
+    const lines = changes.map(({ name, value }) => `${name} to ${spoken(value)} for all hosts`)
+    if (lines.length > 0) await this.change(['set', 'Set'], lines, work)
   }
 
-  /** It asks the agent, and not what this run has changed: an earlier run may have failed before the restart. */
-  async #needsRestart(unit: Unit, api: ApiClient): Promise<boolean> {
-    const { installation, plans, settings, cluster } = this.#result()
+  /** For `--dry-run`, the settings that would be changed count as waiting. */
+  async #runningAgent(unit: Unit, api: ApiClient | null): Promise<RunningAgent> {
+    const { settings, cluster } = this.#result()
+    const { isDryRun } = this.#wishes
     const status = readOrEmpty(`/proc/${await unit.property('MainPID')}/status`)
-    if (plans.some((plan) => plan.needsRestart?.(status))) return true
-    if (!this.#wishes.isDryRun) await api.expect('/api/v1/reload', { method: 'PUT' })
-    else if (cluster.changes.some(({ needsRestart }) => needsRestart)) return true
-    else if (
-      Object.keys(settings).some((name) => !installation.config.origin.schema.settings.get(name)?.reloadable)
+    if (!isDryRun) await api?.expect('/api/v1/reload', { method: 'PUT' })
+    const rows = ((await api?.expectJson('/api/v1/config')) ?? []) as readonly SettingRow[]
+    const waiting = [...rows.filter((row) => 'untilRestart' in row), ...(isDryRun ? cluster.changes : [])]
+    return {
+      status,
+      pending: [...waiting.map(({ name }) => name), ...(isDryRun ? Object.keys(settings) : [])],
+    }
+  }
+
+  /** The agent on its unix socket, where root needs no token; null if that is off. @throws JoinError if it is off and needed */
+  #api({ socket, origin }: Config, isNeeded: boolean): ApiClient | null {
+    const where = origin.found.get('http.socket')?.where
+    if (socket !== null || where === undefined)
+      return new ApiClient(`unix://${socket ?? SERVICE_SOCKET}`, 'http.socket')
+    if (!isNeeded) return null
+    throw refusal(
+      `these flags need the unix socket of the agent: take http.socket out of ${where}, and restart the agent`,
     )
-      return true
-    const rows = (await api.expectJson('/api/v1/config')) as readonly SettingRow[]
-    return rows.some((row) => 'untilRestart' in row)
   }
 
   #result(): Checked {
@@ -177,19 +202,6 @@ export class HostSetup implements Steps {
   }
 }
 
-/** The socket on which root needs no token. @throws JoinError if the configuration turns it off */
-function socketOf({ socket, origin }: Config): string {
-  const where = origin.found.get('http.socket')?.where
-  if (socket !== null || where === undefined) return socket ?? SERVICE_SOCKET
-  throw refusal(
-    `these steps need the unix socket of the agent: take http.socket out of ${where}, and restart the agent`,
-  )
-}
-
 function isEmpty(values: object): boolean {
   return Object.keys(values).length === 0
-}
-
-function listed(values: readonly (readonly [string, unknown])[]): string {
-  return values.map(([name, value]) => `${name} to ${spoken(value)}`).join(', ')
 }

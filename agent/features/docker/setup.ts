@@ -6,7 +6,7 @@ import { refusal } from '../../cluster/joining/errors.ts'
 import { requireUnit } from '../../cluster/joining/host/unit.ts'
 import { optionsOf } from '../../config/feature-settings.ts'
 import type { Config } from '../../config/types.ts'
-import type { SetupChoices, SetupHost, SetupPlan } from '../../contract/setup.ts'
+import type { RunningAgent, SetupChoices, SetupHost, SetupPlan } from '../../contract/setup.ts'
 import { DOCKER_SETTINGS, USUAL_SOCKET } from './settings.ts'
 
 const GROUP_READS_AND_WRITES = 0o060
@@ -38,8 +38,9 @@ export async function plan(choices: SetupChoices, host: SetupHost): Promise<Setu
       `no Docker answers at ${USUAL_SOCKET}. Install it ("apt install docker.io") or start it ("systemctl start docker"), or leave --docker out`,
     )
   const settings = isOn ? {} : { 'providers.docker': true }
+  const waits = ({ pending }: RunningAgent): boolean => pending.includes('providers.docker')
   const user = await unit.property('User')
-  if (user === '' || user === 'root') return { settings }
+  if (user === '' || user === 'root') return { settings, needsRestart: waits }
   const { gid, mode } = await stat(USUAL_SOCKET)
   if (gid === 0 || (mode & GROUP_READS_AND_WRITES) !== GROUP_READS_AND_WRITES)
     throw refusal(
@@ -65,7 +66,7 @@ export async function plan(choices: SetupChoices, host: SetupHost): Promise<Setu
           ),
       )
     },
-    needsRestart: (status) => !hasGroup(/^Groups:(.*)$/m.exec(status)?.[1] ?? ''),
+    needsRestart: (agent) => waits(agent) || !hasGroup(/^Groups:(.*)$/m.exec(agent.status)?.[1] ?? ''),
   }
 }
 

@@ -50,7 +50,8 @@ export async function plan(choices: SetupChoices, host: SetupHost): Promise<Setu
     await checkUnused(address, lb.interface)
   return {
     prepare: () => grant(unit, host),
-    needsRestart: (status) =>
+    needsRestart: ({ status, pending }) =>
+      pending.includes('lb.address') ||
       (BigInt(`0x${/^CapEff:\s*(\w+)/m.exec(status)?.[1] ?? 0}`) & CAP_NET_ADMIN) === 0n,
   }
 }

@@ -43,7 +43,7 @@ export async function joinCluster(token: Token, options: JoinOptions, setup: Set
   const isOver = options.replace === true && (await isSuperseded(data, token, setup))
   if (!isOver) checkDispensable(data, dataDir, options.discardOwn === true)
   await steps?.check(false)
-  const { hosts, isOnEtcd } = await enter(token, { ...options, named }, setup)
+  let { hosts, isOnEtcd } = await enter(token, { ...options, named }, setup)
   // Only now does this host know the settings of the cluster.
   await steps?.check(false)
   await steps?.prepare()
@@ -54,7 +54,8 @@ export async function joinCluster(token: Token, options: JoinOptions, setup: Set
   else {
     await unit.run('enable')
     await unit.run('restart')
-    await untilMember(joined)
+    // Another host may have joined at the same time.
+    hosts = Math.max(hosts, (await untilMember(joined)).hosts)
     say(`${joined.config.node.name} has joined. The cluster has ${hosts} hosts.`)
     await steps?.finish()
   }

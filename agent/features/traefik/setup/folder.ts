@@ -7,6 +7,7 @@ import { replaceFile } from '../../../../runtime/atomic-file.ts'
 import { decodeText } from '../../../../runtime/encoding.ts'
 import { isObject } from '../../../../runtime/json.ts'
 import { readIfThere } from '../../../../runtime/read.ts'
+import { suggest } from '../../../../runtime/suggest.ts'
 import { refusal } from '../../../cluster/joining/errors.ts'
 import { type AgentAccess, CONTAINER, staticConfig } from './static-config.ts'
 
@@ -24,6 +25,11 @@ const CUSTOM = `# Your own static configuration of Traefik. \`sudo constellation
 #       storage: ${CONTAINER.dataFolder}/acme.json
 #       dnsChallenge: { provider: cloudflare }
 `
+
+/** The sections of the static configuration of Traefik 3.7. */
+const SECTIONS =
+  `accessLog api certificatesResolvers core entryPoints experimental global hostResolver log metrics ocsp ping
+  providers serversTransport spiffe tcpServersTransport tracing`.split(/\s+/)
 
 /** The files of the managed Traefik, as they were found. Only root can enter their folder. */
 export class TraefikFolder {
@@ -64,6 +70,20 @@ export class TraefikFolder {
   /** The secret of the token in traefik.yml; null without one. */
   get secret(): string | null {
     return /^ +Authorization: Bearer ([\da-f-]{36})$/m.exec(this.written ?? '')?.[1] ?? null
+  }
+
+  /** What Traefik accepts in custom.yml without a word, although it is probably not meant. */
+  warnings(): readonly string[] {
+    const file = join(this.path, 'custom.yml')
+    return Object.entries(this.#custom).flatMap(([key, value]) => {
+      if (key.toLowerCase() === 'log' && /"level":"(debug|trace)"/i.test(JSON.stringify(value)))
+        return [`at the log level of ${file}, Traefik writes its token into its log`]
+      if (SECTIONS.some((section) => section.toLowerCase() === key.toLowerCase())) return []
+      const near = suggest(key, SECTIONS)
+      return [
+        `${file}: Traefik ignores the section "${key}"${near === null ? '' : `, which may mean ${near}`}`,
+      ]
+    })
   }
 
   /** The text of traefik.yml: ours, with the user's laid over it. */

@@ -1,10 +1,12 @@
 import { hash } from 'node:crypto'
 import { once } from 'node:events'
+import { existsSync } from 'node:fs'
 import { createServer } from 'node:net'
 import { dirname, join } from 'node:path'
 import { outputOf } from '../../../../runtime/program.ts'
 import type { ApiClient } from '../../../cli/api-client.ts'
 import { JoinError, refusal } from '../../../cluster/joining/errors.ts'
+import { USUAL_FILE } from '../../../cluster/joining/host/installation.ts'
 import { requireUnit } from '../../../cluster/joining/host/unit.ts'
 import { optionsOf } from '../../../config/feature-settings.ts'
 import type { SetupChoices, SetupHost, SetupPlan } from '../../../contract/setup.ts'
@@ -24,6 +26,7 @@ import { TraefikFolder } from './folder.ts'
 import { IMAGE, PING_PORT, PING_URL, plainOrigin } from './static-config.ts'
 import { TraefikToken } from './token.ts'
 
+const FOLDER = join(dirname(USUAL_FILE), 'traefik')
 const OWN_TRAEFIK = '"constellation traefik config" prints the files for a Traefik of your own'
 
 /** Offers a Traefik where one could run. A domain also serves a Traefik of the user. */
@@ -41,7 +44,9 @@ export async function questions(host: SetupHost): Promise<Readonly<Record<string
 
 /** Whether the host has the managed container, and from which image. */
 export async function present(): Promise<SetupChoices> {
-  const found = await findContainer().catch(() => null)
+  if (!existsSync(FOLDER)) return {}
+  // While Docker does not answer, the folder has to tell.
+  const found = await findContainer().catch(() => ({ chosenImage: null }))
   if (found === null) return {}
   return { traefik: true, ...(found.chosenImage !== null && { 'traefik-image': found.chosenImage }) }
 }
@@ -62,13 +67,14 @@ export async function plan(choices: SetupChoices, host: SetupHost): Promise<Setu
     )
   const found = await findContainer()
   if (!found?.isRunning) await checkPorts()
-  const folder = await TraefikFolder.read(join(dirname(host.file), 'traefik'))
+  const folder = await TraefikFolder.read(FOLDER)
   const image = named === undefined ? (found?.chosenImage ?? IMAGE) : String(named)
   const version = /:v?(3\.\d+(?:\.\d+)?)(?:@|$)/.exec(image)?.[1]
   return {
     settings: optionsOf(host.config, LB_SETTINGS).checks === null ? { 'lb.check': [PING_URL] } : {},
     // An existing cluster may have older Traefiks on other hosts.
     defaults: version === undefined ? {} : { 'providers.traefik.version': version },
+    needsRestart: ({ pending }) => pending.includes('lb.check'),
     finish: (api) => run({ folder, image, origin }, host, api),
   }
 }
@@ -80,6 +86,7 @@ interface Wanted {
 }
 
 async function run({ folder, image, origin }: Wanted, host: SetupHost, api: ApiClient): Promise<void> {
+  for (const warning of folder.warnings()) host.say(`warning: ${warning}.`)
   if (!(await hasImage(image))) await host.change(['pull', 'Pulled'], image, () => pull(image))
   const token = new TraefikToken(host.config.node.name, api)
   let secret = folder.secret ?? ''

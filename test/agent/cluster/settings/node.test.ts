@@ -3,7 +3,7 @@ import { pino } from 'pino'
 import t from 'tap'
 import { announce } from '../../../../agent/cluster/settings/announcement.ts'
 import { NodeSettings } from '../../../../agent/cluster/settings/node-settings.ts'
-import { encodeRecord, readSeen, seenFile } from '../../../../agent/cluster/settings/record.ts'
+import { decodeRecord, encodeRecord, readSeen, seenFile } from '../../../../agent/cluster/settings/record.ts'
 import { RecordFollower } from '../../../../agent/cluster/settings/record-follower.ts'
 import { settingRows } from '../../../../agent/cluster/settings/rows.ts'
 import { valueText } from '../../../../agent/cluster/settings/value-text.ts'
@@ -143,4 +143,31 @@ t.test('gossip alone names the node that differs, and not one that takes no part
   const seen = (isAnySet: boolean) => deviationFindings(SCHEMA, members, isAnySet).map((each) => each.seen)
   t.strictSame(seen(false), ['n1 has other settings of Traefik than n2 and 1 more'])
   t.equal(seen(true)[0], 'old is too old to follow the settings of the cluster')
+})
+
+t.test('what init proposes is committed only in a cluster that this node has created', async (t) => {
+  const proposed = recordOf({ 'lb.address': ['192.0.2.1'] })
+  const start = async (client: FakeConsensus, members: number) => {
+    const own = configOf(t.testdir(), '')
+    const status = client.status.bind(client)
+    client.status = () => ({ ...status(), peers: status().peers.slice(0, members) })
+    const settings = new NodeSettings(own, proposed, { log })
+    const waiting: string[] = []
+    settings.onChange(() => waiting.push(...settings.pending))
+    const seen = { clusterId: null, index: 0, settings: proposed, isProposal: true }
+    const follower = new RecordFollower(seen, { client, settings, log })
+    await follower.start()
+    await until(() => readSeen(own.dataDir, t.fail).clusterId !== null)
+    await follower.stop()
+    const committed = decodeRecord((await client.read('stale')).view.kvGet(SETTINGS_KEY)?.value)
+    const kept = readSeen(own.dataDir, t.fail)
+    t.strictSame([kept.settings, kept.isProposal], [committed, undefined])
+    return { committed, waiting }
+  }
+  t.strictSame(await start(new FakeConsensus(), 1), { committed: proposed, waiting: [] })
+  t.strictSame((await start(new FakeConsensus(), 3)).committed, {}, 'it has joined others')
+  const client = new FakeConsensus()
+  const theirs = recordOf({ 'cluster.learners': 1 })
+  await write(client, encodeRecord(theirs))
+  t.strictSame((await start(client, 1)).committed, theirs, 'the store had settings')
 })

@@ -75,5 +75,5 @@ export async function nodesWith(t: Test, ...files: readonly string[]) {
   })
   const run = (line: string, ...more: string[]) =>
     inProcess(...line.split(' '), ...more, '--http-addr', address)
-  return { folder, client, status, members, handlers, nodes, app, run }
+  return { folder, client, status, members, handlers, nodes, app, address, run }
 }
