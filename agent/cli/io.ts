@@ -8,7 +8,7 @@ export interface CliProcess {
   readonly env: Readonly<Record<string, string | undefined>>
   readonly stdin: Readable
   readonly stdout: { write(chunk: string | Uint8Array): unknown; readonly isTTY?: boolean | undefined }
-  readonly stderr: { write(chunk: string): unknown }
+  readonly stderr: { write(chunk: string): unknown; readonly isTTY?: boolean | undefined }
 }
 
 /**
@@ -38,6 +38,12 @@ export class CliIo {
   /** Whether a person reads standard output. */
   get isTerminal(): boolean {
     return this.#process.stdout.isTTY === true
+  }
+
+  /** Whether a person reads the notes and can answer, wherever standard output goes. */
+  get isAttended(): boolean {
+    const { stdin, stderr } = this.#process
+    return stderr.isTTY === true && 'isTTY' in stdin && stdin.isTTY === true
   }
 
   /** Prints lines on standard output. Whatever text is in them, each stays one line and gives no orders to a terminal. */

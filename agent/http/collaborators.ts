@@ -42,12 +42,24 @@ import type { KeyListings } from './reads/key-listings.ts'
 import type { SharedRenders } from './reads/shared-renders.ts'
 import type { RouteSpec } from './route-table.ts'
 
+/**
+ * The routes of the Traefik on this host. `old`: it has some, but gets no news. `none`: nothing shows that it has any.
+ * `why` completes "Traefik has no current routes: ".
+ */
+export type OwnRoutes =
+  | { readonly state: 'current' }
+  | { readonly state: 'old' | 'none'; readonly why: string }
+
 /** What the web UI, the findings and the traces need to know about the document that Traefik polls. */
 interface TraefikView {
   /** The latest document with all that led to it. */
   current(): Rendered & { readonly etag: string }
   /** Who polled last. */
   readonly polls: Pick<PollLog, 'list'>
+  /** When a Traefik last got a document here. `etag`: that of `current` if it still has the latest; else null. */
+  lastFetch(): { readonly agoMs: number; readonly etag: string | null } | null
+  /** `routes` is null if this host has no Traefik that polls this agent. */
+  readonly own: { routes(): OwnRoutes | null }
   /** For how long no Traefik has asked this agent for routes. */
   unpolledMs(): number
   /** How long a change of the catalog may wait before it is in the document. */

@@ -1,6 +1,8 @@
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify'
 import { type TSchema, Type } from 'typebox'
 import { type Dialect, dialectOf } from './base/dialect.ts'
+import { answerFor, type ErrorAnswer } from './base/error-answers.ts'
+import { ClientGoneError } from './base/errors.ts'
 import { refuseOtherMethods } from './base/other-methods.ts'
 import type { RouteAccess } from './base/permissions.ts'
 import { sendJson } from './base/replies.ts'
@@ -42,6 +44,8 @@ export interface RouteDescription extends RouteAccess {
   readonly bodyLimit?: number
   /** The handler reads the body with `streamBody`, and bounds the memory for it. */
   readonly streamsBody?: boolean
+  /** Hears of each error that a client gets, also of a refusal before the handler. It must not throw. */
+  readonly onFailure?: (reply: FastifyReply, answer: ErrorAnswer) => void
 }
 
 /** Deals with a request. It may return a promise, and throws `HttpError` to refuse. */
@@ -116,6 +120,7 @@ export class RouteTable implements Routes {
       // Consul reads parameters and bodies leniently (names in any case, unknown fields ignored). So below /v1 the schemas only
       // describe them, and the handlers validate.
       ...(consul ? { validatorCompiler: () => () => true } : {}),
+      ...(spec.onFailure && { onError: telling(spec.onFailure) }),
       handler: 'handler' in spec ? spec.handler : sending(spec.answer),
     })
   }
@@ -130,6 +135,13 @@ function sending(answer: Handler): Handler {
   return async (request, reply) => {
     const value = await answer(request, reply)
     return value === undefined ? reply.code(200).send() : sendJson(request, reply, value)
+  }
+}
+
+function telling(onFailure: NonNullable<RouteSpec['onFailure']>) {
+  return (_request: FastifyRequest, reply: FastifyReply, error: Error, done: () => void): void => {
+    if (!(error instanceof ClientGoneError)) onFailure(reply, answerFor(error))
+    done()
   }
 }
 

@@ -112,7 +112,7 @@ export interface Overview {
   readonly leases: readonly Lease[]
   /** Null until the first look has ended. */
   readonly findings: readonly Trouble[] | null
-  /** The latest answered poll of a Traefik at any node. `isCurrent`: the routes have not changed since. */
+  /** The latest answered poll of a Traefik at any node. `isCurrent`: it got the routes as they are now; such a poll comes first. */
   readonly poll: { readonly at: number; readonly node: string; readonly isCurrent: boolean } | null
   /** These two rise with each write and each event, and tell the web UI when to read its other data again. */
   readonly storeIndex: number

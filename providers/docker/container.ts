@@ -2,6 +2,7 @@ import { isObject } from '../../runtime/json.ts'
 import { byName, compareText } from '../../runtime/text.ts'
 import { DockerError } from './errors.ts'
 import { registratorVariables } from './registrator-variables.ts'
+import { type TraefikContainer, traefikIn } from './traefik-container.ts'
 
 /** Transports of ports that the catalog can hold. */
 export type PortProtocol = 'tcp' | 'udp'
@@ -69,6 +70,8 @@ export interface Container {
   readonly stopTimeoutSeconds: number | null
   /** Starts by that policy since the container was created. */
   readonly restartCount: number
+  /** Only on a Traefik. */
+  readonly traefik?: TraefikContainer
 }
 
 type Json = Readonly<Record<string, unknown>>
@@ -112,9 +115,21 @@ export function readContainer(inspection: unknown): Container {
     if (port !== null)
       ports.set(`${port.port}/${port.protocol}`, { port: port.port, protocol: port.protocol })
   }
+  const name = text(root.Name).replace(/^\//, '')
+  const env = list(config.Env).map(text)
+  const traefik = traefikIn({
+    name,
+    image: text(config.Image),
+    args: list(root.Args).map(text),
+    env,
+    mounts: list(root.Mounts).flatMap((mount) => [
+      text(object(mount).Source),
+      text(object(mount).Destination),
+    ]),
+  })
   return Object.freeze({
     id,
-    name: text(root.Name).replace(/^\//, ''),
+    name,
     state: status,
     exitCode: integer(state.ExitCode),
     startedAt: text(state.StartedAt),
@@ -126,9 +141,7 @@ export function readContainer(inspection: unknown): Container {
         ),
       ),
     ),
-    registratorVariables: Object.freeze(
-      registratorVariables(Array.isArray(config.Env) ? config.Env.map(text) : []),
-    ),
+    registratorVariables: Object.freeze(registratorVariables(env)),
     ports: Object.freeze([...ports.values()].sort(byPort)),
     bindings: Object.freeze(bindings.sort((a, b) => byPort(a, b) || a.hostPort - b.hostPort)),
     networkMode: text(hostConfig.NetworkMode),
@@ -144,6 +157,7 @@ export function readContainer(inspection: unknown): Container {
     stopSignal: String(text(config.StopSignal) || integer(config.StopSignal) || 'SIGTERM'),
     stopTimeoutSeconds: Number.isInteger(config.StopTimeout) ? integer(config.StopTimeout) : null,
     restartCount: integer(root.RestartCount),
+    ...(traefik && { traefik }),
   })
 }
 
@@ -184,6 +198,10 @@ function readHealth(state: Json): ContainerHealth | null {
 
 function object(value: unknown): Json {
   return isObject(value) ? value : {}
+}
+
+function list(value: unknown): readonly unknown[] {
+  return Array.isArray(value) ? value : []
 }
 
 function text(value: unknown): string {

@@ -1,6 +1,7 @@
 import { engineName } from './docker-engine.ts'
 import type { DockerProblem } from './problem.ts'
 import { type DockerSource, STOPPING } from './source.ts'
+import type { TraefikContainer } from './traefik-container.ts'
 import type { EngineAddress } from './types.ts'
 
 /** The engine of a node and all its containers, for people and for the code that explains a missing service. */
@@ -46,6 +47,8 @@ interface ContainerReport {
     readonly note: string | null
   } | null
   readonly problems: readonly DockerProblem[]
+  /** Only on a Traefik. */
+  readonly traefik?: TraefikContainer
 }
 
 /** The state of a service that runs once in the cluster: the holder of its lease, and what this host does about it. */
@@ -86,6 +89,7 @@ export function dockerReport(
         reason: service !== null && instance === null ? 'the catalog does not take it' : reason,
         runOnce: runOnce === null ? null : { service: runOnce, ...runOnceStatus(runOnce) },
         problems,
+        ...(container.traefik && { traefik: container.traefik }),
       }
     }),
   }

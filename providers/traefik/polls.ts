@@ -5,12 +5,16 @@ export interface Poll {
   /** The node that the poller named as its own; null if it named none. */
   readonly local: string | null
   readonly userAgent: string
+  /** It asks with `?wait`. */
+  readonly waits: boolean
+  /** What its token is worth under access control, whether that is on or not. `weak`: it lacks the right. */
+  readonly token: 'none' | 'unknown' | 'weak' | 'valid'
   /** ISO 8601. */
   readonly time: string
-  /** 200, or 503 while the document is not to be trusted. */
+  /** 200; 503 while the document is not to be trusted; 4xx if it was refused. */
   readonly status: number
   readonly bytes: number
-  /** Entity tag of the answer; null for a 503. */
+  /** Entity tag of the answer; null without a document. */
   readonly etag: string | null
   /** Number of its polls since the start of the agent. */
   readonly count: number

@@ -120,8 +120,8 @@ export class TraefikView {
   }
 
   /** The latest document, for people. `document` may lag behind it until a burst of changes is over. */
-  current(): TraefikDocument {
-    return atOnce(this.#variant(undefined)).next
+  current(local?: string): TraefikDocument {
+    return atOnce(this.#variant(local)).next
   }
 
   /**

@@ -106,7 +106,6 @@ export class Subject {
           withoutServer: [],
         }),
         polls: { note: () => {}, list: () => [] },
-        held: { hold: async () => {} },
       },
     })
     const port = await listen(server.app)

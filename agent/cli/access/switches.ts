@@ -6,6 +6,7 @@ import { type ConfigOptions, configLoader } from '../config-options.ts'
 import { CliError } from '../errors.ts'
 import type { CliIo } from '../io.ts'
 import { accessSubcommand, call, listed, show, showSecret } from './calls.ts'
+import { warnOfPollers } from './poll-warning.ts'
 
 const INSTALLED_CONFIG = '/etc/constellation/constellation.yaml'
 
@@ -18,23 +19,28 @@ export function enableCommand(io: CliIo): Command {
     'enable --anonymous builtin/metrics --anonymous builtin/traefik',
   )
     .option('--anonymous <policy>', 'policy for callers without a token; may be repeated', repeated)
-    .action(async (options: ClientOptions & { readonly anonymous?: readonly string[] }) => {
-      const answer = await call(await connect(options, io), '/api/v1/access/enable', {
-        anonymous: options.anonymous,
-      })
-      showSecret(io, options, answer)
-      if (options.json === true) return
-      io.note([
-        'Access control is on. Commands take the secret from CONSTELLATION_HTTP_TOKEN or --token-file.',
-        `Callers without a token get: ${listed(answer.anonymous) || 'only /healthz and other public routes; no /metrics, no Traefik document'}.`,
-      ])
-      if (answer.earlierTokens !== 0) {
-        io.note(
-          `Tokens made earlier are valid now (${answer.earlierTokens}). Check that they are yours: constellation access token list`,
-        )
-      }
-      notePending(io, answer)
-    })
+    .option('--force', 'do not ask, although a Traefik polls without a valid token')
+    .action(
+      async (
+        options: ClientOptions & { readonly anonymous?: readonly string[]; readonly force?: boolean },
+      ) => {
+        const api = await connect(options, io)
+        await warnOfPollers(api, io, options)
+        const answer = await call(api, '/api/v1/access/enable', { anonymous: options.anonymous })
+        showSecret(io, options, answer)
+        if (options.json === true) return
+        io.note([
+          'Access control is on. Commands take the secret from CONSTELLATION_HTTP_TOKEN or --token-file.',
+          `Callers without a token get: ${listed(answer.anonymous) || 'only /healthz and other public routes; no /metrics, no Traefik document'}.`,
+        ])
+        if (answer.earlierTokens !== 0) {
+          io.note(
+            `Tokens made earlier are valid now (${answer.earlierTokens}). Check that they are yours: constellation access token list`,
+          )
+        }
+        notePending(io, answer)
+      },
+    )
 }
 
 /** `constellation access disable`. */

@@ -35,6 +35,12 @@ const DockerSchema = Type.Object({
       problems: Type.Array(
         Type.Object({ code: Type.String(), about: Type.String(), message: Type.String() }),
       ),
+      traefik: Type.Optional(
+        Type.Object(
+          { dockerProvider: TextOrNull, pollsOwnHost: Type.Boolean() },
+          { description: 'Only on a Traefik' },
+        ),
+      ),
     }),
   ),
 })

@@ -13,6 +13,7 @@ import { DNS_PROVIDERS } from '../public-dns/table.ts'
 import type { Ingress } from './findings.ts'
 import { IngressCheck } from './ingress-check.ts'
 import type { Fitness } from './placement.ts'
+import { RoutesCheck } from './routes-check.ts'
 import type { LbConfig } from './settings.ts'
 
 const CHECK_MS = 500
@@ -32,6 +33,7 @@ export class LoadBalancer {
   /** Visitors find the load balancer only by its public address in DNS. */
   readonly #needsPublicAddress: boolean
   readonly #check: IngressCheck
+  readonly #routes: RoutesCheck
   readonly #loop: Loop
   readonly #addresses: readonly { lease: string; address: string; floating: FloatingAddress }[]
 
@@ -47,6 +49,7 @@ export class LoadBalancer {
       DNS_PROVIDERS.some((provider) => publicDns?.[provider]?.lbAddresses.length === 0)
     const registered = () => catalog.local.record().checks
     this.#check = new IngressCheck(lb.checks, { probe: systemProbe(), registered, log })
+    this.#routes = new RoutesCheck({ routes: () => host.views.traefik?.own.routes() ?? null, now, log })
     this.#loop = fixedRateLoop(CHECK_MS, {
       step: () => this.#look(),
       failed: (err) => this.#failed(err),
@@ -84,7 +87,7 @@ export class LoadBalancer {
   describe(lease: LeaseInfo): LeaseInfo & { readonly address?: string; readonly problem?: string } {
     const own = this.#addresses.find((each) => each.lease === lease.name)
     if (own === undefined && lease.name !== 'lb_leader') return lease
-    const problem = own?.floating.status().note ?? this.#problem()
+    const problem = own?.floating.status().note ?? this.#problem() ?? this.#routes.problem?.why ?? null
     return { ...lease, ...(own && { address: own.address }), ...(problem !== null && { problem }) }
   }
 
@@ -106,11 +109,15 @@ export class LoadBalancer {
 
   async #look(): Promise<void> {
     await this.#check.check()
+    const { leases, meta } = this.#with
+    this.#routes.check(leases.holds('lb_leader') || this.#addresses.some(({ lease }) => leases.holds(lease)))
     const floats = this.#addresses
       .map(({ floating }, position) => (floating.status().state === 'unable' ? '' : position))
       .join('')
     // `floats` has one digit for each position in `lb.address` whose address this node can take.
-    this.#with.meta.set({ lb: this.#fitness(), floats: floats || null })
+    // With `routes`, only the routes of its Traefik make it `down`. An older agent takes it for any node that is down.
+    const routes = this.#problem() === null ? (this.#routes.problem?.state ?? null) : null
+    meta.set({ lb: this.#fitness(), floats: floats || null, routes })
   }
 
   /** Why visitors would not be served here; null if they would. */
@@ -120,9 +127,13 @@ export class LoadBalancer {
     return (ipv4 ?? ipv6) === null ? 'this node has no public address for DNS; see node.public_ipv4' : null
   }
 
+  #isUp(): boolean {
+    return this.#problem() === null && this.#routes.problem === null
+  }
+
   #fitness(): Fitness {
     const states = this.#addresses.map(({ floating }) => floating.status().state)
-    const isUp = this.#problem() === null
+    const isUp = this.#isUp()
     if (states.length > 0 && !states.includes('unable')) return isUp ? 'floating' : 'floating-down'
     return isUp ? 'up' : 'down'
   }
@@ -133,7 +144,7 @@ export class LoadBalancer {
       'entry',
       '1 for the verdict of the ingress health check of this node: up or down',
       ['state'],
-      () => (this.#isOn ? [[this.#problem() === null ? 'up' : 'down', 1]] : []),
+      () => (this.#isOn ? [[this.#isUp() ? 'up' : 'down', 1]] : []),
     )
     lb.readGauges(
       'address',

@@ -10,9 +10,18 @@ import { type EligibilityCollaborators, priority } from '../../cluster/lease-eli
 const FITNESS = ['floating', 'floating-down', 'up', 'down'] as const
 export type Fitness = (typeof FITNESS)[number]
 
+/**
+ * How much better than `down` a node is that announces `routes`: its proxy answers, but has no current routes. Old routes serve most
+ * visitors. A Traefik that seems to have none may still have some.
+ */
+const ROUTES_BONUS: ReadonlyMap<string | undefined, number> = new Map([
+  ['old', 0.5],
+  ['none', 0.25],
+])
+
 interface Candidate {
   readonly name: string
-  /** Position in `FITNESS`. */
+  /** Position in `FITNESS`, less its `ROUTES_BONUS`. */
   readonly fitness: number
   readonly cordoned: boolean
   readonly priority: number
@@ -110,7 +119,8 @@ export class IngressPlacement implements Placement {
       })
     const holders = new Map(leases().map(({ name, holder }) => [name, holder]))
     for (const [position, earlier] of this.#names.entries()) {
-      for (const node of nodes) node.fitness = fitnessFor(position, node.meta)
+      for (const node of nodes)
+        node.fitness = fitnessFor(position, node.meta) - (ROUTES_BONUS.get(node.meta.routes) ?? 0)
       nodes.sort((a, b) => compare(a, b) || compareText(a.name, b.name))
       if (earlier === lease) break
       const holder = nodes.find(({ name }) => name === holders.get(earlier)) ?? nodes[0]
@@ -146,6 +156,7 @@ function compare(a: Candidate, b: Candidate): number {
 function faultOf({ name, fitness, cordoned }: Candidate, best: Candidate): string | null {
   if (fitness === best.fitness) return cordoned && !best.cordoned ? `${name} is cordoned` : null
   if (canFloat(best.fitness) && !canFloat(fitness)) return `${name} cannot take the floating address`
+  if (!Number.isInteger(fitness)) return `the Traefik of ${name} has no current routes`
   return fitness === FITNESS.length
     ? `${name} has no ingress health check`
     : `the ingress health check of ${name} fails`

@@ -31,10 +31,35 @@ export const TRAEFIK_CODES = {
     meaning: 'Traefik on one node asks the agent of another. If that one dies, it gets no news.',
     remedy: 'Set its `providers.http.endpoint` to its own host: `http://127.0.0.1:8500/api/v1/traefik`.',
   },
+  'traefik-refused': {
+    check: 'traefik',
+    severity: 'fail',
+    meaning:
+      'The polls of a Traefik are refused, for its token or for the host name that it asks. It keeps old routes, or has none.',
+    remedy:
+      'On its host, `sudo constellation setup --traefik` gives our Traefik a new token. For one of your own, `constellation traefik config` prints the settings, with a token of the policy builtin/traefik.',
+  },
+  'traefik-not-fetching': {
+    check: 'traefik',
+    severity: 'warn',
+    afterMs: 30_000,
+    meaning:
+      'The Traefik of a host no longer polls its agent. This is a failure while that host gets the visitors.',
+    remedy:
+      'See that it runs, and what its log says; `constellation traefik config` prints settings that work. If you have removed it, this ends after a day.',
+  },
+  'traefik-docker-provider': {
+    check: 'traefik',
+    severity: 'warn',
+    meaning:
+      'A Traefik also reads the labels from Docker, so it uses only the copy on its own host where there is one.',
+    remedy:
+      'Once `constellation traefik` shows all your routes, remove `providers.docker` and the mount of the Docker socket from that Traefik.',
+  },
   'traefik-not-polling': {
     check: 'traefik',
     severity: 'warn',
-    dependsOn: ['host-failed'],
+    dependsOn: ['host-failed', 'traefik-refused', 'traefik-not-fetching'],
     meaning: 'Services have routes, and no node has been asked for them for two minutes.',
     remedy:
       'Check that Traefik runs, has `providers.http.endpoint`, and reaches the agent from its container.',

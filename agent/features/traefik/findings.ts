@@ -1,15 +1,22 @@
 import type { Host } from '../../contract/host.ts'
-import { ok, skipped } from '../../findings/finding.ts'
+import { ok, type Summary, skipped } from '../../findings/finding.ts'
 import type { FindingSource } from '../../findings/source.ts'
 import { counted, lasting } from '../../findings/words.ts'
+import { dockerProviderFindings, refusalFindings, unfetchedFindings } from './own-findings.ts'
+import { isTraefik } from './poller.ts'
 import type { ReloadableTraefik } from './reloadable-traefik.ts'
 import { remotePollFindings, routeFindings, unpolledFindings } from './rules.ts'
+import type { TraefikConfig } from './settings.ts'
+
+/** How long an agent that has become ready waits for Traefik, before it reports it. */
+const FIRST_POLL_MS = 5000
 
 /** The labels of all nodes, and who asks for the routes. */
 export function traefikSources(
-  { node, catalog, membership }: Pick<Host, 'node' | 'catalog' | 'membership'>,
+  host: Pick<Host<TraefikConfig | null>, 'node' | 'catalog' | 'membership' | 'leases' | 'views' | 'options'>,
   traefik: ReloadableTraefik | null,
 ): readonly FindingSource[] {
+  const { node, catalog, membership } = host
   if (traefik === null) return [{ summaries: () => [skipped('traefik', 'providers.traefik is off')] }]
   let routers = 0
   return [
@@ -21,6 +28,7 @@ export function traefikSources(
           membership.members().filter(({ status }) => status === 'alive'),
         ),
     },
+    ownSource(host, traefik),
     {
       isShared: true,
       // The first rendering of a large catalog can take more time than `find` has.
@@ -39,15 +47,61 @@ export function traefikSources(
           ...unpolledFindings(routers, [traefik.unpolledMs(), ...others]),
         ]
       },
-      summaries: () => {
-        const [last] = traefik.traefikPolls()
-        const routes = counted(routers, 'route')
-        return [
-          last === undefined
-            ? skipped('traefik', `${routes}; no Traefik asks this node`)
-            : ok('traefik', `${routes}, fetched ${lasting(last.agoMs)} ago`),
-        ]
-      },
+      summaries: () => [
+        fetchSummary(counted(routers, 'route'), traefik),
+        ...suggestions(traefik, host.options()),
+      ],
     },
   ]
+}
+
+/** What only this node knows about the Traefiks that poll it. */
+function ownSource(
+  { node, leases, views }: Pick<Host, 'node' | 'leases' | 'views'>,
+  traefik: ReloadableTraefik,
+): FindingSource {
+  const { own } = traefik
+  return {
+    find: () => {
+      const refusals = own.refusals.list()
+      const isExplained = own.readyMs < FIRST_POLL_MS || refusals.some(({ isLocal }) => isLocal)
+      const getsVisitors = leases
+        .list()
+        .some((lease) => lease.name.startsWith('lb_') && lease.holder === node && !('idle' in lease))
+      return [
+        ...refusalFindings(node, refusals),
+        ...(isExplained ? [] : unfetchedFindings(node, own.routes(), getsVisitors)),
+      ]
+    },
+    probe: async () => {
+      const containers = views.docker?.().containers ?? []
+      if (own.routes() === null || !containers.some(({ traefik }) => traefik?.dockerProvider)) return []
+      const routed = (await traefik.latest()).trace.contributions
+        .filter(({ instance, declared }) => instance.node.record.name === node && declared.length > 0)
+        .map(({ instance }) => instance.service.id)
+      return dockerProviderFindings(node, containers, (instance) => routed.includes(instance))
+    },
+  }
+}
+
+function fetchSummary(routes: string, traefik: ReloadableTraefik): Summary {
+  const fetch = traefik.lastFetch()
+  if (fetch === null) return skipped('traefik', `${routes}; no Traefik asks this node`)
+  const ago = `${lasting(fetch.agoMs)} ago`
+  return ok(
+    'traefik',
+    fetch.etag === null ? `${routes}, changed since Traefik's poll ${ago}` : `${routes}, fetched ${ago}`,
+  )
+}
+
+/** What new clusters have, and this one could. They are no findings, because nothing is wrong. */
+function suggestions(traefik: ReloadableTraefik, settings: TraefikConfig | null): readonly Summary[] {
+  const last = traefik.traefikPolls().find(({ userAgent }) => isTraefik(userAgent))
+  if (last === undefined) return []
+  return [
+    !last.waits &&
+      'Traefik would get changes at once with `?wait=4s` in its endpoint; `constellation traefik config` prints the settings',
+    settings?.retries === false &&
+      'Traefik would try another copy when one does not answer with `constellation settings set providers.traefik.retries true`',
+  ].flatMap((text) => (text ? skipped('traefik', text) : []))
 }

@@ -1,6 +1,9 @@
+import { bootIdOf } from '../../../runtime/boot-id.ts'
 import { MetricGroup } from '../../../runtime/metrics.ts'
 import type { Host } from '../../contract/host.ts'
 import { traefikSources } from './findings.ts'
+import { watchOwnTraefik } from './own-watch.ts'
+import { addPollersRoute, Pollers } from './pollers.ts'
 import { ReloadableTraefik } from './reloadable-traefik.ts'
 import { addTraefikRoutes, traefikStatus } from './routes.ts'
 import { serverSources } from './server-findings.ts'
@@ -11,9 +14,13 @@ export function setUp(host: Host<TraefikConfig | null>): void {
   const options = host.options()
   const synced = (): boolean => host.readiness.synced()
   const isStopping = (): boolean => host.readiness.isStopping
+  const place = { dataDir: host.config().dataDir, bootId: bootIdOf(process.env) }
   const traefik =
-    options && new ReloadableTraefik(options, { ...host, catalog: host.catalog.store, synced, isStopping })
+    options &&
+    new ReloadableTraefik(options, { ...host, catalog: host.catalog.store, synced, isStopping, place })
   addTraefikRoutes(host.routes, host.node, traefik)
+  const pollers = new Pollers(host, traefik)
+  addPollersRoute(host.routes, pollers)
   host.status.add(traefikStatus(traefik))
   for (const source of traefikSources(host, traefik)) host.findings.add(source)
   new MetricGroup(host.metrics, 'constellation_traefik_').readGauges(
@@ -29,4 +36,6 @@ export function setUp(host: Host<TraefikConfig | null>): void {
   host.run('traefik', traefik.memory)
   host.run('silent hosts', traefik.silent)
   host.run('held polls', traefik.held)
+  host.run('the Traefik of this host', traefik.own, { startsEarly: true })
+  host.run('the watch on Traefik', watchOwnTraefik(host, traefik.own, pollers))
 }

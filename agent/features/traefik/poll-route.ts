@@ -1,27 +1,37 @@
 import type { Socket } from 'node:net'
 import type { FastifyReply, FastifyRequest } from 'fastify'
 import type { HeldPolls } from '../../../providers/traefik/held-polls.ts'
+import type { Poll } from '../../../providers/traefik/polls.ts'
 import { DurationError, parseGoDuration } from '../../../runtime/duration.ts'
+import type { ErrorAnswer } from '../../http/base/error-answers.ts'
 import { badRequest, ClientGoneError, HttpError } from '../../http/base/errors.ts'
 import { admitted, refusalOf } from '../../http/base/permissions.ts'
+import { firstParam, hasParam } from '../../http/base/query.ts'
 import { clientSignal, sendJsonText } from '../../http/base/replies.ts'
+import { clientAddress } from '../../process/client-address.ts'
+import type { OwnTraefik } from './own-traefik.ts'
+import { isLocal, isTraefik, refusalFor, tokenStanding } from './poller.ts'
 import type { ReloadableTraefik } from './reloadable-traefik.ts'
 
 /** What answers polls. */
 export type Polled = Pick<ReloadableTraefik, 'document' | 'reason' | 'polls'> & {
   readonly held: Pick<HeldPolls, 'hold'>
+  readonly own: OwnTraefik
 }
 
 const RETRY_AFTER_SECONDS = 2
 /** A longer `?wait` is shortened. */
 const WAIT_MS_MAX = 60_000
+/** How long a Traefik without `?wait` waits for the first document. It is below the default `pollTimeout`. */
+const STARTING_MS = 3000
 
-/** Answers the polls of Traefik, and notes each for /api/v1/status. */
+/** Answers the polls of Traefik, and notes each. */
 export class PollRoute {
   readonly #node: string
   readonly #traefik: Polled
   /** The entity tag of the last document on each connection. Traefik sends no `If-None-Match`, but keeps its connection. */
   readonly #sent = new WeakMap<Socket, string>()
+  readonly #watched = new WeakSet<Socket>()
 
   /** @param node name of this node, which `?local=1` means */
   constructor(node: string, traefik: Polled) {
@@ -32,49 +42,107 @@ export class PollRoute {
   /** @throws HttpError 400 for a bad `?wait`, 403 if the right ended during the wait, 503 while there is no document */
   async answer(request: FastifyRequest, reply: FastifyReply): Promise<FastifyReply> {
     const traefik = this.#traefik
-    const { local: asked, wait } = request.query as { local?: string; wait?: string }
-    const local = asked === '1' ? this.#node : asked
-    const waitMs = request.method === 'GET' ? waitOf(wait) : 0
-    if (waitMs > 0) await this.#hold(reply, local, waitMs)
-    const note = (answer: { status: number; bytes: number; etag: string | null }): void => {
-      if (request.method !== 'GET') return
-      const userAgent = request.headers['user-agent'] ?? ''
-      traefik.polls.note({ address: request.ip, local: local ?? null, userAgent, ...answer })
-    }
-    const reason = traefik.reason()
+    const { socket } = request.raw
+    const isPoll = request.method === 'GET'
+    const waitMs = isPoll ? waitOf(firstParam(request.query, 'wait')) : 0
+    const isFromTraefik = isPoll && isTraefik(request.headers['user-agent'])
+    const isOwn = isFromTraefik && isLocal(request)
+    if (isOwn) this.#follow(reply)
+    // A proxy that compresses marks the tag as weak.
+    const had = request.headers['if-none-match']?.replace(/^W\//, '') ?? this.#sent.get(socket)
+    // Traefik pauses longer after each 503, so it had better wait here for the first document.
+    if (this.#reason(request) !== null)
+      await this.#hold(reply, null, waitMs || (isFromTraefik ? STARTING_MS : 0))
+    else if (had !== undefined) await this.#hold(reply, had, waitMs)
+    const reason = this.#reason(request)
     if (reason !== null) {
-      note({ status: 503, bytes: 0, etag: null })
       reply.header('retry-after', String(RETRY_AFTER_SECONDS))
       throw new HttpError('HTTP_UNAVAILABLE', 503, reason)
     }
-    const { body, etag } = traefik.document(local, waitMs > 0)
-    note({ status: 200, bytes: Buffer.byteLength(body), etag })
-    if (request.method === 'GET') this.#sent.set(request.raw.socket, etag)
+    const { body, etag } = traefik.document(this.#variant(request), waitMs > 0)
+    const bytes = Buffer.byteLength(body)
+    this.#note(request, { status: 200, bytes, etag })
+    if (isOwn) traefik.own.answered(keyOf(reply), { bytes, isComplete: traefik.reason() === null })
+    // A Traefik that was never refused keeps its connection, so its polls do not speak for another one at its address.
+    if (isFromTraefik && !this.#sent.has(socket)) traefik.own.refusals.end(clientAddress(socket))
+    if (isPoll) this.#sent.set(socket, etag)
     // Never 304, because Traefik takes every status other than 200 for an error.
     return sendJsonText(reply.header('etag', etag), body)
   }
 
-  /** Also waits while there is no document yet, because Traefik pauses longer after each 503. */
-  async #hold(reply: FastifyReply, local: string | undefined, waitMs: number): Promise<void> {
+  /** Notes a poll that gets no document, also one that was refused before `answer`. */
+  failed(reply: FastifyReply, answer: ErrorAnswer): void {
+    const { request } = reply
+    const { own } = this.#traefik
+    this.#note(request, { status: answer.status, bytes: 0, etag: null })
+    if (request.method !== 'GET' || !isTraefik(request.headers['user-agent'])) return
+    this.#sent.delete(request.raw.socket)
+    if (answer.status < 500) own.refused(keyOf(reply), refusalFor(request, answer))
+    else own.polls.failed(keyOf(reply))
+  }
+
+  /** Why this poller gets no document; null if it gets one. */
+  #reason(request: FastifyRequest): string | null {
+    const reason = this.#traefik.reason()
+    return reason !== null && this.#traefik.own.servesAlone && isLocal(request) ? null : reason
+  }
+
+  #variant({ query }: FastifyRequest): string | undefined {
+    const local = firstParam(query, 'local')
+    return local === '1' ? this.#node : local
+  }
+
+  #note(request: FastifyRequest, answer: Pick<Poll, 'status' | 'bytes' | 'etag'>): void {
+    if (request.method !== 'GET') return
+    this.#traefik.polls.note({
+      address: request.ip,
+      local: this.#variant(request) ?? null,
+      userAgent: request.headers['user-agent'] ?? '',
+      waits: hasParam(request.query, 'wait'),
+      token: tokenStanding(request),
+      ...answer,
+    })
+  }
+
+  /** Follows the connection of the Traefik on this host. */
+  #follow(reply: FastifyReply): void {
+    const { own } = this.#traefik
+    const { socket } = reply.request.raw
+    own.asked(keyOf(reply))
+    if (this.#watched.has(socket)) return
+    this.#watched.add(socket)
+    const key = keyOf(reply)
+    socket.once('close', () => {
+      if (key === socket || !reply.raw.writableEnded)
+        own.polls.closed(key, socket.readableEnded || socket.errored !== null)
+    })
+  }
+
+  /** Waits for a document with another entity tag than this one. */
+  async #hold(reply: FastifyReply, etag: string | null, waitMs: number): Promise<void> {
+    if (waitMs === 0) return
     const traefik = this.#traefik
     const { request } = reply
-    // A proxy that compresses marks the tag as weak.
-    const etag = request.headers['if-none-match']?.replace(/^W\//, '') ?? this.#sent.get(request.raw.socket)
-    if (etag === undefined && traefik.reason() === null) return
+    const local = this.#variant(request)
     const client = clientSignal(reply)
     const refused = new AbortController()
     const unwatch = request.server.access.onChange(() => {
       if (refusalOf(request) !== null) refused.abort()
     })
-    const etagNow = () => (traefik.reason() === null ? traefik.document(local, true).etag : null)
+    const etagNow = () => (this.#reason(request) === null ? traefik.document(local, true).etag : null)
     await traefik.held.hold(
-      { variant: local ?? '', etagNow, etag: etag ?? null, waitMs },
+      { variant: `${isLocal(request)} ${local ?? ''}`, etagNow, etag, waitMs },
       AbortSignal.any([client, refused.signal]),
     )
     unwatch()
     if (client.aborted) throw new ClientGoneError()
     await admitted(request)
   }
+}
+
+/** The connection of a poll. A proxy that opens one for each request counts as having one. */
+function keyOf({ raw, request }: FastifyReply): Socket | string {
+  return raw.shouldKeepAlive ? request.raw.socket : clientAddress(request.raw.socket)
 }
 
 function waitOf(text: string | undefined): number {

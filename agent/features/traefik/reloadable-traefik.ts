@@ -10,6 +10,8 @@ import { type Poll, PollLog } from '../../../providers/traefik/polls.ts'
 import { TraefikView } from '../../../providers/traefik/view.ts'
 import type { Clock, Timers } from '../../../runtime/clock.ts'
 import { prioritiesOf, traefikOptions } from './options.ts'
+import { OwnTraefik } from './own-traefik.ts'
+import { isTraefik } from './poller.ts'
 import { RouteMemory } from './route-memory.ts'
 import type { TraefikConfig } from './settings.ts'
 import { SilentHosts } from './silent-hosts.ts'
@@ -23,6 +25,8 @@ interface TraefikCollaborators {
   /** Whether this node knows enough to replace the routes of a running Traefik. */
   readonly synced: () => boolean
   readonly isStopping: () => boolean
+  /** Where this agent keeps its files, and in which boot of its host it runs. */
+  readonly place: { readonly dataDir: string; readonly bootId: string | null }
   readonly clock: Clock & Timers
   readonly log: Logger
 }
@@ -37,6 +41,7 @@ export class ReloadableTraefik {
   readonly polls: PollLog
   readonly held: HeldPolls
   readonly silent: SilentHosts
+  readonly own: OwnTraefik
   readonly #synced: () => boolean
   readonly #isStopping: () => boolean
   readonly #clock: Clock
@@ -49,6 +54,11 @@ export class ReloadableTraefik {
     this.#synced = synced
     this.#isStopping = collaborators.isStopping
     this.held = new HeldPolls(clock)
+    this.own = new OwnTraefik(collaborators.place, {
+      isReady: () => this.reason() === null,
+      now: clock.now,
+      log,
+    })
     this.#clock = clock
     this.#settings = settings
     this.polls = new PollLog({ wall: clock.wall })
@@ -81,12 +91,25 @@ export class ReloadableTraefik {
     return this.#settings.settleMs
   }
 
-  /** The last poll of each Traefik, the latest first. Our own commands send no user agent, and people look with curl. */
+  /** The last poll of each poller, the latest first. */
+  recentPolls(): readonly (Poll & { readonly agoMs: number })[] {
+    return this.polls.list().map((poll) => ({ ...poll, agoMs: this.#clock.wall() - Date.parse(poll.time) }))
+  }
+
+  /** Those of `recentPolls` that may be a proxy's and were not refused. Our own commands send no user agent, and people use curl. */
   traefikPolls(): readonly (Poll & { readonly agoMs: number })[] {
-    return this.polls
-      .list()
-      .filter(({ userAgent }) => userAgent !== '' && !userAgent.startsWith('curl/'))
-      .map((poll) => ({ ...poll, agoMs: this.#clock.wall() - Date.parse(poll.time) }))
+    return this.recentPolls().filter(
+      ({ userAgent, status }) =>
+        userAgent !== '' && !userAgent.startsWith('curl/') && (status === 200 || status === 503),
+    )
+  }
+
+  /** When a Traefik last got a document here. `etag`: that of `current` if it still has the latest; else null. */
+  lastFetch(): { readonly agoMs: number; readonly etag: string | null } | null {
+    const poll = this.recentPolls().find(({ userAgent, status }) => isTraefik(userAgent) && status === 200)
+    if (poll === undefined) return null
+    const isLatest = poll.etag === this.#view.current(poll.local ?? undefined).etag
+    return { agoMs: poll.agoMs, etag: isLatest ? this.#view.current().etag : null }
   }
 
   /** For how long no Traefik has asked this agent for routes. */

@@ -25,6 +25,8 @@ const TraefikStatusSchema = Type.Object({
       address: Type.String(),
       local: TextOrNull,
       userAgent: Type.String(),
+      waits: Type.Boolean({ description: 'It asks with ?wait' }),
+      token: Type.String({ description: 'none, unknown, weak (it lacks the right) or valid' }),
       time: Type.String(),
       status: Type.Integer(),
       bytes: Type.Integer(),
@@ -93,6 +95,7 @@ export function addTraefikRoutes(routes: Routes, node: string, view: TraefikView
       503: 'The view is not trustworthy yet; Traefik keeps what it has',
     },
     handler: (request, reply) => configured(polls).answer(request, reply),
+    onFailure: (reply, answer) => polls?.failed(reply, answer),
   })
   routes.add({
     method: 'GET',

@@ -137,6 +137,14 @@ export class AccessControl implements Callers {
     return peer === undefined ? this.forPurpose('default') : this.#callers.asPeer(peer)
   }
 
+  /** Who a caller is by the rules that this node has, as if access control were on. It decides nothing. */
+  identifyByRules(secret: string | null, socket: Socket): Caller {
+    if (secret !== null) return this.#callers.withSecret(secret)
+    const peer = this.#peers.get(socket)
+    if (peer?.isOperator === true) return uniformCaller('peer', peer.name, true)
+    return peer === undefined ? this.#callers.forPurpose('default', this.node) : this.#callers.asPeer(peer)
+  }
+
   vouch(socket: Socket, peer: Peer): void {
     this.#peers.set(socket, peer)
   }

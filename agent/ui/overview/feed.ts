@@ -105,9 +105,11 @@ export class OverviewFeed {
       const account = this.#witnesses.of(id)
       if (account === null || account.polledAgoMs === null) return []
       const at = account.heardAt - account.polledAgoMs
-      return { at: at - (at % 1000), node: name, isCurrent: at >= (this.#services?.routesAt ?? 0) }
+      const { etag, routesAt = 0 } = this.#services ?? {}
+      const isCurrent = account.fetchedEtag === undefined ? at >= routesAt : account.fetchedEtag === etag
+      return { at: at - (at % 1000), node: name, isCurrent }
     })
-    return polls.sort((a, b) => b.at - a.at)[0] ?? null
+    return polls.sort((a, b) => Number(b.isCurrent) - Number(a.isCurrent) || b.at - a.at)[0] ?? null
   }
 }
 

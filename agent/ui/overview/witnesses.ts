@@ -14,6 +14,8 @@ interface Account {
   readonly containers: readonly IdleContainer[]
   /** Time since it last gave routes to a Traefik. A duration stays right when the clocks differ. */
   readonly polledAgoMs: number | null
+  /** The entity tag of its latest document, if a Traefik has that. An older release leaves it out. */
+  readonly fetchedEtag?: string | null
 }
 
 interface Heard extends Account {
@@ -43,7 +45,13 @@ export class Witnesses {
 
   /** Asks those whose account may be outdated, and calls `onAnswer` for each. */
   refresh(onAnswer: () => void): void {
-    const { membership, catalog } = this.#context
+    const { membership, catalog, features } = this.#context
+    const etag = features.views.traefik?.current().etag
+    const isBehind = (heard: Heard | null | undefined): boolean =>
+      heard?.polledAgoMs != null &&
+      heard.polledAgoMs < STALE_MS &&
+      heard.fetchedEtag !== undefined &&
+      heard.fetchedEtag !== etag
     const ours = missedIds(this.#context).join()
     const others = membership
       .members()
@@ -51,27 +59,28 @@ export class Witnesses {
     void this.#cache.refresh(others, onAnswer, ({ name }, heard) => ({
       version: `${ours} ${catalog.node(name)?.modifyIndex} ${catalog.node(name)?.record.version.sequence}`,
       // Most disagreements end within a moment.
-      ageMsMax: (heard?.misses.join() ?? ours) === ours ? STALE_MS : BEAT_MS / 2,
+      ageMsMax: (heard?.misses.join() ?? ours) === ours && !isBehind(heard) ? STALE_MS : BEAT_MS / 2,
     }))
   }
 
   async #ask(id: string): Promise<Heard | null> {
     const answer = await this.#context.reports.ask(id, REPORT, null, { timeoutMs: BEAT_MS }).catch(() => null)
-    const { misses, containers, polledAgoMs } = Object(answer)
+    const { misses, containers, polledAgoMs, fetchedEtag } = Object(answer)
     if (!Array.isArray(misses) || !Array.isArray(containers)) return null
-    return { misses, containers, polledAgoMs: polledAgoMs ?? null, heardAt: Date.now() }
+    return { misses, containers, polledAgoMs: polledAgoMs ?? null, fetchedEtag, heardAt: Date.now() }
   }
 }
 
 function ownAccount(context: HttpContext): Account {
-  const poll = context.features.views.traefik?.polls.list().find(({ status }) => status === 200)
+  const fetch = context.features.views.traefik?.lastFetch()
   const idle = context.features.views.docker?.().containers.filter(({ instance }) => instance === null) ?? []
   return {
     misses: missedIds(context),
     containers: idle
       .slice(0, CONTAINERS_MAX)
       .map(({ name, state, reason }) => ({ name, state, why: reason })),
-    polledAgoMs: poll === undefined ? null : Date.now() - Date.parse(poll.time),
+    polledAgoMs: fetch?.agoMs ?? null,
+    fetchedEtag: fetch?.etag ?? null,
   }
 }
 

@@ -15,6 +15,9 @@ import { addDockerRoutes } from '../../../agent/features/docker/routes.ts'
 import { addNotifyRoutes } from '../../../agent/features/notify/routes.ts'
 import { addDnsRoutes } from '../../../agent/features/public-dns/routes.ts'
 import { addRebootRoutes } from '../../../agent/features/reboot/routes.ts'
+import { OwnTraefik } from '../../../agent/features/traefik/own-traefik.ts'
+import { addPollersRoute } from '../../../agent/features/traefik/pollers.ts'
+import { ReloadableTraefik } from '../../../agent/features/traefik/reloadable-traefik.ts'
 import { addTraefikRoutes, traefikStatus } from '../../../agent/features/traefik/routes.ts'
 import { KnownHosts } from '../../../agent/http/base/known-hosts.ts'
 import type { FeatureInterfaces, HttpCollaborators } from '../../../agent/http/collaborators.ts'
@@ -27,6 +30,8 @@ import { ClusterEventLog } from '../../../agent/telemetry/cluster-events/event-l
 import { KeyBackup } from '../../../consensus/forwarding/key-backup.ts'
 import { GossipEvents } from '../../../discovery/events/gossip-events.ts'
 import { NodeReports } from '../../../discovery/mesh/reports.ts'
+import { HeldPolls } from '../../../providers/traefik/held-polls.ts'
+import { systemClock } from '../../../runtime/clock.ts'
 import { FakeNetwork } from '../../discovery/fake-mesh.ts'
 import { loadConfig } from '../tables.ts'
 import { FakeConsensus } from './fake-consensus.ts'
@@ -90,16 +95,25 @@ const DEFAULTS = loadConfig({ file: null, flags: {}, env: {}, hostname: 'n1' })
 
 /** What stands behind the routes of the features. */
 interface FeatureFakes {
-  readonly traefik?: Parameters<typeof traefikStatus>[0]
+  readonly traefik?: Omit<NonNullable<Parameters<typeof traefikStatus>[0]>, 'held' | 'own'>
   readonly docker?: Parameters<typeof addDockerRoutes>[1]
   readonly publicDns?: Parameters<typeof addDnsRoutes>[1]
 }
 
-function featuresOver({ traefik = null, docker = null, publicDns }: FeatureFakes): FeatureInterfaces {
+function featuresOver({ traefik: given, docker = null, publicDns }: FeatureFakes): FeatureInterfaces {
+  const own = new OwnTraefik(
+    { dataDir: tmpdir(), bootId: null },
+    { isReady: () => true, now: systemClock.now, log: pino({ level: 'silent' }) },
+  )
+  const rest = { lastFetch: () => null, held: new HeldPolls(systemClock), own }
+  const traefik = given
+    ? Object.assign(given, given instanceof ReloadableTraefik ? ({} as typeof rest) : rest)
+    : null
   const all: RouteSpec[] = []
   const routes = { add: (route: RouteSpec) => all.push(route) }
   addDockerRoutes(routes, docker)
   addTraefikRoutes(routes, 'n1', traefik)
+  addPollersRoute(routes, { ask: async () => ({ pollers: [], missing: [] }) })
   addDnsRoutes(routes, publicDns ?? { ask: async () => ({ node: 'n1', writer: null, zones: [] }) })
   addRebootRoutes(routes, { state: async () => NO_LOCK, request: async () => NO_LOCK })
   addNotifyRoutes(routes, {

@@ -220,6 +220,7 @@ t.test('every route is described, with its permission', async (t) => {
     'DELETE /api/v1/raft/peers/*',
     'GET /api/v1/traefik',
     'GET /api/v1/traefik/explain',
+    'GET /api/v1/traefik/pollers',
     'GET /',
     'GET /healthz',
     'GET /readyz',

@@ -40,6 +40,8 @@ export function scene(hosts: number, overrides: Partial<HttpCollaborators> = {})
     client: consensus,
     leases: { list: () => [], onChange: () => () => {} },
     synced: () => true,
+    isStopping: () => false,
+    place: { dataDir: '/nowhere', bootId: null },
     clock: systemClock,
     log,
   })

@@ -45,8 +45,8 @@ export async function brokenServices(t: Test, cluster: Cluster, visitor: Visitor
   await visitor.inspect(t, 'overview')
   await visitor.press('photos')
   await register(n2, 'photos')
-  await visitor.sees(/router made.*no Traefik has asked/, '.chain')
-  await n1.ask('/api/v1/traefik')
+  await visitor.sees(/router made.*no Traefik gets routes/, '.chain')
+  await n1.ask('/api/v1/traefik', { headers: { 'user-agent': 'Go-http-client/1.1' } })
   await visitor.sees('fetched by Traefik at', '.chain')
   await visitor.sees(/photos.example.com.*load balancer.*n2/, '.graph')
 }

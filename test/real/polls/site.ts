@@ -21,6 +21,8 @@ interface Polling {
   readonly token?: string
   /** The host and port of the agent, if Traefik is to ask somewhere else. */
   readonly at?: string
+  /** The Host header of its polls. */
+  readonly host?: string
 }
 
 /** The real Traefik of one host. It ends with the test. */
@@ -36,7 +38,7 @@ export class Traefik {
   /** Ends the running one, starts another, and waits until its port answers. */
   async start(
     agent: AgentProcess,
-    { query = '?wait=4s', interval = '50ms', token, at }: Polling = {},
+    { query = '?wait=4s', interval = '50ms', token, at, host }: Polling = {},
   ): Promise<void> {
     await this.kill()
     this.#child = spawn(
@@ -48,6 +50,7 @@ export class Traefik {
         `--providers.http.endpoint=http://${at ?? `127.0.0.1:${agent.ports.http}`}/api/v1/traefik${query}`,
         `--providers.http.pollInterval=${interval}`,
         '--providers.providersThrottleDuration=50ms',
+        ...(host === undefined ? [] : [`--providers.http.headers.Host=${host}`]),
         ...(token === undefined ? [] : [`--providers.http.headers.Authorization=Bearer ${token}`]),
       ],
       { stdio: 'ignore', timeout: 300_000, killSignal: 'SIGKILL' },

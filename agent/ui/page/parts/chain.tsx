@@ -35,7 +35,7 @@ export function Chain({ copy: { node, route }, aboveOutput }: ChainProps): VNode
 
 function Fetched(): VNode {
   const { poll, findings } = useApp().live.cluster.value ?? {}
-  if (!poll) return <li class="bad">not fetched: no Traefik has asked for routes</li>
+  if (!poll) return <li class="bad">not fetched: no Traefik gets routes</li>
   if (findings?.some(({ code }) => code === 'traefik-not-polling'))
     return <li class="bad">not fetched since {clock(poll.at)}</li>
   if (!poll.isCurrent) return <li>routes have changed since Traefik fetched them at {clock(poll.at)}</li>

@@ -30,6 +30,8 @@ async function verdict(
     catalog: { local: { record: () => record } },
     client: new FakeConsensus(),
     clock: systemClock,
+    leases: { holds: () => false },
+    views: {},
     log: pino({ level: 'silent' }),
     metrics: new Registry(),
   } as never)

@@ -2,12 +2,15 @@ import t from 'tap'
 import { IngressPlacement } from '../../../../agent/features/load-balancer/placement.ts'
 import { FakeMembership } from '../../../discovery/catalog/fixtures.ts'
 
-/** The view of `self`, with nodes given as "FITNESS PRIORITY FLOATS", and the holder of each lease. */
+/** The view of `self`, with nodes given as "FITNESS/ROUTES PRIORITY FLOATS", and the holder of each lease. */
 function view(nodes: Record<string, string>, holders: (string | null)[] = ['a'], self = 'a') {
   const membership = new FakeMembership(self)
   const set = (name: string, text: string): void => {
-    const [lb = '', priority = '100', floats] = text.split(' ')
-    membership.set(name, { meta: { priority, ...(lb === '' ? {} : { lb }), ...(floats && { floats }) } })
+    const [fitness = '', priority = '100', floats] = text.split(' ')
+    const [lb = '', routes] = fitness.split('/')
+    membership.set(name, {
+      meta: { priority, ...(routes && { routes }), ...(lb === '' ? {} : { lb }), ...(floats && { floats }) },
+    })
   }
   for (const [name, text] of Object.entries(nodes)) set(name, text)
   const world = { now: 0, cordoned: [] as string[], draining: [] as string[] }
@@ -35,6 +38,12 @@ t.test('a holder with a fault yields at once, but only to a node without it', as
     ['floating-down', 'floating', 'the ingress health check of a fails'],
     ['up', 'floating-down', 'a cannot take the floating address'],
     ['', 'up', 'a has no ingress health check'],
+    ['floating-down/old', 'floating', 'the Traefik of a has no current routes'],
+    ['floating-down/none', 'floating-down/old', 'the Traefik of a has no current routes'],
+    ['floating-down', 'floating-down/none', 'the ingress health check of a fails'],
+    ['down/old', 'floating-down', 'a cannot take the floating address'],
+    ['floating-down/old', 'floating-down/old', null],
+    ['floating-down/none', 'up', null],
     ['down', 'down', null],
     ['down', '', null],
   ] as const)

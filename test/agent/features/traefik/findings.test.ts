@@ -27,10 +27,12 @@ function setUp(count: number) {
     client: new FakeConsensus(),
     leases: { list: () => [], onChange: () => () => {} },
     synced: () => true,
+    isStopping: () => false,
+    place: { dataDir: '/nowhere', bootId: null },
     clock,
     log: silent,
   })
-  const host = { node: 'n1', catalog: { store: catalog }, membership } as never
+  const host = { node: 'n1', catalog: { store: catalog }, membership, options: () => SETTINGS } as never
   const source = traefikSources(host, traefik).find(({ isShared }) => isShared)
   return { catalog, traefik, source }
 }

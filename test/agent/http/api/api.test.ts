@@ -1,7 +1,5 @@
 import t from 'tap'
-import { HeldPolls } from '../../../../providers/traefik/held-polls.ts'
 import { PollLog } from '../../../../providers/traefik/polls.ts'
-import { systemClock } from '../../../../runtime/clock.ts'
 import { FakeMembership } from '../fake-discovery.ts'
 import { harness } from '../harness.ts'
 
@@ -206,7 +204,6 @@ t.test('the document for Traefik', async (t) => {
       reason: () => reason,
       explain: (service) => ({ ...about, ...(service === undefined ? {} : { instances: [{ service }] }) }),
       polls,
-      held: new HeldPolls(systemClock),
     },
   })
   t.teardown(() => app.close())

@@ -1,0 +1,69 @@
+import type { DockerReport } from '../../../providers/docker/report.ts'
+import type { Refusal } from '../../../providers/traefik/refusals.ts'
+import { explained, type Finding } from '../../findings/finding.ts'
+import type { OwnRoutes } from '../../http/collaborators.ts'
+import { finding } from './codes.ts'
+
+const TOKEN_FAULTS = {
+  'no-token': 'it sends no token, and access control is on',
+  'unknown-token': 'its token is unknown, revoked or expired',
+  'weak-token': 'its token lacks the policy builtin/traefik',
+} as const
+
+/** Traefiks that poll `node` and are refused. */
+export function refusalFindings(node: string, refusals: readonly Refusal[]): readonly Finding[] {
+  return refusals.map(({ address, isLocal, status, cause, text }) => {
+    const who = isLocal
+      ? `Traefik on ${node} gets no routes`
+      : `Traefik at ${address} gets no routes from ${node}`
+    const about = { node, ...(!isLocal && { subject: address }) }
+    const refused = `its polls are refused with ${status}`
+    if (cause !== 'host-name' && cause !== 'other')
+      return finding('traefik-refused', {
+        ...about,
+        ...explained(who, `${refused}, because ${TOKEN_FAULTS[cause]}`),
+      })
+    const remedy = `${cause === 'host-name' ? 'Add the name to `http.hosts` and reload the agent, or correct' : 'Correct'} Traefik's \`providers.http\`: \`constellation traefik config\` prints one that works.`
+    return finding('traefik-refused', { ...about, ...explained(who, `${refused}: ${text}`), remedy })
+  })
+}
+
+/** A Traefik that should poll its agent and does not. It is a failure on a host that gets the visitors. */
+export function unfetchedFindings(
+  node: string,
+  routes: OwnRoutes | null,
+  getsVisitors: boolean,
+): readonly Finding[] {
+  if (routes === null || routes.state === 'current') return []
+  return [
+    finding('traefik-not-fetching', {
+      node,
+      severity: getsVisitors ? 'fail' : 'warn',
+      ...explained(`Traefik on ${node} does not fetch its routes`, routes.why),
+    }),
+  ]
+}
+
+/** Running Traefik containers with a Docker provider, on a host where that finds containers with routes. */
+export function dockerProviderFindings(
+  node: string,
+  containers: DockerReport['containers'],
+  isRouted: (instance: string) => boolean,
+): readonly Finding[] {
+  if (!containers.some(({ instance }) => instance !== null && isRouted(instance))) return []
+  return containers.flatMap(({ name, state, traefik }) => {
+    if (state !== 'running' || !traefik?.dockerProvider) return []
+    const evidence = {
+      setting: 'has its Docker provider on',
+      socket: 'mounts the Docker socket, so its Docker provider is probably on',
+    }[traefik.dockerProvider]
+    return finding('traefik-docker-provider', {
+      node,
+      subject: name,
+      ...explained(
+        `Traefik "${name}" on ${node} ${evidence}`,
+        'for a service with a copy on this host it uses only that copy',
+      ),
+    })
+  })
+}

@@ -1,0 +1,72 @@
+import { BlockList, isIPv4, isIPv6 } from 'node:net'
+import { networkInterfaces } from 'node:os'
+import type { FastifyRequest } from 'fastify'
+import type { Poll } from '../../../providers/traefik/polls.ts'
+import type { Refusal } from '../../../providers/traefik/refusals.ts'
+import { isLoopback } from '../../config/host-port.ts'
+import type { ErrorAnswer } from '../../http/base/error-answers.ts'
+import { tokenOf } from '../../http/base/permissions.ts'
+import { clientAddress, UNIX } from '../../process/client-address.ts'
+import type { Caller } from '../../security/access/caller.ts'
+
+/** The interfaces behind which Docker and Podman keep the containers of this host. */
+const BRIDGE = /^(docker\d+|br-[0-9a-f]{12}|(cni-)?podman\d+)$/
+const FORWARDED = ['forwarded', 'x-forwarded-for', 'x-real-ip', 'via']
+
+/** Traefik sends the user agent of Go's library, unless `providers.http.headers` names another. */
+export function isTraefik(userAgent: string | undefined): boolean {
+  return /^Go-http-client\/|traefik/i.test(userAgent ?? '')
+}
+
+/** Whether an IP address is one of this host, or of a container on it. */
+export function isOnHost(
+  address: string,
+  interfaces: ReturnType<typeof networkInterfaces> = networkInterfaces(),
+): boolean {
+  return Object.entries(interfaces).some(([name, entries = []]) =>
+    entries.some((entry) => {
+      if (entry.address === address) return true
+      const family = entry.family === 'IPv4' ? 'ipv4' : 'ipv6'
+      if (!BRIDGE.test(name) || entry.cidr === null || !(family === 'ipv4' ? isIPv4 : isIPv6)(address))
+        return false
+      const network = new BlockList()
+      network.addSubnet(entry.address, Number(entry.cidr.split('/')[1]), family)
+      return network.check(address, family)
+    }),
+  )
+}
+
+const localSockets = new WeakMap<object, boolean>()
+
+/** Whether a request comes from this host. Behind a proxy the sender may be anywhere. */
+export function isLocal({ headers, raw: { socket } }: FastifyRequest): boolean {
+  if (FORWARDED.some((name) => name in headers)) return false
+  const address = clientAddress(socket)
+  const answer = localSockets.get(socket) ?? (address === UNIX || isLoopback(address) || isOnHost(address))
+  localSockets.set(socket, answer)
+  return answer
+}
+
+/** Whether these rights are enough for the document. */
+export function mayPoll(rights: Pick<Caller, 'may'>): boolean {
+  return rights.may('traefik:read') || rights.may('service:read')
+}
+
+/** What the token of a poll is worth, also while access control is off. A client certificate counts as a token. */
+export function tokenStanding(request: FastifyRequest): Poll['token'] {
+  const caller = request.server.access.identifyByRules(tokenOf(request), request.raw.socket)
+  if (caller.kind === 'anonymous') return 'none'
+  if (caller.kind === 'unknown') return 'unknown'
+  return mayPoll(caller) ? 'valid' : 'weak'
+}
+
+/** Why a poll was answered with 4xx. */
+export function refusalFor(request: FastifyRequest, { status, code, text }: ErrorAnswer): Refusal {
+  const token = tokenStanding(request)
+  const about = { address: clientAddress(request.raw.socket), isLocal: isLocal(request), status, text }
+  if (code === 'HTTP_UNKNOWN_HOST') return { ...about, cause: 'host-name' }
+  // An unknown token also gets 429, for too many failed logins.
+  const isDenied = code === 'HTTP_FORBIDDEN' || (token === 'unknown' && request.server.access.status === 'on')
+  if (!isDenied || token === 'valid') return { ...about, cause: 'other' }
+  return { ...about, cause: token === 'none' ? 'no-token' : `${token}-token` }
+}

@@ -1,0 +1,63 @@
+import t from 'tap'
+import { dockerProviderFindings } from '../../../../agent/features/traefik/own-findings.ts'
+import { isOnHost } from '../../../../agent/features/traefik/poller.ts'
+import { readContainer } from '../../../../providers/docker/container.ts'
+
+t.test('a container in a bridge is on this host, a neighbour in the network is not', async (t) => {
+  const entry = (cidr: string) => [
+    { address: cidr.split('/')[0], cidr, family: cidr.includes(':') ? 'IPv6' : 'IPv4' },
+  ]
+  const interfaces = {
+    eth0: entry('10.0.0.1/24'),
+    'br-lan': entry('192.168.1.1/24'),
+    docker0: [...entry('172.17.0.1/16'), ...entry('fd00::1/64')],
+    'br-0123456789ab': entry('172.18.0.1/16'),
+  } as never
+  const addresses = ['10.0.0.1', '172.17.0.2', '172.18.3.4', 'fd00::2', '10.0.0.2', '192.168.1.2', 'unknown']
+  t.same(
+    addresses.filter((address) => isOnHost(address, interfaces)),
+    addresses.slice(0, 4),
+  )
+})
+
+const SOCKET = [{ Source: '/var/run/docker.sock', Destination: '/var/run/docker.sock' }]
+const ENDPOINT = '--providers.http.endpoint=http://127.0.0.1:8500/api/v1/traefik?token=secret'
+
+function traefikOf(Image: string, { Env, ...root }: Record<string, unknown> = {}) {
+  return readContainer({ Id: 'c', Config: { Image, Env }, ...root }).traefik
+}
+
+t.test('what the container of a Traefik shows', async (t) => {
+  t.equal(traefikOf('traefik/whoami', { Mounts: SOCKET }), undefined)
+  t.same(traefikOf('sha256:1', { Name: '/constellation-traefik' }), {
+    dockerProvider: null,
+    pollsOwnHost: true,
+  })
+  t.same(traefikOf('traefik:v3.7', { Args: [ENDPOINT, '--providers.docker'] }), {
+    dockerProvider: 'setting',
+    pollsOwnHost: true,
+  })
+  for (const [more, dockerProvider] of [
+    [{ Args: ['--providers.docker.exposedByDefault=false'] }, 'setting'],
+    [{ Env: ['TRAEFIK_PROVIDERS_DOCKER=true'] }, 'setting'],
+    [{ Mounts: SOCKET }, 'socket'],
+    [{ Args: ['--providers.docker=false'], Mounts: SOCKET }, null],
+    [{ Args: [ENDPOINT.replace('127.0.0.1', '10.0.0.2')], Mounts: SOCKET }, null],
+  ] as const)
+    t.same(
+      traefikOf('docker.io/library/traefik', more),
+      { dockerProvider, pollsOwnHost: false },
+      JSON.stringify(more),
+    )
+})
+
+t.test('its Docker provider is a finding where it takes the place of ours', async (t) => {
+  const found = (state: string, isRouted: boolean) => {
+    const proxy = { name: 'proxy', state, instance: null, traefik: traefikOf('traefik', { Mounts: SOCKET }) }
+    return dockerProviderFindings('n1', [proxy, { instance: 'web' }] as never, () => isRouted)
+  }
+  t.match(found('running', true), [
+    { severity: 'warn', seen: /"proxy" on n1 mounts the Docker socket.*only that copy/ },
+  ])
+  t.same([found('exited', true), found('running', false)], [[], []])
+})
