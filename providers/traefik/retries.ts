@@ -8,10 +8,11 @@ import { isOlder } from './syntax/schema-node.ts'
 export const RETRIES = 'constellation.retries'
 
 /**
- * Without `status`, Traefik tries again only while it has sent nothing, so no request reaches two servers. The pause is random
- * around `initialInterval`. Without one, steady traffic keeps step with the round robin, and each attempt meets the same server.
+ * Without `status`, Traefik tries again only while it has sent nothing, so no request reaches two servers. Other requests move
+ * the round robin on, so an attempt may meet the same dead server again: hence many attempts, with a short random pause that
+ * keeps them out of step with steady traffic.
  */
-const RETRY = { attempts: 6, initialInterval: '30ms' }
+const RETRY = { attempts: 10, initialInterval: '10ms' }
 
 /**
  * The dial timeout is longer than a round trip between continents. A request on a kept connection to a silent host hangs, so
@@ -70,13 +71,12 @@ export class Retries {
         !isOlder(release, '3.7') &&
         !hasMiddlewares(services, service)
       const { balancers, obstacle } = treeOf(isBehind ? live : service)
-      const why = obstacle ?? (routerRetries(http, router) ? HAS_OWN : null)
+      const servers = balancers.reduce((sum, each) => sum + serversOf(services, each).length, 0)
+      const useless = obstacle ?? (servers < 2 ? 'there is no other server' : null)
+      const why = useless ?? (routerRetries(http, router) ? HAS_OWN : null)
       added.routers.set(name, why)
       if (why === null && isBehind) services[live] = this.#withRetry(objectAt(services, live))
       else if (why === null) routers[name] = this.#withRetry(router)
-      const servers = balancers.reduce((sum, each) => sum + serversOf(services, each).length, 0)
-      const useless =
-        obstacle !== null ? 'its router does not retry' : servers < 2 ? 'there is no other server' : null
       for (const each of balancers)
         added.balancers.set(each, added.balancers.get(each) ?? useless ?? whyPatient(services, each))
     }

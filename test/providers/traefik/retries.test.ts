@@ -65,7 +65,7 @@ t.test('the retry comes after the middlewares of the labels', (t) => {
   const { body, problems } = render([labels, labels], { release: '3.0' })
   const { routers, middlewares, serversTransports } = JSON.parse(body).http
   t.same(routers.web.middlewares, ['login@file', RETRIES])
-  t.same(middlewares[RETRIES], { retry: { attempts: 6, initialInterval: '30ms' } })
+  t.same(middlewares[RETRIES], { retry: { attempts: 10, initialInterval: '10ms' } })
   t.same(Object.keys(serversTransports), [RETRIES])
   t.same(problems, [])
   t.end()
@@ -117,21 +117,16 @@ t.test('labels have the last word', (t) => {
   t.end()
 })
 
-t.test('the dial timeout is short only where another server can take over', (t) => {
+t.test('something is added only where another server can take over', (t) => {
   const at = (url: string) => ({ [`${BALANCER}.server.url`]: url })
-  t.same(additions([{}]), ['router web'])
-  t.same(additions([{}, { 'constellation.tier': '1' }]), ['router web'])
+  t.same(additions([{}]), [])
+  t.same(additions([{}, { 'constellation.tier': '1' }]), [])
   t.same(additions([{}, { 'constellation.canary': '5' }]), [
     'router web',
     'service web.canary',
     'service web.stable',
   ])
-  t.same(additions([{}, {}], { domain: 'a.org' }), [
-    'router web',
-    'router web.on.n1',
-    'router web.on.n2',
-    'service web',
-  ])
+  t.same(additions([{}, {}], { domain: 'a.org' }), ['router web', 'service web'])
   t.same(additions([at('http://[fd00::1]:80'), at('http://10.0.0.9/a')]), ['router web', 'service web'])
   t.same(additions([at('http://nas.lan'), at('http://10.0.0.9')]), ['router web'])
   t.end()
@@ -168,19 +163,23 @@ t.test('explain tells what was added, and why not', (t) => {
       (line) => /^( {2}a|web)/.test(line),
     )
   const head = 'web on n1, web: in the document'
-  const retry = '  added   http.routers.web: up to 6 attempts to connect'
+  const retry = '  added   http.routers.web: up to 10 attempts to connect'
   t.same(lines([{}, { 'constellation.canary': '5' }]), [
     head,
     retry,
     "  added   http.services.web.stable: dial timeout 400ms, in place of Traefik's static serversTransport",
   ])
-  t.same(lines([{}]), [head, retry, '  as is   http.services.web: no dial timeout: there is no other server'])
+  t.same(lines([{}]), [
+    head,
+    '  as is   http.routers.web: no retry: there is no other server',
+    '  as is   http.services.web: no dial timeout: there is no other server',
+  ])
   t.same(lines([{ 'constellation.retries': 'false' }]), [
     head,
     '  as is   http.routers.web: no retry: constellation.retries says so',
-    '  as is   http.services.web: no dial timeout: its router does not retry',
+    '  as is   http.services.web: no dial timeout: constellation.retries says so',
   ])
-  t.same(lines([{}, {}], {}, ['n1']), [
+  t.same(lines([{}, {}, {}], {}, ['n1']), [
     'web on n1, web: not in the document: its node does not answer, and another copy does',
     retry,
   ])
