@@ -167,7 +167,7 @@ export class LocalRecord implements LocalCatalog {
    * is no room for it, since the status matters more.
    * @throws CatalogError `CAT_UNKNOWN_SERVICE`, `CAT_INVALID`, `CAT_TOO_LARGE`
    */
-  putCheck(check: HealthCheck): void {
+  putCheck(check: HealthCheck, { isNews = false } = {}): void {
     const record = this.#registered()
     const before = record.checks.get(check.id)
     const outputChars = outputCharsMax(record.checks.size + (before ? 0 : 1))
@@ -196,7 +196,7 @@ export class LocalRecord implements LocalCatalog {
     // The first output of a check is published at once, since it tells what the check has found.
     const isOutput =
       before !== undefined && before.output !== '' && sameEntry(withoutOutput(before), withoutOutput(fitting))
-    this.#commit({ ...record, checks: new Map(checks).set(next.id, fitting) }, !kept, isOutput)
+    this.#commit({ ...record, checks: new Map(checks).set(next.id, fitting) }, !kept, isOutput && !isNews)
   }
 
   removeCheck(id: string): boolean {

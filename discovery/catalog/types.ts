@@ -219,7 +219,8 @@ export interface LocalCatalog {
   putService(service: ServiceInstance): void
   /** Removes the instance and its checks. False if unknown. */
   removeService(id: string): boolean
-  putCheck(check: HealthCheck): void
+  /** A change of the output alone reaches the others only after a while, unless it `isNews`. */
+  putCheck(check: HealthCheck, options?: { readonly isNews?: boolean }): void
   removeCheck(id: string): boolean
   /** Resolves when every registration so far is on disk. @throws CatalogError `CAT_FILE_FAILED` */
   flush(): Promise<void>

@@ -23,6 +23,7 @@ import type { Place } from './endpoints.ts'
 import { DockerMetrics } from './metrics.ts'
 import { nameInstances } from './naming.ts'
 import type { DockerProblem } from './problem.ts'
+import { Starts } from './starts.ts'
 import { type Translation, translate } from './translate.ts'
 import type { Engine } from './types.ts'
 import { DockerWatcher, type EngineStanding, type WatcherOptions } from './watcher.ts'
@@ -73,14 +74,15 @@ const FIRST_LOOK_MS = 3_000
 /**
  * Keeps the instances of this node's containers in its record. A change travels like this: the engine reports an event, the
  * watcher (`watcher.ts`) inspects the container, `translate.ts` turns it into an instance by its labels and ports,
- * `naming.ts` gives the instance its id, and this class puts it into the record, from where gossip spreads it. It never
- * touches instances of another source. While the engine is away, the instances stay and their ports are probed instead,
- * because the containers may well keep running.
+ * `starts.ts` holds it back until it listens, `naming.ts` gives the instance its id, and this class puts it into the record,
+ * from where gossip spreads it. It never touches instances of another source. While the engine is away, the instances stay and
+ * their ports are probed instead, because the containers may well keep running.
  */
 export class DockerSource {
   readonly #options: DockerSourceOptions
   readonly #with: DockerSourceCollaborators
   readonly #watcher: DockerWatcher
+  readonly #starts: Starts
   readonly metrics: DockerMetrics
   readonly #listeners = new Listeners()
   #fates: readonly ContainerFate[] = []
@@ -102,6 +104,7 @@ export class DockerSource {
     const onChange = () => this.#changed()
     const watched = { engine, timers, random, log, metrics: this.metrics, onChange }
     this.#watcher = new DockerWatcher(options.watcher ?? {}, watched)
+    this.#starts = new Starts({ timers, onChange })
   }
 
   /** Resolves once the containers are in the record, or after three seconds if the engine is slow. Never rejects. */
@@ -116,6 +119,7 @@ export class DockerSource {
     this.#running = false
     this.#away?.cancel()
     this.#away = null
+    this.#starts.stop()
     await this.#watcher.stop()
   }
 
@@ -149,7 +153,7 @@ export class DockerSource {
     this.#away?.cancel()
     this.#away = null
     const { local } = this.#with
-    const translations = this.#translations()
+    const translations = this.#starts.apply(this.#translations())
     const before = local.record().services
     const nameless = translations.flatMap(({ container, service }) =>
       service === null
@@ -190,7 +194,10 @@ export class DockerSource {
     const instance: ServiceInstance = { ...service, ...where, id }
     try {
       local.putService(instance)
-      local.putCheck(engineCheck(instance, stopping ? STOPPING : translation))
+      const check = engineCheck(instance, stopping ? STOPPING : translation)
+      // What a HEALTHCHECK prints can wait. That a container has ended after all, or runs again, cannot.
+      const isNews = stateIn(check.output) !== stateIn(local.record().checks.get(check.id)?.output ?? '')
+      local.putCheck(check, { isNews })
       this.#putProbe(instance, translation)
       return { translation, instance: id, problems, stopping }
     } catch (error) {
@@ -297,6 +304,11 @@ export function forgetContainers(collaborators: Pick<DockerSourceCollaborators, 
   for (const { id, source } of [...collaborators.local.record().services.values()]) {
     if (source?.kind === 'docker') dropRegistration(collaborators, id)
   }
+}
+
+/** The output of an engine check without the details after its first colon. */
+function stateIn(output: string): string {
+  return output.split(':', 1)[0] ?? ''
 }
 
 function placeOf({ address, port, endpoints }: ServiceInstance): Partial<ServiceInstance> {

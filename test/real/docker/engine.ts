@@ -43,10 +43,16 @@ export class RealEngine {
   readonly socket: string
   readonly product: 'docker' | 'podman'
   readonly #logFile: string
+  readonly #flags: readonly string[]
   #child: ChildProcess | null = null
 
-  constructor(product: 'docker' | 'podman') {
+  /** @param flags of dockerd; by default it needs no iptables, and containers keep running while it is stopped */
+  constructor(
+    product: 'docker' | 'podman',
+    flags: readonly string[] = ['--iptables=false', '--live-restore'],
+  ) {
     this.product = product
+    this.#flags = flags
     // The path of a socket is short.
     this.folder = mkdtempSync(join(tmpdir(), 'cst-engine-'))
     this.socket = join(this.folder, 'e.sock')
@@ -189,9 +195,8 @@ export class RealEngine {
     const args = [
       ...['--data-root', join(folder, 'data'), '--exec-root', join(folder, 'exec')],
       ...['--pidfile', join(folder, 'pid'), '--host', `unix://${socket}`],
-      ...['--iptables=false', '--ip6tables=false', '--storage-driver=vfs', '--bip=172.30.0.1/24'],
-      // Containers keep running while the engine is stopped.
-      '--live-restore',
+      ...['--ip6tables=false', '--storage-driver=vfs', '--bip=172.30.0.1/24'],
+      ...this.#flags,
     ]
     return ['dockerd', args, {}]
   }
