@@ -24,7 +24,7 @@ export interface Contender {
   makeLeader?(host: Host): Promise<void>
   /** Whether the agent on `witness` has declared a host dead. A pulled cable stays out until then, and until the visitor is served. */
   isGone?(witness: Host, host: Host): Promise<boolean>
-  /** A text that changes whenever the routes for the Traefik of this host do. It is asked ten times a second. */
+  /** A text that changes whenever the routes for the Traefik of this host do. It is asked four times a second. */
   routesVersion?(host: Host): Promise<string>
   /** The shell command for root that routes `NAME.example.com` to a port of its host. It should start fast: its time counts. */
   register(name: string, port: number): string

@@ -12,7 +12,7 @@ import { Lab } from './lab.ts'
 import { dockerHosts, dockerHostsUnavailable } from './machines/docker-hosts.ts'
 import { messageOf, play } from './play.ts'
 import { ROWS } from './rows/all.ts'
-import { runAll } from './run.ts'
+import { plays, runAll } from './run.ts'
 import { figuresText, tableText } from './table.ts'
 
 interface Options {
@@ -49,12 +49,17 @@ const tell = (line: string): boolean =>
 
 async function main(names: readonly string[], options: Options): Promise<void> {
   const reason = dockerHostsUnavailable()
+  // As with the tests, a machine that cannot run it is no failure in CI.
+  if (reason !== null && options.short) return void print(`skipped: ${reason}\n0 passed, 0 failed`)
   if (reason !== null) throw new Error(reason)
   if (options.bare && options.keep === undefined) throw new Error('--bare needs --keep')
   const isShort = options.short === true
+  const rows = ROWS.filter(({ name }) => names.length === 0 || names.includes(name))
   const contenders = CONTENDERS.filter(
-    ({ name, access }) => options.contender?.includes(name) ?? (!isShort || access !== undefined),
+    (each) =>
+      (options.contender?.includes(each.name) ?? true) && rows.some((row) => plays(each, row, isShort)),
   )
+  if (contenders.length === 0) throw new Error('none of these contenders plays one of these rows')
   const shared = mkdtempSync(join(tmpdir(), 'cst-lab-'))
   process.once('exit', () => rmSync(shared, { recursive: true, force: true }))
   chmodSync(shared, 0o755)
@@ -62,12 +67,10 @@ async function main(names: readonly string[], options: Options): Promise<void> {
   await Promise.all([providePackage(shared, options.deb), dockerHosts()])
   if (options.keep !== undefined) return keep(contenders[0] as Contender, shared, options.keep, options.bare)
 
-  const rows = ROWS.filter(({ name }) => names.length === 0 || names.includes(name))
   const rounds = isShort ? 1 : options.rounds
   const judged = await runAll({ contenders, rows, rounds, isShort, shared, labs, tell })
   const verdicts = judged.flatMap(({ problems }) => Object.values(problems))
   const failed = verdicts.filter((problems) => problems.length > 0).length
-  if (judged.length === 0) throw new Error('none of these contenders plays one of these rows')
   const machine = { cores: availableParallelism(), load: loadavg()[2], seconds: Math.round(process.uptime()) }
   if (options.json) print(JSON.stringify({ rounds, ...machine, rows: judged }, null, 2))
   else {
@@ -105,7 +108,7 @@ async function keep(contender: Contender, shared: string, folder: string, isBare
       tell() {},
     })
     burden?.stop()
-    return [figuresText(median), ...named, ...violations, error ?? ''].join('\n').trim()
+    return [figuresText(median, true), ...named, ...violations, error ?? ''].join('\n').trim()
   }
   await keepUp(lab, { folder: resolve(folder), shared, play: playOnce })
 }

@@ -7,6 +7,9 @@ import { nowMs } from './machines/visitor.ts'
 /** What one round has measured. A name that ends with `Ms` is a time; any other is a count, in words for the table. */
 export type Figures = Readonly<Record<string, number>>
 
+/** Begins the name of a figure that counts one kind of failure, such as `with 502`. */
+export const KIND = 'with '
+
 /** What Constellation has to reach in a row. */
 export interface Target {
   readonly text: string
@@ -52,15 +55,29 @@ const PHASE_MS_MAX = 1000
 
 /**
  * Counts what the visitor loses from the start of `act` to its end. It begins at a random moment, so that the rounds do not
- * all meet the same phase of a timer. `errors` are the failures without the timeouts, which a slow machine may cause.
+ * all meet the same phase of a timer. `errors` counts Traefik's answers other than 200, which a slow machine does not explain.
  */
 export async function cost(lab: Lab, act: () => Promise<unknown>): Promise<Figures> {
   await sleep(Math.random() * PHASE_MS_MAX)
   const from = nowMs()
   await act()
   const { asked, failed, spanMs, silenceMs, results } = await lab.visitor.outageSince(from)
-  const errors = failed - (results.timeout ?? 0)
-  return { asked, failed, errors, 'failed POSTs': lab.visitor.failedPostsSince(from), spanMs, silenceMs }
+  const errors = Object.entries(results).reduce(
+    (sum, [result, count]) => sum + (/^\d+$/.test(result) ? count : 0),
+    0,
+  )
+  const kinds = Object.fromEntries(
+    Object.entries(results).map(([result, count]) => [`${KIND}${result}`, count]),
+  )
+  return {
+    asked,
+    failed,
+    errors,
+    ...kinds,
+    'failed POSTs': lab.visitor.failedPostsSince(from),
+    spanMs,
+    silenceMs,
+  }
 }
 
 /** A figure that the row must have measured. NaN, which meets no target, if it has not. */

@@ -19,7 +19,10 @@ export interface Plan {
 
 /** Whether a contender plays a row in this form of the run. */
 export function plays(contender: Contender, row: Row, isShort: boolean): boolean {
-  return (row.isFor?.(contender) ?? true) && (!isShort || row.short === contender.access)
+  return (
+    (row.isFor?.(contender) ?? true) &&
+    (!isShort || (row.short !== undefined && row.short === contender.access))
+  )
 }
 
 /**
@@ -45,7 +48,8 @@ export async function runAll(plan: Plan): Promise<Judged[]> {
       reason === undefined
         ? await play(lab, row, {
             ...plan,
-            tell: (round, figures) => tell(`${name}: ${row.name} ${round + 1}: ${figuresText(figures)}`),
+            tell: (round, figures) =>
+              tell(`${name}: ${row.name} ${round + 1}: ${figuresText(figures, true)}`),
           })
         : { rounds: [], median: {}, named: [], violations: [], error: reason }
     results.get(row)?.set(name, played)

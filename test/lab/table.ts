@@ -1,6 +1,6 @@
 import type { Contender } from './contender.ts'
 import type { Played } from './play.ts'
-import type { Figures, Row } from './row.ts'
+import { type Figures, KIND, type Row } from './row.ts'
 
 /** The results of one row, by the name of the contender. One that does not play the row has none. */
 export type Results = ReadonlyMap<string, Played>
@@ -58,9 +58,11 @@ export function judge(
 }
 
 /** Figures in words. Counts of 0 are left out, but for the main one. */
-export function figuresText(figures: Figures): string {
+export function figuresText(figures: Figures, hasKinds = false): string {
   const { failed, flaps, spanMs = 0, silenceMs = 0 } = figures
-  const rest = Object.entries(figures).filter(([name, value]) => !APART.includes(name) && value !== 0)
+  const rest = Object.entries(figures).filter(
+    ([name, value]) => !APART.includes(name) && value !== 0 && (hasKinds || !name.startsWith(KIND)),
+  )
   return [
     ...(flaps === undefined ? [] : [`${flaps} flaps`]),
     ...(failed === undefined

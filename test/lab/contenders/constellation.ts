@@ -81,7 +81,11 @@ async function trouble(lab: Lab): Promise<string | null> {
     const voters = nodes.filter(({ status, role }) => status === 'alive' && /voter|leader/.test(role))
     if (voters.length !== 3) return `${host.name} knows ${voters.length} living voters`
   }
-  const [found] = (await api<{ findings: Found[] }>(await lab.holder(), 'findings')).findings
+  const holder = await lab.holder()
+  // It hands that over by itself, so that one cable does not take both.
+  if ((await api<Status>(holder, 'status')).leader === holder.name)
+    return 'the holder of the address leads Raft'
+  const [found] = (await api<{ findings: Found[] }>(holder, 'findings')).findings
   return found === undefined ? null : `${found.seen} [${found.code}]`
 }
 

@@ -5,6 +5,8 @@ import { asAdmin, COMPOSE_FILE, FLOATING_ADDRESS, type Lab, SITE } from '../lab.
 const CURL = 'curl -sS --fail-with-body --max-time 10'
 const CONSUL = 'http://127.0.0.1:8500/v1'
 
+const SERF_FAILED = 4
+
 const CONSUL_UNIT = `[Service]
 ExecStart=/usr/local/bin/consul agent -config-dir=/etc/consul.d
 Restart=on-failure
@@ -36,6 +38,11 @@ export function keepalived(isTuned: boolean): Contender {
       const leader = await consul<string>(await lab.holder(), 'status/leader')
       return lab.hosts.find(({ address }) => leader.startsWith(`${address}:`)) ?? lab.host(leader)
     },
+    isGone: async (witness, host) => {
+      const members = await consul<{ Name: string; Status: number }[]>(witness, 'agent/members')
+      return members.some(({ Name, Status }) => Name === host.name && Status === SERF_FAILED)
+    },
+    routesVersion: async (host) => JSON.stringify(await servers(host)),
     register: (name, port) => {
       const service = JSON.stringify({ Name: name, Port: port, Tags: tags(name, `${name}.example.com`) })
       return `${CURL} -X PUT ${CONSUL}/agent/service/register -d '${service}'`
@@ -47,7 +54,6 @@ export function keepalived(isTuned: boolean): Contender {
         return counts.reduce((sum, each) => sum + Number(each), 0)
       }
       return {
-        'moves of the address': await count('keepalived', 'Entering MASTER STATE'),
         elections: await count('consul', 'cluster leadership acquired'),
         'failed members': await count('consul', 'EventMemberFailed'),
       }
@@ -63,12 +69,16 @@ async function consul<T>(host: Host, path: string): Promise<T> {
   return JSON.parse(await host.must(`${CURL} '${CONSUL}/${path}'`))
 }
 
+/** The servers that the Traefik of a host has for the site. */
+async function servers(host: Host): Promise<string[]> {
+  const { out } = await host.run(`${CURL} 127.0.0.1:8081/api/http/services/web@consulcatalog`)
+  return [...new Set(out.match(/http:\/\/[\d.:]+/g))].sort()
+}
+
 async function trouble(lab: Lab): Promise<string | null> {
   for (const host of lab.hosts) {
     const { length } = await consul<unknown[]>(host, 'health/service/web?passing')
     if (length !== 3) return `${host.name} knows ${length} healthy copies`
-    const service = await host.must(`${CURL} 127.0.0.1:8081/api/http/services/web@consulcatalog`)
-    if (JSON.parse(service).loadBalancer.servers.length !== 3) return `Traefik on ${host.name} lacks a copy`
   }
   // After a cable is back, the preferred host takes the address back.
   return lab.address.holders().includes(lab.hosts[0]) ? null : 'n1 lacks the address'
@@ -83,7 +93,7 @@ async function install(lab: Lab, host: Host, isTuned: boolean): Promise<void> {
   }
   for (const [path, text] of Object.entries(files))
     await host.must(`install -Dm644 /dev/null ${path}; cat >${path} <<'END'\n${text}\nEND`)
-  await asAdmin(host, `mkdir shop; cat >${COMPOSE_FILE} <<'END'\n${APP}\nEND\ncd shop; docker compose up -d`)
+  await asAdmin(host, `cat >${COMPOSE_FILE} <<'END'\n${APP}\nEND\ndocker compose up -d`)
   await host.must(`systemctl enable --now consul
 docker run -d --name traefik --restart always --network host -v /etc/traefik:/etc/traefik:ro traefik:v3.7.1
 systemctl enable --now keepalived`)

@@ -26,11 +26,7 @@ interface Message {
  */
 export async function cableBack(lab: Lab): Promise<Figures> {
   const [program = '', ...words] = lab.enterVisitor
-  const receiver = startCommand(
-    program,
-    [...words, process.execPath, '-e', `${RECEIVER}; setTimeout(process.exit, 600_000)`],
-    { timeoutMs: 600_000 },
-  )
+  const receiver = startCommand(program, [...words, process.execPath, '-e', RECEIVER], { timeoutMs: 600_000 })
   const messages = (): Message[] =>
     receiver
       .out()

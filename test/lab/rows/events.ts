@@ -1,14 +1,16 @@
 /* What happens to every site now and then. All contenders play these rows. */
+import { setTimeout as sleep } from 'node:timers/promises'
 import type { Host } from '../../real/hosts/host.ts'
 import { until } from '../../until.ts'
 import { COMPOSE_FILE, type Lab } from '../lab.ts'
 import { nowMs } from '../machines/visitor.ts'
-import { cost, type Figures, figure, type Round, type Row, type Target } from '../row.ts'
+import { cost, type Figures, figure, KIND, type Round, type Row, type Target } from '../row.ts'
 
 const COMPOSE = `docker compose -f ${COMPOSE_FILE}`
 /** Compose replaces a container for a new image in just this way. */
 const NEW_VERSION = `${COMPOSE} up -d --force-recreate`
 const APP_PORT = 8080
+const ASK_MS = 250
 /** keepalived takes over after three missed advertisements of 1 s, and 156/256 s more at its default priority. */
 const VRRP_DOWN_MS = 3609
 
@@ -105,15 +107,8 @@ export const EVENTS: readonly Row[] = [
     what: 'cable of the address holder',
     target: AS_KEEPALIVED,
     causes: HOST_GONE,
-    play: cable({ holds: true, leads: false }),
-  },
-  {
-    name: 'cable-both',
-    what: 'cable of the address holder, which leads Raft',
-    target: AS_KEEPALIVED,
-    causes: HOST_GONE,
     short: 'off',
-    play: cable({ holds: true, leads: true }),
+    play: cable({ holds: true, leads: false }),
   },
 ]
 
@@ -165,7 +160,7 @@ function cable({ holds, leads }: { holds: boolean; leads: boolean }): Row['play'
     const [witness] = lab.others(host)
     const out = await cost(lab, async () => {
       await host.pullCable()
-      await until(() => lab.contender.isGone?.(witness, host) ?? true, {
+      await until(() => sleep(ASK_MS).then(() => lab.contender.isGone?.(witness, host) ?? true), {
         within: 90_000,
         why: `${host.name} is declared dead`,
       })
@@ -175,6 +170,11 @@ function cable({ holds, leads }: { holds: boolean; leads: boolean }): Row['play'
       await host.plugCable()
       await lab.whole()
     })
-    return { ...out, 'failed on its return': figure(back, 'failed') }
+    const kinds = Object.entries(back).filter(([name]) => name.startsWith(KIND))
+    const onReturn = [['failed', figure(back, 'failed')], ...kinds].map(([name, count]) => [
+      `${name} on its return`,
+      count,
+    ])
+    return { ...out, ...Object.fromEntries(onReturn) }
   }
 }

@@ -11,8 +11,15 @@ import { cableBack } from './cable-back.ts'
 const TRAEFIK = 'constellation-traefik'
 const TRAEFIK_FILE = '/etc/constellation/traefik/traefik.yml'
 const STOP_COPY = `docker compose -f ${COMPOSE_FILE} stop`
-const NO_ROUTES = ['traefik-not-fetching', 'traefik-not-polling']
+const NO_ROUTES = ['traefik-not-fetching']
 const NO_QUORUM = ['no-quorum']
+
+type Act = (lab: Lab) => Promise<unknown>
+/** Docker learns nothing of such a signal. */
+const signalCopies =
+  (signal: string): Act =>
+  (lab) =>
+    lab.onAll(`kill -${signal} $(docker top $(docker compose -f ${COMPOSE_FILE} ps -q) -o pid | tail -n +2)`)
 
 /** These rows throw if that does not happen. */
 const reaches = (text: string): Target => ({ text, isMet: () => true })
@@ -105,8 +112,11 @@ const SCENARIOS: readonly Row[] = [
     isFor: ({ access }) => access === 'off',
     play: cableBack,
   },
-  outage('all-copies', 'all copies stop', ['check-failing'], (lab) => lab.onAll(STOP_COPY)),
-  outage('all-traefiks', 'all Traefiks stop', ['entry-down'], (lab) => lab.onAll(`docker stop ${TRAEFIK}`)),
+  outage('all-hung', 'all copies hang', ['server-failing'], signalCopies('STOP'), signalCopies('CONT')),
+  outage('all-copies', 'all copies stop', ['check-failing', 'no-server'], (lab) => lab.onAll(STOP_COPY)),
+  outage('all-traefiks', 'all Traefiks stop', ['entry-down', 'traefik-not-fetching'], (lab) =>
+    lab.onAll(`docker stop ${TRAEFIK}`),
+  ),
   outage('no-quorum', 'the cables of both other hosts', NO_QUORUM, async (lab) => {
     for (const host of lab.others(await lab.holder())) await host.pullCable()
   }),
@@ -114,16 +124,18 @@ const SCENARIOS: readonly Row[] = [
 
 export const FAULTS: readonly Row[] = SCENARIOS.map((row) => ({ isOnce: true, isFor: isOurs, ...row }))
 
-/** A row in which nobody can serve the visitor. */
-function outage(name: string, what: string, causes: string[], act: (lab: Lab) => Promise<unknown>): Row {
+/** A row in which nobody can serve the visitor. `undo` is for what `Lab.mend` does not repair. */
+function outage(name: string, what: string, causes: string[], act: Act, undo?: Act): Row {
   return {
     name,
     what,
     causes,
     target: reaches('status names it'),
+    // The run is shortest if the other Constellation plays `cable-back` meanwhile.
+    isFor: ({ access }) => access === 'on',
     async play(lab, { explanations }) {
       await act(lab)
-      await explanations.next()
+      await explanations.next().finally(() => undo?.(lab))
       return { returnMs: await timed(() => lab.mend()) }
     },
   }

@@ -7,7 +7,7 @@ import { nowMs } from '../machines/visitor.ts'
 import { cost, type Figures, type Row, type Target } from '../row.ts'
 
 const WATCH_MS = 45_000
-const SAMPLE_MS = 100
+const SAMPLE_MS = 250
 const LOSS_PERCENT = 5
 const LOOPS_PER_CORE = 2
 

@@ -114,7 +114,9 @@ export class Hosts {
     await this.#onSwitch(`flock /run ip netns add ${name}
       ip link add ${name} type veth peer name eth0 netns ${name}; ip link set ${name} master lan up
       ip -n ${name} address add ${address}/24 dev eth0; ip -n ${name} link set eth0 up; ip -n ${name} link set lo up`)
-    return ['nsenter', ...this.#enterSwitch, 'nsenter', `--net=/run/netns/${name}`]
+    // The first nsenter forks, and a signal that ends it would leave the program running.
+    const tied = ['setpriv', '--pdeathsig', 'KILL']
+    return ['nsenter', ...this.#enterSwitch, ...tied, 'nsenter', `--net=/run/netns/${name}`]
   }
 
   /** Has the switch drop this share of the packets between hosts, at random and in each direction. 0 ends the loss. */
