@@ -26,7 +26,7 @@ export function emptyRouteFindings(contributions: readonly Contribution[]): read
       if (!copies.every(isWithdrawn) || copies.flatMap(rulesOf).every((rule) => served.has(rule))) return []
       const nodes = listed([...new Set(copies.map(({ instance }) => instance.node.record.name))])
       const why = copies.some(({ gone }) => gone)
-        ? `its last copy, on ${nodes}, has ended or was removed, or its agent has stopped`
+        ? `it has ended or was removed on ${nodes}, or the agent there has stopped`
         : `it is taken out on ${nodes}`
       return finding('no-server', {
         node: null,

@@ -50,7 +50,7 @@ export function raftFindings(
 export function withoutAddress(found: Finding, addresses: readonly string[]): Finding {
   if (found.code !== 'no-quorum' || addresses.length === 0) return found
   const what = `${addresses.length === 1 ? 'address' : 'addresses'} ${listed(addresses)}`
-  return { ...found, seen: `${found.seen}. Without a majority nobody has the floating ${what}` }
+  return { ...found, seen: `${found.seen}. So nobody on this side has the floating ${what}` }
 }
 
 /**

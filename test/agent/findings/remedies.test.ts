@@ -30,8 +30,8 @@ t.test('a lost quorum says what becomes of the floating address', async (t) => {
     silent(...failed).map((each) => withoutAddress(each, addresses).seen)
   t.match(
     seen(['10.0.0.50'], 'n2', 'n3').at(-1),
-    /silent: n2, n3\. Without a majority nobody has .*10\.0\.0\.50/,
+    /silent: n2, n3\. So nobody on this side has .*10\.0\.0\.50/,
   )
-  t.notMatch(seen([], 'n2', 'n3').join(), /nobody has/)
-  t.notMatch(seen(['10.0.0.50'], 'n2').join(), /nobody has/)
+  t.notMatch(seen([], 'n2', 'n3').join(), /nobody/)
+  t.notMatch(seen(['10.0.0.50'], 'n2').join(), /nobody/)
 })

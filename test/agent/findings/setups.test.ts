@@ -1,4 +1,5 @@
 import t from 'tap'
+import { bridgeFindings } from '../../../agent/features/docker/address-findings.ts'
 import { dockerFindings } from '../../../agent/features/docker/findings.ts'
 import { remotePollFindings, unpolledFindings } from '../../../agent/features/traefik/rules.ts'
 import { diagnose } from '../../../agent/findings/diagnosis.ts'
@@ -30,6 +31,7 @@ import {
   silent,
 } from './situations.ts'
 
+const WEB = instance({ address: '172.30.0.2', endpoints: [{ address: '172.30.0.2', port: 80 }] })
 const IPV6 = new Map([['fd00::4', 'eth0']])
 const dialledBack = (outcome: 'refused' | 'unreachable') => dials(['n1', 'n4', outcome], ['n4', 'n1', 'ok'])
 const engine = (code: 'DKR_DENIED' | 'DKR_UNREACHABLE', message: string) =>
@@ -102,6 +104,13 @@ const FOUND: Readonly<Record<string, readonly (readonly Finding[])[]>> = {
   'no-docker': [engine('DKR_UNREACHABLE', 'the engine at /srv/docker.sock does not answer')],
   'port-on-loopback': [container(ROUTED, '127.0.0.1')],
   'no-port': [container(ROUTED, 'none')],
+  'bridge-routable': [
+    bridgeFindings(
+      [{ ...WEB, service: { ...WEB.service, source: { kind: 'docker' } } }],
+      { node: 'n2', bridges: { isHere: () => false, bridgeTo: () => 'docker0' } },
+      true,
+    ),
+  ],
   'service-on-loopback': [
     loopbackFindings(
       [instance({ service: 'api', nodeAddress: '10.0.0.2', port: 9000 })],
@@ -121,7 +130,7 @@ const FOUND: Readonly<Record<string, readonly (readonly Finding[])[]>> = {
 }
 
 t.test('each broken set-up gives one finding, with what was seen and what to do', async (t) => {
-  t.equal(Object.keys(SETUPS).length, 32)
+  t.equal(Object.keys(SETUPS).length, 33)
   for (const [name, { code, says }] of Object.entries(SETUPS)) {
     const { findings } = diagnose(
       TABLES.codes,

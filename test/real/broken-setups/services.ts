@@ -1,9 +1,10 @@
+import { until } from '../../until.ts'
 import { RealEngine } from '../docker/engine.ts'
 import type { Host, Lab, Setup } from './lab.ts'
 
 const DOCKER = ['dockerd', 'busybox']
 const ROUTED = { 'traefik.enable': 'true', 'traefik.http.routers.web.rule': 'Host(`web.example.com`)' }
-const WEB = { Name: 'web', Port: 80, Tags: Object.entries(ROUTED).map((label) => label.join('=')) }
+const WEB = { Name: 'web', Port: 8081, Tags: Object.entries(ROUTED).map((label) => label.join('=')) }
 
 async function container({ n1 }: Lab, options: Parameters<RealEngine['run']>[1]): Promise<readonly Host[]> {
   const engine = new RealEngine('docker')
@@ -59,6 +60,34 @@ export const SERVICE_SETUPS: Readonly<Record<string, Setup>> = {
     needs: DOCKER,
     make: (lab) => container(lab, { labels: ROUTED }),
   },
+  'bridge-routable': {
+    code: 'container-address-local',
+    says: /n2 cannot reach "web" on n1: on n2, 172\.30\.0\.2 leads into the bridge docker0.*`ports:`/,
+    needs: [...DOCKER, 'traefik'],
+    imitated: 'n2 has the bridge of Docker and a program at the same address, but no engine',
+    make: async ({ n1, n2, n3 }) => {
+      await n2.must(
+        'ip link add docker0 type bridge; ip addr add 172.30.0.2/24 dev docker0; ip link set docker0 up',
+      )
+      await n2.must('mkdir /srv/other; echo another container > /srv/other/index.html')
+      n2.spawn('exec busybox httpd -f -p 172.30.0.2:8000 -h /srv/other')
+      const engine = new RealEngine('docker')
+      await engine.start()
+      await engine.load()
+      const command = ['/bin/httpd', '-f', '-p', '8000', '-h', '/www']
+      await engine.run('web', { labels: ROUTED, expose: ['8000/tcp'], command })
+      await n1.start({ providers: { docker: { socket: engine.socket, routable_networks: ['bridge'] } } })
+      await Promise.all([n2.start(), n3.start()])
+      await n3.must('ip route add 172.30.0.0/24 via 10.0.0.1')
+      const shown = { n2: 'no available server\n', n3: 'ok\n' }
+      for (const host of [n2, n3]) {
+        poll(host, '127.0.0.1')
+        const page = async () => (await host.run('curl -s -H "Host: web.example.com" 127.0.0.1')).out
+        await until(async () => (await page()) === shown[host.name], { why: () => [host.name, page()] })
+      }
+      return [n1, n2]
+    },
+  },
   'service-on-loopback': {
     code: 'service-on-loopback',
     says: /"api" listens on 127\.0\.0\.1 only, but others are sent to 10\.0\.0\.2:9000.*0\.0\.0\.0/,
@@ -102,8 +131,9 @@ export const SERVICE_SETUPS: Readonly<Record<string, Setup>> = {
   'traefik-not-polling': {
     code: 'traefik-not-polling',
     says: /nobody has asked for routes.*providers\.http\.endpoint/,
-    needs: ['traefik'],
+    needs: ['traefik', 'busybox'],
     make: async ({ n1 }) => {
+      n1.spawn('exec busybox httpd -f -p 8081 -h /srv')
       await (await n1.start()).register(WEB)
       await n1.must('curl -sN 127.0.0.1:8500/api/v1/findings/watch | grep -qm1 traefik-not-polling')
       return [n1]

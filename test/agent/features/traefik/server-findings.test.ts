@@ -104,6 +104,6 @@ t.test('status names a service whose last copy is gone', async (t) => {
   await n1.put('/v1/agent/service/deregister/web')
   t.match(
     (await n1.run('status')).out,
-    /^warn +traefik +visitors of "web" get 503: its last copy, on n1, .*\[no-server\]$/m,
+    /^warn +traefik +visitors of "web" get 503: it has ended or was removed on n1, .*\[no-server\]$/m,
   )
 })
