@@ -110,6 +110,12 @@ async function member(t: Test, host: Host, bareLine: string): Promise<void> {
     'constellation setup --docker --address 10.0.0.51',
     /lb.address is 10.0.0.50 already/,
   )
+  await refuses(
+    t,
+    host,
+    'constellation setup --traefik --traefik-image traefik:v3.6',
+    /written for Traefik 3.7.1/,
+  )
   await refuses(t, host, 'sudo -u admin constellation setup', /with sudo/)
   const before = await host.must(STATE)
   const planned = await host.must('constellation setup --docker --traefik --dry-run')

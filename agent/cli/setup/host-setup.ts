@@ -109,7 +109,7 @@ export class HostSetup implements Steps {
     const waiting = cluster.changes.filter(({ needsRestart }) => needsRestart).map(({ name }) => name)
     if (!isFounding && waiting.length > 0)
       this.#setup.say(
-        `For ${waiting.join(' and ')}, run "sudo constellation setup" on the other hosts, one at a time.`,
+        `Repeat this command on the other hosts, one at a time: ${waiting.join(' and ')} waits for that.`,
       )
   }
 

@@ -58,7 +58,8 @@ export async function plan(choices: SetupChoices, host: SetupHost): Promise<Setu
     throw new JoinError('JON_USAGE', `--traefik-image needs --traefik, and an image such as ${IMAGE}`)
   if (traefik === undefined) return null
   requireUnit(host.unit, '--traefik', `run it yourself: ${OWN_TRAEFIK}`)
-  if (optionsOf(host.config, TRAEFIK_SETTINGS) === null)
+  const options = optionsOf(host.config, TRAEFIK_SETTINGS)
+  if (options === null)
     throw refusal(`providers.traefik is off in ${host.file}: turn it on, or leave --traefik out`)
   const origin = plainOrigin(host.config)
   if (origin === null)
@@ -70,6 +71,11 @@ export async function plan(choices: SetupChoices, host: SetupHost): Promise<Setu
   const folder = await TraefikFolder.read(FOLDER)
   const image = named === undefined ? (found?.chosenImage ?? IMAGE) : String(named)
   const version = /:v?(3\.\d+(?:\.\d+)?)(?:@|$)/.exec(image)?.[1]
+  // A tag without a patch number stands for the newest patch.
+  if (version !== undefined && `${version}.999`.localeCompare(options.version, 'en', { numeric: true }) < 0)
+    throw refusal(
+      `the routes are written for Traefik ${options.version}, and ${image} may refuse them. First run "constellation settings set providers.traefik.version ${version}"`,
+    )
   return {
     settings: optionsOf(host.config, LB_SETTINGS).checks === null ? { 'lb.check': [PING_URL] } : {},
     // An existing cluster may have older Traefiks on other hosts.
