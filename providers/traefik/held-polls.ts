@@ -2,9 +2,10 @@ import type { Timer, Timers } from '../../runtime/clock.ts'
 
 /** How often the held polls are looked at. While nothing changes, a look costs one comparison for each variant. */
 const LOOK_MS = 50
-/** After a look that had to render, the pause is this many times as long, so that a busy catalog gets a tenth of the time. */
-const PAUSE_FACTOR = 9
-const PAUSE_MS_MAX = 2000
+/** Rendering for a catalog that never rests gets this share of the time. */
+const SHARE = 0.1
+/** It may use its share of this time in advance, so that one slow look does not delay the next change. No pause is longer. */
+const ADVANCE_MS = 2000
 /** Further polls are answered at once. */
 export const HELD_MAX = 1024
 
@@ -28,6 +29,8 @@ export class HeldPolls {
   readonly #held = new Map<Wish, () => void>()
   #next: Timer | null = null
   #notBefore = Number.NEGATIVE_INFINITY
+  /** Until when the share is used up. */
+  #usedUntil = Number.NEGATIVE_INFINITY
   #isStopped = false
 
   constructor(timers: Timers) {
@@ -85,7 +88,9 @@ export class HeldPolls {
       }
     }
     const now = this.#timers.now()
-    this.#notBefore = now + Math.min(Math.max(LOOK_MS, (now - began) * PAUSE_FACTOR), PAUSE_MS_MAX)
+    const usedUntil = Math.max(this.#usedUntil, began) + (now - began) / SHARE
+    this.#usedUntil = Math.min(usedUntil, now + 2 * ADVANCE_MS)
+    this.#notBefore = Math.max(now + LOOK_MS, this.#usedUntil - ADVANCE_MS)
     this.#schedule()
   }
 }

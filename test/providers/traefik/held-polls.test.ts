@@ -49,8 +49,10 @@ t.test('many polls share one look, and slow renderings get a tenth of the time',
   const { timers, view, hold } = setUp()
   for (let i = 0; i < 500; i++) void hold()
   view.costMs = 100
-  timers.advance(3500)
-  t.equal(view.looks, 4)
+  timers.advance(400)
+  t.equal(view.looks, 3, 'the first few are not delayed')
+  timers.advance(3100)
+  t.equal(view.looks, 6, 'then there is one in a second')
 })
 
 t.test('the end of the client, the bound, an error and the stop all release', async (t) => {
