@@ -110,7 +110,8 @@ export class LoadBalancer {
   async #look(): Promise<void> {
     await this.#check.check()
     const { leases, meta } = this.#with
-    this.#routes.check(leases.holds('lb_leader') || this.#addresses.some(({ lease }) => leases.holds(lease)))
+    const isHolder = leases.holds('lb_leader') || this.#addresses.some(({ lease }) => leases.holds(lease))
+    this.#routes.check({ isHolder, isDown: this.#check.problem !== null })
     const floats = this.#addresses
       .map(({ floating }, position) => (floating.status().state === 'unable' ? '' : position))
       .join('')

@@ -25,6 +25,8 @@ export class RoutesCheck {
   #problem: Problem | null = null
   /** Since when the routes have not been current. The first result counts at once. */
   #since: number | null = Number.NEGATIVE_INFINITY
+  /** A Traefik that was down has lost its old routes, which its refused polls do not show. */
+  #wasDown = false
 
   constructor(collaborators: RoutesCheckCollaborators) {
     this.#with = collaborators
@@ -34,21 +36,24 @@ export class RoutesCheck {
     return this.#problem
   }
 
-  /** @param isHolder visitors arrive at this host now */
-  check(isHolder: boolean): void {
+  /** `isHolder`: visitors arrive at this host now. `isDown`: its ingress health check fails. */
+  check({ isHolder, isDown }: { readonly isHolder: boolean; readonly isDown: boolean }): void {
     const { now, log } = this.#with
     const routes = this.#with.routes()
     if (routes === null || routes.state === 'current') {
       if (this.#problem !== null) log.info('the routes of Traefik no longer keep visitors from this node')
       this.#problem = null
       this.#since = null
+      this.#wasDown = false
       return
     }
     this.#since ??= now()
-    const patienceMs = isHolder && routes.state === 'old' ? OLD_ROUTES_MS : CONFIRM_MS
+    this.#wasDown ||= isDown
+    const state = this.#wasDown ? 'none' : routes.state
+    const patienceMs = isHolder && state === 'old' ? OLD_ROUTES_MS : CONFIRM_MS
     if (this.#problem === null && now() - this.#since < patienceMs) return
     if (this.#problem === null)
       log.warn({ reason: routes.why }, 'the Traefik of this node has no current routes')
-    this.#problem = { state: routes.state, why: `Traefik has no current routes: ${routes.why}` }
+    this.#problem = { state, why: `Traefik has no current routes: ${routes.why}` }
   }
 }

@@ -43,7 +43,7 @@ export class OwnTraefik {
   #saved = ''
   #hasTraefik = false
   #hasBooted = false
-  /** Traefik had current routes when the last run ended, and has not been heard since. */
+  /** Traefik may have had current routes when the last run ended, and has not been heard since. */
   #isAwaited = false
   /** Traefik was refused while it had routes. */
   #isFrozen = false
@@ -73,7 +73,8 @@ export class OwnTraefik {
     const { bootId, hasTraefik, isCurrent } = this.#kept
     this.#hasTraefik = hasTraefik
     this.#hasBooted = bootId !== null && this.#bootId !== null && bootId !== this.#bootId
-    this.#isAwaited = isCurrent && !this.#hasBooted
+    // An earlier release stored nothing, and its Traefik may well have routes.
+    this.#isAwaited = bootId === null || (isCurrent && !this.#hasBooted)
   }
 
   async stop(): Promise<void> {
@@ -108,7 +109,7 @@ export class OwnTraefik {
     this.refusals.add(refusal, hadDocument)
     if (!refusal.isLocal) return
     this.#heardAt = this.#with.now()
-    this.#isFrozen ||= hadDocument || this.#isAwaited
+    this.#isFrozen ||= hadDocument || (this.#isAwaited && this.#kept.isCurrent)
     if (this.#refusal() === undefined) return
     this.#isAwaited = false
     this.polls.forgetClosed()

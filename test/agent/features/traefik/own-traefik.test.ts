@@ -125,6 +125,13 @@ t.test('Traefik keeps its routes while the agent restarts', async (t) => {
   t.same([after(24_000), after(1000)], ['current', 'none'])
 })
 
+t.test('after an upgrade, a Traefik that only its container shows has time to poll', async (t) => {
+  const { own, after, stop } = await agent(t.testdir())
+  own.expect(true)
+  t.same([after(24_000), after(1000)], ['current', 'none'])
+  await stop()
+})
+
 t.test('after a boot it has none until it polls, and gets what the agent knows alone', async (t) => {
   const { dataDir, stop } = await polled(t)
   await stop()
@@ -162,9 +169,9 @@ t.test('the holder of an address waits for the others to find out that they are 
     isHolder,
     check: new RoutesCheck({ routes: () => own.routes(), now: () => world.now, log: silent }),
   }))
-  const after = (ms: number) => {
+  const after = (ms: number, isDown = false) => {
     world.now += ms
-    for (const { check, isHolder } of checks) check.check(isHolder)
+    for (const { check, isHolder } of checks) check.check({ isHolder, isDown })
     return checks.map(({ check }) => check.problem?.state ?? 'fit')
   }
   after(0)
@@ -172,4 +179,6 @@ t.test('the holder of an address waits for the others to find out that they are 
   t.same(after(0), ['fit', 'fit'], 'one look is not enough')
   t.same(after(500), ['fit', 'old'])
   t.same(after(9500), ['old', 'old'])
+  after(500, true)
+  t.same(after(500), ['none', 'none'], 'a restart has cost it those too')
 })
