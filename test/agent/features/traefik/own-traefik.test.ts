@@ -16,7 +16,7 @@ const REFUSAL: Refusal = {
 const DOCUMENT = { bytes: 0, isComplete: true }
 
 /** An agent that has just started on this data, with a clock of its own. */
-async function agent(dataDir: string, bootId: string | null = 'first', isReady = true) {
+async function agent(t: Test, dataDir: string, bootId: string | null = 'first', isReady = true) {
   const world = { now: 0, isReady }
   const own = new OwnTraefik(
     { dataDir, bootId },
@@ -40,19 +40,19 @@ async function agent(dataDir: string, bootId: string | null = 'first', isReady =
     own.look()
     return own.stop()
   }
+  t.teardown(stop)
   return { own, world, after, poll, stop }
 }
 
 async function polled(t: Test, everyMs = 5000) {
   const dataDir = t.testdir()
-  const started = await agent(dataDir)
-  t.teardown(started.stop)
+  const started = await agent(t, dataDir)
   started.poll('a', 3, everyMs)
   return { ...started, dataDir }
 }
 
 t.test('a host that no Traefik polls is not judged, nor for a trial or a stranger', async (t) => {
-  const { own, after, poll, stop } = await agent(t.testdir())
+  const { own, after, poll, stop } = await agent(t, t.testdir())
   poll('trial', 1, 0)
   own.polls.closed('trial', true)
   own.refused('other', REFUSAL)
@@ -117,7 +117,7 @@ t.test(
 t.test('Traefik keeps its routes while the agent restarts', async (t) => {
   const { dataDir, stop } = await polled(t)
   await stop()
-  const { own, world, after } = await agent(dataDir, 'first', false)
+  const { own, world, after } = await agent(t, dataDir, 'first', false)
   t.equal(after(600_000), 'current')
   t.notOk(own.servesAlone, 'so an agent that is cut off must not replace them')
   world.isReady = true
@@ -126,7 +126,7 @@ t.test('Traefik keeps its routes while the agent restarts', async (t) => {
 })
 
 t.test('after an upgrade, a Traefik that only its container shows has time to poll', async (t) => {
-  const { own, after, stop } = await agent(t.testdir())
+  const { own, after, stop } = await agent(t, t.testdir())
   own.expect(true)
   t.same([after(24_000), after(1000)], ['current', 'none'])
   await stop()
@@ -135,10 +135,10 @@ t.test('after an upgrade, a Traefik that only its container shows has time to po
 t.test('after a boot it has none until it polls, and gets what the agent knows alone', async (t) => {
   const { dataDir, stop } = await polled(t)
   await stop()
-  const first = await agent(dataDir, 'second', false)
+  const first = await agent(t, dataDir, 'second', false)
   t.same(first.own.routes(), { state: 'none', why: 'it has not polled since the host started' })
   await first.stop()
-  const { own, after, poll } = await agent(dataDir, 'second', false)
+  const { own, after, poll } = await agent(t, dataDir, 'second', false)
   t.notOk(own.servesAlone)
   after(5000)
   t.ok(own.servesAlone, 'also after another restart of the agent')
@@ -156,7 +156,7 @@ t.test('without a sign of a boot, nothing is served alone', async (t) => {
     ['{"bootId":"first"}', null],
   ] as const) {
     writeFileSync(join(dataDir, 'traefik.json'), text)
-    const { own, after, stop } = await agent(dataDir, bootId, false)
+    const { own, after, stop } = await agent(t, dataDir, bootId, false)
     after(600_000)
     t.notOk(own.servesAlone, text)
     await stop()
