@@ -95,7 +95,10 @@ function isWithdrawn({ instance, placement }: Contribution): boolean {
   return instance.node.cordoned || placement.drain === true || lacksRequirement(instance)
 }
 
-function withServers(contributions: readonly Contribution[]): ReadonlyMap<string, readonly Contribution[]> {
+/** The instances that have servers, by load balancer. */
+export function withServers(
+  contributions: readonly Contribution[],
+): ReadonlyMap<string, readonly Contribution[]> {
   const result = new Map<string, Contribution[]>()
   for (const contribution of contributions) {
     for (const [key, servers] of contribution.servers) {
@@ -108,6 +111,7 @@ function withServers(contributions: readonly Contribution[]): ReadonlyMap<string
   return result
 }
 
-function identity({ instance }: Contribution): string {
+/** Names an instance in the whole cluster. */
+export function identity({ instance }: Contribution): string {
   return `${instance.node.record.id} ${instance.service.id}`
 }

@@ -10,6 +10,7 @@ import type { TraefikProblem } from './problem.ts'
 import { type Remembered, standIns, textToRemember } from './remembered.ts'
 import { instancesOf, type Rendered, type RenderOptions, type RenderVariant, renderSteps } from './render.ts'
 import { RenderCache } from './render-cache.ts'
+import { Restarts } from './restarts.ts'
 import { Settling } from './settling.ts'
 import { atOnce, inTurns, STEP_OBJECTS, type Steps } from './steps.ts'
 
@@ -66,6 +67,7 @@ type Served = TraefikDocument & { readonly document: Rendered['trace']['document
 export class TraefikView {
   readonly #with: TraefikViewCollaborators
   readonly #guard: Guard
+  #restarts = new Restarts()
   readonly #variants = new Map<string, Variant>()
   #options: TraefikViewOptions
   #read = new WeakMap<CatalogInstance, Contribution>()
@@ -100,6 +102,7 @@ export class TraefikView {
     this.#gone = new WeakMap()
     this.#texts = new WeakMap()
     this.#cache = new RenderCache()
+    this.#restarts = new Restarts()
     this.#given = null
     this.#generation += 1
   }
@@ -211,8 +214,11 @@ export class TraefikView {
   /** Reads the catalog if it has changed, or if a hold is over. */
   #refresh(): void {
     const versions = this.#versionsNow()
-    if (versions === this.#versions && !this.#guard.isDue) return
-    const given = this.#contributions()
+    const { catalog, clock } = this.#with
+    if (versions === this.#versions && !this.#restarts.look(clock.now()) && !this.#guard.isDue) return
+    const read = this.#contributions()
+    const hasNode = (name: string) => catalog.node(name) !== undefined
+    const given = this.#options.render.retries ? this.#restarts.apply(read, hasNode, clock.now()) : read
     this.#versions = versions
     // The memory changes with each service that it notes, but the document uses only those that are gone.
     if (this.#given !== null && sameItems(given, this.#given) && !this.#guard.isDue) return

@@ -36,6 +36,50 @@ function setUp(specs: readonly InstanceSpec[], options: Partial<TraefikViewOptio
   return { catalog, view, time, lines, memory, priorities, set, remember, services }
 }
 
+t.test('with retries, the last server outlasts a restart of its agent', (t) => {
+  const copy = (at: number, more: InstanceSpec = {}) => ({
+    labels,
+    node: `n${at}`,
+    nodeAddress: `10.0.0.${at}`,
+    ...more,
+  })
+  const other = { node: 'n9', service: 'other' }
+  /** The servers of `web` after each step: new instances, or seconds that pass. */
+  const play = (
+    first: readonly InstanceSpec[],
+    steps: readonly (readonly InstanceSpec[] | number)[],
+    retries = true,
+  ) => {
+    const { set, time, services, remember } = setUp(first, {
+      render: { entryPoints: [], retries },
+      settleMs: 0,
+    })
+    remember('web', labels)
+    services()
+    return steps.map((step) => {
+      if (typeof step === 'number') time.at += step * 1000
+      else set(step)
+      return (
+        JSON.stringify(services().web)
+          .match(/(?<=10\.0\.0\.)\d/g)
+          ?.join('') ?? ''
+      )
+    })
+  }
+  t.same(play([copy(1)], [3600, [other], 19, 1]), ['1', '1', '1', ''], 'for 20 s')
+  t.same(
+    play([copy(1)], [[], [{ ...other, node: 'n1' }], [copy(1, { status: 'critical' })]]),
+    ['1', '1', ''],
+    'until there is news of it',
+  )
+  t.same(play([copy(1), copy(2)], [[copy(2)], [], [copy(3)]]), ['2', '2', '3'], 'only the last')
+  t.same(play([copy(1)], [[{ ...other, node: 'n1' }]]), [''], 'not if it was deregistered')
+  t.same(play([copy(1, { cordoned: true })], [[]]), [''])
+  t.same(play([copy(1, { own: { 'constellation.retries': 'false' } })], [[]]), [''])
+  t.same(play([copy(1)], [[]], false), [''], 'not without the setting')
+  t.end()
+})
+
 t.test('renders once per change of the catalog', (t) => {
   const { view, catalog, set, time } = setUp([{ labels }])
   const first = view.document()
