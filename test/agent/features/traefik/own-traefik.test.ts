@@ -16,14 +16,13 @@ const REFUSAL: Refusal = {
 const DOCUMENT = { bytes: 0, isComplete: true }
 
 /** An agent that has just started on this data, with a clock of its own. */
-async function agent(t: Test, dataDir: string, bootId: string | null = 'first', isReady = true) {
+async function agent(dataDir: string, bootId: string | null = 'first', isReady = true) {
   const world = { now: 0, isReady }
   const own = new OwnTraefik(
     { dataDir, bootId },
     { isReady: () => world.isReady, now: () => world.now, log: silent },
   )
   await own.start()
-  own.look()
   const after = (ms: number): string | undefined => {
     world.now += ms
     return own.routes()?.state
@@ -36,30 +35,31 @@ async function agent(t: Test, dataDir: string, bootId: string | null = 'first', 
       own.answered(key, document)
     }
   }
-  const stop = (): Promise<void> => {
+  /** Also waits for the file, so that no write meets the removal of the folder. */
+  const look = (): Promise<void> => {
     own.look()
     return own.stop()
   }
-  t.teardown(stop)
-  return { own, world, after, poll, stop }
+  await look()
+  return { own, world, after, poll, look }
 }
 
 async function polled(t: Test, everyMs = 5000) {
   const dataDir = t.testdir()
-  const started = await agent(t, dataDir)
+  const started = await agent(dataDir)
   started.poll('a', 3, everyMs)
   return { ...started, dataDir }
 }
 
 t.test('a host that no Traefik polls is not judged, nor for a trial or a stranger', async (t) => {
-  const { own, after, poll, stop } = await agent(t, t.testdir())
+  const { own, after, poll, look } = await agent(t.testdir())
   poll('trial', 1, 0)
   own.polls.closed('trial', true)
   own.refused('other', REFUSAL)
   for (const key of ['x', 'y']) own.refused(key, { ...REFUSAL, address: '10.0.0.9', isLocal: false })
   t.match(own.refusals.list(), [{ address: '10.0.0.9' }])
   t.same([after(0), after(600_000)], [undefined, undefined])
-  await stop()
+  await look()
 })
 
 for (const everyMs of [5000, 30_000])
@@ -69,7 +69,7 @@ for (const everyMs of [5000, 30_000])
   })
 
 t.test('its end shows within 3 s, whatever its interval, and a quick restart does not', async (t) => {
-  const { own, after, poll } = await polled(t, 30_000)
+  const { own, after, poll, look } = await polled(t, 30_000)
   own.polls.closed('a', true)
   t.equal(after(1000), 'current')
   poll('b', 1, 0)
@@ -77,7 +77,7 @@ t.test('its end shows within 3 s, whatever its interval, and a quick restart doe
   own.polls.closed('b', true)
   t.same([after(3000), after(1)], ['current', 'none'])
   after(86_400_000)
-  own.look()
+  await look()
   t.equal(after(0), undefined, 'after a day it counts as removed')
 })
 
@@ -115,30 +115,29 @@ t.test(
 )
 
 t.test('Traefik keeps its routes while the agent restarts', async (t) => {
-  const { dataDir, stop } = await polled(t)
-  await stop()
-  const { own, world, after } = await agent(t, dataDir, 'first', false)
+  const { dataDir, look: store } = await polled(t)
+  await store()
+  const { own, world, after, look } = await agent(dataDir, 'first', false)
   t.equal(after(600_000), 'current')
   t.notOk(own.servesAlone, 'so an agent that is cut off must not replace them')
   world.isReady = true
-  own.look()
+  await look()
   t.same([after(24_000), after(1000)], ['current', 'none'])
 })
 
 t.test('after an upgrade, a Traefik that only its container shows has time to poll', async (t) => {
-  const { own, after, stop } = await agent(t, t.testdir())
+  const { own, after, look } = await agent(t.testdir())
   own.expect(true)
   t.same([after(24_000), after(1000)], ['current', 'none'])
-  await stop()
+  await look()
 })
 
 t.test('after a boot it has none until it polls, and gets what the agent knows alone', async (t) => {
-  const { dataDir, stop } = await polled(t)
-  await stop()
-  const first = await agent(t, dataDir, 'second', false)
+  const { dataDir, look: store } = await polled(t)
+  await store()
+  const first = await agent(dataDir, 'second', false)
   t.same(first.own.routes(), { state: 'none', why: 'it has not polled since the host started' })
-  await first.stop()
-  const { own, after, poll } = await agent(t, dataDir, 'second', false)
+  const { own, after, poll } = await agent(dataDir, 'second', false)
   t.notOk(own.servesAlone)
   after(5000)
   t.ok(own.servesAlone, 'also after another restart of the agent')
@@ -156,10 +155,10 @@ t.test('without a sign of a boot, nothing is served alone', async (t) => {
     ['{"bootId":"first"}', null],
   ] as const) {
     writeFileSync(join(dataDir, 'traefik.json'), text)
-    const { own, after, stop } = await agent(t, dataDir, bootId, false)
+    const { own, after, look } = await agent(dataDir, bootId, false)
     after(600_000)
     t.notOk(own.servesAlone, text)
-    await stop()
+    await look()
   }
 })
 
