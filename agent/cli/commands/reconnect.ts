@@ -25,7 +25,7 @@ export function reconnectCommand(io: CliIo): Command {
           io.print(`connected to ${address}`)
         } catch (error) {
           if (!(error instanceof CliError)) throw error
-          io.note(`error: ${error.message}`)
+          io.note(`constellation: ${error.message}`)
           io.exitCode = 1
         }
       }
