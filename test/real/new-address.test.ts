@@ -6,12 +6,21 @@ import { inNamespaces } from './broken-setups/trial.ts'
 import { unavailable } from './docker/own-namespace.ts'
 import { SCENARIOS } from './new-address/scenarios.ts'
 
-t.setTimeout(400_000)
-t.jobs = 2
+const INSIDE = join(import.meta.dirname, 'new-address/inside.ts')
+const TIMEOUT_MS = 450_000
 
-for (const name of Object.keys(SCENARIOS)) {
-  t.test(name, { skip: unavailable(['curl']) ?? false, timeout: 200_000 }, async (t) => {
-    const { code, out, err } = await inNamespaces(join(import.meta.dirname, 'new-address/inside.ts'), name)
-    t.equal(code, 0, name, { said: out + err })
-  })
-}
+t.setTimeout(TIMEOUT_MS)
+
+t.test(
+  'hosts whose addresses change',
+  { skip: unavailable(['curl']) ?? false, timeout: TIMEOUT_MS },
+  async (t) => {
+    // They mostly wait, so they run side by side.
+    await Promise.all(
+      Object.keys(SCENARIOS).map(async (name) => {
+        const { code, out, err } = await inNamespaces(INSIDE, name)
+        t.equal(code, 0, name, { said: out + err })
+      }),
+    )
+  },
+)

@@ -4,6 +4,8 @@ import { until } from '../../until.ts'
 import type { Host } from '../broken-setups/lab.ts'
 
 export const FILE = '/etc/constellation/constellation.yaml'
+/** A dozen agents may start at once, on cores that other tests use too. */
+const PATIENCE_MS = 120_000
 
 /** Makes a cluster of voters with `init` and `join`. `settings` gives further lines of each file. */
 export async function cluster(
@@ -14,7 +16,7 @@ export async function cluster(
     host.etc('constellation/constellation.yaml', `data_dir: ${host.dataDir}\n${settings(host)}\n`)
     await host.must(`constellation ${command} --node ${host.name}`)
     host.launch()
-    await host.answers('readyz')
+    await prints(host, 'curl -fsS 127.0.0.1:8500/readyz && echo answered', /answered/)
   }
   await prepare(first, 'init')
   const { token } = JSON.parse(await first.output('constellation invite --uses 3 --json'))
@@ -41,7 +43,10 @@ export async function together(places: readonly (readonly [Host, string])[]): Pr
       seen = nodes.flatMap(({ name, address, status }) => (status === 'alive' ? `${name} ${address}` : []))
       return isDeepStrictEqual(seen, expected)
     }
-    await until(isRight, { within: 60_000, why: () => [`${host.name} lists`, expected, 'but has', seen] })
+    await until(isRight, {
+      within: PATIENCE_MS,
+      why: () => [`${host.name} lists`, expected, 'but has', seen],
+    })
     await prints(host, 'curl -fsS -m 5 -X PUT -d 1 127.0.0.1:8500/v1/kv/written', /true/)
   }
 }
@@ -55,13 +60,14 @@ export function prints(host: Host, command: string, pattern: RegExp): Promise<st
       text = out + err
       return pattern.test(text) && text
     },
-    { within: 45_000, why: () => `"${command}" on ${host.name} prints ${pattern}, but:\n${text}` },
+    { within: PATIENCE_MS, why: () => `"${command}" on ${host.name} prints ${pattern}, but:\n${text}` },
   )
 }
 
 /** Waits until the agent of the host has logged this. */
 export async function logs({ name }: Host, pattern: RegExp): Promise<void> {
   await until(() => pattern.test(readFileSync(`/srv/${name}.log`, 'utf8')), {
+    within: PATIENCE_MS,
     why: `${name} logs ${pattern}`,
   })
 }
