@@ -60,6 +60,8 @@ interface TraefikView {
   lastFetch(): { readonly agoMs: number; readonly etag: string | null } | null
   /** `routes` is null if this host has no Traefik that polls this agent. */
   readonly own: { routes(): OwnRoutes | null }
+  /** Whether a Traefik has asked this agent lately. */
+  isPolled(): boolean
   /** For how long no Traefik has asked this agent for routes. */
   unpolledMs(): number
   /** How long a change of the catalog may wait before it is in the document. */

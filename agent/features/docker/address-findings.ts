@@ -7,9 +7,6 @@ import type { FindingSource } from '../../findings/source.ts'
 import { listed } from '../../findings/words.ts'
 import { finding } from './codes.ts'
 
-/** A Traefik that has not asked for so long gets no visitors. */
-const POLLED_MS = 120_000
-
 /** Usable containers of several hosts that are announced at one address. @param floating addresses that any host may have */
 export function twiceFindings(
   instances: readonly CatalogInstance[],
@@ -67,12 +64,8 @@ export function addressSources(host: Host): readonly FindingSource[] {
     [...store.services().keys()].flatMap((name) =>
       store.instances(name).filter((each) => containerAddress(each) !== null),
     )
-  const hasVisitors = () => {
-    const { traefik } = host.views
-    return traefik !== undefined && traefik.polls.list().length > 0 && traefik.unpolledMs() < POLLED_MS
-  }
   return [
     { isShared: true, find: () => twiceFindings(announced(), host.config().addresses.floating) },
-    { find: () => bridgeFindings(announced(), here, hasVisitors()) },
+    { find: () => bridgeFindings(announced(), here, host.views.traefik?.isPolled() === true) },
   ]
 }

@@ -12,7 +12,7 @@ const REPORT = 'traefik-pollers'
 const ASK_MS = 2000
 const POLLERS_MAX = 64
 /** Who has not polled for this long has stopped. */
-const RECENT_MS = 120_000
+export const RECENT_MS = 120_000
 /** Somebody who looks at the document once or twice does not depend on it. */
 const POLLS_MIN = 3
 

@@ -12,6 +12,7 @@ import type { Clock, Timers } from '../../../runtime/clock.ts'
 import { prioritiesOf, traefikOptions } from './options.ts'
 import { OwnTraefik } from './own-traefik.ts'
 import { isTraefik } from './poller.ts'
+import { RECENT_MS } from './pollers.ts'
 import { RouteMemory } from './route-memory.ts'
 import type { TraefikConfig } from './settings.ts'
 import { SilentHosts } from './silent-hosts.ts'
@@ -110,6 +111,11 @@ export class ReloadableTraefik {
     if (poll === undefined) return null
     const isLatest = poll.etag === this.#view.current(poll.local ?? undefined).etag
     return { agoMs: poll.agoMs, etag: isLatest ? this.#view.current().etag : null }
+  }
+
+  /** Whether a Traefik has asked this agent lately, so that visitors may pass this host. */
+  isPolled(): boolean {
+    return this.traefikPolls().some(({ agoMs }) => agoMs < RECENT_MS)
   }
 
   /** For how long no Traefik has asked this agent for routes. */

@@ -12,8 +12,6 @@ import { type Outcome, type Server, visit } from './server-probe.ts'
 /** The other nodes wait 6 s for the probes of this one. */
 const VISIT_MS = 4000
 const SERVERS_MAX = 128
-/** A Traefik that has not asked for so long gets no visitors. */
-const POLLED_MS = 120_000
 const FAILED = [500, 502, 503, 504]
 
 /** Services whose routes have no server because somebody has removed or taken out every copy. Failed copies are findings of their own. */
@@ -103,10 +101,13 @@ export function visitFindings(
   ]
 }
 
-/** Routes without servers, and for `status` and `doctor` one visit to each server from each host with a Traefik. */
+/**
+ * Routes without servers, and the visits for `status` and `doctor`. Each host with a Traefik connects to each server. Only the
+ * node that the command asks sends a request, so an application gets one however many hosts there are.
+ */
 export function serverSources(
   { node, membership }: Pick<Host, 'node' | 'membership'>,
-  traefik: Pick<ReloadableTraefik, 'latest' | 'traefikPolls'>,
+  traefik: Pick<ReloadableTraefik, 'latest' | 'isPolled'>,
   visitMs = VISIT_MS,
 ): readonly FindingSource[] {
   const contributions = async () => (await traefik.latest()).trace.contributions
@@ -114,18 +115,31 @@ export function serverSources(
     (await contributions())
       .filter(({ instance }) => membership.get(instance.node.record.id)?.status === 'alive')
       .flatMap((copy) => serversOf(copy).map((server) => ({ copy, server })))
-  const probe = async (): Promise<readonly Finding[]> => {
-    if (!traefik.traefikPolls().some(({ agoMs }) => agoMs < POLLED_MS)) return []
+  const visitAll = async (asks: boolean): Promise<readonly Finding[]> => {
+    const chosen = (await targets()).filter(({ server }) => !asks || server.site !== null)
     const visits = await Promise.all(
-      (await targets())
-        .slice(0, SERVERS_MAX)
-        .map(async (each) => ({ ...each, outcome: await visit(each.server, visitMs) })),
+      chosen.slice(0, SERVERS_MAX).map(async (each) => ({
+        ...each,
+        outcome: await visit(asks ? each.server : { ...each.server, site: null }, visitMs),
+      })),
     )
     // A copy that was stopped meanwhile is no server any more.
     const still = new Set((await targets()).map(({ server }) => formatHostPort(server)))
     return visits
-      .filter(({ server }) => still.has(formatHostPort(server)))
+      .filter(
+        ({ server, outcome }) =>
+          still.has(formatHostPort(server)) && asks !== (outcome.kind === 'unreachable'),
+      )
       .flatMap(({ copy, server, outcome }) => visitFindings(node, copy, server, outcome))
   }
-  return [{ isShared: true, find: async () => emptyRouteFindings(await contributions()) }, { probe }]
+  const hasVisitors = () =>
+    traefik.isPolled() || membership.members().some(({ meta }) => meta.lb !== undefined)
+  return [
+    {
+      isShared: true,
+      find: async () => emptyRouteFindings(await contributions()),
+      probe: async () => (hasVisitors() ? visitAll(true) : []),
+    },
+    { probe: async () => (traefik.isPolled() ? visitAll(false) : []) },
+  ]
 }

@@ -35,9 +35,16 @@ async function server(t: Test, treat: (socket: Socket) => void) {
 
 const answering = (status: number) => (socket: Socket) => socket.end(`HTTP/1.1 ${status} X\r\n\r\n`)
 
-async function probed(contributions: readonly unknown[], { polls = [{ agoMs: 0 }], status = 'alive' } = {}) {
-  const traefik = { latest: async () => ({ trace: { contributions } }), traefikPolls: () => polls }
-  const sources = serverSources({ node: 'n2', membership: { get: () => ({ status }) } }, traefik, 1000)
+/** `isAsked`: the command asks this node, and not another one. `meta`: that of another member. */
+async function probed(
+  contributions: readonly unknown[],
+  { isPolled = true, isAsked = true, status = 'alive', meta = {} } = {},
+) {
+  const traefik = { latest: async () => ({ trace: { contributions } }), isPolled: () => isPolled }
+  const membership = { get: () => ({ status }), members: () => [{ meta }] }
+  const sources = serverSources({ node: 'n2', membership }, traefik, 1000).filter(
+    ({ isShared }) => isAsked || !isShared,
+  )
   const found = await Promise.all(sources.map((source) => source.probe?.() ?? []))
   return found.flat().map(({ severity, code, seen }) => `${severity} ${code} ${seen}`)
 }
@@ -58,6 +65,14 @@ t.test('a server that fails its visitors is named', async (t) => {
   ])
 })
 
+t.test('a node without a Traefik sends the request, but need not reach the server', async (t) => {
+  const elsewhere = { isPolled: false, meta: { lb: 'floating' } }
+  const { port, listener } = await server(t, (socket) => socket.end())
+  t.match(await probed([copy({ port })], elsewhere), [/^fail server-failing /])
+  await once(listener.close(), 'close')
+  t.same(await probed([copy({ port })], elsewhere), [])
+})
+
 t.test('any other answer will do, and it is asked for as a visitor would', async (t) => {
   for (const status of [200, 302, 404, 501]) {
     const { port, requests } = await server(t, answering(status))
@@ -68,7 +83,8 @@ t.test('any other answer will do, and it is asked for as a visitor would', async
 
 t.test('no request goes to what Traefik on this host would not send plain HTTP to', async (t) => {
   const { port, requests } = await server(t, () => {})
-  t.same(await probed([copy({ port })], { polls: [] }), [], 'no Traefik here')
+  t.same(await probed([copy({ port })], { isPolled: false }), [], 'no Traefik anywhere')
+  t.same(await probed([copy({ port })], { isAsked: false }), [], 'the node that is asked sends the request')
   t.same(await probed([copy({ port })], { status: 'suspect' }), [], 'its host is the finding')
   t.same(await probed([copy({ port, status: 'critical' })]), [], 'it is no server')
   t.same(
