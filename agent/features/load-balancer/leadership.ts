@@ -46,7 +46,7 @@ export class LeadershipApart {
 
 /** The voter that should lead in place of this node; null if there is none. */
 function betterLeader(
-  { id: self, role, peers }: ConsensusStatus,
+  { id: self, role, peers, etcd }: ConsensusStatus,
   holders: readonly (string | undefined)[],
 ): string | null {
   if (role !== 'leader') return null
@@ -55,8 +55,8 @@ function betterLeader(
   const others = voters.filter(
     ({ id, connected, lastHeardMs }) => id !== self && connected && (lastHeardMs ?? 0) < HEARD_MS,
   )
-  // Without a majority of others the address could not leave this host anyway.
-  if (others.length <= voters.length / 2) return null
+  // Without a majority of others the address could not leave this host anyway. On etcd, one agent is enough.
+  if (etcd === undefined && others.length <= voters.length / 2) return null
   const [best] = others
     .filter(({ id, cordoned }) => !cordoned && positionOf(id) > positionOf(self))
     .sort((a, b) => positionOf(b.id) - positionOf(a.id) || (a.flaps ?? 0) - (b.flaps ?? 0))

@@ -6,7 +6,7 @@ import { silent } from '../../../consensus/cluster.ts'
 type Peers = Readonly<Record<string, Partial<RaftPeer>>>
 
 /** Three voters, of which `a` leads. */
-function cluster(holders: string[], differences: Peers = {}, role = 'leader') {
+function cluster(holders: string[], differences: Peers = {}, status: Partial<ConsensusStatus> = {}) {
   const sound = { voter: true, connected: true, cordoned: false, lastHeardMs: 0, flaps: 0 }
   const peers = Object.entries({ a: {}, b: {}, c: {}, ...differences }).map(([id, own]) => ({
     id,
@@ -15,7 +15,7 @@ function cluster(holders: string[], differences: Peers = {}, role = 'leader') {
   }))
   const heirs: string[] = []
   const client = {
-    status: () => ({ id: 'a', role, peers }) as unknown as ConsensusStatus,
+    status: () => ({ id: 'a', role: 'leader', peers, ...status }) as unknown as ConsensusStatus,
     transferLeadership: async (to = '') => {
       heirs.push(to)
       return to
@@ -64,6 +64,11 @@ for (const [what, holders, peers, heir] of CASES)
     t.equal(await cluster(holders, peers)(0, 2000), heir)
   })
 
+t.test('on etcd it goes to the only other agent', async (t) => {
+  const etcd = { problem: null, endpoints: [] }
+  t.equal(await cluster(['a'], { b: { connected: false } }, { etcd })(0, 2000), 'c')
+})
+
 t.test('a follower moves nothing', async (t) => {
-  t.equal(await cluster(['a'], {}, 'follower')(0, 2000), '')
+  t.equal(await cluster(['a'], {}, { role: 'follower' })(0, 2000), '')
 })
