@@ -38,6 +38,18 @@ export async function requestArp(
   }
 }
 
+/**
+ * `requestArp` without any run of `ip`, for a target that the kernel does not know. It has no effect if the routes lead elsewhere,
+ * and never rejects.
+ */
+export async function tryArp(from: string, target: string): Promise<void> {
+  const socket = createSocket('udp4')
+  await once(socket.bind(0, from), 'listening')
+    .then(() => sendByte(socket, target))
+    .catch(() => {})
+  socket.close()
+}
+
 /** Whether the kernel sends to all targets through one of these interfaces, and not by way of a router. */
 async function leavesThrough(
   devices: readonly string[],

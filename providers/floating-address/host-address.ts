@@ -1,5 +1,5 @@
 import { setTimeout as delay } from 'node:timers/promises'
-import { requestArp } from './arp.ts'
+import { requestArp, tryArp } from './arp.ts'
 import { carriersOf, chooseInterface, type Link, type Place, type Route } from './interface.ts'
 import { ip } from './ip.ts'
 import { isHostOf, spareAddress } from './subnet.ts'
@@ -58,29 +58,36 @@ export class HostAddress {
    * Adds the address or prolongs it, with a lifetime that has surely ended after `leftMs()`. That is asked when `ip` already runs,
    * and `ip` has a limited time to live. So the lifetime reaches the kernel within that time or never, however long the agent
    * stands still in between. Answers `absent` if the address is not there and too little time is left to add it.
+   * A new address gets one ARP request at once, because visitors wait and `announce` has to run `ip` twice first.
    */
   async put(leftMs: () => number): Promise<'added' | 'kept' | 'absent'> {
     let outcome: 'added' | 'kept' | 'absent' = 'absent'
     let endsAt = this.#endsAt
     let lastsMs: number | null = null
+    let spare: string | null = null
+    const isNew = this.#now() >= endsAt
     const next = (answers: readonly unknown[]): string[] => {
-      const { device } = this.#place(answers)
+      const { device, subnet } = this.#place(answers)
       const isThere = carriersOf(this.#address, answers[0] as Link[]).includes(device)
       const seconds = Math.floor((leftMs() - PUT_MS - KERNEL_LATE_MS) / 1000)
       if (isThere) outcome = 'kept'
       if (seconds < 1 || (isThere && this.#now() + seconds * 1000 < endsAt)) return []
       if (!isThere) outcome = 'added'
+      if (!isThere && isNew) spare = spareAddress(subnet, new Set([this.#address, ...usedAddresses(answers)]))
       endsAt = this.#now() + seconds * 1000
       lastsMs = seconds * 1000 + KERNEL_LATE_MS
       return [
         `address replace ${this.#address}/32 dev ${device} valid_lft ${seconds} preferred_lft ${seconds}`,
       ]
     }
-    await ip(this.#survey, { withinMs: PUT_MS, next }).finally(() => {
-      // `ip` has ended, so the lifetime has begun by now. One that has failed may have set it, or left the one before.
-      if (lastsMs !== null) this.#goneAt = Math.max(this.#goneAt, this.#now() + lastsMs)
-    })
+    await ip([...this.#survey, ...(isNew ? ['neighbour show'] : [])], { withinMs: PUT_MS, next }).finally(
+      () => {
+        // `ip` has ended, so the lifetime has begun by now. One that has failed may have set it, or left the one before.
+        if (lastsMs !== null) this.#goneAt = Math.max(this.#goneAt, this.#now() + lastsMs)
+      },
+    )
     this.#endsAt = endsAt
+    if (spare !== null) await tryArp(this.#address, spare)
     return outcome
   }
 
@@ -91,6 +98,7 @@ export class HostAddress {
         (device) => `address delete ${this.#address}/32 dev ${device}`,
       )
     await ip(['address show'], { next })
+    this.#endsAt = Number.NEGATIVE_INFINITY
   }
 
   /** The MAC address of another host that answers ARP for the address; null if none does. */
@@ -113,15 +121,14 @@ export class HostAddress {
    */
   async announce(byName: boolean): Promise<void> {
     const answers = await ip([...this.#survey, 'neighbour show'])
-    const [links, routes, neighbours] = answers as [Link[], Route[], Neighbour[]]
+    const [, routes, neighbours] = answers as [Link[], Route[], Neighbour[]]
     const { device, subnet, siblings } = this.#place(answers)
-    const own = links.flatMap((link) => link.addr_info.map(({ local }) => local))
-    const known = neighbours.flatMap(({ dst, lladdr }) => (lladdr === undefined ? [] : [dst]))
+    const known = knownOf(neighbours)
     const routers = routes.flatMap(({ gateway }) => gateway ?? [])
     const named = [...new Set([...routers, ...known])].filter(
       (each) => each !== this.#address && isHostOf(subnet, each),
     )
-    const spare = spareAddress(subnet, new Set([...own, ...known])) ?? named[0] ?? []
+    const spare = spareAddress(subnet, new Set(usedAddresses(answers))) ?? named[0] ?? []
     const targets = (byName ? named.slice(0, BY_NAME_MAX) : []).concat(spare)
     // Of two interfaces in one network, a strict rp_filter lets packets in only through the one that the route uses.
     await requestArp(this.#address, targets, device, siblings)
@@ -131,4 +138,14 @@ export class HostAddress {
   #place([links, routes]: readonly unknown[]): Place {
     return chooseInterface(this.#address, this.#interface, links as Link[], routes as Route[])
   }
+}
+
+function knownOf(neighbours: readonly Neighbour[]): string[] {
+  return neighbours.flatMap(({ dst, lladdr }) => (lladdr === undefined ? [] : [dst]))
+}
+
+/** The addresses of this host and of its known neighbours, by the answers to the survey and to `neighbour show`. */
+function usedAddresses([links, , neighbours]: readonly unknown[]): string[] {
+  const own = (links as Link[]).flatMap((link) => link.addr_info.map(({ local }) => local))
+  return [...own, ...knownOf(neighbours as Neighbour[])]
 }

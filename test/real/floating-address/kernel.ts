@@ -37,24 +37,17 @@ export async function kernelTests(t: Test): Promise<void> {
   })
 
   await t.test(
-    'it is gone when the host says so, although another address makes the kernel late',
-    async (t) => {
-      const late = hostAddress(ADDRESS)
-      await until(async () => (await late.put(() => 2900)) === 'added')
-      const goneAt = performance.now() + late.goneInMs
-      await until(() => late.goneInMs < 1400)
-      await run('ip address replace 10.66.0.1/24 dev k0')
-      await until(() => performance.now() >= goneAt)
-      t.notOk(isThere(), safety('an address ends before its lock'))
-    },
-  )
-
-  await t.test(
     'the neighbours hear of it at once, and the router and known ones are asked by name',
     async (t) => {
       await run('ip route add default via 10.66.0.7')
       await run('ip neighbour add 10.66.0.8 dev k0 lladdr 02:00:00:00:00:08 nud stale')
+      await run('ip neighbour flush to 10.66.0.254 dev k0')
       await until(() => host.put(() => 60_000))
+      t.match(
+        await run('ip -4 neighbour show dev k0 nud incomplete nud failed'),
+        /^10.66.0.254 /,
+        'with `put` already',
+      )
       await host.announce(true)
       t.strictSame(
         (await run('ip -4 neighbour show dev k0 nud incomplete nud failed')).match(/^\S+/gm)?.sort(),
@@ -88,5 +81,20 @@ export async function kernelTests(t: Test): Promise<void> {
     t.ok(isThere())
     await t.resolves(host.announce(true), 'NetworkManager adds the route after the address')
   })
+
+  await t.test(
+    'it is gone when the host says so, although another address makes the kernel late',
+    async (t) => {
+      await host.remove()
+      const late = hostAddress(ADDRESS)
+      await until(async () => (await late.put(() => 2900)) === 'added')
+      const goneAt = performance.now() + late.goneInMs
+      await until(() => late.goneInMs < 1400)
+      await run('ip address replace 10.66.0.1/24 dev k0 noprefixroute')
+      await until(() => performance.now() >= goneAt)
+      t.notOk(isThere(), safety('an address ends before its lock'))
+    },
+  )
+
   await run('ip link delete k0')
 }
