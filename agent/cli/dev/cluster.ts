@@ -101,7 +101,9 @@ async function startNode(
   ]
   const copy = options.demo ? await DemoCopy.start(plan.name, folder.path) : null
   const logFile = join(folder.path, `${plan.name}.log`)
-  const node = new NodeProcess({ plan, args, env: copy?.env ?? {}, logFile }, collaborators)
+  // Otherwise `status` would ask to set Docker up on a machine that has it.
+  const env = { CONSTELLATION_PROVIDERS_DOCKER: 'false', ...copy?.env }
+  const node = new NodeProcess({ plan, args, env, logFile }, collaborators)
   void node.exited.then(() => copy?.stop())
   return node
 }
