@@ -106,8 +106,9 @@ t.test('three hosts, each with a Traefik', { timeout: 170_000, skip: NO_TRAEFIK 
     await traefikOf(n1).serves('other')
     await Promise.all(cluster.agents.map((agent) => agent.kill()))
     n1.start()
-    await until(async () => ((await lastPoll(n1))?.count ?? 0) >= 4)
-    t.match(await lastPoll(n1), { status: 503 })
+    await until(async () => (await lastPoll(n1))?.status === 503, { within: 60_000 })
+    // After a boot, a poll of this length would get the own copies.
+    t.equal((await n1.ask('/api/v1/traefik?wait=6s', { timeoutMs: 30_000 })).status, 503)
     t.equal(await traefikOf(n1).visit('other'), 200)
   })
 
