@@ -54,7 +54,11 @@ export class Visitor {
   /** @param enter the words that run a program in the visitor's network namespace */
   constructor([program = '', ...words]: readonly string[], address: string, site: string) {
     const command = [process.execPath, join(import.meta.dirname, 'visit.ts'), address, site]
-    this.#child = spawn(program, [...words, ...command], { stdio: ['pipe', 'pipe', 'inherit'] })
+    // Linux may share the processors out by session, and the visitor must not wait for what the lab does.
+    this.#child = spawn(program, [...words, ...command], {
+      stdio: ['pipe', 'pipe', 'inherit'],
+      detached: true,
+    })
     this.#child.stdin.on('error', () => {})
     createInterface({ input: this.#child.stdout }).on('line', (line) => {
       const visit: Visit = JSON.parse(line)

@@ -31,7 +31,7 @@ export const STEADY: readonly Row[] = [
     what: `${LOOPS_PER_CORE} busy loops on each core, for ${WATCH_MS / 1000} s`,
     target: NO_FLAP,
     isOnce: true,
-    meanwhile: () => new Burn(LOOPS_PER_CORE * availableParallelism()),
+    meanwhile: () => new Burn(LOOPS_PER_CORE * availableParallelism(), true),
     play: flaps,
   },
 ]

@@ -66,7 +66,8 @@ export class Host {
    */
   async run(command: string, input = ''): Promise<Finished> {
     const [program = '', ...words] = this.enter()
-    return runCommand(program, [...words, 'sh', '-ec', command], {
+    // As a login does, the command gets a session of its own, and with it its own share of the processors.
+    return runCommand(program, [...words, 'setsid', '--wait', 'sh', '-ec', command], {
       env: { PATH, HOME: '/root', DEBIAN_FRONTEND: 'noninteractive' },
       timeoutMs: COMMAND_MS_MAX,
       input,
