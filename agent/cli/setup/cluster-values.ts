@@ -7,7 +7,13 @@ import { type Change, edit, ownValues } from '../../cluster/settings/edit.ts'
 import { effectiveConfig } from '../../cluster/settings/effective.ts'
 import { SettingsError } from '../../cluster/settings/errors.ts'
 import type { Listing } from '../../cluster/settings/listing.ts'
-import { readSeen, type SeenRecord, type SettingsRecord, seenFile } from '../../cluster/settings/record.ts'
+import {
+  BY_INIT,
+  readSeen,
+  type SeenRecord,
+  type SettingsRecord,
+  seenFile,
+} from '../../cluster/settings/record.ts'
 import { spoken, valueText } from '../../cluster/settings/value-text.ts'
 import type { Config } from '../../config/types.ts'
 import type { SettingValues, SetupChoices, SetupFlag } from '../../contract/setup.ts'
@@ -126,7 +132,7 @@ export async function untilSeen(own: Config, changes: readonly Change[]): Promis
 function withValues({ record, changes }: Edited, own: Config, values: SettingValues, prefix: string): Edited {
   const setAt = new Date().toISOString().replace(/\.\d+/, '')
   try {
-    const next = edit(record, values, { own, setBy: `init on ${own.node.name}`, setAt })
+    const next = edit(record, values, { own, setBy: BY_INIT + own.node.name, setAt })
     return { record: next.record, changes: [...changes, ...next.changes] }
   } catch (error) {
     throw error instanceof SettingsError ? new JoinError('JON_USAGE', prefix + error.message) : error

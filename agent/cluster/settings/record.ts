@@ -25,6 +25,9 @@ export interface SeenRecord {
   readonly isProposal?: boolean
 }
 
+/** `setBy` of the values that a cluster was created with begins so. The name of the node follows. */
+export const BY_INIT = 'init on '
+
 export const RECORD_BYTES_MAX = 64 * 1024
 const NOTHING_SEEN: SeenRecord = { clusterId: null, index: 0, settings: {} }
 

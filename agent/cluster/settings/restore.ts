@@ -2,21 +2,27 @@ import { isDeepStrictEqual } from 'node:util'
 import { type KeyRecord, SETTINGS_KEY } from '../../../consensus/client.ts'
 import { counted } from '../../findings/words.ts'
 import type { Decision, Target } from '../snapshot/decision.ts'
-import { decodeRecord } from './record.ts'
+import { BY_INIT, decodeRecord } from './record.ts'
 
-/** Decides whose settings count after a restore. A snapshot of this cluster needs no choice and brings its settings back. */
+/**
+ * Decides whose settings count after a restore. A snapshot of this cluster needs no choice and brings its settings back. Nor does
+ * one that only lacks what `init` gave this cluster, which then stays.
+ */
 export function decideSettings(saved: readonly KeyRecord[], { view, isOwn, choices }: Target): Decision {
   const present = view.kvGet(SETTINGS_KEY)
   const ours = decodeRecord(present?.value) ?? {}
   const theirs = decodeRecord(saved[0]?.value) ?? {}
-  const differing = Object.keys({ ...ours, ...theirs })
-    .filter((name) => !isDeepStrictEqual(ours[name]?.value, theirs[name]?.value))
-    .join(', ')
-  if (choices.settings === 'keep') {
+  const names = Object.keys({ ...ours, ...theirs }).filter(
+    (name) => !isDeepStrictEqual(ours[name]?.value, theirs[name]?.value),
+  )
+  const differing = names.join(', ')
+  const needsChoice = differing !== '' && !isOwn && choices.settings === undefined
+  const isOnlyInit = names.every((name) => !(name in theirs) && ours[name]?.setBy.startsWith(BY_INIT))
+  if (choices.settings === 'keep' || (needsChoice && isOnlyInit)) {
     const detail = differing === '' ? 'the snapshot has the same' : `the snapshot differs in ${differing}`
     return { outcome: 'kept', detail, records: present === undefined ? [] : [present] }
   }
-  if (differing !== '' && !isOwn && choices.settings === undefined) {
+  if (needsChoice) {
     return {
       refusal: `this snapshot is of another cluster and would change ${differing}; choose with --settings keep or --settings restore (?settings= over HTTP)`,
     }

@@ -1,10 +1,11 @@
 import { join } from 'node:path'
 import t from 'tap'
+import { withDefaults } from '../../../../agent/cli/setup/cluster-values.ts'
 import { encodeRecord } from '../../../../agent/cluster/settings/record.ts'
 import { SETTINGS_KEY } from '../../../../consensus/client.ts'
 import { inProcess } from '../../cli/run.ts'
 import { withOptions } from '../../tables.ts'
-import { nodesWith, recordOf } from './nodes.ts'
+import { configOf, nodesWith, recordOf } from './nodes.ts'
 
 const DOMAIN = 'providers.traefik.domain'
 const OLD = 'providers: { traefik: { domain: old.example } }'
@@ -148,4 +149,23 @@ t.test('a restore brings the settings back, and asks first in another cluster', 
   )
   await run('snapshot restore --settings restore', file)
   t.equal(await learners(), '1')
+})
+
+t.test('what init has set needs no choice if the snapshot says nothing about it', async (t) => {
+  const { run, folder, status, client } = await nodesWith(t, '')
+  const [bare, other] = [join(folder, 'bare.tgz'), join(folder, 'other.tgz')]
+  await run('kv put a saved')
+  await run('snapshot save', bare)
+  await run('settings set providers.traefik.retries false')
+  await run('snapshot save', other)
+  await run('kv put a later')
+  status.clusterId = 'new'
+  const { record } = withDefaults({ record: {}, changes: [] }, configOf(folder, ''), {
+    'providers.traefik.retries': true,
+  })
+  await client.propose({ type: 'kv.set', key: SETTINGS_KEY, value: encodeRecord(record), flags: 0n })
+  t.match(await run('snapshot restore', bare), { code: 0, out: /settings +kept/ })
+  t.match((await run('kv get a')).out, 'saved')
+  t.match((await run('settings get providers.traefik.retries')).out, 'true')
+  t.match(await run('snapshot restore', other), { code: 1, err: /would change providers.traefik.retries/ })
 })
