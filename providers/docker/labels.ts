@@ -237,6 +237,12 @@ export function hasRoutes(labels: Readonly<Record<string, string>>): boolean {
   return Object.keys(labels).some((label) => /^traefik\.(http|tcp|udp)\./i.test(label))
 }
 
+/** True if Traefik sends visitors to the container: `traefik.enable` says so, or else a label defines a route. */
+export function isBehindTraefik(labels: Readonly<Record<string, string>>): boolean {
+  const [, enable] = Object.entries(labels).find(([label]) => label.toLowerCase() === 'traefik.enable') ?? []
+  return readFlag(enable) ?? hasRoutes(labels)
+}
+
 function registratorWishes(
   sorted: readonly (readonly [string, string])[],
   ports: Container['ports'],

@@ -3,7 +3,7 @@ import { setImmediate as turn } from 'node:timers/promises'
 import type { Timers } from '../../runtime/clock.ts'
 import { within } from '../../runtime/wait.ts'
 import type { Place } from './endpoints.ts'
-import { hasRoutes } from './labels.ts'
+import { isBehindTraefik } from './labels.ts'
 import type { Translation } from './translate.ts'
 
 /** What {@link Starts} works with. */
@@ -70,7 +70,7 @@ export class Starts {
     const { container, service, isComplete, status, place, probe } = translation
     const [main] = service?.endpoints ?? []
     if (!isComplete || place === null || main?.protocol !== 'tcp') return translation
-    if (container.health !== null || probe !== null || !isRouted(container.labels)) return translation
+    if (container.health !== null || probe !== null || !isBehindTraefik(container.labels)) return translation
     let run = this.#runs.get(container.id)
     if (run === undefined) {
       run = { startedAt: container.startedAt, hold: new AbortController() }
@@ -99,10 +99,6 @@ export class Starts {
     hold.abort()
     onChange()
   }
-}
-
-function isRouted(labels: Readonly<Record<string, string>>): boolean {
-  return hasRoutes(labels) || Object.keys(labels).some((label) => label.toLowerCase() === 'traefik.enable')
 }
 
 /**

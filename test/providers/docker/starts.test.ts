@@ -70,6 +70,7 @@ t.test('what ran before the agent, has a check or has no route is not held back'
     { health: 'healthy' },
     { labels: { ...WEB.labels, 'constellation.check.http': '/' } },
     { labels: { 'constellation.enable': 'true' } },
+    { labels: { 'constellation.enable': 'true', 'traefik.enable': 'false' } },
     { ports: { '53/udp': ['0.0.0.0:53'] } },
     { ports: {} },
   ]
