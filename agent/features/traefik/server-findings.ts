@@ -83,22 +83,19 @@ export function visitFindings(
         ...explained(`${who} takes no connections`, `${from} cannot reach ${at} (${outcome.how})`),
       }),
     ]
-  if (outcome.kind !== 'answered')
-    return [
-      finding('server-failing', {
-        ...about,
-        ...explained(`${who} does not answer`, `${at}: ${outcome.how}`),
-      }),
-    ]
   // Whoever has written a check knows better which answer is right.
-  if (!FAILED.includes(outcome.status ?? 0) || checks.some(({ type }) => type === 'http')) return []
-  return [
-    finding('server-failing', {
-      ...about,
-      severity: 'warn',
-      ...explained(`${who} answers with an error`, `${at} answers ${outcome.status} to HEAD /`),
-    }),
+  const isChecked = checks.some(({ type }) => type === 'http')
+  const failing = (severity: Finding['severity'], what: string, detail: string): readonly Finding[] => [
+    finding('server-failing', { ...about, severity, ...explained(`${who} ${what}`, detail) }),
   ]
+  if (outcome.kind === 'mute')
+    return failing(isChecked ? 'warn' : 'fail', 'does not answer', `${at}: ${outcome.how}`)
+  if (isChecked) return []
+  // A server may do this on purpose to a path or a method that it does not serve.
+  if (outcome.kind === 'closed')
+    return failing('warn', 'does not answer', `${at} closes the connection after HEAD /`)
+  if (!FAILED.includes(outcome.status ?? 0)) return []
+  return failing('warn', 'answers with an error', `${at} answers ${outcome.status} to HEAD /`)
 }
 
 /**

@@ -9,7 +9,10 @@ export interface Server extends HostPort {
 
 /** How a server has treated one visitor. */
 export type Outcome =
-  | { readonly kind: 'unreachable' | 'mute'; readonly how: string }
+  | { readonly kind: 'unreachable'; readonly how: string }
+  | { readonly kind: 'mute'; readonly how: string }
+  /** It has taken the request and ended the connection. */
+  | { readonly kind: 'closed' }
   /** `status` is null if nothing was asked, or if the answer was not HTTP. */
   | { readonly kind: 'answered'; readonly status: number | null }
 
@@ -29,12 +32,14 @@ export function visit({ host, port, site }: Server, timeoutMs: number): Promise<
       socket.destroy()
       resolve(outcome)
     }
-    const fail = (before: string, after: string): void =>
-      end(isConnected ? { kind: 'mute', how: after } : { kind: 'unreachable', how: before })
-    const timer = setTimeout(fail, timeoutMs, 'no answer', `no answer within ${timeoutMs / 1000} s`)
-    const closed = 'it closes the connection without an answer'
-    socket.on('error', ({ code = '' }: NodeJS.ErrnoException) => fail(REASONS[code] ?? code, closed))
-    socket.on('end', () => fail('closed', closed))
+    const fail = (how: string, connected: Outcome): void =>
+      end(isConnected ? connected : { kind: 'unreachable', how })
+    const mute: Outcome = { kind: 'mute', how: `no answer within ${timeoutMs / 1000} s` }
+    const timer = setTimeout(fail, timeoutMs, 'no answer', mute)
+    socket.on('error', ({ code = '' }: NodeJS.ErrnoException) =>
+      fail(REASONS[code] ?? code, { kind: 'closed' }),
+    )
+    socket.on('end', () => fail('closed', { kind: 'closed' }))
     socket.on('data', (chunk: Buffer) => {
       const [, status] = /^HTTP\/1\.\d (\d{3})/.exec(chunk.toString('latin1', 0, 12)) ?? []
       end({ kind: 'answered', status: status === undefined ? null : Number(status) })

@@ -52,8 +52,8 @@ async function probed(
 t.test('a server that fails its visitors is named', async (t) => {
   const cases = [
     [() => {}, /^fail server-failing "web" on n1 .*no answer within 1 s$/],
-    [(socket: Socket) => socket.resetAndDestroy(), /^fail server-failing .*closes the connection/],
-    [(socket: Socket) => socket.end(), /^fail server-failing .*closes the connection/],
+    [(socket: Socket) => socket.resetAndDestroy(), /^warn server-failing .*closes the connection/],
+    [(socket: Socket) => socket.end(), /^warn server-failing .*closes the connection/],
     [answering(502), /^warn server-failing .*answers 502/],
   ] as const
   for (const [treat, says] of cases)
@@ -65,10 +65,20 @@ t.test('a server that fails its visitors is named', async (t) => {
   ])
 })
 
+t.test('a copy whose HTTP check passes is no failure, whatever it does with HEAD /', async (t) => {
+  const checked = async (treat: (socket: Socket) => void) => {
+    const plain = copy({ port: (await server(t, treat)).port })
+    return probed([{ ...plain, instance: { ...plain.instance, checks: [{ type: 'http' }] } }])
+  }
+  t.same(await checked(answering(502)), [])
+  t.same(await checked((socket) => socket.end()), [], 'as nginx does with `return 444`')
+  t.match(await checked(() => {}), [/^warn server-failing .*no answer within 1 s$/])
+})
+
 t.test('a node without a Traefik sends the request, but need not reach the server', async (t) => {
   const elsewhere = { isPolled: false, meta: { lb: 'floating' } }
   const { port, listener } = await server(t, (socket) => socket.end())
-  t.match(await probed([copy({ port })], elsewhere), [/^fail server-failing /])
+  t.match(await probed([copy({ port })], elsewhere), [/^warn server-failing /])
   await once(listener.close(), 'close')
   t.same(await probed([copy({ port })], elsewhere), [])
 })
