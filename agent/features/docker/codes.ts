@@ -26,7 +26,7 @@ export const DOCKER_CODES = {
     severity: 'warn',
     afterMs: 60_000,
     meaning:
-      'A host has Docker, and nobody has set `providers.docker`, so its containers get no traffic. The agent tells this if other hosts have containers as services. `status` and `doctor` also look for labelled containers on their own host.',
+      'A host has Docker, and nobody has set `providers.docker`, so its containers get no traffic. The agent tells this if other hosts have containers as services. `status` and `doctor` also look for labelled containers on their own host, if their user may open the socket.',
     remedy:
       'Run `sudo constellation setup --docker` on that host. If its containers are not meant to be services, set `providers.docker: false` there.',
   },

@@ -38,10 +38,9 @@ export async function labelledContainers({ node, checks, env }: CallerHost): Pro
     if (names.length === 0) return []
     const seen = `Docker on ${node} runs ${counted(names.length, 'container')} with labels that nobody reads: ${listed(names)}`
     return [finding('docker-off', { node, seen })]
-  } catch (error) {
-    if (Object(error).code !== 'DKR_DENIED') return []
-    const seen = `${node} has Docker, but its agent does not read it, and this user may not look for labelled containers`
-    return [finding('docker-off', { node, seen })]
+  } catch {
+    // Many hosts have Docker for other things, so a socket that this user cannot read shows nothing wrong.
+    return []
   }
 }
 

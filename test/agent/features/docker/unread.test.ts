@@ -1,6 +1,6 @@
-import { mkdtempSync, rmSync } from 'node:fs'
+import { chmodSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 import t, { type Test } from 'tap'
 import { besideOthers, labelledContainers, NOT_SET } from '../../../../agent/features/docker/unread.ts'
 import { EngineServer } from '../../../providers/docker/engine-server.ts'
@@ -28,6 +28,19 @@ t.test('running containers with labels are named, unless Docker is off on purpos
   const asked = server.requests.length
   t.same(await look([]), [])
   t.equal(server.requests.length, asked)
+})
+
+t.test('a user who may not open the socket has seen nothing wrong', async (t) => {
+  const { socket } = await engine(t)
+  const look = () =>
+    labelledContainers({ node: 'n1', checks: [NOT_SET], env: { DOCKER_HOST: `unix://${socket}` } })
+  // The first look loads modules, which the other user may be unable to read.
+  await look()
+  chmodSync(dirname(socket), 0o755)
+  chmodSync(socket, 0)
+  const user = process.geteuid()
+  if (user === 0) process.seteuid(65_534)
+  t.same(await look().finally(() => process.seteuid(user)), [])
 })
 
 t.test('the agent tells a default from a choice', async (t) => {
