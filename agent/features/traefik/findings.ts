@@ -66,8 +66,8 @@ function ownSource(
       const refusals = own.refusals.list()
       const isExplained = own.readyMs < FIRST_POLL_MS || refusals.some(({ isLocal }) => isLocal)
       const getsVisitors = leases
-        .list()
-        .some((lease) => lease.name.startsWith('lb_') && lease.holder === node && !('idle' in lease))
+        .annotated()
+        .some(({ name, holder, idle }) => name.startsWith('lb_') && holder === node && !idle)
       return [
         ...refusalFindings(node, refusals),
         ...(isExplained ? [] : unfetchedFindings(node, own.routes(), getsVisitors)),

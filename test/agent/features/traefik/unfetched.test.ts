@@ -1,0 +1,23 @@
+import { once } from 'node:events'
+import { Agent, get } from 'node:http'
+import t from 'tap'
+import { until } from '../../../until.ts'
+import { localCluster } from '../../local-cluster.ts'
+
+t.setTimeout(120_000)
+
+t.test('a stopped Traefik is only a warning where no address and no zone lead visitors to it', async (t) => {
+  const { n1 } = await localCluster(t, ['n1'])
+  const url = `http://${n1.address}/api/v1`
+  await until(async () => (await fetch(`${url}/traefik`)).ok)
+  await until(async () => /lb_leader +n1/.test((await n1.run('leases')).out))
+  const agent = new Agent({ keepAlive: true, maxSockets: 1 })
+  for (let i = 0; i < 3; i++) {
+    const poll = get(`${url}/traefik`, { agent, headers: { 'user-agent': 'Go-http-client/1.1' } })
+    const [response] = await once(poll, 'response')
+    await once(response.resume(), 'end')
+  }
+  agent.destroy()
+  await until(async () => (await n1.run('status')).out.includes('[traefik-not-fetching]'))
+  t.match(await n1.run('status'), { code: 0, out: /^warn .*Traefik on n1 does not fetch its routes/m })
+})
