@@ -35,7 +35,7 @@ export const TRAEFIK_CODES = {
     check: 'traefik',
     severity: 'fail',
     meaning:
-      'The polls of a Traefik are refused, for its token or for the host name that it asks. It keeps old routes, or has none.',
+      'The polls of a Traefik are refused, for its token or for the host name that it asks. It keeps old routes, or has none. For one on another host that has got no routes since the agent started, this is a warning.',
     remedy:
       'On its host, `sudo constellation setup --traefik` gives our Traefik a new token. For one of your own, `constellation traefik config` prints the settings, with a token of the policy builtin/traefik.',
   },
@@ -46,7 +46,7 @@ export const TRAEFIK_CODES = {
     meaning:
       'The Traefik of a host no longer polls its agent. This is a failure while that host gets the visitors.',
     remedy:
-      'See that it runs, and what its log says; `constellation traefik config` prints settings that work. If you have removed it, this ends after a day.',
+      'See that it runs, and what its log says; `constellation traefik config` prints settings that work. If you have removed it, this ends after a day, or when you delete `traefik.json` in `data_dir` while the agent is stopped.',
   },
   'traefik-docker-provider': {
     check: 'traefik',

@@ -1,5 +1,5 @@
 import type { DockerReport } from '../../../providers/docker/report.ts'
-import type { Refusal } from '../../../providers/traefik/refusals.ts'
+import type { ListedRefusal } from '../../../providers/traefik/refusals.ts'
 import { explained, type Finding } from '../../findings/finding.ts'
 import type { OwnRoutes } from '../../http/collaborators.ts'
 import { finding } from './codes.ts'
@@ -10,21 +10,26 @@ const TOKEN_FAULTS = {
   'weak-token': 'its token lacks the policy builtin/traefik',
 } as const
 
-/** Traefiks that poll `node` and are refused. */
-export function refusalFindings(node: string, refusals: readonly Refusal[]): readonly Finding[] {
-  return refusals.map(({ address, isLocal, status, cause, text }) => {
+/** Traefiks that poll `node` and are refused. A stranger needs no token for this, so it is only a warning and is not quoted. */
+export function refusalFindings(node: string, refusals: readonly ListedRefusal[]): readonly Finding[] {
+  return refusals.map(({ address, isLocal, isStranger, status, cause, text }) => {
     const who = isLocal
       ? `Traefik on ${node} gets no routes`
       : `Traefik at ${address} gets no routes from ${node}`
-    const about = { node, ...(!isLocal && { subject: address }) }
+    const about = {
+      node,
+      severity: isStranger ? 'warn' : 'fail',
+      ...(!isLocal && { subject: address }),
+    } as const
     const refused = `its polls are refused with ${status}`
     if (cause !== 'host-name' && cause !== 'other')
       return finding('traefik-refused', {
         ...about,
         ...explained(who, `${refused}, because ${TOKEN_FAULTS[cause]}`),
       })
-    const remedy = `${cause === 'host-name' ? 'Add the name to `http.hosts` and reload the agent, or correct' : 'Correct'} Traefik's \`providers.http\`: \`constellation traefik config\` prints one that works.`
-    return finding('traefik-refused', { ...about, ...explained(who, `${refused}: ${text}`), remedy })
+    const remedy = `${cause === 'host-name' ? 'Add the name that it asks to `http.hosts` and reload the agent, or correct' : 'Correct'} Traefik's \`providers.http\`: \`constellation traefik config\` prints one that works.`
+    const detail = isStranger ? refused : `${refused}: ${text}`
+    return finding('traefik-refused', { ...about, ...explained(who, detail), remedy })
   })
 }
 

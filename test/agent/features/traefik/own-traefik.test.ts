@@ -2,6 +2,7 @@ import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import t, { type Test } from 'tap'
 import { RoutesCheck } from '../../../../agent/features/load-balancer/routes-check.ts'
+import { refusalFindings } from '../../../../agent/features/traefik/own-findings.ts'
 import { OwnTraefik } from '../../../../agent/features/traefik/own-traefik.ts'
 import type { Refusal } from '../../../../providers/traefik/refusals.ts'
 import { silent } from '../../../consensus/cluster.ts'
@@ -60,6 +61,23 @@ t.test('a host that no Traefik polls is not judged, nor for a trial or a strange
   t.match(own.refusals.list(), [{ address: '10.0.0.9' }])
   t.same([after(0), after(600_000)], [undefined, undefined])
   await look()
+})
+
+t.test('refused strangers are no failure, put no words into a finding, and hide no Traefik', async (t) => {
+  const { own } = await agent(t.testdir())
+  const refuse = (address: string, isLocal = false): void => {
+    for (const key of ['x', 'y'])
+      own.refused(key, { ...REFUSAL, address, isLocal, cause: 'host-name', text: 'add asked.example' })
+  }
+  own.refusals.end('10.0.0.2')
+  refuse('127.0.0.1', true)
+  refuse('10.0.0.2')
+  for (let i = 0; i < 40; i++) refuse(`192.0.2.${i}`)
+  const [local, known, ...strangers] = refusalFindings('n1', own.refusals.list())
+  t.match(local, { severity: 'fail', seen: /Traefik on n1 .*asked\.example/ })
+  t.match(known, { severity: 'fail', seen: /10\.0\.0\.2 .*asked\.example/ })
+  t.same([strangers.length, ...new Set(strangers.map(({ severity }) => severity))], [14, 'warn'])
+  t.notMatch(JSON.stringify(strangers), 'asked.example')
 })
 
 for (const everyMs of [5000, 30_000])
