@@ -74,7 +74,7 @@ async function main(names: readonly string[], options: Options): Promise<void> {
   const machine = { cores: availableParallelism(), load: loadavg()[2], seconds: Math.round(process.uptime()) }
   if (options.json) print(JSON.stringify({ rounds, ...machine, rows: judged }, null, 2))
   else {
-    print(tableText(judged, contenders))
+    print(tableText(judged, contenders, isShort))
     print(
       `\nmedian of ${rounds}; ${machine.cores} cores, load ${machine.load?.toFixed(1)}; ${machine.seconds} s`,
     )

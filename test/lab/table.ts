@@ -79,16 +79,21 @@ function seconds(ms: number): string {
   return `${(ms / 1000).toFixed(ms < 1000 ? 2 : 1)} s`
 }
 
-/** The table in Markdown, and below it each problem. */
-export function tableText(rows: readonly Judged[], contenders: readonly Contender[]): string {
+/** The table in Markdown, and below it each problem. The short form does not judge the targets, so it claims none. */
+export function tableText(
+  rows: readonly Judged[],
+  contenders: readonly Contender[],
+  isShort = false,
+): string {
   const cell = (played: Played | undefined): string => {
     if (played === undefined) return '-'
     if (played.error !== null) return 'did not end'
     return [figuresText(played.median), ...played.named.map((code) => `\`${code}\``)].join(', ')
   }
+  const passed = isShort ? 'sane' : 'met'
   const verdict = ({ problems }: Judged): string => {
     const all = Object.values(problems)
-    return all.length === 0 ? '-' : all.flat().length === 0 ? 'met' : 'MISSED'
+    return all.length === 0 ? '-' : all.flat().length === 0 ? passed : 'MISSED'
   }
   const head = ['event', ...contenders.map(({ name }) => name), 'target', 'verdict']
   const body = rows.map((row) => [

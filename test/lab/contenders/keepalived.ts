@@ -21,7 +21,7 @@ const APP = `services:
 
 /**
  * What people build otherwise: keepalived moves the address, Consul checks the copies, and Traefik reads Consul's catalog.
- * keepalived has its default times. Consul and Traefik are set to react fast: `watch`, stale reads, a check each second, and
+ * keepalived has its default times. Consul and Traefik are set to react fast: `watch`, a check each second, and
  * the Raft timing for production.
  * @param isTuned Traefik also gets a retry middleware and a short dial timeout, which an expert would add by hand
  */
@@ -133,7 +133,8 @@ function traefikConfiguration(isTuned: boolean): object {
     ping: {},
     providers: {
       providersThrottleDuration: '50ms',
-      consulCatalog: { exposedByDefault: false, watch: true, stale: true },
+      // With `stale` as well, a Traefik has missed the return of a copy for minutes.
+      consulCatalog: { exposedByDefault: false, watch: true },
     },
     ...(isTuned && { serversTransport: { forwardingTimeouts: { dialTimeout: '400ms' } } }),
   }
