@@ -77,6 +77,10 @@ async function servers(host: Host): Promise<string[]> {
 
 async function trouble(lab: Lab): Promise<string | null> {
   for (const host of lab.hosts) {
+    // By itself, Consul calls a failed member only every 30 s, which would add minutes to the run.
+    const members = await consul<{ Addr: string; Status: number }[]>(host, 'agent/members')
+    for (const { Addr } of members.filter(({ Status }) => Status === SERF_FAILED))
+      await host.run(`${CURL} -X PUT ${CONSUL}/agent/join/${Addr}`)
     const { length } = await consul<unknown[]>(host, 'health/service/web?passing')
     if (length !== 3) return `${host.name} knows ${length} healthy copies`
   }
