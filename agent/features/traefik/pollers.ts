@@ -1,12 +1,12 @@
 import type { FastifyRequest } from 'fastify'
 import { type Static, Type } from 'typebox'
 import type { Member } from '../../../discovery/membership/types.ts'
+import type { Poll } from '../../../providers/traefik/polls.ts'
 import type { Host } from '../../contract/host.ts'
 import { allParams, hasParam } from '../../http/base/query.ts'
 import type { Routes } from '../../http/route-table.ts'
 import { BUILT_IN_TOKEN } from '../../security/access/state/built-in.ts'
 import { isTraefik, mayPoll } from './poller.ts'
-import type { ReloadableTraefik } from './reloadable-traefik.ts'
 
 const REPORT = 'traefik-pollers'
 const ASK_MS = 2000
@@ -42,7 +42,7 @@ export class Pollers {
   /** Also answers the other nodes. `traefik`: null while the provider is off on this one. */
   constructor(
     host: Pick<Host, 'reports' | 'membership'>,
-    traefik: Pick<ReloadableTraefik, 'recentPolls'> | null,
+    traefik: { recentPolls(): readonly (Poll & { readonly agoMs: number })[] } | null,
   ) {
     this.#with = host
     host.reports.offer(REPORT, () =>
