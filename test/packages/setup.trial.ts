@@ -26,8 +26,10 @@ t.test(
     await t.test('init checks before it changes', (t) => checksFirst(t, n1))
     await t.test('a bare init offers what it finds', (t) => offers(t, n1))
     await n1.must(`${SITE}; constellation access enable`)
-    const line = /constellation join \S+.*/.exec(await n1.must('constellation invite --uses 2'))?.[0] ?? ''
-    t.match(line, / --docker --traefik$/)
+    const invited = await n1.run('constellation invite --uses 2')
+    t.match(invited.out, /constellation join \S+$/m, 'for a script the token stays the last word')
+    t.match(invited.err, /add: --docker --traefik$/m)
+    const line = `${/constellation join \S+/.exec(invited.out)?.[0]} --docker --traefik`
     await t.test('a join that failed halfway is mended by repeating it', (t) => mends(t, n2, line))
     await t.test('setup on a member', (t) => member(t, n3, line.replace(/ --.*/, '')))
     // These two leave each other alone, and each waits much of its time.

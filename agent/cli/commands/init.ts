@@ -34,7 +34,7 @@ export function initCommand(io: CliIo): Command {
         { ...setup, steps: new HostSetup(wishes, setup, io.tables.setups) },
       )
       if (hosts === null) return
-      await printInvitation(options, io)
+      await printInvitation(options, io, io.isTerminal || Object.keys(wishes.choices).length > 0)
       if (hosts < 3) io.print('Two hosts survive no failure, three survive one.')
     },
   )

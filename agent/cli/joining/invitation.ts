@@ -15,10 +15,15 @@ export async function order<Given extends OperatorRequest>(
   return await askOwnAgent(new Installation(places, io), given)
 }
 
-/** Makes an invitation and prints the line for the other hosts. @throws ConfigError, JoinError */
+/**
+ * Makes an invitation and prints the line for the other hosts.
+ * @param hasFlags whether the line gets the set-up flags of this host. Scripts of earlier releases take its last word for the token.
+ * @throws ConfigError, JoinError
+ */
 export async function printInvitation(
   options: Places & TermOptions & { readonly json?: boolean },
   io: CliIo,
+  hasFlags = io.isTerminal,
 ): Promise<void> {
   const { uses, ttl, name = null } = options
   const made = await order({ order: 'invite', uses, ttlMs: Math.round(ttl), name }, options, io)
@@ -35,10 +40,11 @@ export async function printInvitation(
   io.print([
     `Run this on ${uses === 1 ? 'the new host' : 'each other host'}:`,
     '',
-    `  sudo constellation join ${[made.token, ...flags].join(' ')}`,
+    `  sudo constellation join ${[made.token, ...(hasFlags ? flags : [])].join(' ')}`,
     '',
     `It admits ${name ?? (uses === 1 ? 'one host' : `up to ${uses} hosts`)} until ${timeText(made.expires)}. Keep it secret; "constellation invite revoke ${made.id}" ends it sooner.`,
   ])
+  if (!hasFlags && flags.length > 0) io.note(`To arrange a host like this one, add: ${flags.join(' ')}`)
 }
 
 /** A time in ISO 8601 for people. */
