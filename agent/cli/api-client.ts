@@ -11,7 +11,8 @@ import { CliError, NotAnAgentError } from './errors.ts'
 const BODY_BYTES_MAX = 64 * 1024 * 1024
 const FILTERED_HEADER = 'x-consul-results-filtered-by-acls'
 /** What to do about a refusal for lack of a token. */
-export const TOKEN_HINT = 'give a token with --token-file or CONSTELLATION_HTTP_TOKEN'
+export const TOKEN_HINT =
+  "give a token with --token-file or CONSTELLATION_HTTP_TOKEN, or use sudo on the agent's host"
 
 /** An answer of the agent. */
 export interface ApiResponse {

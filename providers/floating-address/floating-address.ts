@@ -189,6 +189,11 @@ export class FloatingAddress {
     this.#putAt = now()
     // A short lifetime follows a slow renewal, which is no moment to risk the lock.
     lock.endIn(Math.max(host.goneInMs, LIFETIME_MS + KERNEL_LATE_MS))
+    if (outcome !== 'kept' && this.#announced > 0)
+      log.info(
+        { address },
+        'the floating address was gone: a renewal came late, or another program removed it',
+      )
     if (outcome !== 'kept') this.#announced = 0
     if (outcome === 'absent' || (this.#announced > 0 && now() < this.#announceAt)) return
     if (this.#announced === 0) log.info({ address }, 'this host has the floating address')
