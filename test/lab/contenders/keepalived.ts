@@ -84,6 +84,11 @@ async function trouble(lab: Lab): Promise<string | null> {
     const { length } = await consul<unknown[]>(host, 'health/service/web?passing')
     if (length !== 3) return `${host.name} knows ${length} healthy copies`
   }
+  const { Servers } = await consul<{ Servers: { Voter: boolean }[] }>(
+    lab.hosts[0],
+    'operator/raft/configuration',
+  )
+  if (Servers.filter(({ Voter }) => Voter).length !== 3) return 'Consul lacks a voter'
   // After a cable is back, the preferred host takes the address back.
   return lab.address.holders().includes(lab.hosts[0]) ? null : 'n1 lacks the address'
 }
@@ -116,6 +121,8 @@ function consulConfiguration(lab: Lab, host: Host, isTuned: boolean): object {
     retry_interval: '1s',
     data_dir: '/var/lib/consul',
     disable_update_check: true,
+    // Otherwise a host loses its vote with its cable, and the next pull may take the quorum.
+    autopilot: { cleanup_dead_servers: false },
     performance: { raft_multiplier: 1 },
     service: {
       name: 'web',
