@@ -7,7 +7,9 @@ import { administer, curl } from './secure-node.ts'
 export async function certificateRoles(t: Test, cluster: Cluster, clients: PairFiles): Promise<void> {
   const [n1, n2] = [cluster.agent('n1'), cluster.agent('n2')]
   const since = new Date().toISOString()
-  const { secret, accessor } = JSON.parse(await administer(n1, 'access', 'enable', '--json'))
+  // A warning follows if a Traefik has polled without a token.
+  const [answer = ''] = (await administer(n1, 'access', 'enable', '--json')).split('\n')
+  const { secret, accessor } = JSON.parse(answer)
   const operator = ['-H', `X-Consul-Token: ${secret}`]
   const put = (path: string, body: unknown, as: readonly string[]) =>
     curl(n2, path, '-XPUT', '-d', JSON.stringify(body), ...as)
