@@ -34,6 +34,8 @@ export interface Row {
   readonly causes?: readonly string[]
   /** It has one round, whatever `--rounds` says. */
   readonly isOnce?: true
+  /** Its target is a time that the work of other contenders would lengthen. So they play it in turns, while the others rest. */
+  readonly isTimed?: true
   /** Those who play it in the short form. */
   readonly short?: 'off' | 'on'
   /** Which contenders play it; all by default. */

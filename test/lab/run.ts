@@ -62,9 +62,14 @@ export async function runAll(plan: Plan): Promise<Judged[]> {
     })
   }
 
-  // Each lab has a queue of its own. They meet only for a row that burdens the whole machine.
+  // Each lab has a queue of its own. They meet only for a row that burdens the whole machine, or that needs a quiet one.
   let queues = labs.map(() => Promise.resolve())
   for (const row of rows) {
+    if (row.isTimed && !isShort) {
+      await Promise.all(queues)
+      for (const lab of labs) await playIn(lab, row)
+      continue
+    }
     if (row.meanwhile !== undefined) await Promise.all(queues)
     const burden = row.meanwhile?.()
     queues = labs.map(async (lab, i) => {

@@ -37,6 +37,7 @@ export const EVENTS: readonly Row[] = [
     name: 'route',
     what: 'a registered route answers through Traefik',
     target: { text: 'under 0.5 s', isMet: (ours) => figure(ours, 'answerMs') < 500 },
+    isTimed: true,
     short: 'on',
     play: newRoute,
   },
@@ -152,7 +153,11 @@ function cable({ holds, leads }: { holds: boolean; leads: boolean }): Row['play'
     const pick = async (): Promise<Host> => {
       const holder = await lab.holder()
       const host = holds ? holder : await otherHost(lab, round)
-      await lab.leadFrom(...(leads ? ([host] as [Host]) : lab.others(host)))
+      const [first, second] = lab.others(host)
+      // The holder would hand the lead back, so the other host is asked first.
+      if (leads) await lab.leadFrom(host)
+      else if (first === holder) await lab.leadFrom(second, first)
+      else await lab.leadFrom(first, second)
       // An election may have moved the address.
       return (await lab.holder()) === holder ? host : pick()
     }
