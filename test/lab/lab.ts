@@ -82,6 +82,12 @@ export class Lab {
     await this.visitor.served(500)
   }
 
+  /** Takes the load of the visitor and of the watch off this machine, or puts it back. */
+  rest(isResting: boolean): void {
+    this.visitor.rest(isResting)
+    this.address.isResting = isResting
+  }
+
   /** Gives all hosts their power, their cable and their containers back, and waits until all is whole. */
   async mend(): Promise<void> {
     await this.network.losePackets(0)

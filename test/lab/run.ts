@@ -67,7 +67,11 @@ export async function runAll(plan: Plan): Promise<Judged[]> {
   for (const row of rows) {
     if (row.isTimed && !isShort) {
       await Promise.all(queues)
-      for (const lab of labs) await playIn(lab, row)
+      for (const lab of labs) {
+        for (const each of labs) each.rest(each !== lab)
+        await playIn(lab, row)
+      }
+      for (const lab of labs) lab.rest(false)
       continue
     }
     if (row.meanwhile !== undefined) await Promise.all(queues)

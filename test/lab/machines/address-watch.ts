@@ -13,6 +13,8 @@ export interface Change {
 
 /** Reads from the kernel which hosts have an address, also those whose cable is pulled. */
 export class AddressWatch {
+  /** While this is true, it notes no changes. */
+  isResting = false
   readonly #changes: Change[] = []
   readonly #hosts: readonly Host[]
   readonly #address: string
@@ -22,6 +24,7 @@ export class AddressWatch {
     this.#hosts = hosts
     this.#address = address
     this.#timer = setInterval(() => {
+      if (this.isResting) return
       const holders = this.holders().map(({ name }) => name)
       if (holders.join() === this.#changes.at(-1)?.holders.join()) return
       if (this.#changes.push({ at: nowMs(), holders }) > CHANGES_MAX) this.#changes.shift()

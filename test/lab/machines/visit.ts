@@ -46,8 +46,12 @@ async function awaitRoute(name: string): Promise<void> {
   }
 }
 
-setInterval(() => void visit('GET', site).then(print), EVERY_MS)
-setInterval(() => void visit('POST', site).then(print), POST_EVERY_MS)
+let isResting = false
+setInterval(() => isResting || void visit('GET', site).then(print), EVERY_MS)
+setInterval(() => isResting || void visit('POST', site).then(print), POST_EVERY_MS)
 createInterface({ input: process.stdin })
-  .on('line', (name) => void awaitRoute(name))
+  .on('line', (line) => {
+    if (line.startsWith('rest ')) isResting = line === 'rest true'
+    else void awaitRoute(line)
+  })
   .on('close', () => process.exit())

@@ -119,6 +119,11 @@ export class Visitor {
     return until(() => this.#routes.get(name), { within: 60_000, why: `${name} is served` })
   }
 
+  /** Makes it ask nothing for a while, or go on. */
+  rest(isResting: boolean): void {
+    this.#child.stdin.write(`rest ${isResting}\n`)
+  }
+
   stop(): void {
     this.#child.stdin.end()
   }
