@@ -25,6 +25,9 @@ interface LocalIdentity {
 /** Returns the last result of a check in the previous run of the agent; undefined if it is unknown. */
 export type LastResult = (id: string) => Pick<HealthCheck, 'status' | 'output'> | undefined
 
+/** Adds to an instance of this node what its source cannot know. It answers the same object if there is nothing to change. */
+export type Amendment = (service: ServiceInstance) => ServiceInstance
+
 /** Most characters of all outputs together, so that a node with many checks has room for their results. */
 const OUTPUTS_CHARS_MAX = 128 * 1024
 const OUTPUT_CHARS_MIN = 128
@@ -57,6 +60,8 @@ export class LocalRecord implements LocalCatalog {
   readonly #listeners = new Listeners<[NodeRecord]>()
   readonly #bytes = new Map<string, number>()
   readonly #lastResult: LastResult
+  readonly #amendments: Amendment[] = []
+  readonly #log: Logger
   #record: NodeRecord | null = null
   /** `#record` with the checks of requirements. They follow from it, so they are not kept on disk and cannot be removed. */
   #complete: NodeRecord | null = null
@@ -69,6 +74,7 @@ export class LocalRecord implements LocalCatalog {
     this.#outputIntervalMs = options.outputIntervalMs ?? OUTPUT_INTERVAL_MS
     this.#after = collaborators.after ?? afterTimer
     this.#file = new ServicesFile(options, collaborators)
+    this.#log = collaborators.log
     this.#lastResult = collaborators.lastResult ?? (() => undefined)
   }
 
@@ -78,7 +84,8 @@ export class LocalRecord implements LocalCatalog {
    * @throws CatalogError `CAT_FILE_DAMAGED` or `CAT_FILE_FAILED`
    */
   async open(identity: LocalIdentity): Promise<void> {
-    const { services, checks: kept } = await this.#file.load()
+    const { services: stored, checks: kept } = await this.#file.load()
+    const services = stored.map((service) => this.#amended(service))
     const checks = this.#withLastResults(
       kept,
       [...services, ...kept].map(sizeOf).reduce((a, b) => a + b, 0),
@@ -139,11 +146,35 @@ export class LocalRecord implements LocalCatalog {
 
   /** Adds or replaces an instance. @throws CatalogError `CAT_INVALID` or `CAT_TOO_LARGE`, without any change */
   putService(service: ServiceInstance): void {
-    const next = readService(service)
+    const next = this.#amended(readService(service))
     const record = this.#registered()
     if (sameEntry(record.services.get(next.id), next)) return
     this.#reserve(serviceKey(next.id), next, `service ${next.id}`)
     this.#commit({ ...record, services: new Map(record.services).set(next.id, next) }, true)
+  }
+
+  /**
+   * Applies `amendment` to every instance as it is loaded or registered. Call it before `open`. Returns a function that applies
+   * it again to all instances, for when its result may have changed.
+   */
+  amend(amendment: Amendment): () => void {
+    this.#amendments.push(amendment)
+    return () => {
+      for (const service of this.#record?.services.values() ?? []) {
+        if (amendment(service) === service) continue
+        try {
+          this.putService(service)
+        } catch (error) {
+          if (!(error instanceof CatalogError)) throw error
+          this.#log.warn({ service: service.name }, error.message)
+        }
+      }
+    }
+  }
+
+  #amended(service: ServiceInstance): ServiceInstance {
+    const next = this.#amendments.reduce((each, amendment) => amendment(each), service)
+    return next === service ? service : readService(next)
   }
 
   removeService(id: string): boolean {

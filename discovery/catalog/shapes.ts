@@ -10,6 +10,7 @@ import type {
   NodeRecord,
   RecordVersion,
   ServiceInstance,
+  Tunnel,
 } from './types.ts'
 
 /** An object from outside whose fields are not validated yet. */
@@ -146,13 +147,14 @@ export function checkReferences(record: NodeRecord): void {
 function readOrigin(
   fields: Fields,
   what: string,
-): Pick<ServiceInstance, 'labels' | 'endpoints' | 'source' | 'connectNative' | 'registeredTags'> {
-  const { labels, endpoints, source, connectNative, registeredTags } = fields
+): Pick<ServiceInstance, 'labels' | 'endpoints' | 'tunnels' | 'source' | 'connectNative' | 'registeredTags'> {
+  const { labels, endpoints, tunnels, source, connectNative, registeredTags } = fields
   return {
     ...(registeredTags === undefined ? {} : { registeredTags: readTags(registeredTags, what) }),
     ...(connectNative === true ? { connectNative } : {}),
     ...(labels === undefined ? {} : { labels: readPairs(labels, `${what} labels`, LABEL_LIMITS) }),
     ...(endpoints === undefined ? {} : { endpoints: readEndpoints(endpoints, `${what} endpoints`) }),
+    ...(tunnels === undefined ? {} : { tunnels: readTunnels(tunnels, `${what} tunnels`) }),
     ...(source === undefined ? {} : { source: readSource(source, `${what} source`) }),
   }
 }
@@ -186,6 +188,22 @@ function readEndpoint(value: unknown, list: string): Endpoint {
       ? {}
       : { problem: readText(fields.problem, 1, LIMITS.textChars, `${what} problem`) }),
   })
+}
+
+function readTunnels(value: unknown, what: string): readonly Tunnel[] {
+  const tunnels = readList(value, LIMITS.endpoints, what).map((entry): Tunnel => {
+    const { containerPort, address, port, retryPort, why } = readFields(entry, `an entry of ${what}`)
+    return Object.freeze({
+      containerPort: readInteger(containerPort, PORT_MAX, `${what} containerPort`),
+      address: readText(address, 1, LIMITS.addressChars, `${what} address`),
+      port: readInteger(port, PORT_MAX, `${what} port`),
+      ...(retryPort === undefined
+        ? {}
+        : { retryPort: readInteger(retryPort, PORT_MAX, `${what} retryPort`) }),
+      why: readText(why, 1, LIMITS.metaKeyChars, `${what} why`),
+    })
+  })
+  return Object.freeze(tunnels)
 }
 
 function readSource(value: unknown, what: string): InstanceSource {

@@ -36,6 +36,18 @@ export interface Endpoint {
   readonly problem?: string
 }
 
+/** A local address at which the agent of every host takes connections to one TCP port of an instance. Its owner chooses it. */
+export interface Tunnel {
+  /** The port the program listens on. */
+  readonly containerPort: number
+  readonly address: string
+  readonly port: number
+  /** Only for a port with an HTTP route. A connection to this port goes to an equal copy if this one cannot be connected. */
+  readonly retryPort?: number
+  /** Why others cannot connect directly. Readers must expect words of later releases. */
+  readonly why: 'unpublished' | 'nat' | (string & {})
+}
+
 /** Where an instance comes from. Absent if it was registered through the API. */
 export interface InstanceSource {
   readonly kind: 'docker' | 'file'
@@ -68,6 +80,7 @@ export interface ServiceInstance {
   readonly labels?: Readonly<Record<string, string>>
   /** All its ports. Absent: only `port`. */
   readonly endpoints?: readonly Endpoint[]
+  readonly tunnels?: readonly Tunnel[]
   readonly source?: InstanceSource
   /** Registered as speaking the protocol of Consul's service mesh. Only shown in answers. */
   readonly connectNative?: true

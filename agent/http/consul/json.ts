@@ -228,7 +228,8 @@ function weightsJson({ weights }: ServiceInstance) {
 }
 
 function taggedServiceAddresses(service: ServiceInstance) {
-  const entries = Object.entries(service.taggedAddresses)
+  const [tunnel] = service.tunnels ?? []
+  const entries = Object.entries({ ...service.taggedAddresses, ...(tunnel && { tunnel }) })
   if (entries.length === 0) return null
   return Object.fromEntries(
     entries.map(([name, { address, port }]) => [name, { Address: address, Port: port }]),
