@@ -11,6 +11,7 @@ import type {
 } from '../../consensus/client.ts'
 import type { DigestedCatalog } from '../../discovery/catalog/digest.ts'
 import type { Catalog, LocalCatalog } from '../../discovery/catalog/types.ts'
+import type { ProxyNames } from '../../discovery/dns/proxy-names.ts'
 import type { UserEvents } from '../../discovery/events/types.ts'
 import type { HealthRunner } from '../../discovery/health/types.ts'
 import type { Keys } from '../../discovery/keyring/types.ts'
@@ -73,6 +74,8 @@ export interface FeatureViews {
   traefik?: TraefikView
   /** The containers of this host and what became of them. */
   docker?: () => DockerReport
+  /** What DNS answers below `any`. */
+  proxyNames?: ProxyNames
 }
 
 /** A field that a feature adds to /api/v1/status. */

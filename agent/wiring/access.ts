@@ -21,7 +21,8 @@ export function followAccess(parts: Core): void {
       access.restrictsServices ? (node, service) => access.mayAnnounce(node, service) : null,
     )
     const reader = access.forPurpose('dns')
-    if (reader.scope !== dnsScope) dns.show(visibleCatalog(catalog.store, reader))
+    if (reader.scope !== dnsScope)
+      dns.show(visibleCatalog(catalog.store, reader), (service) => reader.may('service:read', service))
     dnsScope = reader.scope
     if (isExposed() && !wasExposed) {
       log.warn(

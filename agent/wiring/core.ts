@@ -1,3 +1,4 @@
+import type { ProxyNames } from '../../discovery/dns/proxy-names.ts'
 import { DnsServer } from '../../discovery/dns/server.ts'
 import type { ClusterKeyring } from '../../discovery/keyring/cluster-keyring.ts'
 import { systemClock } from '../../runtime/clock.ts'
@@ -89,6 +90,10 @@ export function composeCore(below: ConsensusParts): Core {
     { ...shared, stdout: process.stdout, log: logger('audit') },
   )
   const revoked = new RevokedList(dataDir, shared)
+  const proxies: ProxyNames = {
+    find: (service, tag) => below.views.proxyNames?.find(service, tag),
+    services: () => below.views.proxyNames?.services() ?? [],
+  }
   const core: Core = {
     ...below,
     ...{ externalNodes, peerNames, foreign, readiness, journal, access, auditLog, revoked },
@@ -113,7 +118,13 @@ export function composeCore(below: ConsensusParts): Core {
     hosts: new KnownHosts(config, isMachineName),
     dns: new DnsServer(
       { ...config.dns, datacenter: 'dc1', maxConnections: below.descriptors.dnsClients },
-      { catalog, complete: () => readiness.complete && !access.lacksRules, log: logger('dns'), metrics },
+      {
+        catalog,
+        complete: () => readiness.complete && !access.lacksRules,
+        proxies,
+        log: logger('dns'),
+        metrics,
+      },
     ),
   }
   addFindingSources(core)

@@ -6,6 +6,7 @@ import { followAliases, type Lookup } from './alias-chain.ts'
 import { InstanceChooser } from './instances.ts'
 import { type Domains, type ParsedName, parseName, type Reading, soaOwner } from './name.ts'
 import { NameIndex } from './name-index.ts'
+import { isAboveProxy, NO_PROXY_NAMES, type ProxyName, type ProxyNames, proxyRecords } from './proxy-names.ts'
 import { CLASS_ANY, CLASS_IN, type DnsAnswer, EXTENDED, empty, type ResourceRecord } from './records.ts'
 import { isReverseName, reverseAddress } from './reverse.ts'
 import {
@@ -52,13 +53,21 @@ const META_TYPES: readonly string[] = ['TYPE249', 'TYPE250', 'TYPE251', 'TYPE252
 export class DnsView {
   readonly #catalog: Catalog
   readonly #complete: () => boolean
+  readonly #proxies: ProxyNames
   readonly #zone: Zone
   readonly #random: () => number
   readonly #names: NameIndex
   readonly #chooser: InstanceChooser
   readonly #ttlOf: (service: string) => number
 
-  constructor(catalog: Catalog, zone: Zone, random: () => number, complete = () => catalog.synced) {
+  constructor(
+    catalog: Catalog,
+    zone: Zone,
+    random: () => number,
+    complete = () => catalog.synced,
+    proxies = NO_PROXY_NAMES,
+  ) {
+    this.#proxies = proxies
     this.#catalog = catalog
     this.#complete = complete
     this.#zone = zone
@@ -77,6 +86,10 @@ export class DnsView {
       return { ...empty('REFUSED', { code: EXTENDED.notAuthoritative, text: '' }), elsewhere: true }
     }
     const scope = this.#scope(question, parsed.domain)
+    if (this.#proxyOf(parsed)?.at === null) {
+      const text = 'this agent does not listen for that name; constellation reach says why'
+      return empty('SERVFAIL', { code: EXTENDED.other, text })
+    }
     const found = this.#resolve(parsed, scope)
     if (found === null) return this.#noSuchName(parsed, scope)
     if (found.answers.length === 0) return because(this.#noHost(parsed), this.#negative('NOERROR', scope))
@@ -90,12 +103,15 @@ export class DnsView {
     return { name, type, domain, datacenter: this.#zone.datacenter, nodeTtl: this.#zone.ttls.node }
   }
 
-  /** The records of the first reading that has any. Without records: an empty result if one of the names exists, else null. */
+  /**
+   * The records of the first reading that has any; a proxy shares its name with no other. Without records: an empty result if one of
+   * the names exists, else null.
+   */
   #resolve({ readings }: ParsedName, scope: RecordScope): Sections | null {
     let exists: Sections | null = null
     for (const reading of readings) {
       const found = this.#read(reading, scope)
-      if (found !== null && found.answers.length > 0) return found
+      if (found !== null && (found.answers.length > 0 || reading.kind === 'proxy')) return found
       exists ??= found
     }
     return exists
@@ -120,11 +136,25 @@ export class DnsView {
         const { node } = reading
         return this.#names.node(node) === undefined && !this.#names.isAboveNode(node) ? null : NOTHING
       }
+      case 'proxy': {
+        const at = this.#proxies.find(reading.service, reading.tag)?.at
+        return at ? proxyRecords(at, scope, this.#ttlOf(reading.service)) : null
+      }
+      case 'aboveProxy':
+        return isAboveProxy(this.#proxies, reading.name) ? NOTHING : null
       case 'address':
         return address(reading.hex, scope, this.#zone.ttls.node)
       case 'between':
         return this.#between(scope)
     }
+  }
+
+  #proxyOf({ readings }: ParsedName): ProxyName | undefined {
+    for (const reading of readings) {
+      const found = reading.kind === 'proxy' ? this.#proxies.find(reading.service, reading.tag) : undefined
+      if (found !== undefined) return found
+    }
+    return undefined
   }
 
   /** A name that owns the SOA record of negative answers also has that record when somebody asks for it. */

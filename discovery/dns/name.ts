@@ -16,6 +16,10 @@ export type Reading =
   | { readonly kind: 'node'; readonly node: string }
   /** A name without records, but with names below it if the node exists. */
   | { readonly kind: 'aboveNode'; readonly node: string }
+  /** The local address that leads to any copy of a service. */
+  | { readonly kind: 'proxy'; readonly service: string; readonly tag: string }
+  /** A name without records, but with names below it if that of a proxy ends with `name`. */
+  | { readonly kind: 'aboveProxy'; readonly name: string }
   | { readonly kind: 'address'; readonly hex: string }
   /** A name without records, but with names below it. The answer must not be NXDOMAIN (RFC 8020), or resolvers stop looking there. */
   | { readonly kind: 'between' }
@@ -29,6 +33,7 @@ export interface ParsedName {
 
 const SERVICE = 'service'
 const NODE = 'node'
+const ANY = 'any'
 const KINDS: readonly string[] = [SERVICE, NODE, 'addr']
 /** Kinds of names that Consul has and this server does not. No name exists at or below them. */
 const FOREIGN_KINDS: readonly string[] = ['query', 'connect', 'ingress', 'virtual']
@@ -41,7 +46,8 @@ const BETWEEN: readonly Reading[] = [{ kind: 'between' }]
  * Parses a name as Consul's DNS interface does, from the right and without regard to case:
  * `[tag.]svc.service[.dc].domain`, `_svc._tag[.service][.dc].domain`, `node.node[.dc].domain`, `hex.addr[.dc].domain`; and for one
  * node `[tag.]svc.service.node.node[.dc].domain`, also written `[tag.]svc[.service].node.node-name[.dc].domain`. Under the first domain
- * there are also the short `svc.domain` and `svc.node-name.domain`. Null if the name is in none of the domains.
+ * there are also the short `svc.domain` and `svc.node-name.domain`. `[tag.]svc.any[.dc].domain` and `_svc._tag.any[.dc].domain` are
+ * proxies. Null if the name is in none of the domains.
  */
 export function parseName(name: string, zone: Domains): ParsedName | null {
   const asked = name.toLowerCase().replace(/\.$/, '')
@@ -76,7 +82,9 @@ function readingsOf(labels: readonly string[], datacenter: string, short: boolea
   if (FOREIGN_KINDS.includes(kind)) return []
   if (rest.length <= 2 && rest.every(isUnderscored)) return rfc2782(rest)
   if (!KINDS.includes(kind)) {
-    return [...nodeBehindKind(rest), ...(short ? shortReadings(rest) : [])]
+    const others = [...nodeBehindKind(rest), ...(short ? shortReadings(rest) : [])]
+    // A node or a service may be called "any". It keeps each name that no proxy has.
+    return kind === ANY ? [...proxyReadings(before), ...others] : others
   }
   if (before.length === 0) return BETWEEN
   if (kind === NODE) return nodeReadings(before)
@@ -100,6 +108,19 @@ function serviceReadings(labels: readonly string[]): { service: string; tag: str
     const at = labels.length - 1 - i
     return { service: labels.slice(at).join('.'), tag: labels.slice(0, at).join('.') }
   })
+}
+
+function proxyReadings(before: readonly string[]): readonly Reading[] {
+  const isRfc2782 = before.length > 0 && before.length <= 2 && before.every(isUnderscored)
+  if (isRfc2782) {
+    return rfc2782(before).map((reading) =>
+      reading.kind === 'service' ? { ...reading, kind: 'proxy' } : { kind: 'aboveProxy', name: '' },
+    )
+  }
+  return [
+    ...serviceReadings(before).map((each): Reading => ({ kind: 'proxy', ...each })),
+    { kind: 'aboveProxy', name: before.join('.') },
+  ]
 }
 
 /** `node.node`, then `….service.node.node` for every position of the word `service`, and `_svc._tag.node.node`. */

@@ -8,6 +8,7 @@ import { listenError, recursorIsSelf } from './errors.ts'
 import { LoopProbe } from './loop-probe.ts'
 import { answerBytesMax, encodeAnswer, encodeMalformed, RD, type Transport } from './message.ts'
 import { DnsMetrics } from './metrics.ts'
+import { NO_PROXY_NAMES, type ProxyNames, visibleProxyNames } from './proxy-names.ts'
 import { type Query, readQuery } from './reader.ts'
 import { type DnsAnswer, empty, typeName } from './records.ts'
 import { completeAlias, forward, isAskedFor, unreachable } from './recursion.ts'
@@ -50,6 +51,8 @@ export interface DnsServerCollaborators {
   readonly catalog: Catalog
   /** Whether the data is complete, so that a missing name does not exist. Default: once the catalog is synced. */
   readonly complete?: () => boolean
+  /** The names below `any`. Default none. */
+  readonly proxies?: ProxyNames
   readonly log: Logger
   readonly metrics?: Registry
   readonly random?: () => number
@@ -73,6 +76,7 @@ export class DnsServer {
   readonly #metrics: DnsMetrics
   readonly #connections = new Set<net.Socket>()
   #catalog: Catalog
+  #showsProxy: (service: string) => boolean = () => true
   #settings: DnsSettings
   #view: DnsView
   readonly #loopProbe = new LoopProbe()
@@ -105,8 +109,9 @@ export class DnsServer {
     this.#apply(settings)
   }
 
-  /** Answers from this catalog from now on. */
-  show(catalog: Catalog): void {
+  /** Answers from this catalog from now on, and for the proxies of those services that `showsProxy` accepts. */
+  show(catalog: Catalog, showsProxy: (service: string) => boolean): void {
+    this.#showsProxy = showsProxy
     this.#catalog = catalog
     this.#view = this.#viewOf(this.#settings)
   }
@@ -157,8 +162,8 @@ export class DnsServer {
       onlyPassing: settings.onlyPassing ?? false,
       addressesMax: settings.addressesMax ?? 0,
     }
-    const { random = Math.random, complete } = this.#collaborators
-    return new DnsView(this.#catalog, zone, random, complete)
+    const { random = Math.random, complete, proxies = NO_PROXY_NAMES } = this.#collaborators
+    return new DnsView(this.#catalog, zone, random, complete, visibleProxyNames(proxies, this.#showsProxy))
   }
 
   #apply({ udpAnswersMax = 0, recursors = [], recursorTimeoutMs }: DnsSettings): void {
