@@ -16,3 +16,16 @@ export async function within<T>(timers: Timers, ms: number, work: T | Promise<T>
     timer.cancel()
   }
 }
+
+/** The result of `promise`, unless the signal aborts first. The work behind it is not stopped. @throws the reason of the signal */
+export async function abortable<T>(promise: Promise<T>, signal: AbortSignal): Promise<T> {
+  const { promise: aborted, reject } = Promise.withResolvers<never>()
+  const abort = () => reject(signal.reason)
+  signal.addEventListener('abort', abort, { once: true })
+  if (signal.aborted) abort()
+  try {
+    return await Promise.race([aborted, promise])
+  } finally {
+    signal.removeEventListener('abort', abort)
+  }
+}

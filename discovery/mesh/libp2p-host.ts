@@ -1,6 +1,5 @@
 import { gossipsub } from '@libp2p/gossipsub'
 import type { Ed25519PrivateKey, MessageStream } from '@libp2p/interface'
-import { tcp } from '@libp2p/tcp'
 import { yamux } from '@libp2p/yamux'
 import { createLibp2p } from 'libp2p'
 import type { Logger } from 'pino'
@@ -21,6 +20,9 @@ import type { RevokedPeers } from './handshake/revoked-peers.ts'
 import { quietLogger } from './libp2p-logger.ts'
 import type { MeshLimits } from './limits.ts'
 import type { Refusals } from './refusals.ts'
+import { SOCKETS_MAX } from './sockets/sockets.ts'
+import type { Redeem } from './transport/socket-connection.ts'
+import { TcpTransport, type TransportComponents } from './transport/tcp-transport.ts'
 
 /** Settings of the libp2p host. */
 interface HostOptions {
@@ -34,6 +36,7 @@ interface HostOptions {
   readonly runs: ProofRuns
   readonly revoked: RevokedPeers
   readonly guests: ReadonlyMap<string, GuestHandler>
+  readonly redeem: Redeem
 }
 
 const ENCRYPTION_TIMEOUT_MS = 1_000
@@ -75,12 +78,16 @@ export async function createHost(
     keepAliveInterval: MUXER_PING_MS,
     streamOptions: { maxStreamWindowSize: STREAM_WINDOW_BYTES },
   })
+  const port = {
+    connectionsMax: connectionsMax + UNFINISHED_MAX + SPARE_UNFINISHED + SOCKETS_MAX,
+    redeem: options.redeem,
+  }
   return await createLibp2p({
     start: false,
     privateKey: options.privateKey,
     logger: quietLogger(collaborators.log),
     addresses: { listen: [toMultiaddr(ip, options.listen.port).toString()] },
-    transports: [tcp({ maxConnections: connectionsMax + UNFINISHED_MAX + SPARE_UNFINISHED })],
+    transports: [(components: TransportComponents) => new TcpTransport(port, components)],
     connectionEncrypters: [
       (components) =>
         new MembershipProof(

@@ -27,6 +27,8 @@ import { MeshMetrics } from './metrics.ts'
 import { isMissingField } from './private-fields.ts'
 import { Refusals } from './refusals.ts'
 import { Signing } from './signing.ts'
+import { Rendezvous } from './sockets/rendezvous.ts'
+import { Sockets } from './sockets/sockets.ts'
 import type { Mesh, PeerEvent, PeerId, RequestOptions } from './types.ts'
 
 /** Settings of the mesh of one node. */
@@ -40,6 +42,8 @@ export interface Libp2pMeshOptions {
   readonly listen: MeshAddress
   /** The address others dial. Null: the listen address, or the first external address when that is a wildcard. */
   readonly advertise: MeshAddress | null
+  /** Nodes outside the network of this one cannot dial it. Default: false. */
+  readonly behindNat?: boolean
   readonly limits?: Partial<MeshLimits>
 }
 
@@ -77,8 +81,11 @@ export class Libp2pMesh implements Mesh {
   readonly id: PeerId
   /** Who talks with a guest of the mesh port, by the purpose that the guest names. */
   readonly guests = new Map<string, GuestHandler>()
-  readonly revoked = new RevokedPeers()
+  readonly revoked = new RevokedPeers((peer) => this.sockets.end(peer))
   readonly gate = new ChannelGate()
+  readonly behindNat: boolean
+  readonly sockets: Sockets
+  readonly #rendezvous: Rendezvous
   readonly #options: Libp2pMeshOptions
   readonly #privateKey: Ed25519PrivateKey
   readonly #keys: Keyring
@@ -135,9 +142,20 @@ export class Libp2pMesh implements Mesh {
     this.#channels = new Channels({ limits: this.#limits }, shared)
     this.#metrics.connectionsMax.set({ kind: 'kept' }, this.#limits.connectionsMax)
     this.#metrics.connectionsMax.set({ kind: 'on_demand' }, this.#limits.onDemandMax)
-    this.#channels.setHandler(PARTING_CHANNEL, 'request', async (from) => this.#partFrom(from))
+    this.#channels.setHandler(PARTING_CHANNEL, 'request', async (from) =>
+      this.#demandRunning().idle.answer(from),
+    )
     this.guests.set(PROBE, (visit) => answerProbe(visit, { ...options, keys: this.#keys }))
     this.#gossip = new Gossip({ self: this.id, bytesMax: this.#limits.gossipBytesMax }, shared)
+    this.behindNat = options.behindNat ?? false
+    const connections = (): Connections => this.#demandRunning().connections
+    this.#rendezvous = new Rendezvous({ mesh: this, connections, log: this.#log })
+    this.sockets = new Sockets({
+      rendezvous: this.#rendezvous,
+      connections,
+      isRevoked: (peer) => this.revoked.has(peer),
+      metrics: this.#metrics,
+    })
   }
 
   /**
@@ -227,6 +245,7 @@ export class Libp2pMesh implements Mesh {
       this.#gossip.stop()
       this.#running = undefined
       this.#connections = undefined
+      this.sockets.end()
       await running.host.stop()
     })
   }
@@ -238,8 +257,7 @@ export class Libp2pMesh implements Mesh {
         `cannot connect to ${address}: a cluster of more than one node needs a cluster key (cluster.key_file)`,
       )
     }
-    if (this.#running === undefined) throw new MeshError('MSH_STOPPED', 'the mesh is not running')
-    return await this.#running.connections.dial(address, signal)
+    return await this.#demandRunning().connections.dial(address, signal)
   }
 
   /** Tries the way to an address over a new connection, with the keys of this node. */
@@ -256,6 +274,7 @@ export class Libp2pMesh implements Mesh {
   forget(peer: PeerId): void {
     this.#addresses.delete(peer)
     this.#channels.forget(peer)
+    this.sockets.end(peer)
     this.#forgetConnections(peer).catch((error: unknown) => {
       this.#log.debug({ peer, err: error }, 'a peer could not be forgotten')
     })
@@ -327,9 +346,9 @@ export class Libp2pMesh implements Mesh {
     return this.#signing.verify(peer, context, payload, signature)
   }
 
-  #partFrom(peer: PeerId): Uint8Array {
+  #demandRunning(): Running {
     if (this.#running === undefined) throw new MeshError('MSH_STOPPED', 'the mesh is not running')
-    return this.#running.idle.answer(peer)
+    return this.#running
   }
 
   async #listen(): Promise<MeshHost> {
@@ -342,6 +361,7 @@ export class Libp2pMesh implements Mesh {
         limits: this.#limits,
         admit: (peer, raw) => this.#connections?.admit(peer, raw) === true,
         guests: this.guests,
+        redeem: this.#rendezvous.tickets.redeem,
         revoked: this.revoked,
         runs: {
           note: () => ({ run: this.#identityGuard.own, address: this.advertise }),

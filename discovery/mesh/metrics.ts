@@ -26,6 +26,7 @@ export class MeshMetrics {
   // Every frame changes these, so they are plain numbers that a scrape reads.
   readonly queued = { frames: 0, bytes: 0 }
   readonly frames = { in: 0, out: 0 }
+  readonly sockets = { open: 0 }
   readonly dropped: Counter<'reason'>
   readonly refused: Counter<'reason'>
   readonly dials: Counter<'result'>
@@ -40,6 +41,7 @@ export class MeshMetrics {
     mesh.readCounters('frames_total', 'Frames written (out) and read (in)', ['direction'], () =>
       Object.entries(this.frames),
     )
+    mesh.readGauge('sockets', 'Open connections to members that carry tunnels', () => this.sockets.open)
     this.connections = mesh.gauge('connections', 'Open connections to members')
     this.peers = mesh.gauge('peers', 'Members with at least one connection')
     this.onDemand = mesh.gauge('on_demand_connections', 'Open connections that are closed when they are idle')

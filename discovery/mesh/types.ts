@@ -1,3 +1,5 @@
+import type { TLSSocket } from 'node:tls'
+
 /** Identity of a node: its libp2p peer id in text form. It lasts as long as the data directory and is never reused. */
 export type PeerId = string
 
@@ -13,6 +15,28 @@ export type PeerEvent =
   /** `parted`: both ends had agreed to close the connection, so its end says nothing about the peer. */
   | { readonly type: 'disconnected'; readonly peer: PeerId; readonly parted?: true }
 
+/** A TCP connection of its own to a member, with TLS 1.3 from end to end. */
+export interface MeshSocket {
+  readonly socket: TLSSocket
+  /** The member that relays it. Null if it is direct. */
+  readonly via: PeerId | null
+}
+
+/**
+ * Connections for bulk, so that it never waits in front of a heartbeat. They use the mesh port, whichever end can dial. A socket
+ * is destroyed when its peer is revoked or forgotten, or the mesh stops. It does not keep the mesh connection open.
+ */
+export interface MeshSockets {
+  /**
+   * Opens a socket within 10 s. The signal only ends the attempt.
+   * @throws MeshError `MSH_PROTOCOL` (an older release), `MSH_REMOTE` (the peer refuses, or does not accept the purpose),
+   * `MSH_FULL`, or another code if the peer cannot be reached; or the reason of the signal
+   */
+  open(peer: PeerId, purpose: string, signal: AbortSignal): Promise<MeshSocket>
+  /** Takes the sockets that members open for this purpose. @throws Error if the purpose has a handler already */
+  accept(purpose: string, handler: (from: PeerId, socket: TLSSocket) => void): void
+}
+
 /**
  * The encrypted network between the nodes of one cluster. A peer that cannot prove the cluster key and name never
  * becomes visible here. Channels are named message streams: one lasting stream per peer, channel and direction.
@@ -21,6 +45,9 @@ export interface Mesh {
   readonly id: PeerId
   /** host:port other nodes are told to dial. */
   readonly advertise: string
+  /** Nodes outside the network of this one cannot dial it (`mesh.behind_nat`). */
+  readonly behindNat: boolean
+  readonly sockets: MeshSockets
   start(): Promise<void>
   stop(): Promise<void>
   /** Connects to `host:port` and returns the id of the peer there. @throws MeshError with a sentence for the operator */

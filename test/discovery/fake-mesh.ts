@@ -1,6 +1,6 @@
 import { createPrivateKey, createPublicKey, hash, type KeyObject, sign, verify } from 'node:crypto'
 import { MeshError, NobodyListensError } from '../../discovery/mesh/errors.ts'
-import type { Mesh, PeerEvent, PeerId, RequestOptions } from '../../discovery/mesh/types.ts'
+import type { Mesh, MeshSockets, PeerEvent, PeerId, RequestOptions } from '../../discovery/mesh/types.ts'
 
 type MessageHandler = (from: PeerId, payload: Uint8Array) => void
 type RequestHandler = (from: PeerId, payload: Uint8Array, signal: AbortSignal) => Promise<Uint8Array>
@@ -52,6 +52,12 @@ export class FakeMesh implements Mesh {
   #kept: readonly PeerId[] | null = null
   readonly id: PeerId
   readonly advertise: string
+  behindNat = false
+  /** Sockets are real TCP connections, so their tests use the real mesh. */
+  readonly sockets: MeshSockets = {
+    open: (peer) => Promise.reject(new MeshError('MSH_UNREACHABLE', `no socket to ${peer}`)),
+    accept: () => {},
+  }
   running = false
   readonly #net: FakeNetwork
   readonly #links = new Set<PeerId>()

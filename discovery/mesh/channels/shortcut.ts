@@ -103,7 +103,7 @@ class Shortcut {
   /** Takes over what a connection receives. */
   constructor(connection: MessageStream, muxer: StreamMuxer) {
     this.#noise = withPrivateFields('@libp2p/noise', connection, NOISE)
-    this.#tcp = withPrivateFields('@libp2p/tcp', this.#noise.stream, TCP)
+    this.#tcp = withPrivateFields('@libp2p/utils', this.#noise.stream, TCP)
     this.#yamux = withPrivateFields('@libp2p/yamux', muxer, DECODING)
     const receive = this.#tcp.onData.bind(this.#tcp)
     this.#tcp.onData = (chunk: Buffer) => {

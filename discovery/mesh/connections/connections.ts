@@ -97,6 +97,11 @@ export class Connections {
     return usable.find((connection) => !this.#surplus.has(connection.id)) ?? usable.at(-1)
   }
 
+  /** The open connections to this peer that no other member relays. */
+  direct(peer: PeerId): readonly Connection[] {
+    return (this.#open.get(peer) ?? []).filter(({ status }) => status === 'open')
+  }
+
   // ---- several with one peer -----------------------------------------------------------------------------------
 
   /** The connections to this peer that are not surplus, newest first. With more than one, the ends still have to agree. */

@@ -1,6 +1,7 @@
 import type { Connection, Libp2p } from '@libp2p/interface'
 import type { Logger } from 'pino'
 import { messageOf } from '../../../runtime/errors.ts'
+import { abortable } from '../../../runtime/wait.ts'
 import { formatHostPort } from '../../host-port.ts'
 import { type MeshAddress, resolveHost, toMultiaddr } from '../address.ts'
 import { MeshError, NobodyListensError } from '../errors.ts'
@@ -89,17 +90,5 @@ export class Dialer {
     if (code === 'EHOSTUNREACH' || code === 'ENETUNREACH') return unreachable(`there is no route (${code})`)
     if (/does not match expected remote identity/.test(text)) return unreachable('another node answers there')
     return unreachable(text)
-  }
-}
-
-async function abortable<T>(promise: Promise<T>, signal: AbortSignal): Promise<T> {
-  signal.throwIfAborted()
-  const { promise: aborted, reject } = Promise.withResolvers<never>()
-  const abort = () => reject(signal.reason)
-  signal.addEventListener('abort', abort, { once: true })
-  try {
-    return await Promise.race([promise, aborted])
-  } finally {
-    signal.removeEventListener('abort', abort)
   }
 }

@@ -14,7 +14,7 @@ interface Receiving {
 export function allowBytes(connection: MessageStream, bytesMax: number | null): void {
   // An earlier allowance hides the method of the class.
   Reflect.deleteProperty(connection, 'onData')
-  const stream = withPrivateFields<Receiving>('@libp2p/tcp', connection, { onData: 'function' })
+  const stream = withPrivateFields<Receiving>('@libp2p/utils', connection, { onData: 'function' })
   if (bytesMax === null) return
   const receive = stream.onData
   let left = bytesMax

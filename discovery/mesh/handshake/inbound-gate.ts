@@ -1,6 +1,7 @@
 import type { ConnectionGater, MultiaddrConnection } from '@libp2p/interface'
 import { hostOf, multiaddrToAddress } from '../address.ts'
 import type { Refusals } from '../refusals.ts'
+import { SocketConnection } from '../transport/socket-connection.ts'
 import { allowBytes } from './byte-allowance.ts'
 
 interface InboundGateOptions {
@@ -39,7 +40,8 @@ export class InboundGate {
         this.#unfinished.set(host, (this.#unfinished.get(host) ?? new Set()).add(connection))
         allowBytes(connection, PROPOSAL_BYTES_MAX)
         connection.addEventListener('close', () => {
-          if (this.#done(connection)) {
+          const hadTicket = connection instanceof SocketConnection && connection.isHandedOver
+          if (this.#done(connection) && !hadTicket) {
             this.#refusals.unfinished(connection, multiaddrToAddress(connection.remoteAddr))
           }
         })

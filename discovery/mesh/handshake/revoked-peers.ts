@@ -5,7 +5,13 @@ import type { PeerId } from '../types.ts'
 /** The identities with which this node keeps no connection, whatever key they prove. */
 export class RevokedPeers {
   readonly #peers = new Set<PeerId>()
+  readonly #onAdd: (peer: PeerId) => void
   #host: Pick<Libp2p, 'getConnections'> | undefined
+
+  /** @param onAdd ends whatever else this node has open with the peer */
+  constructor(onAdd: (peer: PeerId) => void = () => {}) {
+    this.#onAdd = onAdd
+  }
 
   has(peer: PeerId): boolean {
     return this.#peers.has(peer)
@@ -14,6 +20,7 @@ export class RevokedPeers {
   /** Refuses a peer from now on, and cuts its connections without sending what is queued. */
   add(peer: PeerId): void {
     this.#peers.add(peer)
+    this.#onAdd(peer)
     for (const connection of this.#host?.getConnections() ?? []) this.#cut(connection)
   }
 

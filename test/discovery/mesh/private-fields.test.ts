@@ -49,7 +49,7 @@ t.test('a field that is missing, null or of another type is named', async (t) =>
 t.test('a connection that cannot take the shortcut fails, and both ends log why, once', async (t) => {
   const [a, b] = await twoNodes(t)
   hide(t, AbstractMultiaddrConnection.prototype, 'onMuxerNeedsDrain')
-  const error = lacks('@libp2p/tcp', 'onMuxerNeedsDrain')
+  const error = lacks('@libp2p/utils', 'onMuxerNeedsDrain')
   for (let i = 0; i < 3; i++) await t.rejects(a.mesh.dial(b.mesh.advertise))
   await until(() => errorsOf(a).length > 0 && errorsOf(b).length > 0)
   for (const node of [a, b]) {
@@ -90,7 +90,7 @@ t.test('a stream or a muxer whose window updates cannot be delayed is refused', 
 
 t.test('a connection whose bytes cannot be counted is not let through', async (t) => {
   hide(t, AbstractMultiaddrConnection.prototype, 'onData')
-  t.throws(() => allowBytes(multiaddrConnectionPair()[0], 100), lacks('@libp2p/tcp', 'onData'))
+  t.throws(() => allowBytes(multiaddrConnectionPair()[0], 100), lacks('@libp2p/utils', 'onData'))
 })
 
 t.test('a dial fails if libp2p does not pass its progress listener on', async (t) => {

@@ -1,0 +1,104 @@
+import type { TLSSocket } from 'node:tls'
+import { messageOf } from '../../../runtime/errors.ts'
+import { abortable } from '../../../runtime/wait.ts'
+import type { Connections } from '../connections/connections.ts'
+import { MeshError } from '../errors.ts'
+import type { MeshMetrics } from '../metrics.ts'
+import type { MeshSocket, MeshSockets, PeerId } from '../types.ts'
+import { drawKey, isKey, secure } from './psk.ts'
+import { deadline, type Rendezvous, SETUP_MS, type Use } from './rendezvous.ts'
+
+type Handler = Parameters<MeshSockets['accept']>[1]
+
+interface SocketsCollaborators {
+  readonly rendezvous: Rendezvous
+  /** @throws MeshError `MSH_STOPPED` */
+  readonly connections: () => Pick<Connections, 'connect'>
+  readonly isRevoked: (peer: PeerId) => boolean
+  readonly metrics: MeshMetrics
+}
+
+export const SOCKETS_MAX = 2_048
+const SOCKETS_PER_PEER_MAX = 64
+
+/** TCP connections of their own between members. The key of each travels over the mesh, so only the two ends know it. */
+export class Sockets implements MeshSockets {
+  readonly #with: SocketsCollaborators
+  readonly #handlers = new Map<string, Handler>()
+  readonly #open = new Map<PeerId, Set<TLSSocket>>()
+
+  constructor(collaborators: SocketsCollaborators) {
+    this.#with = collaborators
+    collaborators.rendezvous.serve('socket', (from, use) => {
+      const { handler, key } = this.#agree(from, use)
+      return async (raw, signal) => handler(from, this.#hold(from, await secure(raw, 'server', key, signal)))
+    })
+  }
+
+  async open(peer: PeerId, purpose: string, signal: AbortSignal): Promise<MeshSocket> {
+    const { rendezvous, connections } = this.#with
+    signal.throwIfAborted()
+    this.#demandRoom(peer)
+    const until = AbortSignal.any([signal, deadline(SETUP_MS)])
+    const key = drawKey()
+    try {
+      await abortable(connections().connect(peer), until)
+      const raw = await rendezvous.open(peer, { kind: 'socket', purpose, key }, until)
+      return { socket: this.#hold(peer, await secure(raw, 'client', key, until)), via: null }
+    } catch (cause) {
+      until.throwIfAborted()
+      if (cause instanceof MeshError) throw cause
+      throw new MeshError('MSH_UNREACHABLE', `no socket to ${peer}: ${messageOf(cause)}`, { cause })
+    }
+  }
+
+  accept(purpose: string, handler: Handler): void {
+    if (this.#handlers.has(purpose)) throw new Error(`sockets for ${purpose} already have a handler`)
+    this.#handlers.set(purpose, handler)
+  }
+
+  /** Destroys the sockets to one peer, or all. */
+  end(peer?: PeerId): void {
+    for (const [to, sockets] of this.#open)
+      if (peer === undefined || peer === to) for (const socket of sockets) socket.destroy()
+  }
+
+  #agree(from: PeerId, { purpose, key }: Use): { readonly handler: Handler; readonly key: string } {
+    if (typeof purpose !== 'string' || !isKey(key))
+      throw new MeshError('MSH_PROTOCOL', 'the request for a socket is malformed')
+    const handler = this.#handlers.get(purpose)
+    if (handler === undefined)
+      throw new MeshError('MSH_REMOTE', `that node accepts no sockets for "${purpose.slice(0, 64)}"`)
+    this.#demandRoom(from)
+    return { handler, key }
+  }
+
+  #demandRoom(peer: PeerId): void {
+    if (this.#with.metrics.sockets.open >= SOCKETS_MAX)
+      throw new MeshError('MSH_FULL', `a node may have ${SOCKETS_MAX} sockets`)
+    if ((this.#open.get(peer)?.size ?? 0) >= SOCKETS_PER_PEER_MAX)
+      throw new MeshError('MSH_FULL', `two nodes may have ${SOCKETS_PER_PEER_MAX} sockets between them`)
+  }
+
+  /** Counts a socket until it closes. Anything may have happened during its handshake. */
+  #hold(peer: PeerId, socket: TLSSocket): TLSSocket {
+    const { connections, isRevoked, metrics } = this.#with
+    try {
+      connections()
+      if (isRevoked(peer)) throw new MeshError('MSH_REVOKED', 'the peer is revoked')
+      if (socket.destroyed) throw new MeshError('MSH_CLOSED', `the socket to ${peer} ended at once`)
+      this.#demandRoom(peer)
+    } catch (error) {
+      socket.destroy()
+      throw error
+    }
+    const sockets = this.#open.get(peer) ?? new Set()
+    this.#open.set(peer, sockets.add(socket))
+    metrics.sockets.open += 1
+    return socket.once('close', () => {
+      metrics.sockets.open -= 1
+      sockets.delete(socket)
+      if (sockets.size === 0) this.#open.delete(peer)
+    })
+  }
+}
