@@ -4,12 +4,14 @@ import { DOCKER } from './docker/feature.ts'
 import { LOAD_BALANCER } from './load-balancer/feature.ts'
 import { NOTIFY } from './notify/feature.ts'
 import { PUBLIC_DNS } from './public-dns/feature.ts'
+import { REACH } from './reach/feature.ts'
 import { REBOOT } from './reboot/feature.ts'
 import { TRAEFIK } from './traefik/feature.ts'
 
 /** Every feature, in the order in which they start and in which the docs and `doctor` list them. */
 export const FEATURES: readonly Feature[] = [
   DOCKER,
+  REACH,
   TRAEFIK,
   COMPOSE,
   LOAD_BALANCER,

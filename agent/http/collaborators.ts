@@ -14,6 +14,7 @@ import type { Catalog, LocalCatalog } from '../../discovery/catalog/types.ts'
 import type { ProxyNames } from '../../discovery/dns/proxy-names.ts'
 import type { UserEvents } from '../../discovery/events/types.ts'
 import type { HealthRunner } from '../../discovery/health/types.ts'
+import type { HostPort } from '../../discovery/host-port.ts'
 import type { Keys } from '../../discovery/keyring/types.ts'
 import type { Membership } from '../../discovery/membership/types.ts'
 import type { NodeReports } from '../../discovery/mesh/reports.ts'
@@ -76,6 +77,8 @@ export interface FeatureViews {
   docker?: () => DockerReport
   /** What DNS answers below `any`. */
   proxyNames?: ProxyNames
+  /** Where this host reaches a TCP port of the running container of an instance, published or not; else null. */
+  containerPlace?: (instance: string, containerPort: number) => HostPort | null
 }
 
 /** A field that a feature adds to /api/v1/status. */

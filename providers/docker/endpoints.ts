@@ -1,6 +1,7 @@
 import { isIP } from 'node:net'
 import { LIMITS } from '../../discovery/catalog/limits.ts'
 import type { Endpoint } from '../../discovery/catalog/types.ts'
+import { openPorts } from '../reach/tunnels/ports.ts'
 import { byPort, type Container, type ContainerPort, type PortBinding } from './container.ts'
 import type { Wishes } from './labels.ts'
 
@@ -10,6 +11,8 @@ export interface Reachability {
   readonly nodeAddress: string
   /** Networks, such as an overlay, whose addresses other hosts can reach directly. */
   readonly routableNetworks: ReadonlySet<string>
+  /** The setting `providers.reach.tunnels`. Default off. */
+  readonly tunnels?: boolean
   /** Another container of the engine, by id. */
   readonly lookUp: (id: string) => Container | undefined
 }
@@ -49,6 +52,11 @@ export function endpointsOf(
     if (ignored.has(port) && port !== wishes.check?.port) ports.delete(name)
   const wanted = wantedPort(wishes.port, ports, owner ?? container)
   if (wanted !== null) ports.set(nameOf(wanted), wanted)
+  // A tunnel does not need the image to expose its port.
+  for (const { port } of openPorts(wishes, null, reach.tunnels ?? false)) {
+    const named = wantedPort({ port, protocol: 'tcp' }, ports, owner ?? container)
+    if (named !== null) ports.set(nameOf(named), named)
+  }
   const sorted = [...ports.values()].sort(byPort)
   const main = wanted ?? sorted.find(({ port }) => !ignored.has(port)) ?? null
   const ordered = main === null ? [] : [main, ...sorted.filter((port) => nameOf(port) !== nameOf(main))]
@@ -69,6 +77,16 @@ export function placeFromHere(
   reach: Reachability,
 ): Place | null {
   if (wishes.address === null) return endpoint.problem === undefined ? endpoint : null
+  return placeInside(endpoint, container, wishes, reach)
+}
+
+/** Where this host reaches a port of a container, whether others do or not: as it is published, or else in its own network. */
+export function placeInside(
+  endpoint: Endpoint,
+  container: Container,
+  wishes: Wishes,
+  reach: Reachability,
+): Place | null {
   const owner = networkOwner(container, reach.lookUp)
   if (owner === null) return null
   const port = { port: endpoint.containerPort, protocol: endpoint.protocol }
@@ -76,7 +94,8 @@ export function placeFromHere(
   if (forOthers.problem === undefined) return forOthers
   const [local] = bindingsOf(owner, port)
   if (local !== undefined) return { address: local.hostIp, port: local.hostPort }
-  const inside = owner.networks.map(({ ipv4, ipv6 }) => ipv4 || ipv6).find((address) => address !== '')
+  const names = [wishes.traefikNetwork ?? '', ...owner.networks.map(({ name }) => name)]
+  const inside = names.map((name) => addressIn(owner, name)).find((address) => address !== null)
   return inside === undefined ? null : { address: inside, port: port.port }
 }
 

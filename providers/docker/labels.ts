@@ -1,10 +1,12 @@
 import { LIMITS } from '../../discovery/catalog/limits.ts'
-import { parseRequirements, REQUIRES, REQUIRES_RULE } from '../../discovery/catalog/requirements.ts'
+import { parseRequirements, REQUIRES_RULE } from '../../discovery/catalog/requirements.ts'
+import type { Wisher } from '../../discovery/catalog/wishes.ts'
 import { hostOf } from '../../discovery/host-port.ts'
 import { DurationError, formatGoDuration, parseGoDuration } from '../../runtime/duration.ts'
 import { suggest } from '../../runtime/suggest.ts'
 import { byKey } from '../../runtime/text.ts'
 import { DNS_LABELS } from '../dns/plan/labels.ts'
+import { REACH_LABELS, reachWishes } from '../reach/wishes.ts'
 import type { Container, PortProtocol } from './container.ts'
 import { withinLimits } from './label-limits.ts'
 import type { DockerProblem } from './problem.ts'
@@ -110,6 +112,7 @@ export const LABELS: Readonly<Record<string, Reader>> = {
   'local-first': flag,
   'run-once': flag,
   ...DNS_LABELS,
+  ...REACH_LABELS,
   drain: flag,
   retries: flag,
   restart: (value) => {
@@ -138,6 +141,12 @@ export const LABELS: Readonly<Record<string, Reader>> = {
   'check.timeout': (value) => duration(value, 100, 600_000),
   'check.failures': (value) => range(value, 1, 100, 'a whole number from 1 to 100'),
 }
+
+/** Labels without which a container would get traffic where it must not, each with the effect of a wrong value. */
+const FAILING_CLOSED: ReadonlyMap<string, string> = new Map([
+  ['requires', 'is met by no node'],
+  ['tunnel', 'counts as false'],
+])
 
 interface Alias {
   readonly label: string
@@ -178,9 +187,8 @@ export function readLabels({ labels: all, ports }: Container): Wishes {
       labels.set(PREFIX + name, value.trim())
     } catch (error) {
       const what = (error as Error).message
-      // Without its requirement the container would get traffic where it must not.
-      if (name === 'requires') labels.set(REQUIRES, 'invalid')
-      const effect = name === 'requires' ? 'is met by no node' : 'is left out'
+      const effect = FAILING_CLOSED.get(name) ?? 'is left out'
+      if (FAILING_CLOSED.has(name)) labels.set(PREFIX + name, 'invalid')
       problems.push({
         code: 'value',
         about: label,
@@ -217,7 +225,7 @@ export function readLabels({ labels: all, ports }: Container): Wishes {
     ignoredBy: registrator.ignoredBy,
     ignoredPorts: registrator.ignoredPorts,
     service: (values.get('service') as string | undefined) ?? null,
-    port: (values.get('port') as Wishes['port'] | undefined) ?? traefikPort(sorted),
+    port: (values.get('port') as Wishes['port'] | undefined) ?? traefikPort(sorted) ?? tunnelPort(kept),
     address: (values.get('address') as string | undefined) ?? null,
     network: (values.get('network') as string | undefined) ?? null,
     traefikNetwork: traefik('traefik.docker.network') ?? null,
@@ -302,6 +310,12 @@ function traefikPort(sorted: readonly (readonly [string, string])[]): Wishes['po
     }
   }
   return null
+}
+
+/** The first port that `constellation.tunnel` names. */
+function tunnelPort(wisher: Wisher): Wishes['port'] {
+  const { tunnel } = reachWishes(wisher)
+  return Array.isArray(tunnel) ? { port: tunnel[0], protocol: 'tcp' } : null
 }
 
 /** `kop.<service>.bind.ip` gives the address of one of several services of a container. Here a container is one service. */

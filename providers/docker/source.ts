@@ -7,6 +7,7 @@ import type { LocalCatalog, ServiceInstance } from '../../discovery/catalog/type
 import { catalogCheck } from '../../discovery/health/check-state.ts'
 import { dropRegistration } from '../../discovery/health/registration.ts'
 import type { CheckDefinition, HealthRunner } from '../../discovery/health/types.ts'
+import type { HostPort } from '../../discovery/host-port.ts'
 import type { Timer, Timers } from '../../runtime/clock.ts'
 import { Listeners } from '../../runtime/listeners.ts'
 import { byName } from '../../runtime/text.ts'
@@ -41,6 +42,8 @@ interface DockerSourceOptions {
   readonly routableNetworks: readonly string[]
   /** Address at which other hosts reach published ports; null = the address in this node's record. */
   readonly address: string | null
+  /** The setting `providers.reach.tunnels`. Default off. */
+  readonly tunnels?: () => boolean
   readonly watcher?: WatcherOptions
 }
 
@@ -132,6 +135,19 @@ export class DockerSource {
     return this.#fates
   }
 
+  /** Where this host reaches a TCP port of the running container of an instance, published or not; else null. */
+  placeOf(instance: string, containerPort: number): HostPort | null {
+    const place = this.#fates
+      .find((fate) => fate.instance === instance)
+      ?.translation.places.get(containerPort)
+    return place === undefined ? null : { host: place.address, port: place.port }
+  }
+
+  /** Translates the containers again, after a setting has changed. */
+  refresh(): void {
+    if (this.#watcher.standing.connected) this.#changed()
+  }
+
   /** Fires when `fates` or `standing` may have changed. Returns the way to stop. */
   onChange(listener: () => void): () => void {
     return this.#listeners.add(listener)
@@ -173,6 +189,7 @@ export class DockerSource {
     const { containers } = this.#watcher
     const options = {
       ...this.#options,
+      tunnels: this.#options.tunnels?.() ?? false,
       nodeAddress: this.#options.address ?? this.#with.local.record().address,
       routableNetworks: new Set(this.#options.routableNetworks),
       ownAddresses: new Set(
@@ -269,16 +286,18 @@ export class DockerSource {
     }
     const isProbed = health.definitions().some(({ id }) => id === probeId(instance.id))
     const [main] = instance.endpoints ?? []
-    if (isProbed || check?.status === 'critical' || main?.protocol !== 'tcp' || main.port === 0) return
-    const place = this.#placeOf(instance)
+    if (isProbed || check?.status === 'critical' || main?.protocol !== 'tcp') return
+    const place = this.#mainPlace(instance)
     if (place !== null) this.#run(portProbeDefinition(instance.id, place))
   }
 
-  /** Where this host reaches the main port. Null if the engine has not told yet and the address in the catalog is that of a label. */
-  #placeOf({ id, labels, address, port }: ServiceInstance): Place | null {
+  /** Where this host reaches the main port. Null if the engine has not told yet and the address in the catalog is that of a label or a tunnel. */
+  #mainPlace({ id, labels, address, port, endpoints }: ServiceInstance): Place | null {
     const fate = this.#fates.find(({ instance }) => instance === id)
     if (fate !== undefined) return fate.translation.place
-    return labels?.['constellation.address'] === undefined ? { address, port } : null
+    return labels?.['constellation.address'] === undefined && endpoints?.[0]?.problem === undefined
+      ? { address, port }
+      : null
   }
 
   #sayProblems(): void {

@@ -1,7 +1,8 @@
 import { LIMITS } from '../../discovery/catalog/limits.ts'
 import type { CheckStatus, Endpoint, ServiceInstance } from '../../discovery/catalog/types.ts'
+import { openPorts } from '../reach/tunnels/ports.ts'
 import type { Container, ContainerState } from './container.ts'
-import { endpointsOf, type Place, placeFromHere } from './endpoints.ts'
+import { endpointsOf, type Place, placeFromHere, placeInside } from './endpoints.ts'
 import { hasRoutes, type RestartWish, readLabels, type Wishes } from './labels.ts'
 import { type ProbeReach, type ProbeTarget, probeTarget } from './probe-target.ts'
 import type { DockerProblem } from './problem.ts'
@@ -31,6 +32,8 @@ export interface Translation {
   readonly output: string
   /** Where this host reaches its main port; null if there is none, or nowhere. */
   readonly place: Place | null
+  /** Where this host reaches its TCP ports while it runs, by the port in the container. */
+  readonly places: ReadonlyMap<number, Place>
   readonly probe: ProbeTarget | null
   readonly restart: RestartWish | null
   /** Name of its service if that runs once in the cluster, whatever the state of the container; else null. */
@@ -52,6 +55,7 @@ export function translate(container: Container, options: TranslateOptions): Tran
     status: 'critical',
     output: '',
     place: null,
+    places: new Map(),
     probe: null,
     restart: null,
     runOnce,
@@ -66,9 +70,18 @@ export function translate(container: Container, options: TranslateOptions): Tran
   if (hasFinished(container)) return without('it has done its work: it ended with exit code 0', asked)
   if (name === '') return without('its name has no letter and no digit: set constellation.service')
   const found = endpointsOf(container, wishes, options)
-  const [main, endpoints] = isWorker(container, wishes, found[1]) ? [null, []] : found
-  const { status, output } = healthOf(container, main)
+  const mainPort = found[0]?.protocol === 'tcp' ? found[0].containerPort : null
+  const open = openPorts(wishes, mainPort, options.tunnels ?? false).map(({ port }) => port)
+  const announced = open.length === 0 && isWorker(container, wishes, found[1]) ? [] : found[1]
   const isRunning = container.state === 'running' || container.state === 'paused'
+  const places = placesOf(isRunning ? announced : [], container, wishes, options)
+  const endpoints = announced.map((endpoint) =>
+    endpoint.protocol === 'tcp' && open.includes(endpoint.containerPort)
+      ? tunnelled(endpoint, places, isRunning)
+      : endpoint,
+  )
+  const [main = null] = endpoints
+  const { status, output } = healthOf(container, main)
   const { probe, problems: ofProbe } = isRunning
     ? probeTarget(container, wishes, [main, endpoints], options)
     : { probe: null, problems: [] }
@@ -77,14 +90,14 @@ export function translate(container: Container, options: TranslateOptions): Tran
     service: {
       name,
       tags: [...wishes.tags],
-      address: main?.address || options.nodeAddress,
-      port: main?.port ?? 0,
+      address: announced[0]?.address || options.nodeAddress,
+      port: announced[0]?.port ?? 0,
       meta: wishes.meta,
       weights: { passing: wishes.weight ?? 1, warning: Math.min(wishes.weight ?? 1, 1) },
       enableTagOverride: false,
       taggedAddresses: {},
       labels: wishes.labels,
-      endpoints,
+      endpoints: announced,
       source: {
         kind: 'docker',
         id: container.id,
@@ -95,7 +108,11 @@ export function translate(container: Container, options: TranslateOptions): Tran
     reason: 'it is in the catalog',
     status,
     output,
-    place: main === null ? null : placeFromHere(main, container, wishes, options),
+    place:
+      main === null || (!isRunning && main.port === 0)
+        ? null
+        : placeFromHere(main, container, wishes, options),
+    places,
     probe,
     restart: options.mayRestart ? wishes.restart : null,
     runOnce,
@@ -122,6 +139,28 @@ export function serviceName({ labels, name }: Pick<Container, 'labels' | 'name'>
     .filter((part) => part !== '')
     .join('-')
     .slice(0, LIMITS.nameChars)
+}
+
+function placesOf(
+  endpoints: readonly Endpoint[],
+  container: Container,
+  wishes: Wishes,
+  options: TranslateOptions,
+): ReadonlyMap<number, Place> {
+  return new Map(
+    endpoints.flatMap((endpoint) => {
+      const place = endpoint.protocol === 'tcp' ? placeInside(endpoint, container, wishes, options) : null
+      return place === null ? [] : [[endpoint.containerPort, place] as const]
+    }),
+  )
+}
+
+/** A port that gets a tunnel has no problem as long as this host reaches it, and checks look at it there. */
+function tunnelled(endpoint: Endpoint, places: ReadonlyMap<number, Place>, isRunning: boolean): Endpoint {
+  const { problem, ...reached } = endpoint
+  const place = places.get(endpoint.containerPort)
+  if (problem === undefined || (place === undefined && isRunning)) return endpoint
+  return { ...reached, address: place?.address ?? '', port: place?.port ?? 0 }
 }
 
 /** States in which a container that runs once in the cluster is at rest. That is no failure, as it runs on another host. */

@@ -2,6 +2,7 @@ import { domainToASCII } from 'node:url'
 import { byKey } from '../../runtime/text.ts'
 import { meets, sameRules } from './duplicates.ts'
 import type { Contribution } from './instance/contribution.ts'
+import { exactServer } from './instance/servers.ts'
 import type { Merged, MergedObject } from './merge.ts'
 import { withHost } from './rules/with-host.ts'
 import { STEP_OBJECTS, type Steps } from './steps.ts'
@@ -148,7 +149,7 @@ function servicesByNode({ name, value, shared }: MergedObject): ReadonlyMap<stri
       const copies = shared?.copies.filter(
         (copy) => copy.from.instance.node.record.name === node && copy.from.placement.mirror === undefined,
       )
-      const servers = (copies ?? []).map(({ server }) => server)
+      const servers = (copies ?? []).map((copy) => exactServer(copy.server, copy.from.instance))
       const loadBalancer = Object.assign(newObject(), value.loadBalancer, { servers })
       const host = `${hostLabel(name)}.${hostLabel(node)}`
       const service = Object.assign(newObject(), value, { loadBalancer })

@@ -17,8 +17,6 @@ import { NEWEST_RELEASE } from './syntax/schema.ts'
 export interface RenderOptions extends InstanceOptions {
   /** Whether there are also routes for `service.node.domain`; needs a domain. Default true. */
   readonly nodeHosts?: boolean
-  /** Whether Traefik tries another server if it cannot connect, where labels say nothing else. Default false. */
-  readonly retries?: boolean
 }
 
 /** What may differ between the documents that one node serves. */

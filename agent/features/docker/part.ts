@@ -5,10 +5,12 @@ import { ClusterRestartBrake } from '../../../providers/docker/restart-brake.ts'
 import { DockerRestarter } from '../../../providers/docker/restarter.ts'
 import { DockerRunOnce } from '../../../providers/docker/run-once.ts'
 import { DockerSource, forgetContainers } from '../../../providers/docker/source.ts'
+import { optionsOf } from '../../config/feature-settings.ts'
 import type { Host } from '../../contract/host.ts'
 import { skipped } from '../../findings/finding.ts'
 import type { Part } from '../../process/parts.ts'
 import type { ClusterEventType } from '../../telemetry/cluster-events/event-types.ts'
+import { REACH_SETTINGS } from '../reach/settings.ts'
 import { addressSources } from './address-findings.ts'
 import { engineSource } from './findings.ts'
 import { addDockerRoutes } from './routes.ts'
@@ -44,10 +46,13 @@ function followEngine(host: Host, settings: DockerConfig): () => DockerReport {
       mayRunOnce: settings.runOnce,
       routableNetworks: settings.routableNetworks,
       address: settings.address,
+      tunnels: () => optionsOf(host.config(), REACH_SETTINGS).tunnels,
     },
     { engine, local: host.catalog.local, health, timers: clock, random: Math.random, log, metrics },
   )
   host.run('the Docker source', source, { startsEarly: true })
+  host.onConfig(() => source.refresh())
+  host.views.containerPlace = (instance, port) => source.placeOf(instance, port)
   host.findings.add(engineSource(node, source))
   const means = {
     source,

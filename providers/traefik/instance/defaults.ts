@@ -1,6 +1,7 @@
 import { domainToASCII } from 'node:url'
 import type { CatalogInstance } from '../../../discovery/catalog/types.ts'
 import { LabelError } from '../errors.ts'
+import { placementOf } from '../placement.ts'
 import { problem, type TraefikProblem } from '../problem.ts'
 import { childObject, isObject, type JsonObject, newObject, objectAt, textsOf } from '../syntax/json.ts'
 import type { Labels } from '../syntax/labels.ts'
@@ -23,6 +24,8 @@ export interface InstanceOptions {
   readonly domain?: string | null
   /** Certificate resolver of routers with TLS that name none; null or absent = Traefik's default. */
   readonly certResolver?: string | null
+  /** Whether Traefik tries another server if it cannot connect, where labels say nothing else. Default false. */
+  readonly retries?: boolean
 }
 
 /** A contribution while it is being made. `Contribution` explains the fields. */
@@ -85,7 +88,12 @@ function takeServers(
 ): JsonObject {
   const label = `traefik.${key}.loadbalancer`
   const balancer = Object.assign(newObject(), rest)
-  const { servers, unreachable } = fillServers(protocol, written, work.instance, label)
+  // A health check of Traefik must see the copy itself.
+  const retries =
+    work.options.retries &&
+    balancer.healthCheck === undefined &&
+    placementOf(work.labels).placement.retries !== false
+  const { servers, unreachable } = fillServers(protocol, written, work.instance, label, retries)
   checkStrategy(balancer, label, work)
   work.servers.set(key, servers)
   const port = programPort(protocol, written, work.instance)

@@ -1,4 +1,4 @@
-import type { CatalogInstance, Endpoint } from '../../../discovery/catalog/types.ts'
+import type { CatalogInstance, Endpoint, Tunnel } from '../../../discovery/catalog/types.ts'
 import { formatHostPort, hostOf } from '../../../discovery/host-port.ts'
 import { LabelError } from '../errors.ts'
 import { isObject, type Json, type JsonObject, newObject, objectAt } from '../syntax/json.ts'
@@ -18,6 +18,7 @@ interface FilledServers {
  * Completes the servers of a load balancer, as labels describe them, with the address of the instance. A `url` is kept. Any
  * other server gets the address and port of the instance, unless labels give others. If the instance lists its ports, the
  * label `server.port` means the port of the container, else that of the host. Without that label, the main port is used.
+ * A port with a tunnel gets the address of the tunnel; with `retries` that from which the agent tries an equal copy.
  * @throws LabelError for an invalid address
  */
 export function fillServers(
@@ -25,16 +26,26 @@ export function fillServers(
   written: Json | undefined,
   instance: CatalogInstance,
   label: string,
+  retries = false,
 ): FilledServers {
   const items = Array.isArray(written) && written.length > 0 ? written : [newObject()]
   const servers: JsonObject[] = []
   let unreachable: string | undefined
   for (const item of items) {
-    const filled = fillServer(protocol, isObject(item) ? item : newObject(), instance, label)
+    const filled = fillServer(protocol, isObject(item) ? item : newObject(), instance, label, retries)
     if (typeof filled === 'string') unreachable = filled
     else servers.push(filled)
   }
   return unreachable === undefined ? { servers } : { servers, unreachable }
+}
+
+/** A server of an instance that leads to no other copy, for the routes of single nodes. */
+export function exactServer(server: JsonObject, { service }: CatalogInstance): JsonObject {
+  const url = String(server.url)
+  const tunnel = service.tunnels?.find(({ address, retryPort }) => url.endsWith(`//${address}:${retryPort}`))
+  return tunnel === undefined
+    ? server
+    : Object.assign(newObject(), server, { url: url.replace(/\d+$/, `${tunnel.port}`) })
 }
 
 /** True if the instance has a port of its own. */
@@ -55,11 +66,14 @@ export function programPort(
   return choose(endpointsFor(protocol, service), wanted)?.containerPort ?? wanted ?? service.port
 }
 
-function endpointsFor(
-  protocol: Protocol,
-  { endpoints = [] }: CatalogInstance['service'],
-): readonly Endpoint[] {
-  return endpoints.filter((each) => each.protocol === (protocol === 'udp' ? 'udp' : 'tcp'))
+function endpointsFor(protocol: Protocol, service: CatalogInstance['service']): readonly Endpoint[] {
+  const endpoints = (service.endpoints ?? []).filter(
+    (each) => each.protocol === (protocol === 'udp' ? 'udp' : 'tcp'),
+  )
+  if (protocol === 'udp' || service.tunnels === undefined) return endpoints
+  return endpoints.map(({ problem, ...rest }) =>
+    problem === undefined || tunnelTo(service, rest.containerPort) ? rest : { ...rest, problem },
+  )
 }
 
 function fillServer(
@@ -67,6 +81,7 @@ function fillServer(
   written: JsonObject,
   instance: CatalogInstance,
   label: string,
+  retries: boolean,
 ): JsonObject | string {
   const { port, scheme, url, ...rest } = written
   if (url !== undefined) {
@@ -88,7 +103,10 @@ function fillServer(
   const host = hostOf(found.host)
   // Anything may be registered as an address, and must not become another part of the URL.
   if (host === null) return `its address ${JSON.stringify(found.host)} is no IP address and no host name`
-  const address = formatHostPort({ host, port: found.port })
+  const address = formatHostPort({
+    host,
+    port: (retries && protocol === 'http' && found.retryPort) || found.port,
+  })
   // The zone of an IPv6 address is escaped in a URL (RFC 6874).
   const server = protocol === 'http' ? { url: `${used}://${address.replace('%', '%25')}` } : { address }
   return Object.assign(newObject(), rest, server)
@@ -97,6 +115,7 @@ function fillServer(
 interface Place {
   readonly host: string
   readonly port: number
+  readonly retryPort?: number
 }
 
 /** The address and port at which others reach the instance, or a sentence on why they cannot. */
@@ -109,6 +128,11 @@ function place(
   const own = service.address === '' ? node.record.address : service.address
   const number = portNumber(wanted, `${path}.server.port`)
   const endpoints = endpointsFor(protocol, service)
+  const tunnel =
+    protocol === 'udp'
+      ? undefined
+      : tunnelTo(service, choose(endpoints, number)?.containerPort ?? number ?? service.port)
+  if (tunnel !== undefined) return { ...tunnel, host: tunnel.address }
   if (service.endpoints !== undefined && endpoints.length > 0) {
     const endpoint = choose(endpoints, number)
     if (endpoint === undefined) return `it has no port ${number}; its ports are ${listed(endpoints)}`
@@ -119,6 +143,10 @@ function place(
   if (number !== undefined) return { host: own, port: number }
   if (service.port > 0 && service.port <= 65_535) return { host: own, port: service.port }
   throw new LabelError(`${path}.server.port`, 'is missing and the service has no port: give one of the two')
+}
+
+function tunnelTo({ tunnels }: CatalogInstance['service'], port: number): Tunnel | undefined {
+  return tunnels?.find(({ containerPort }) => containerPort === port)
 }
 
 /** The endpoint of the wanted port. By default the main one, which is first; if only one other can be reached, that one. */

@@ -1,0 +1,17 @@
+import { findingsOf } from '../../findings/finding.ts'
+
+/** What can be wrong with tunnels and the addresses of services. */
+export const REACH_CODES = {
+  'tunnel-port-taken': {
+    check: 'reach',
+    severity: 'fail',
+    afterMs: 5000,
+    meaning:
+      'The agent cannot listen at the local addresses of tunnels, so clients on its host do not reach those copies. Mostly a program listens on that port at all addresses.',
+    remedy:
+      'Find the program with `ss -ltnp` and give it another port, or choose one for all hosts with `constellation settings set providers.reach.port PORT`.',
+  },
+} as const
+
+/** Makes a finding with one of these codes. */
+export const finding = findingsOf(REACH_CODES)

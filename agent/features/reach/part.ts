@@ -1,0 +1,28 @@
+import { hostOf } from '../../../discovery/catalog/node-view.ts'
+import { parseRange } from '../../../providers/reach/addresses.ts'
+import type { ReachOptions } from '../../../providers/reach/options.ts'
+import { Reach } from '../../../providers/reach/reach.ts'
+import type { Host } from '../../contract/host.ts'
+import { listenerSource } from './findings.ts'
+import type { ReachConfig } from './settings.ts'
+
+/** Carries connections to other hosts. It runs on every node, since a label on any host can ask for a tunnel. */
+export function setUp(host: Host<ReachConfig>): void {
+  const { node, mesh, catalog, views } = host
+  const read = (): ReachOptions => ({ ...host.options(), range: parseRange(host.options().range) })
+  let options = read()
+  const reach = new Reach({
+    ...host,
+    owner: () => ({ name: node, address: hostOf(mesh.advertise), isBehindNat: mesh.behindNat }),
+    options: () => options,
+    catalog: catalog.store,
+    local: catalog.local,
+    containerPlace: (instance, port) => views.containerPlace?.(instance, port) ?? null,
+  })
+  host.onConfig(() => {
+    options = read()
+    reach.reconfigure()
+  })
+  host.findings.add(listenerSource(node, reach.listeners))
+  host.run('tunnels', reach, { startsEarly: true })
+}

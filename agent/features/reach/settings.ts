@@ -1,0 +1,44 @@
+import { BRIDGE_RANGE, LOOPBACK_RANGE, parseRange } from '../../../providers/reach/addresses.ts'
+import type { ReachOptions } from '../../../providers/reach/options.ts'
+import type { FeatureSettings } from '../../config/feature-settings.ts'
+import { settingsOf } from '../../config/setting.ts'
+import { flag, integer, text } from '../../config/values.ts'
+
+/** {@link ReachOptions} with the range as text, as settings are shown and compared. */
+export type ReachConfig = Omit<ReachOptions, 'range'> & { readonly range: string }
+
+const cluster = settingsOf((options: ReachConfig) => options, { class: 'cluster', reloadable: true })
+const node = settingsOf((options: ReachConfig) => options, { reloadable: true })
+
+const TABLE = {
+  'providers.reach.tunnels': cluster(
+    flag(),
+    'false',
+    'Whether routed ports that other hosts cannot reach get a tunnel. The label constellation.tunnel overrides it.',
+    'tunnels',
+  ),
+  'providers.reach.range': cluster(
+    text(`a private range of IPv4 addresses such as ${BRIDGE_RANGE}`, (value) => parseRange(value).text),
+    LOOPBACK_RANGE,
+    'The local addresses of tunnels and services. A range outside loopback needs a local route on every host, and containers in bridge networks reach it.',
+    'range',
+  ),
+  'providers.reach.port': cluster(
+    integer(1024, 65_534),
+    '8513',
+    'The port at those addresses. Tunnels with an HTTP route use the next one too. No program may listen on these ports at all addresses.',
+    'port',
+  ),
+  'providers.reach.connections_max': node(
+    integer(1, 16_384),
+    '4096',
+    'Most connections that this agent carries at once, for tunnels and the addresses of services. Further ones are busy.',
+    'connectionsMax',
+  ),
+}
+
+/** The settings below `providers.reach`. */
+export const REACH_SETTINGS: FeatureSettings<ReachConfig> = {
+  table: TABLE,
+  read: (given) => given.fields(TABLE),
+}

@@ -1,0 +1,130 @@
+import { lookup } from 'node:dns/promises'
+import { BlockList, isIP } from 'node:net'
+import type { CatalogInstance, ServiceInstance, Tunnel } from '../../discovery/catalog/types.ts'
+import { hostOf } from '../../discovery/host-port.ts'
+import type { PeerId } from '../../discovery/mesh/types.ts'
+import type { Timers } from '../../runtime/clock.ts'
+import { isLoopback } from '../docker/endpoints.ts'
+import { isIn } from './addresses.ts'
+import type { Connector } from './connector.ts'
+import { ReachError } from './errors.ts'
+import type { ReachMetrics } from './metrics.ts'
+import type { ReachOptions } from './options.ts'
+import type { Line, Traffic } from './traffic.ts'
+import type { Carriers } from './tunnels/carriers.ts'
+import type { Exits, TunnelRequest } from './tunnels/exits.ts'
+import { mayConnect } from './wishes.ts'
+
+/** What a dial needs to know of an instance. */
+export type Copy = Pick<CatalogInstance, 'node' | 'service'>
+
+/** How others get to one TCP port of an instance. */
+export type Way =
+  | { readonly kind: 'tunnel'; readonly tunnel: Tunnel }
+  | { readonly kind: 'direct'; readonly host: string; readonly port: number }
+  | { readonly kind: 'none'; readonly why: string }
+
+interface DialerCollaborators {
+  readonly options: () => ReachOptions
+  readonly carriers: Pick<Carriers, 'open'>
+  readonly exits: Pick<Exits, 'connect'>
+  readonly connector: Connector
+  readonly traffic: Traffic
+  readonly clock: Timers
+  readonly metrics: ReachMetrics
+}
+
+/** Link-local addresses hold the metadata services of clouds, and the unspecified ones mean this host. */
+const NEVER = new BlockList()
+NEVER.addSubnet('169.254.0.0', 16)
+NEVER.addSubnet('0.0.0.0', 8)
+NEVER.addSubnet('fe80::', 10, 'ipv6')
+NEVER.addAddress('::', 'ipv6')
+const LOOPBACK = new BlockList()
+LOOPBACK.addSubnet('127.0.0.0', 8)
+LOOPBACK.addAddress('::1', 'ipv6')
+
+/** The port on which the program of an instance listens; 0 if it has none. */
+export function mainPort(service: ServiceInstance): number {
+  return service.endpoints?.[0]?.containerPort ?? service.port
+}
+
+/** The way to a port of a copy, by default its main one. */
+export function wayTo({ node, service }: Copy, containerPort = mainPort(service)): Way {
+  const tunnel = service.tunnels?.find((each) => each.containerPort === containerPort)
+  if (tunnel !== undefined) return { kind: 'tunnel', tunnel }
+  const host = service.address || node.record.address
+  if (service.endpoints === undefined && containerPort > 0)
+    return { kind: 'direct', host, port: containerPort }
+  const endpoint = service.endpoints?.find(
+    (each) => each.containerPort === containerPort && each.protocol === 'tcp',
+  )
+  if (endpoint === undefined) return { kind: 'none', why: 'it has no such TCP port' }
+  if (endpoint.problem !== undefined) return { kind: 'none', why: endpoint.problem }
+  return { kind: 'direct', host: endpoint.address || host, port: endpoint.port }
+}
+
+/** Connects this node to a copy of a service, through its tunnel if it has one. */
+export class Dialer {
+  readonly #self: { readonly id: PeerId; readonly name: string }
+  readonly #with: DialerCollaborators
+
+  constructor(self: { readonly id: PeerId; readonly name: string }, collaborators: DialerCollaborators) {
+    this.#self = self
+    this.#with = collaborators
+  }
+
+  /**
+   * Resolves once the program has accepted the connection. It has no time limit but the signal.
+   * @param containerPort by default the main port
+   * @throws ReachError, or the reason of the signal
+   */
+  async dial(copy: Copy, signal: AbortSignal, containerPort = mainPort(copy.service)): Promise<Line> {
+    const { clock, metrics } = this.#with
+    const startMs = clock.now()
+    try {
+      const line = await this.#dial(copy, containerPort, signal)
+      metrics.connected('caller', clock.now() - startMs)
+      return line
+    } catch (error) {
+      metrics.failed('caller', error)
+      throw error
+    }
+  }
+
+  async #dial(copy: Copy, containerPort: number, signal: AbortSignal): Promise<Line> {
+    const { carriers, exits, connector, traffic } = this.#with
+    const { service } = copy
+    const owner = copy.node.record
+    const way = wayTo(copy, containerPort)
+    if (way.kind === 'none') throw new ReachError('RCH_UNKNOWN', way.why)
+    if (way.kind === 'tunnel') {
+      const request: TunnelRequest = { service: service.name, id: service.id, port: containerPort }
+      if (owner.id === this.#self.id) return await exits.connect(request, owner.id, signal)
+      return traffic.line(await carriers.open(owner.id, request, signal))
+    }
+    if (!mayConnect(service, this.#self.name, owner.name))
+      throw new ReachError('RCH_FORBIDDEN', 'constellation.reach.nodes does not name this node')
+    return await connector.connect(
+      service,
+      { host: await this.#resolve(way.host, copy), port: way.port },
+      signal,
+    )
+  }
+
+  /** Whoever may register a service chooses its address. That must not lead into this host's loopback, or back to this agent. */
+  async #resolve(address: string, { node: { record } }: Copy): Promise<string> {
+    const host = hostOf(address) ?? ''
+    const ip = isIP(host) !== 0 ? host : (await lookup(host).catch(() => null))?.address
+    if (!ip) throw new ReachError('RCH_UNREACHABLE', `"${address}" has no IP address`)
+    const isHere =
+      record.id === this.#self.id || (record.declared === undefined && isLoopback(record.address))
+    const family = isIP(ip) === 6 ? 'ipv6' : 'ipv4'
+    const isWrong =
+      NEVER.check(ip, family) ||
+      isIn(this.#with.options().range, ip.replace(/^::ffff:/i, '')) ||
+      (LOOPBACK.check(ip, family) && !isHere)
+    if (isWrong) throw new ReachError('RCH_FORBIDDEN', `its address ${ip} is not one of its host`)
+    return ip
+  }
+}

@@ -1,0 +1,63 @@
+import type { Counter, Gauge, Registry } from 'prom-client'
+import { MetricGroup } from '../../runtime/metrics.ts'
+import { codeOf } from './errors.ts'
+
+/** What this agent carries. The plain numbers are read at each scrape, so that counting costs the bytes nothing. */
+export class ReachMetrics {
+  /** Of the connections that are open. */
+  connections = 0
+  /** Received over carriers and not yet taken by a program. */
+  bufferedBytes = 0
+  readonly bytes = { to_service: 0, from_service: 0 }
+  listeners = (): { readonly open: number; readonly failed: number } => ({ open: 0, failed: 0 })
+  readonly carriers: Gauge
+  readonly ends: Counter<'how'>
+  readonly retries: Counter
+  readonly #attempts: Counter<'side' | 'result'>
+  readonly #connectSeconds: ReturnType<MetricGroup['histogram']>
+
+  constructor(registry?: Registry) {
+    const group = new MetricGroup(registry, 'constellation_reach_')
+    group.readGauge('connections', 'Connections that this agent carries.', () => this.connections)
+    group.readGauge(
+      'buffered_bytes',
+      'Bytes from other agents that wait for a slow reader.',
+      () => this.bufferedBytes,
+    )
+    group.readCounters('bytes_total', 'Bytes that this agent has carried.', ['direction'], () =>
+      Object.entries(this.bytes),
+    )
+    group.readGauges(
+      'listeners',
+      'Local addresses: `open`, or `failed` if the agent cannot listen there.',
+      ['state'],
+      () => Object.entries(this.listeners()),
+    )
+    this.carriers = group.gauge('carriers', 'Connections between agents that carry tunnels.')
+    this.ends = group.counter('ended_total', 'Carried connections that have ended: `closed`, or `reset`.', [
+      'how',
+    ])
+    this.retries = group.counter('retries_total', 'Connections of Traefik that went to an equal copy.')
+    this.#attempts = group.counter(
+      'attempts_total',
+      'Attempts to connect a copy, as `caller` or as `owner`: `ok`, `unknown`, `refused`, `busy`, `forbidden` or `unreachable`.',
+      ['side', 'result'],
+    )
+    this.#connectSeconds = group.histogram(
+      'connect_seconds',
+      'Time until a copy has accepted a connection.',
+      [0.001, 0.005, 0.025, 0.1, 0.4, 1, 5],
+    )
+  }
+
+  /** Counts an attempt that has succeeded. A caller tells how long it took. */
+  connected(side: 'caller' | 'owner', ms?: number): void {
+    this.#attempts.inc({ side, result: 'ok' })
+    if (ms !== undefined) this.#connectSeconds.observe(ms / 1000)
+  }
+
+  /** Counts an attempt that has thrown `error`. */
+  failed(side: 'caller' | 'owner', error: unknown): void {
+    this.#attempts.inc({ side, result: codeOf(error).replace('RCH_', '').toLowerCase() })
+  }
+}

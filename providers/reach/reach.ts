@@ -1,0 +1,119 @@
+import type { Logger } from 'pino'
+import type { Registry } from 'prom-client'
+import type { LocalRecord } from '../../discovery/catalog/local-record.ts'
+import type { Catalog } from '../../discovery/catalog/types.ts'
+import type { HostPort } from '../../discovery/host-port.ts'
+import type { Membership } from '../../discovery/membership/types.ts'
+import type { Mesh } from '../../discovery/mesh/types.ts'
+import type { Timers } from '../../runtime/clock.ts'
+import { HostBridges } from '../docker/host-bridges.ts'
+import { Connector } from './connector.ts'
+import { Dialer } from './dialer.ts'
+import { LocalListeners } from './listeners.ts'
+import { ReachMetrics } from './metrics.ts'
+import type { ReachOptions } from './options.ts'
+import { Traffic } from './traffic.ts'
+import { Carriers } from './tunnels/carriers.ts'
+import { Claims } from './tunnels/claims.ts'
+import { Entrances } from './tunnels/entrances.ts'
+import { Exits } from './tunnels/exits.ts'
+import { type Owner, OwnTunnels } from './tunnels/own-tunnels.ts'
+
+/** What {@link Reach} works with. */
+export interface ReachCollaborators {
+  readonly owner: () => Owner
+  readonly options: () => ReachOptions
+  readonly mesh: Pick<Mesh, 'id' | 'sockets'>
+  readonly membership: Pick<Membership, 'get' | 'local' | 'rttMs' | 'onChange'>
+  readonly catalog: Pick<Catalog, 'index' | 'nodes' | 'instances' | 'onChange'>
+  readonly local: Pick<LocalRecord, 'record' | 'amend' | 'onChange'>
+  /** Where this host reaches a port of a running container; else null. */
+  readonly containerPlace: (instance: string, containerPort: number) => HostPort | null
+  readonly clock: Timers
+  readonly log: Logger
+  readonly metrics?: Registry
+}
+
+/**
+ * The tunnels of one agent, and the means to carry connections. A connection travels like this: a client connects to a local address
+ * (`listeners.ts`, `tunnels/entrances.ts`), the dialer opens a stream to the owner (`dialer.ts`, `tunnels/carriers.ts`), the owner
+ * checks it against its own record (`tunnels/exits.ts`) and connects to the program (`connector.ts`). Only then do both agents
+ * splice their ends (`bytes/`). Nothing here needs a quorum.
+ */
+export class Reach {
+  readonly listeners: LocalListeners
+  readonly dialer: Dialer
+  readonly carriers: Carriers
+  readonly #with: ReachCollaborators
+  readonly #traffic: Traffic
+  readonly #exits: Exits
+  readonly #entrances: Entrances
+  readonly #own: OwnTunnels
+  readonly #amendAgain: () => void
+  #subscriptions: readonly (() => void)[] = []
+  #isDue = false
+
+  /** Call it before the catalog starts, so that the first record has its tunnels. */
+  constructor(collaborators: ReachCollaborators) {
+    const { mesh, local, clock, owner } = collaborators
+    const base = { ...collaborators, metrics: new ReachMetrics(collaborators.metrics) }
+    const traffic = new Traffic(base)
+    const shared = {
+      ...base,
+      traffic,
+      connector: new Connector({ traffic, clock }),
+      claims: new Claims(base),
+    }
+    const exits = new Exits(shared)
+    this.#with = collaborators
+    this.#traffic = traffic
+    this.#exits = exits
+    this.listeners = new LocalListeners({ ...shared, bridges: new HostBridges(clock) })
+    this.carriers = new Carriers({ ...shared, openerFor: (from) => exits.openerFor(from) })
+    this.dialer = new Dialer(
+      { id: mesh.id, name: owner().name },
+      { ...shared, exits, carriers: this.carriers },
+    )
+    this.#entrances = new Entrances({ ...shared, listeners: this.listeners, dialer: this.dialer })
+    this.#own = new OwnTunnels(shared)
+    this.#amendAgain = local.amend((service) => this.#own.amend(service))
+  }
+
+  async start(): Promise<void> {
+    const { catalog, local } = this.#with
+    this.carriers.start()
+    this.#subscriptions = [
+      catalog.onChange({ kind: 'all' }, () => this.#updateSoon()),
+      local.onChange(() => this.#exits.review()),
+    ]
+    this.reconfigure()
+  }
+
+  /** Refuses new connections, gives open ones up to three seconds to finish their requests, and resets them. */
+  async stop(): Promise<void> {
+    for (const unsubscribe of this.#subscriptions) unsubscribe()
+    this.#subscriptions = []
+    this.#entrances.stop()
+    this.listeners.stop()
+    await this.#traffic.stop()
+    this.carriers.stop()
+  }
+
+  /** Applies the options that are in force. */
+  reconfigure(): void {
+    this.#amendAgain()
+    this.#updateSoon()
+  }
+
+  /** Still in this turn of the event loop, so that a listener is there before Traefik has read its address. */
+  #updateSoon(): void {
+    if (this.#isDue) return
+    this.#isDue = true
+    process.nextTick(() => {
+      this.#isDue = false
+      if (this.#subscriptions.length === 0) return
+      if (this.#own.review(this.#with.local.record())) this.#amendAgain()
+      this.#entrances.update()
+    })
+  }
+}

@@ -1,0 +1,72 @@
+import type { Duplex } from 'node:stream'
+import type { Timers } from '../../runtime/clock.ts'
+import { Pace } from './bytes/pace.ts'
+import { resetEnd, Splice, type Throttle } from './bytes/splice.ts'
+import { BUFFERED_BYTES_MAX } from './bytes/stream.ts'
+import { ReachError } from './errors.ts'
+import type { ReachMetrics } from './metrics.ts'
+import type { ReachOptions } from './options.ts'
+
+/** A connection to a copy that has carried no byte yet. Call one of the two. */
+export interface Line {
+  join(client: Duplex): Splice
+  abort(): void
+}
+
+interface TrafficCollaborators {
+  readonly options: () => Pick<ReachOptions, 'connectionsMax'>
+  readonly clock: Timers
+  readonly metrics: ReachMetrics
+}
+
+/** A stopping agent has nine seconds for everything. */
+const DRAIN_MS_MAX = 3_000
+const QUIET_MS = 100
+
+/** All connections that this agent carries: how many there may be, and how they end when it stops. */
+export class Traffic {
+  readonly #with: TrafficCollaborators & { readonly pace: Pace }
+  readonly #splices = new Set<Splice>()
+  #isStopping = false
+
+  constructor(collaborators: TrafficCollaborators) {
+    this.#with = { ...collaborators, pace: new Pace() }
+  }
+
+  /** Counts the connection of a client until it closes. @throws ReachError `RCH_BUSY` */
+  admit(client: Duplex): void {
+    const { metrics, options } = this.#with
+    if (this.#isStopping) throw new ReachError('RCH_BUSY', 'the agent stops')
+    if (metrics.connections >= options().connectionsMax || metrics.bufferedBytes > BUFFERED_BYTES_MAX)
+      throw new ReachError('RCH_BUSY', 'the agent carries as much as it may')
+    metrics.connections++
+    client.once('close', () => metrics.connections--)
+  }
+
+  /** Makes a line of a connection to a copy. */
+  line(service: Duplex, throttle?: Throttle): Line {
+    return {
+      abort: () => resetEnd(service),
+      join: (client) => {
+        const splice = new Splice(client, service, this.#with, throttle)
+        this.#splices.add(splice)
+        void splice.ended.then(() => this.#splices.delete(splice))
+        return splice
+      },
+    }
+  }
+
+  /** Admits no more. Waits until all requests seem answered, for three seconds at most, and resets what is still open. */
+  async stop(): Promise<void> {
+    const { clock, metrics } = this.#with
+    this.#isStopping = true
+    const endMs = clock.now() + DRAIN_MS_MAX
+    const moved = (): number => metrics.bytes.to_service + metrics.bytes.from_service
+    while (metrics.connections > 0 && clock.now() < endMs) {
+      const before = moved()
+      await new Promise<void>((resolve) => clock.after(QUIET_MS, resolve))
+      if (moved() === before && !this.#splices.values().some(({ awaitsAnswer }) => awaitsAnswer)) break
+    }
+    for (const splice of this.#splices) splice.reset()
+  }
+}

@@ -1,0 +1,122 @@
+import type { Membership } from '../../../discovery/membership/types.ts'
+import type { Mesh, PeerId } from '../../../discovery/mesh/types.ts'
+import type { Timers } from '../../../runtime/clock.ts'
+import { messageOf } from '../../../runtime/errors.ts'
+import { Carrier, type Opener } from '../bytes/carrier.ts'
+import type { CarriedStream } from '../bytes/stream.ts'
+import { ReachError } from '../errors.ts'
+import type { ReachMetrics } from '../metrics.ts'
+
+interface CarriersCollaborators {
+  readonly mesh: Pick<Mesh, 'sockets'>
+  readonly membership: Pick<Membership, 'onChange'>
+  readonly openerFor: (from: PeerId) => Opener
+  readonly clock: Timers
+  readonly metrics: ReachMetrics
+}
+
+/** The carrier over which this node opens streams to one owner. */
+interface Outbound {
+  readonly carrier: Carrier
+  readonly via: PeerId | null
+}
+
+/** Names the protocol of carriers. An incompatible one gets another name. */
+const PURPOSE = 'tunnels/1'
+const CONNECT_MS = 5_000
+/** New streams leave a carrier that is silent for this long, because a router may have forgotten its connection. */
+const SILENT_MS_MAX = 2_000
+
+/** The carriers of this node. They are made when a stream needs one, and have connections of their own, apart from Raft's. */
+export class Carriers {
+  readonly #with: CarriersCollaborators
+  readonly #outbound = new Map<PeerId, Outbound>()
+  readonly #connecting = new Map<PeerId, Promise<Outbound>>()
+  /** In both directions. */
+  readonly #all = new Map<Carrier, PeerId>()
+  readonly #stopped = new AbortController()
+  #stopFollowing = (): void => {}
+
+  constructor(collaborators: CarriersCollaborators) {
+    this.#with = collaborators
+  }
+
+  start(): void {
+    const { mesh, membership, openerFor } = this.#with
+    mesh.sockets.accept(PURPOSE, (from, socket) =>
+      this.#keep(from, new Carrier(socket, { ...this.#with, onOpen: openerFor(from) })),
+    )
+    // One that has left still finishes its requests, and closes its carriers itself.
+    this.#stopFollowing = membership.onChange(({ id, status }) => {
+      if (status === 'failed') for (const [carrier, peer] of this.#all) if (peer === id) carrier.destroy()
+    })
+  }
+
+  stop(): void {
+    this.#stopFollowing()
+    this.#stopped.abort()
+    for (const carrier of this.#all.keys()) carrier.destroy()
+  }
+
+  /** The member that passes on the carrier to an owner; null if it is direct, undefined if there is none now. */
+  via(owner: PeerId): PeerId | null | undefined {
+    return this.#outbound.get(owner)?.via
+  }
+
+  /** Opens a stream to an owner. @throws ReachError, or the reason of the signal */
+  async open(owner: PeerId, request: unknown, signal: AbortSignal): Promise<CarriedStream> {
+    const known = this.#outbound.get(owner)?.carrier
+    if (known !== undefined && known.silentMs > SILENT_MS_MAX) known.retire()
+    if (known?.isOpen) {
+      try {
+        return await known.open(request, signal)
+      } catch (error) {
+        // An owner that has restarted resets the old connection only now.
+        if (known.isOpen || signal.aborted) throw error
+      }
+    }
+    const { carrier } = await abortable(this.#connect(owner), signal)
+    return await carrier.open(request, signal)
+  }
+
+  #connect(owner: PeerId): Promise<Outbound> {
+    const known = this.#outbound.get(owner)
+    if (known?.carrier.isOpen) return Promise.resolve(known)
+    known?.carrier.retire()
+    return this.#connecting.getOrInsertComputed(owner, () =>
+      this.#dial(owner).finally(() => this.#connecting.delete(owner)),
+    )
+  }
+
+  async #dial(owner: PeerId): Promise<Outbound> {
+    const signal = AbortSignal.any([AbortSignal.timeout(CONNECT_MS), this.#stopped.signal])
+    const { socket, via } = await this.#with.mesh.sockets
+      .open(owner, PURPOSE, signal)
+      .catch((cause: unknown) => {
+        throw new ReachError('RCH_UNREACHABLE', `its agent cannot be reached: ${messageOf(cause)}`, { cause })
+      })
+    const outbound = { carrier: new Carrier(socket, this.#with), via }
+    this.#outbound.set(owner, outbound)
+    this.#keep(owner, outbound.carrier)
+    return outbound
+  }
+
+  #keep(peer: PeerId, carrier: Carrier): void {
+    this.#all.set(carrier, peer)
+    void carrier.closed.then(() => {
+      this.#all.delete(carrier)
+      if (this.#outbound.get(peer)?.carrier === carrier) this.#outbound.delete(peer)
+    })
+    if (this.#stopped.signal.aborted) carrier.destroy()
+  }
+}
+
+/** The work goes on for the others who wait for it. */
+function abortable<T>(work: Promise<T>, signal: AbortSignal): Promise<T> {
+  return new Promise((resolve, reject) => {
+    const abort = (): void => reject(signal.reason)
+    if (signal.aborted) abort()
+    signal.addEventListener('abort', abort)
+    work.then(resolve, reject).finally(() => signal.removeEventListener('abort', abort))
+  })
+}

@@ -1,0 +1,112 @@
+import type { LocalCatalog, ServiceInstance } from '../../../discovery/catalog/types.ts'
+import type { HostPort } from '../../../discovery/host-port.ts'
+import type { Membership } from '../../../discovery/membership/types.ts'
+import type { PeerId } from '../../../discovery/mesh/types.ts'
+import type { Opener } from '../bytes/carrier.ts'
+import type { Connector } from '../connector.ts'
+import { ReachError } from '../errors.ts'
+import type { ReachMetrics } from '../metrics.ts'
+import type { Line, Traffic } from '../traffic.ts'
+import { mayConnect } from '../wishes.ts'
+
+/** Names a tunnel that the owner announces. The owner only compares these fields with its own record. */
+export interface TunnelRequest {
+  readonly service: string
+  readonly id: string
+  /** The tunnel's `containerPort`. */
+  readonly port: number
+}
+
+interface ExitsCollaborators {
+  readonly local: Pick<LocalCatalog, 'record'>
+  readonly membership: Pick<Membership, 'get'>
+  /** Where this host reaches a port of a running container; else null. */
+  readonly containerPlace: (instance: string, containerPort: number) => HostPort | null
+  readonly connector: Connector
+  readonly traffic: Traffic
+  readonly metrics: ReachMetrics
+}
+
+/** The owner's end of tunnels. It decides who may connect, and where to. */
+export class Exits {
+  readonly #with: ExitsCollaborators
+  /** The open connections, with what admitted them. */
+  readonly #open = new Map<() => void, { readonly request: TunnelRequest; readonly from: PeerId }>()
+
+  constructor(collaborators: ExitsCollaborators) {
+    this.#with = collaborators
+  }
+
+  /** Connects a node, which may be this one, to an announced port. @throws ReachError, or the reason of the signal */
+  async connect(request: TunnelRequest, from: PeerId, signal: AbortSignal): Promise<Line> {
+    const service = this.#admitted(request, from)
+    const line = await this.#with.connector.connect(service, this.#target(service, request.port), signal)
+    return {
+      abort: line.abort,
+      join: (client) => {
+        const splice = line.join(client)
+        const reset = (): void => splice.reset()
+        this.#open.set(reset, { request, from })
+        void splice.ended.then(() => this.#open.delete(reset))
+        return splice
+      },
+    }
+  }
+
+  /** Answers the requests that another node sends over a carrier. The caller sets the time limit, by resetting its stream. */
+  openerFor(from: PeerId): Opener {
+    const { traffic, metrics } = this.#with
+    return async (request, stream) => {
+      const gone = new AbortController()
+      const abort = (): void => gone.abort()
+      stream.once('close', abort)
+      try {
+        traffic.admit(stream)
+        const line = await this.connect(Object(request), from, gone.signal)
+        metrics.connected('owner')
+        return () => void line.join(stream)
+      } catch (error) {
+        metrics.failed('owner', error)
+        throw error
+      } finally {
+        stream.off('close', abort)
+      }
+    }
+  }
+
+  /** Resets the connections whose tunnel was closed, or whose node is no longer named. Those of a removed instance end with its program. */
+  review(): void {
+    const { services } = this.#with.local.record()
+    for (const [reset, { request, from }] of this.#open) {
+      try {
+        if (services.has(request.id)) this.#admitted(request, from)
+      } catch {
+        reset()
+      }
+    }
+  }
+
+  #admitted({ service: name, id, port }: TunnelRequest, from: PeerId): ServiceInstance {
+    const record = this.#with.local.record()
+    const service = record.services.get(id)
+    if (
+      service === undefined ||
+      service.name !== name ||
+      !service.tunnels?.some((each) => each.containerPort === port)
+    )
+      throw new ReachError('RCH_UNKNOWN', 'this node announces no such tunnel')
+    // A node whose name another one holds is no member, and gets in only where all may.
+    if (!mayConnect(service, this.#with.membership.get(from)?.name ?? '', record.name))
+      throw new ReachError('RCH_FORBIDDEN', 'constellation.reach.nodes does not name this node')
+    return service
+  }
+
+  #target(service: ServiceInstance, port: number): HostPort {
+    if (service.source?.kind !== 'docker')
+      return { host: service.address || this.#with.local.record().address, port }
+    // The address of a container that has ended may already belong to another.
+    const place = this.#with.containerPlace(service.id, port)
+    if (place === null) throw new ReachError('RCH_REFUSED', 'its container does not run')
+    return place
+  }
+}

@@ -1,0 +1,55 @@
+import type { Timer, Timers } from '../../../runtime/clock.ts'
+import type { Line } from '../traffic.ts'
+
+interface Race<Copy> {
+  readonly dial: (copy: Copy, signal: AbortSignal) => Promise<Line>
+  readonly clock: Timers
+  /** How long an attempt runs alone. It goes on beside the next one. */
+  readonly patienceMs: number
+  readonly limitMs: number
+}
+
+/**
+ * Dials a copy, and the next of the spares whenever an attempt fails or is late, as Happy Eyeballs does with addresses (RFC 8305).
+ * Answers the first line that is made, and ends the others. Null if none is made within the limit. Never rejects.
+ */
+export function firstLine<Copy>(
+  first: Copy,
+  spares: Iterable<Copy>,
+  { dial, clock, patienceMs, limitMs }: Race<Copy>,
+): Promise<{ readonly copy: Copy; readonly line: Line } | null> {
+  return new Promise((resolve) => {
+    const waiting = spares[Symbol.iterator]()
+    const running = new Set<AbortController>()
+    const limit = clock.after(limitMs, () => end(null))
+    let patience: Timer | undefined
+    let isOver = false
+    const end = (won: { readonly copy: Copy; readonly line: Line } | null): void => {
+      if (isOver) {
+        won?.line.abort()
+        return
+      }
+      isOver = true
+      limit.cancel()
+      patience?.cancel()
+      for (const attempt of running) attempt.abort()
+      resolve(won)
+    }
+    const next = (): void => {
+      if (isOver) return
+      const { done, value } = waiting.next()
+      if (!done) begin(value)
+      else if (running.size === 0) end(null)
+    }
+    const begin = (copy: Copy): void => {
+      const attempt = new AbortController()
+      running.add(attempt)
+      patience?.cancel()
+      patience = clock.after(patienceMs, next)
+      dial(copy, attempt.signal)
+        .finally(() => running.delete(attempt))
+        .then((line) => end({ copy, line }), next)
+    }
+    begin(first)
+  })
+}
