@@ -1,0 +1,31 @@
+import t from 'tap'
+import { LOOPBACK_RANGE, parseRange } from '../../../providers/reach/addresses.ts'
+import { Dialer } from '../../../providers/reach/dialer.ts'
+import { ReachMetrics } from '../../../providers/reach/metrics.ts'
+import { FakeTimers } from '../../fake-timers.ts'
+import { instance } from '../traefik/fixtures.ts'
+
+/** Where n1 would connect for such a copy, or the code of its refusal. No connection is made. */
+function target(spec): Promise<unknown> {
+  const collaborators = {
+    options: () => ({ range: parseRange(LOOPBACK_RANGE) }),
+    connector: { connect: async (_service, { host }) => host },
+    clock: new FakeTimers(),
+    metrics: new ReachMetrics(),
+  }
+  const dialer = new Dialer({ id: 'peer-n1', name: 'n1' }, collaborators as never)
+  return dialer
+    .dial(instance({ node: 'n2', ...spec }), new AbortController().signal)
+    .catch(({ code }) => code)
+}
+
+t.test('the address of a service does not lead into this host, or back to this agent', async (t) => {
+  t.equal(await target({}), '10.0.0.1')
+  t.equal(await target({ address: '10.9.9.9' }), '10.9.9.9')
+  t.equal(await target({ node: 'n1', address: '127.0.0.1' }), '127.0.0.1')
+  for (const address of ['127.0.0.1', 'localhost', '::1', '::ffff:127.0.0.1', '0.0.0.0', '::', '169.254.0.1'])
+    t.equal(await target({ address }), 'RCH_FORBIDDEN', address)
+  t.equal(await target({ node: 'n1', address: '127.100.0.1' }), 'RCH_FORBIDDEN')
+  t.equal(await target({ tags: ['constellation.reach.nodes=n3'] }), 'RCH_FORBIDDEN')
+  t.equal(await target({ port: 0 }), 'RCH_UNKNOWN')
+})
