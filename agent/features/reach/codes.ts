@@ -11,6 +11,16 @@ export const REACH_CODES = {
     remedy:
       'Find the program with `ss -ltnp` and give it another port, or choose one for all hosts with `constellation settings set providers.reach.port PORT`.',
   },
+  'tunnel-broken': {
+    check: 'reach',
+    severity: 'fail',
+    dependsOn: ['host-failed', 'host-suspect'],
+    ofAll: 'takes no connections through its tunnel',
+    meaning:
+      'A copy counts as usable, but a connection through its tunnel fails. Only `status` and `doctor` try that.',
+    remedy:
+      'See that the program listens on that port, and at all addresses of its container, not only at 127.0.0.1. Its own host must reach the container, which it does not in a macvlan network or with rootless Docker: publish the port there.',
+  },
 } as const
 
 /** Makes a finding with one of these codes. */

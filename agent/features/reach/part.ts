@@ -5,6 +5,7 @@ import { Reach } from '../../../providers/reach/reach.ts'
 import type { Host } from '../../contract/host.ts'
 import { listenerSource } from './findings.ts'
 import type { ReachConfig } from './settings.ts'
+import { tunnelProbes } from './tunnel-probe.ts'
 
 /** Carries connections to other hosts. It runs on every node, since a label on any host can ask for a tunnel. */
 export function setUp(host: Host<ReachConfig>): void {
@@ -24,5 +25,8 @@ export function setUp(host: Host<ReachConfig>): void {
     reach.reconfigure()
   })
   host.findings.add(listenerSource(node, reach.listeners))
+  const hasVisitors = (): boolean => views.traefik?.isPolled() === true
+  for (const source of tunnelProbes(node, { catalog: catalog.store, dialer: reach.dialer, hasVisitors }))
+    host.findings.add(source)
   host.run('tunnels', reach, { startsEarly: true })
 }

@@ -1,5 +1,6 @@
 import { isMaintenance } from '../../../discovery/health/maintenance.ts'
 import { formatHostPort } from '../../../discovery/host-port.ts'
+import { mayConnect } from '../../../providers/reach/wishes.ts'
 import type { Contribution } from '../../../providers/traefik/instance/contribution.ts'
 import type { Host } from '../../contract/host.ts'
 import { explained, type Finding } from '../../findings/finding.ts'
@@ -49,7 +50,7 @@ function rulesOf({ declared }: Contribution): readonly string[] {
 }
 
 /**
- * The servers of a copy that listen at the address of its node. Any other address may come from a label, or lie in a network that
+ * The servers of a copy that listen at the address of its node, or behind its tunnels. Any other address may come from a label, or lie in a network that
  * only Traefik is in.
  */
 export function serversOf(copy: Contribution): readonly Server[] {
@@ -60,8 +61,12 @@ export function serversOf(copy: Contribution): readonly Server[] {
   )
   return [...new Set(all)].flatMap((url) => {
     const [, scheme, place = '', port] = /^(\w+):\/\/(.*:(\d+))$/.exec(url) ?? []
+    const site = scheme === 'http' ? (name ?? place) : null
+    // The first port of a tunnel never leads to another copy.
+    const tunnel = copy.instance.service.tunnels?.find(({ address }) => place.startsWith(`${address}:`))
+    if (tunnel !== undefined) return site === null ? [] : { host: tunnel.address, port: tunnel.port, site }
     if (port === undefined || place !== formatHostPort({ host, port: Number(port) })) return []
-    return { host, port: Number(port), site: scheme === 'http' ? (name ?? place) : null }
+    return { host, port: Number(port), site }
   })
 }
 
@@ -111,9 +116,17 @@ export function serverSources(
   const targets = async () =>
     (await contributions())
       .filter(({ instance }) => membership.get(instance.node.record.id)?.status === 'alive')
+      .filter(
+        ({ instance }) =>
+          instance.service.tunnels === undefined ||
+          mayConnect(instance.service, node, instance.node.record.name),
+      )
       .flatMap((copy) => serversOf(copy).map((server) => ({ copy, server })))
   const visitAll = async (asks: boolean): Promise<readonly Finding[]> => {
-    const chosen = (await targets()).filter(({ server }) => !asks || server.site !== null)
+    // The listener of a tunnel always accepts, so only a request tells something there.
+    const chosen = (await targets()).filter(({ copy, server }) =>
+      asks ? server.site !== null : server.host === copy.instance.node.record.address,
+    )
     const visits = await Promise.all(
       chosen.slice(0, SERVERS_MAX).map(async (each) => ({
         ...each,

@@ -133,3 +133,18 @@ t.test('status names a service whose last copy is gone', async (t) => {
     /^warn +traefik +visitors of "web" get 503: it has ended or was removed on n1, .*\[no-server\]$/m,
   )
 })
+
+t.test('a copy behind a tunnel is asked at the port that leads to no other copy', async (t) => {
+  const { port, requests } = await server(t, answering(502))
+  const tunnelled = (labels = {}) => {
+    const plain = instance({ labels: { ...RULE, ...labels } })
+    const tunnels = [{ containerPort: 8080, address: '127.0.0.1', port, retryPort: 1, why: 'nat' }]
+    return contributionOf(
+      { ...plain, service: { ...plain.service, tunnels } },
+      { entryPoints: [], retries: true },
+    )
+  }
+  t.match(await probed([tunnelled()]), [/^warn server-failing .*answers 502/])
+  t.same(await probed([tunnelled({ 'constellation.reach.nodes': 'n3' })]), [])
+  t.equal(requests.length, 1)
+})
