@@ -1,6 +1,7 @@
 import { Document, type YAMLMap } from 'yaml'
 import type { Endpoint, ServiceInstance } from '../../discovery/catalog/types.ts'
 import { parseGoDuration } from '../../runtime/duration.ts'
+import { reachWishes } from '../reach/wishes.ts'
 import { outsideCheck, programOf } from './health-test.ts'
 import type { LintedService, LintReport } from './lint.ts'
 import type { ComposeService } from './service.ts'
@@ -41,6 +42,7 @@ interface Definition {
 
 const SERVER_PORT =
   /^traefik\.(?:http|tcp|udp)\.services\.[^.]+\.loadbalancer\.(?:server|servers\[0\])\.port$/i
+const TUNNEL = 'constellation.tunnel'
 /** Labels that only the Docker source acts on. They have no effect in a file. */
 const SOURCE_ONLY =
   /^constellation\.(enable|service|port|address|network|tags|meta\..+|check\..+|restart(\..+)?|run-once)$/i
@@ -80,8 +82,13 @@ function definitionOf(linted: LintedService, notes: string[]): Definition | null
     return null
   }
   if (instance === null) return leaveOut(linted.reason)
-  const [main] = instance.endpoints ?? []
+  const endpoints = linted.endpoints.map((endpoint) => onLoopback(endpoint, linted))
+  const [main] = endpoints
   if (main === undefined) return leaveOut('no port of it is published')
+  if (main.problem !== undefined && linted.tunnelled.includes(main.name))
+    return leaveOut(
+      `an agent that does not watch the engine needs port ${main.name} on its host. For the tunnel, 127.0.0.1 is enough`,
+    )
   if (main.problem !== undefined) return leaveOut(main.problem)
   const chosen = service.ports.find(({ target, published, publishedLast }) => {
     return target === main.containerPort && (published === null || published !== publishedLast)
@@ -94,8 +101,8 @@ function definitionOf(linted: LintedService, notes: string[]): Definition | null
   if (service.replicas > 1) notes.push(`${name} has ${service.replicas} copies, of which one is taken over`)
   const lost = [...service.labels.keys()].filter((label) => NEEDS_ENGINE.test(label))
   if (lost.length > 0) notes.push(`${name}: only an agent that watches the engine acts on ${lost.join(', ')}`)
-  const labels = labelsOf(instance, name, notes)
-  const checks = checksOf(service, instance.endpoints ?? [], main, notes)
+  const labels = labelsOf({ ...instance, endpoints }, name, notes)
+  const checks = checksOf(service, endpoints, main, notes)
   return {
     name: instance.name,
     id: instance.name,
@@ -108,17 +115,35 @@ function definitionOf(linted: LintedService, notes: string[]): Definition | null
   }
 }
 
+/** A service file may lead a tunnel to a port that is published on loopback. */
+function onLoopback(endpoint: Endpoint, { tunnelled, planned }: LintedService): Endpoint {
+  const { problem: _, ...reached } = endpoint
+  const found = planned.ports.find(({ target, protocol }) => `${target}/${protocol}` === endpoint.name)
+  if (found === undefined || !tunnelled.includes(endpoint.name)) return endpoint
+  return { ...reached, address: found.hostIp, port: found.published ?? 0 }
+}
+
 function labelsOf(instance: ServiceInstance, name: string, notes: string[]): Record<string, string> {
+  const hostPort = (label: string, value: string): string | null => {
+    const endpoint = instance.endpoints?.find(({ containerPort }) => String(containerPort) === value.trim())
+    if (endpoint !== undefined && endpoint.problem === undefined) return String(endpoint.port)
+    notes.push(`${name}: ${label}=${value} is left out: ${endpoint?.problem ?? 'there is no such port'}`)
+    return null
+  }
   const labels: Record<string, string> = {}
   for (const [label, value] of Object.entries(instance.labels ?? {})) {
     if (SOURCE_ONLY.test(label)) continue
+    if (label === TUNNEL && Array.isArray(reachWishes(instance).tunnel)) {
+      const ports = value.split(',').flatMap((port) => hostPort(label, port) ?? [])
+      labels[label] = ports.join(',') || 'false'
+      continue
+    }
     if (!SERVER_PORT.test(label)) {
       labels[label] = value
       continue
     }
-    const endpoint = instance.endpoints?.find(({ containerPort }) => String(containerPort) === value.trim())
-    if (endpoint !== undefined && endpoint.problem === undefined) labels[label] = String(endpoint.port)
-    else notes.push(`${name}: ${label}=${value} is left out: ${endpoint?.problem ?? 'there is no such port'}`)
+    const port = hostPort(label, value)
+    if (port !== null) labels[label] = port
   }
   return labels
 }

@@ -1,17 +1,18 @@
 import type { CatalogInstance, Endpoint, ServiceInstance } from '../../discovery/catalog/types.ts'
 import { compareText } from '../../runtime/text.ts'
 import type { DockerProblem } from '../docker/problem.ts'
-import { type Translation, translate } from '../docker/translate.ts'
+import { type TranslateOptions, type Translation, translate } from '../docker/translate.ts'
 import type { TraefikProblem } from '../traefik/problem.ts'
 import { type RenderOptions, renderTraefik } from '../traefik/render.ts'
 import { isObject, type JsonObject } from '../traefik/syntax/json.ts'
 import { type PlannedContainer, plannedContainers } from './containers.ts'
 import type { Finding, Severity } from './finding.ts'
 import { formFindings } from './form-findings.ts'
-import { announcedNetwork, orRoutable } from './network-findings.ts'
+import { announcedNetwork, otherWays } from './network-findings.ts'
 import type { ComposeProject } from './project.ts'
 import type { ComposeService } from './service.ts'
 import { projectFindings, stackFindings } from './stack-findings.ts'
+import { tunnelledOf, withTunnels } from './tunnels.ts'
 
 /** The settings that decide what is published, and the host on which the stack is assumed to run. */
 export interface LintOptions {
@@ -20,6 +21,8 @@ export interface LintOptions {
   readonly address: string
   readonly exposeByDefault: boolean
   readonly routableNetworks: ReadonlySet<string>
+  /** The setting `providers.reach.tunnels`. Default off. */
+  readonly tunnels?: boolean
   readonly mayRestart: boolean
   readonly mayRunOnce: boolean
   /** Null if the agent serves no document for Traefik. */
@@ -49,6 +52,8 @@ export interface LintedService {
   /** Why it would be there or not. */
   readonly reason: string
   readonly endpoints: readonly Endpoint[]
+  /** The names of the endpoints that others reach through a tunnel. */
+  readonly tunnelled: readonly string[]
   /** False if a container of another stack decides where it is reached. */
   readonly isPlaceKnown: boolean
   readonly routes: readonly PlannedRoute[]
@@ -94,19 +99,18 @@ export function lintProject(project: ComposeProject, options: LintOptions): Lint
   for (const each of all) {
     const { service } = each
     findings.push(...stackFindings(service))
-    const seen = translate(each.container, {
+    const settings: TranslateOptions = {
+      ...options,
       nodeAddress: options.address,
-      routableNetworks: options.routableNetworks,
       lookUp: (id) => planned.get(id)?.container,
-      exposeByDefault: options.exposeByDefault,
-      mayRestart: options.mayRestart,
-      mayRunOnce: options.mayRunOnce,
-    })
+    }
+    const seen = translate(each.container, settings)
     const translation = each.stranger === null ? seen : throughStranger(seen, each.stranger, planned)
     translations.set(service.name, translation)
-    findings.push(...dockerFindings(each, translation, project))
+    findings.push(...dockerFindings(each, translation, project, settings))
     if (translation.service === null) continue
-    instances.set(service.name, { ...translation.service, id: `${translation.service.name}@${options.node}` })
+    const instance = { ...translation.service, id: `${translation.service.name}@${options.node}` }
+    instances.set(service.name, each.stranger === null ? withTunnels(instance, options) : instance)
   }
   const { traefik } = options
   if (traefik !== null) {
@@ -125,6 +129,7 @@ export function lintProject(project: ComposeProject, options: LintOptions): Lint
       service: instance?.name ?? null,
       reason: translations.get(service.name)?.reason ?? '',
       endpoints: instance?.endpoints ?? [],
+      tunnelled: instance === null ? [] : tunnelledOf(instance),
       isPlaceKnown: stranger === null,
       routes: instance === null || traefik === null ? [] : routesOf(instance, options, traefik),
       instance,
@@ -157,6 +162,7 @@ function dockerFindings(
   { service, container, stranger }: PlannedContainer,
   { service: made, problems, runOnce }: Translation,
   project: ComposeProject,
+  settings: TranslateOptions,
 ): Finding[] {
   const found = problems.map(({ code, about, message }): Finding => {
     // A port other than the main one may be meant for neighbouring containers only.
@@ -165,14 +171,13 @@ function dockerFindings(
       severity: isSide ? 'note' : DOCKER_SEVERITY[code],
       where: whereOf(service, about),
       service: service.name,
-      message: message.endsWith(': publish it') ? message + orRoutable(container, project) : message,
+      message: code === 'unreachable' ? message + otherWays(container, about, project, settings) : message,
     }
   })
   const network = announcedNetwork(container, made?.endpoints?.[0]?.address, project)
   if (network !== null) found.push({ ...network, where: service.where, service: service.name })
   if (made !== null && stranger === null && runOnce === null && (made.endpoints ?? []).length === 0) {
-    const message =
-      'no port is known: publish one with ports, or name one with constellation.port if the image exposes it'
+    const message = `no port is known: ${settings.tunnels ? 'unless the image exposes it, name one with expose or constellation.port' : 'publish one with ports, or name one with constellation.port if the image exposes it'}`
     found.push({ severity: 'warning', where: service.where, service: service.name, message })
   }
   return found

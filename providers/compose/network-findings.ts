@@ -1,4 +1,5 @@
 import type { Container } from '../docker/container.ts'
+import { type TranslateOptions, translate } from '../docker/translate.ts'
 import type { Finding } from './finding.ts'
 import type { ComposeNetwork, ComposeProject } from './project.ts'
 
@@ -32,10 +33,28 @@ export function announcedNetwork(
       }
 }
 
-/** Completes the advice to publish a port, if the container is in a network that spans hosts; else it is empty. */
-export function orRoutable({ networks }: Container, project: ComposeProject): string {
-  const spanning = networks.find(({ name }) => SPANNING.includes(described(name, project)?.driver ?? ''))
-  return spanning === undefined ? '' : `, or list ${spanning.name} in providers.docker.routable_networks`
+/** Completes the advice to publish a port with the settings that would also make it reachable. It tries each of them. */
+export function otherWays(
+  container: Container,
+  port: string,
+  project: ComposeProject,
+  settings: TranslateOptions,
+): string {
+  const helps = (change: Partial<TranslateOptions>): boolean =>
+    !translate(container, { ...settings, ...change }).problems.some(
+      ({ code, about }) => code === 'unreachable' && about === port,
+    )
+  const spanning = container.networks.find(({ name }) =>
+    SPANNING.includes(described(name, project)?.driver ?? ''),
+  )
+  return [
+    spanning !== undefined &&
+      helps({ routableNetworks: new Set([spanning.name]) }) &&
+      `, or list ${spanning.name} in providers.docker.routable_networks`,
+    helps({ tunnels: true }) && ', or add --tunnels if the cluster has providers.reach.tunnels',
+  ]
+    .filter(Boolean)
+    .join('')
 }
 
 function described(name: string, { networks }: ComposeProject): ComposeNetwork | undefined {

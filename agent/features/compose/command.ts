@@ -11,6 +11,7 @@ import type { CliIo } from '../../cli/io.ts'
 import { paragraphs, renderTable } from '../../cli/table.ts'
 import { optionsOf } from '../../config/feature-settings.ts'
 import { DOCKER_SETTINGS } from '../docker/settings.ts'
+import { REACH_SETTINGS } from '../reach/settings.ts'
 import { TRAEFIK_SETTINGS } from '../traefik/settings.ts'
 
 interface ComposeOptions {
@@ -18,6 +19,7 @@ interface ComposeOptions {
   readonly node?: string
   readonly address?: string
   readonly exposeByDefault?: boolean
+  readonly tunnels?: boolean
   readonly json?: boolean
   readonly output?: string
 }
@@ -52,6 +54,7 @@ function lintCommand(io: CliIo): Command {
       'after',
       examplesText([
         'constellation compose lint compose.yaml',
+        'constellation compose lint --tunnels compose.yaml',
         'constellation compose lint compose.yaml compose.override.yaml --config /etc/constellation/constellation.yaml',
         'constellation compose lint --expose-by-default --json compose.yaml',
       ]),
@@ -118,6 +121,7 @@ function withFiles(name: string): Command {
     .option('--node <name>', 'name of the host (default: from the configuration, or this host)', nonEmpty)
     .option('--address <address>', `where others reach the host (default: ${HOST}, to stand for it)`, host)
     .option('--expose-by-default', 'as providers.docker.expose_by_default')
+    .option('--tunnels', 'as providers.reach.tunnels, which "init --traefik" sets')
 }
 
 async function lint(io: CliIo, files: readonly string[], options: ComposeOptions) {
@@ -135,6 +139,7 @@ async function lint(io: CliIo, files: readonly string[], options: ComposeOptions
       address: options.address ?? docker?.address ?? config?.mesh.advertise?.host ?? HOST,
       exposeByDefault: options.exposeByDefault ?? docker?.exposeByDefault ?? false,
       routableNetworks: new Set(docker?.routableNetworks),
+      tunnels: options.tunnels ?? (config !== null && optionsOf(config, REACH_SETTINGS).tunnels),
       mayRestart: docker?.restart ?? true,
       mayRunOnce: docker?.runOnce ?? true,
       traefik:
@@ -175,11 +180,11 @@ function withoutInstances({ services, ...rest }: Report): object {
 function renderReport({ project, services, findings }: Report): readonly string[] {
   const rows = services.flatMap((service) => {
     const [first, ...more] = [
-      ...service.endpoints.map(({ name, address, port, problem }) =>
-        problem === undefined
-          ? `${name} at ${address}:${port}`
-          : `${name} ${service.isPlaceKnown ? 'not reachable' : 'not known'}`,
-      ),
+      ...service.endpoints.map(({ name, address, port, problem }) => {
+        if (problem === undefined) return `${name} at ${address}:${port}`
+        if (service.tunnelled.includes(name)) return `${name} through a tunnel`
+        return `${name} ${service.isPlaceKnown ? 'not reachable' : 'not known'}`
+      }),
     ]
     const head = [service.name, service.service ?? 'no', first ?? '-']
     return [head, ...more.map((text) => ['', '', text])]

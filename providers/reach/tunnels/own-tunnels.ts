@@ -15,7 +15,7 @@ export interface Owner {
 
 interface OwnTunnelsCollaborators {
   readonly owner: () => Owner
-  readonly options: () => ReachOptions
+  readonly options: () => Pick<ReachOptions, 'tunnels' | 'range' | 'port'>
   readonly claims: Pick<Claims, 'isTaken' | 'hasLost'>
 }
 

@@ -159,3 +159,19 @@ services:
     'a: its health check (curl) becomes one that port 81 answers: without -f any answer is good enough for it',
   ])
 })
+
+t.test('a tunnel leads to a port that is published on loopback', async (t) => {
+  const { yaml, notes } = await run(`
+services:
+  db: { ports: ["127.0.0.1:15432:5432"], labels: { constellation.tunnel: "5432" } }
+  cache: { labels: { constellation.tunnel: "6379" } }`)
+  t.match(parse(yaml).services, [
+    {
+      address: '127.0.0.1',
+      port: 15432,
+      labels: { 'constellation.tunnel': '15432' },
+      checks: [{ tcp: '127.0.0.1:15432' }],
+    },
+  ])
+  t.match(notes, [/cache is left out: .* needs port 6379.tcp on its host/])
+})

@@ -239,3 +239,26 @@ services:
     /error d .*bridge shop_default.*same addresses on each host/,
   ])
 })
+
+t.test('a port that a tunnel serves needs no ports', async (t) => {
+  const yaml = (more: string) => `
+services:
+  web:
+    expose: [80]
+    labels: { traefik.enable: "true", ${more} }`
+  const route = 'traefik.http.routers.web.rule: "Host(`web.example.com`)"'
+  t.match(await lint(yaml(route), { tunnels: true }), {
+    findings: [],
+    services: [{ tunnelled: ['80/tcp'], routes: [{ router: 'web' }] }],
+  })
+  t.same(await findings(yaml(`${route}, constellation.tunnel: "true"`)), [], 'the label is enough')
+  t.match(
+    (await findings(yaml(route)))[0],
+    /error web port 80.tcp is not published: publish it, or add --tunnels/,
+  )
+  for (const tunnels of [false, true])
+    t.match(
+      (await findings(yaml(`${route}, constellation.tunnel: "false"`), { tunnels }))[0],
+      /error web port 80.tcp is not published: publish it$/,
+    )
+})
