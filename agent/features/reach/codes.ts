@@ -6,6 +6,7 @@ export const REACH_CODES = {
     check: 'reach',
     severity: 'fail',
     afterMs: 5000,
+    dependsOn: ['local-route-missing'],
     meaning:
       'The agent cannot listen at the local addresses of tunnels, so clients on its host do not reach those copies. Mostly a program listens on that port at all addresses.',
     remedy:

@@ -1,4 +1,5 @@
 import type { Feature } from '../../contract/feature.ts'
+import { BRIDGE_CODES } from './bridge/findings.ts'
 import { REACH_CODES } from './codes.ts'
 import { REACH_SETTINGS, type ReachConfig } from './settings.ts'
 
@@ -6,6 +7,12 @@ import { REACH_SETTINGS, type ReachConfig } from './settings.ts'
 export const REACH: Feature<ReachConfig> = {
   name: 'reach',
   settings: REACH_SETTINGS,
-  codes: REACH_CODES,
+  codes: { ...REACH_CODES, ...BRIDGE_CODES },
+  setup: {
+    flags: [
+      { name: 'bridge', description: 'let containers in bridge networks reach tunnels, by a local route' },
+    ],
+    load: () => import('./setup.ts'),
+  },
   load: () => import('./part.ts'),
 }

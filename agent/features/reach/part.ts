@@ -3,6 +3,8 @@ import { parseRange } from '../../../providers/reach/addresses.ts'
 import type { ReachOptions } from '../../../providers/reach/options.ts'
 import { Reach } from '../../../providers/reach/reach.ts'
 import type { Host } from '../../contract/host.ts'
+import { localRouteSource } from './bridge/findings.ts'
+import { addBridgeRoute, bridgeSurvey } from './bridge/survey.ts'
 import { listenerSource } from './findings.ts'
 import type { ReachConfig } from './settings.ts'
 import { tunnelProbes } from './tunnel-probe.ts'
@@ -28,5 +30,8 @@ export function setUp(host: Host<ReachConfig>): void {
   const hasVisitors = (): boolean => views.traefik?.isPolled() === true
   for (const source of tunnelProbes(node, { catalog: catalog.store, dialer: reach.dialer, hasVisitors }))
     host.findings.add(source)
+  const range = (): string => host.options().range
+  host.findings.add(localRouteSource(node, range))
+  addBridgeRoute(host.routes, bridgeSurvey(host, range))
   host.run('tunnels', reach, { startsEarly: true })
 }

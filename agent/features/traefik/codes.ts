@@ -56,6 +56,14 @@ export const TRAEFIK_CODES = {
     remedy:
       'Once `constellation traefik` shows all your routes, remove `providers.docker` and the mount of the Docker socket from that Traefik.',
   },
+  'traefik-in-bridge': {
+    check: 'traefik',
+    severity: 'fail',
+    meaning:
+      'A Traefik polls from a bridge network, and routes lead to tunnels in 127.0.0.0/8. In its container, those addresses are its own.',
+    remedy:
+      'Run `sudo constellation setup --bridge` on each host, or give that Traefik `network_mode: host`.',
+  },
   'traefik-not-polling': {
     check: 'traefik',
     severity: 'warn',

@@ -2,14 +2,16 @@ import type { Host } from '../../contract/host.ts'
 import { ok, type Summary, skipped } from '../../findings/finding.ts'
 import type { FindingSource } from '../../findings/source.ts'
 import { counted, lasting } from '../../findings/words.ts'
-import { dockerProviderFindings, refusalFindings, unfetchedFindings } from './own-findings.ts'
-import { isTraefik } from './poller.ts'
+import { bridgeFindings, dockerProviderFindings, refusalFindings, unfetchedFindings } from './own-findings.ts'
+import { isInBridge, isTraefik } from './poller.ts'
 import type { ReloadableTraefik } from './reloadable-traefik.ts'
 import { remotePollFindings, routeFindings, unpolledFindings } from './rules.ts'
 import type { TraefikConfig } from './settings.ts'
 
 /** How long an agent that has become ready waits for Traefik, before it reports it. */
 const FIRST_POLL_MS = 5000
+/** A Traefik that has not polled for this long may have been replaced. */
+const POLLING_MS = 30_000
 
 /** The labels of all nodes, and who asks for the routes. */
 export function traefikSources(
@@ -29,6 +31,7 @@ export function traefikSources(
         ),
     },
     ownSource(host, traefik),
+    bridgeSource(node, traefik),
     {
       isShared: true,
       // The first rendering of a large catalog can take more time than `find` has.
@@ -80,6 +83,22 @@ function ownSource(
         .filter(({ instance, declared }) => instance.node.record.name === node && declared.length > 0)
         .map(({ instance }) => instance.service.id)
       return dockerProviderFindings(node, containers, (instance) => routed.includes(instance))
+    },
+  }
+}
+
+function bridgeSource(node: string, traefik: ReloadableTraefik): FindingSource {
+  return {
+    find: async () => {
+      const polls = traefik
+        .traefikPolls()
+        .filter(({ userAgent, agoMs }) => isTraefik(userAgent) && agoMs < POLLING_MS)
+      if (!polls.some(({ address }) => isInBridge(address.replace(/^::ffff:/, '')))) return []
+      const routed = (await traefik.latest()).trace.contributions.filter(({ servers }) => servers.size > 0)
+      return bridgeFindings(
+        node,
+        routed.map(({ instance }) => instance.service),
+      )
     },
   }
 }

@@ -1,3 +1,4 @@
+import type { ServiceInstance } from '../../../discovery/catalog/types.ts'
 import type { DockerReport } from '../../../providers/docker/report.ts'
 import type { ListedRefusal } from '../../../providers/traefik/refusals.ts'
 import { explained, type Finding } from '../../findings/finding.ts'
@@ -31,6 +32,19 @@ export function refusalFindings(node: string, refusals: readonly ListedRefusal[]
     const detail = isStranger ? refused : `${refused}: ${text}`
     return finding('traefik-refused', { ...about, ...explained(who, detail), remedy })
   })
+}
+
+/** For a node whose Traefik is in a bridge network. `routed`: the instances of all nodes that have routes. */
+export function bridgeFindings(
+  node: string,
+  routed: readonly Pick<ServiceInstance, 'name' | 'tunnels'>[],
+): readonly Finding[] {
+  const lost = routed.filter(({ tunnels }) => tunnels?.some(({ address }) => address.startsWith('127.')))
+  const [first, ...more] = new Set(lost.map(({ name }) => name))
+  if (first === undefined) return []
+  const what = `"${first}"${more.length === 0 ? '' : ` and ${more.length} more`}`
+  const seen = `Traefik on ${node} is in a bridge network, and cannot reach the tunnels to ${what}`
+  return [finding('traefik-in-bridge', { node, seen })]
 }
 
 /** A Traefik that should poll its agent and does not. It is a failure on a host that gets the visitors. */

@@ -36,6 +36,15 @@ export function isOnHost(
   )
 }
 
+/** Whether an IP address is that of a container in a bridge network of this host. */
+export function isInBridge(
+  address: string,
+  interfaces: ReturnType<typeof networkInterfaces> = networkInterfaces(),
+): boolean {
+  const isOwn = Object.values(interfaces).some((entries) => entries?.some((each) => each.address === address))
+  return !isOwn && isOnHost(address, interfaces)
+}
+
 const localSockets = new WeakMap<object, boolean>()
 
 /** Whether a request comes from this host. Behind a proxy the sender may be anywhere. */

@@ -6,6 +6,10 @@ const NO_PORT = ['port-on-loopback', 'port-not-published'] as const
 export const PAST_FIREWALL =
   'Docker opens a published port past ufw, so on a host that faces the internet choose a private address.'
 
+/** The other way to a port that is not open to the network. */
+export const OR_TUNNEL =
+  'Or let the agents carry it: the label `constellation.tunnel=true` gives one container a tunnel, and `constellation settings set providers.reach.tunnels true` all routed ports.'
+
 /** What can be wrong with services. */
 export const SERVICE_CODES = {
   'port-on-loopback': {
@@ -14,7 +18,7 @@ export const SERVICE_CODES = {
     dependsOn: NO_ENGINE,
     ofAll: 'is published on loopback only',
     meaning: 'The port of a container is published on loopback, so other hosts cannot use it.',
-    remedy: `Publish it on the address of the node, or on all. ${PAST_FIREWALL}`,
+    remedy: `Publish it on the address of the node, or on all. ${PAST_FIREWALL} ${OR_TUNNEL}`,
   },
   'port-not-published': {
     check: 'docker',
@@ -23,7 +27,7 @@ export const SERVICE_CODES = {
     ofAll: 'has no port for other hosts',
     meaning:
       'A container is a service, but other hosts have no way to its port. A bridge network is no such way: each host has its own, with the same addresses.',
-    remedy: `Add \`ports:\` to the container. ${PAST_FIREWALL}`,
+    remedy: `Add \`ports:\` to the container. ${PAST_FIREWALL} ${OR_TUNNEL}`,
   },
   'service-file': {
     check: 'config',

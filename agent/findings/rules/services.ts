@@ -7,7 +7,7 @@ import {
 } from '../../../discovery/health/maintenance.ts'
 import { formatHostPort, type HostPort } from '../../../discovery/host-port.ts'
 import { isLoopback } from '../../config/host-port.ts'
-import { PAST_FIREWALL } from '../codes/services.ts'
+import { OR_TUNNEL, PAST_FIREWALL } from '../codes/services.ts'
 import { explained, type Finding, finding } from '../finding.ts'
 
 const OUTPUT_CHARS_MAX = 200
@@ -71,7 +71,7 @@ function closedPort({ node: { record }, check }: NodeCheck): Finding | undefined
       ...explained(who, check.output.replace(/: publish it.*/, '')),
     })
   const ports = `${port}:${main.containerPort}`
-  const remedy = `Publish it as \`${formatHostPort({ host: record.address, port: Number(port) })}:${main.containerPort}\` or \`${ports}\`. ${PAST_FIREWALL}`
+  const remedy = `Publish it as \`${formatHostPort({ host: record.address, port: Number(port) })}:${main.containerPort}\` or \`${ports}\`. ${PAST_FIREWALL} ${OR_TUNNEL}`
   return finding('port-on-loopback', {
     ...about,
     seen: `${who} is published on ${at}, so other hosts cannot use it`,

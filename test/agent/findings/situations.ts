@@ -121,7 +121,7 @@ export function container(labels: Record<string, string>, hostIp: string): reado
   const bindings = hostIp === 'exposed' ? [] : ports.map((port) => ({ ...port, hostIp, hostPort: 8080 }))
   const [main, endpoints] = endpointsOf(
     { ports, bindings, networks: [], networkMode: 'bridge' } as unknown as Container,
-    { port: null, address: null, network: null } as Wishes,
+    { port: null, address: null, network: null, tags: [] } as unknown as Wishes,
     { nodeAddress: '10.0.0.1', routableNetworks: new Set(), lookUp: () => undefined },
   )
   const plain = instance({

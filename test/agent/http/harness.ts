@@ -14,6 +14,7 @@ import type { Config } from '../../../agent/config/types.ts'
 import { addDockerRoutes } from '../../../agent/features/docker/routes.ts'
 import { addNotifyRoutes } from '../../../agent/features/notify/routes.ts'
 import { addDnsRoutes } from '../../../agent/features/public-dns/routes.ts'
+import { addBridgeRoute } from '../../../agent/features/reach/bridge/survey.ts'
 import { addRebootRoutes } from '../../../agent/features/reboot/routes.ts'
 import { OwnTraefik } from '../../../agent/features/traefik/own-traefik.ts'
 import { addPollersRoute } from '../../../agent/features/traefik/pollers.ts'
@@ -113,6 +114,7 @@ function featuresOver({ traefik: given, docker = null, publicDns }: FeatureFakes
   const routes = { add: (route: RouteSpec) => all.push(route) }
   addDockerRoutes(routes, docker)
   addTraefikRoutes(routes, 'n1', traefik)
+  addBridgeRoute(routes, async () => ({ range: '127.64.0.0/10', missing: [] }))
   addPollersRoute(routes, { ask: async () => ({ pollers: [], missing: [] }) })
   addDnsRoutes(routes, publicDns ?? { ask: async () => ({ node: 'n1', writer: null, zones: [] }) })
   addRebootRoutes(routes, { state: async () => NO_LOCK, request: async () => NO_LOCK })

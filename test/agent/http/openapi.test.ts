@@ -221,6 +221,7 @@ t.test('every route is described, with its permission', async (t) => {
     'GET /api/v1/traefik',
     'GET /api/v1/traefik/explain',
     'GET /api/v1/traefik/pollers',
+    'GET /api/v1/bridge',
     'GET /',
     'GET /healthz',
     'GET /readyz',

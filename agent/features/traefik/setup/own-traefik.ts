@@ -45,7 +45,16 @@ function steps({ caFile, isInBridge }: AgentAccess, tlsPort: number): readonly s
     'Put the root certificate of the agent beside this file:',
     `  sudo constellation tls ca > ${CA_FILE}`,
   ]
-  const all = [token, [...settings, ...(isInBridge ? closed : [])], ...(caFile === undefined ? [] : [root])]
+  const route = [
+    'If the cluster has tunnels (providers.reach.tunnels), let containers reach them. Run this on each host:',
+    '  sudo constellation setup --bridge',
+  ]
+  const all = [
+    token,
+    [...settings, ...(isInBridge ? closed : [])],
+    ...(caFile === undefined ? [] : [root]),
+    ...(isInBridge ? [route] : []),
+  ]
   return all.flatMap((lines, step) => lines.map((line, i) => `${i === 0 ? `${step + 1}.` : '  '} ${line}`))
 }
 

@@ -1,6 +1,6 @@
 import t from 'tap'
-import { dockerProviderFindings } from '../../../../agent/features/traefik/own-findings.ts'
-import { isOnHost } from '../../../../agent/features/traefik/poller.ts'
+import { bridgeFindings, dockerProviderFindings } from '../../../../agent/features/traefik/own-findings.ts'
+import { isInBridge, isOnHost } from '../../../../agent/features/traefik/poller.ts'
 import { readContainer } from '../../../../providers/docker/container.ts'
 
 t.test('a container in a bridge is on this host, a neighbour in the network is not', async (t) => {
@@ -18,6 +18,22 @@ t.test('a container in a bridge is on this host, a neighbour in the network is n
     addresses.filter((address) => isOnHost(address, interfaces)),
     addresses.slice(0, 4),
   )
+  t.same(
+    [...addresses, '172.17.0.1'].filter((address) => isInBridge(address, interfaces)),
+    addresses.slice(1, 4),
+    'who polls from the address of the bridge itself is in the network of the host',
+  )
+})
+
+t.test('a Traefik in a bridge is a finding only while it needs a tunnel on loopback', async (t) => {
+  const at = (name: string, address: string) => ({
+    name,
+    tunnels: [{ containerPort: 80, address, port: 8513, why: 'unpublished' }],
+  })
+  t.same(bridgeFindings('n1', [{ name: 'direct' }, at('web', '198.18.0.7')]), [])
+  t.match(bridgeFindings('n1', [at('web', '127.64.0.7'), at('web', '127.64.0.8'), at('api', '127.64.0.9')]), [
+    { code: 'traefik-in-bridge', node: 'n1', seen: /tunnels to "web" and 1 more$/ },
+  ])
 })
 
 const SOCKET = [{ Source: '/var/run/docker.sock', Destination: '/var/run/docker.sock' }]
