@@ -13,7 +13,7 @@ export interface Contender {
   readonly unit: string
   /**
    * Makes three new hosts serve `SITE` at `FLOATING_ADDRESS`. Each runs one copy of the image `nginx`, which `admin` has
-   * started with `docker compose` from the file `COMPOSE_FILE`, with a port published.
+   * started with `docker compose` from the file `COMPOSE_FILE`.
    */
   install(lab: Lab): Promise<void>
   /** Why the cluster is not whole; null if it is. The lab itself sees to it that every Traefik reaches all copies. */

@@ -11,6 +11,7 @@ import { CONTENDERS } from './contenders/all.ts'
 import { Lab } from './lab.ts'
 import { dockerHosts, dockerHostsUnavailable } from './machines/docker-hosts.ts'
 import { messageOf, play } from './play.ts'
+import { playRented, RENTED, rentedText } from './rented/play.ts'
 import { ROWS } from './rows/all.ts'
 import { plays, runAll } from './run.ts'
 import { figuresText, tableText } from './table.ts'
@@ -29,7 +30,7 @@ const listed = (lines: readonly (readonly [string, string])[]): string =>
   lines.map(([name, text]) => `  ${name.padEnd(15)} ${text}`).join('\n')
 const MORE_HELP = `
 Rows:
-${listed(ROWS.map(({ name, what }) => [name, what]))}
+${listed([...ROWS, RENTED].map(({ name, what }) => [name, what]))}
 
 Contenders:
 ${listed(CONTENDERS.map(({ name, summary }) => [name, summary]))}
@@ -42,7 +43,7 @@ Examples:
 
 Exit code 0 if Constellation meets every target and breaks no invariant, else 1.`
 
-const labs = new Set<Lab>()
+const labs = new Set<Pick<Lab, 'close'>>()
 const print = (text: string): boolean => process.stdout.write(`${text}\n`)
 const tell = (line: string): boolean =>
   process.stderr.write(`${process.uptime().toFixed(0).padStart(4)} s  ${line}\n`)
@@ -59,7 +60,11 @@ async function main(names: readonly string[], options: Options): Promise<void> {
     (each) =>
       (options.contender?.includes(each.name) ?? true) && rows.some((row) => plays(each, row, isShort)),
   )
-  if (contenders.length === 0) throw new Error('none of these contenders plays one of these rows')
+  const hasRented =
+    options.keep === undefined &&
+    (names.length === 0 ? options.contender === undefined : names.includes(RENTED.name))
+  if (contenders.length === 0 && !hasRented)
+    throw new Error('none of these contenders plays one of these rows')
   const shared = mkdtempSync(join(tmpdir(), 'cst-lab-'))
   process.once('exit', () => rmSync(shared, { recursive: true, force: true }))
   chmodSync(shared, 0o755)
@@ -69,12 +74,21 @@ async function main(names: readonly string[], options: Options): Promise<void> {
 
   const rounds = isShort ? 1 : options.rounds
   const judged = await runAll({ contenders, rows, rounds, isShort, shared, labs, tell })
-  const verdicts = judged.flatMap(({ problems }) => Object.values(problems))
+  await closeLabs()
+  const rented = hasRented ? await playRented({ shared, isShort, open: labs, tell }) : []
+  const verdicts = [
+    ...judged.flatMap(({ problems }) => Object.values(problems)),
+    ...rented.map(({ error }) => (error === null ? [] : [error])),
+  ]
   const failed = verdicts.filter((problems) => problems.length > 0).length
   const machine = { cores: availableParallelism(), load: loadavg()[2], seconds: Math.round(process.uptime()) }
-  if (options.json) print(JSON.stringify({ rounds, ...machine, rows: judged }, null, 2))
+  if (options.json) print(JSON.stringify({ rounds, ...machine, rows: judged, rented }, null, 2))
   else {
-    print(tableText(judged, contenders, isShort))
+    const tables = [
+      judged.length > 0 && tableText(judged, contenders, isShort),
+      hasRented && rentedText(rented),
+    ]
+    print(tables.filter(Boolean).join('\n\n'))
     print(
       `\nmedian of ${rounds}; ${machine.cores} cores, load ${machine.load?.toFixed(1)}; ${machine.seconds} s`,
     )
@@ -133,7 +147,9 @@ try {
   await new Command('npm run lab --')
     .description('Put a site on three hosts, break things, and count what a visitor loses. Needs root.')
     .addArgument(
-      new Argument('[rows...]', 'what to play; all by default').choices(ROWS.map(({ name }) => name)),
+      new Argument('[rows...]', 'what to play; all by default').choices(
+        [...ROWS, RENTED].map(({ name }) => name),
+      ),
     )
     .addOption(
       new Option('--contender <names...>', 'who plays; all by default').choices(

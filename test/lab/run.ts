@@ -14,15 +14,12 @@ export interface Plan {
   /** Gets each line of the progress. */
   tell(line: string): void
   /** Gets each lab, so that a signal can end it. */
-  readonly labs: Set<Lab>
+  readonly labs: Set<Pick<Lab, 'close'>>
 }
 
 /** Whether a contender plays a row in this form of the run. */
 export function plays(contender: Contender, row: Row, isShort: boolean): boolean {
-  return (
-    (row.isFor?.(contender) ?? true) &&
-    (!isShort || (row.short !== undefined && row.short === contender.access))
-  )
+  return (row.isFor?.(contender) ?? true) && (!isShort || row.short === contender.name)
 }
 
 /**

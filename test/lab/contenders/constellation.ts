@@ -3,7 +3,7 @@ import { httpRequest } from '../../../runtime/http-request.ts'
 import type { Host } from '../../real/hosts/host.ts'
 import type { Contender, Found } from '../contender.ts'
 import type { Lab } from '../lab.ts'
-import { stepsOf, typeSteps } from '../quick-start.ts'
+import { QUICK_START, type Step, stepsOf, typeSteps } from '../quick-start.ts'
 
 /** Root needs no token here, also with access control. */
 const SOCKET = '/run/constellation/agent.sock'
@@ -20,14 +20,14 @@ interface Status {
   readonly traefik: { readonly etag: string }
 }
 
-/** Constellation, set up by the quick start of the docs, with access control off or on. */
-export function constellation(access: 'off' | 'on'): Contender {
+/** Constellation, set up by the quick start of the docs, with access control off or on. `edit` changes a step. */
+export function constellation(access: 'off' | 'on', edit = (step: Step) => step): Contender {
   return {
     name: access === 'on' ? 'access' : 'constellation',
     summary: `the quick start of docs/start/guide.md, with access control ${access}`,
     access,
     unit: 'constellation',
-    install: (lab) => install(lab, access),
+    install: (lab) => install(lab, access, stepsOf(QUICK_START).map(edit)),
     trouble,
     leader: async (lab) => lab.host((await api<Status>(await lab.holder(), 'status')).leader),
     makeLeader: async (host) => void (await host.must(`constellation raft transfer ${host.name}`)),
@@ -52,18 +52,19 @@ export async function api<T>(host: Host, path: string): Promise<T> {
   return JSON.parse(await ask(host, `/api/v1/${path}`))
 }
 
-async function ask(host: Host, path: string): Promise<string> {
+/** The same for any path, as text. */
+export async function ask(host: Host, path: string): Promise<string> {
   const connection = { createConnection: () => connect(`/proc/${host.pid}/root${SOCKET}`) }
   const { status, text } = await httpRequest(`http://localhost${path}`, { connection, bytesMax: 1 << 20 })
   if (status !== 200) throw new Error(`${host.name} answers ${path} with ${text}`)
   return text
 }
 
-async function install(lab: Lab, access: 'off' | 'on'): Promise<void> {
-  const steps = stepsOf().filter(
+async function install(lab: Lab, access: 'off' | 'on', all: readonly Step[]): Promise<void> {
+  const steps = all.filter(
     (step) => access === 'on' || !('command' in step && step.command.includes('access enable')),
   )
-  await typeSteps(lab, steps)
+  await typeSteps(lab.hosts, steps)
   const { code } = await lab.hosts[0].run('curl -sf localhost:8500/api/v1/nodes')
   if ((code === 0) !== (access === 'off'))
     throw new Error(`after the quick start, access control is not ${access}`)

@@ -38,14 +38,14 @@ export const EVENTS: readonly Row[] = [
     what: 'a registered route answers through Traefik',
     target: { text: 'under 0.5 s', isMet: (ours) => figure(ours, 'answerMs') < 500 },
     isTimed: true,
-    short: 'on',
+    short: 'access',
     play: newRoute,
   },
   {
     name: 'stop',
     what: '`docker stop` of a copy',
     target: NONE_FAILS,
-    short: 'on',
+    short: 'access',
     play: onOther(async (lab, host) => {
       await host.must(`docker stop $(${COMPOSE} ps -q)`)
       await lab.visitor.served(2000)
@@ -62,7 +62,7 @@ export const EVENTS: readonly Row[] = [
     name: 'version-all',
     what: 'a new version on all hosts in a row',
     target: NONE_FAILS,
-    short: 'off',
+    short: 'constellation',
     play: (lab) =>
       cost(lab, async () => {
         for (const host of lab.hosts) await host.must(NEW_VERSION)
@@ -73,7 +73,7 @@ export const EVENTS: readonly Row[] = [
     name: 'dockerd',
     what: 'dockerd restarts on another host',
     target: NONE_FAILS,
-    short: 'off',
+    short: 'constellation',
     play: onOther((_, host) => host.must('systemctl restart docker')),
   },
   {
@@ -89,11 +89,17 @@ export const EVENTS: readonly Row[] = [
     },
   },
   {
+    name: 'agent-other',
+    what: 'the agent of another host restarts',
+    target: NONE_FAILS,
+    play: onOther((lab, host) => host.must(`systemctl restart ${lab.contender.unit}`)),
+  },
+  {
     name: 'cable',
     what: 'cable of another host',
     target: FEW_FAIL,
     causes: HOST_GONE,
-    short: 'on',
+    short: 'access',
     play: cable({ holds: false, leads: false }),
   },
   {
@@ -108,7 +114,7 @@ export const EVENTS: readonly Row[] = [
     what: 'cable of the address holder',
     target: AS_KEEPALIVED,
     causes: HOST_GONE,
-    short: 'off',
+    short: 'constellation',
     play: cable({ holds: true, leads: false }),
   },
 ]

@@ -33,7 +33,7 @@ const SCENARIOS: readonly Row[] = [
     target: served('the address leaves; status names it'),
     causes: ['traefik-refused'],
     isFor: ({ access }) => access === 'on',
-    short: 'on',
+    short: 'access',
     play: spoilHolder('s/Bearer [^"]*/Bearer 00000000-0000-4000-8000-000000000000/', ['traefik-refused']),
   },
   {
@@ -72,7 +72,7 @@ const SCENARIOS: readonly Row[] = [
     name: 'new-address',
     what: 'another host reboots into a new IP address',
     target: served('it returns by itself; at most 3 failed'),
-    short: 'off',
+    short: 'constellation',
     async play(lab) {
       const [host] = lab.others(await lab.holder())
       let returnMs = Number.NaN
@@ -89,7 +89,7 @@ const SCENARIOS: readonly Row[] = [
     what: 'a power cut, and one host boots alone',
     target: reaches('it serves its own copy; status names it'),
     causes: NO_QUORUM,
-    short: 'on',
+    short: 'access',
     async play(lab, { explanations }) {
       const [, host] = lab.hosts
       await Promise.all(lab.hosts.map((each) => each.cutPower()))
@@ -109,7 +109,7 @@ const SCENARIOS: readonly Row[] = [
     name: 'cable-back',
     what: 'a cable is out for 90 s, with a webhook',
     target: reaches('the right message, and no false alarm'),
-    isFor: ({ access }) => access === 'off',
+    isFor: ({ access, name }) => access === 'off' || name === 'tunnels',
     play: cableBack,
   },
   outage('all-hung', 'all copies hang', ['server-failing'], signalCopies('STOP'), signalCopies('CONT')),

@@ -30,7 +30,7 @@ make_docker_store() {
 connect() {
   flock /run ip netns add "$net"
   ip link add "$net" type veth peer name eth0 address "02:00:00:00:00:$(printf %02x "$NUMBER")" netns "$net"
-  ip link set "$net" master lan up
+  ip link set "$net" master "$BRIDGE" up
   ip -n "$net" address add "$ADDRESS/24" dev eth0
   ip -n "$net" link set eth0 up
   ip -n "$net" link set lo up

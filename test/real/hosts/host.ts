@@ -94,7 +94,7 @@ export class Host {
   }
 
   /**
-   * Switches the host on, with its cable plugged in and this address in 10.0.0.0/24, and waits for its services.
+   * Switches the host on, with its cable plugged in and this address in its network, and waits for its services.
    * @throws Error if it is on already
    */
   async boot(address = this.#address): Promise<void> {

@@ -42,6 +42,21 @@ export interface HostModel {
   readonly env?: Readonly<Record<string, string>>
 }
 
+/** Where a host is plugged in. Its network has 24 bits. */
+export interface Place {
+  readonly address: string
+  readonly gateway: string
+  /** Without it, the host is on the switch that all share. */
+  readonly bridge?: string
+}
+
+/** As a router at home, it lets only answers in, and gives each connection a port that nobody can guess. */
+const ROUTER = `table ip router {
+  chain out { type nat hook postrouting priority srcnat; oifname eth0 masquerade random; }
+  chain through { type filter hook forward priority 0; iifname eth0 ct state != { established, related } drop; }
+  chain own { type filter hook input priority 0; iifname eth0 drop; }
+}`
+
 /** Debian hosts that run systemd, on a network that leads nowhere else. Their disks are in memory. */
 export class Hosts {
   readonly #folder = mkdtempSync(join(tmpdir(), 'cst-hosts-'))
@@ -75,8 +90,8 @@ export class Hosts {
     return hosts
   }
 
-  /** Boots a new host with this host name. The first has the address 10.0.0.1 on eth0, the second 10.0.0.2. */
-  async boot(name: string): Promise<Host> {
+  /** Boots a new host with this host name. Without `place`, the first has the address 10.0.0.1 on eth0, the second 10.0.0.2. */
+  async boot(name: string, place?: Place): Promise<Host> {
     const number = ++this.#count
     // Each systemd needs control groups of its own, or it would stop the services of the other hosts.
     const groups = this.#groups.map((group) => join(group, String(number)))
@@ -86,11 +101,12 @@ export class Hosts {
       NAME: name,
       NUMBER: String(number),
       LAYERS: this.#model.layers.join(':'),
-      GATEWAY: this.#model.gateway ?? '',
+      GATEWAY: place?.gateway ?? this.#model.gateway ?? '',
+      BRIDGE: place?.bridge ?? 'lan',
       SHARED: this.#shared,
       DISKS: this.#folder,
     }
-    const host = new Host(name, `10.0.0.${number}`, {
+    const host = new Host(name, place?.address ?? `10.0.0.${number}`, {
       powerOn: async (address) => {
         await removeGroups(groups)
         for (const group of groups) mkdirSync(group, { recursive: true })
@@ -117,6 +133,20 @@ export class Hosts {
     // The first nsenter forks, and a signal that ends it would leave the program running.
     const tied = ['setpriv', '--pdeathsig', 'KILL']
     return ['nsenter', ...this.#enterSwitch, ...tied, 'nsenter', `--net=/run/netns/${name}`]
+  }
+
+  /**
+   * Connects a router that masquerades a network of its own behind this address, and forwards no port. `name` has at most
+   * 12 letters. Answers the place of a host in that network, whose address is the same behind every router.
+   */
+  async router(name: string, address: string): Promise<Place> {
+    await this.connect(name, address)
+    const place = { address: '192.168.1.10', gateway: '192.168.1.1', bridge: `${name}-br` }
+    await this.#onSwitch(`ip link add ${place.bridge} up type bridge
+      ip link add ${name}-in type veth peer name eth1 netns ${name}; ip link set ${name}-in master ${place.bridge} up
+      ip -n ${name} address add ${place.gateway}/24 dev eth1; ip -n ${name} link set eth1 up
+      nsenter --net=/run/netns/${name} sh -ec 'echo 1 >/proc/sys/net/ipv4/ip_forward; nft "${ROUTER}"'`)
+    return place
   }
 
   /** Has the switch drop this share of the packets between hosts, at random and in each direction. 0 ends the loss. */
