@@ -13,6 +13,7 @@ import { RULE_PROPERTIES } from './decoders/rules.ts'
 import { STATE_PROPERTIES } from './decoders/state.ts'
 import { TEXT_PROPERTIES } from './decoders/texts.ts'
 import { TRAEFIK_PROPERTIES } from './decoders/traefik.ts'
+import { TUNNEL_PROPERTIES } from './decoders/tunnels.ts'
 import { DNS_PROPERTIES } from './dns/parser.ts'
 import { hurtDnsServer } from './dns/sockets.ts'
 import { nameOf } from './operations.ts'
@@ -55,6 +56,7 @@ const DECODER_PROPERTIES: readonly NamedProperty[] = [
   ...DNS_WRITER_PROPERTIES,
   ...TRAEFIK_PROPERTIES,
   ...REGISTRATOR_PROPERTIES,
+  ...TUNNEL_PROPERTIES,
   ...CATALOG_PROPERTIES,
 ]
 const USAGE = 64

@@ -12,6 +12,7 @@ import { RULE_PROPERTIES } from './rules.ts'
 import { STATE_PROPERTIES } from './state.ts'
 import { TEXT_PROPERTIES } from './texts.ts'
 import { TRAEFIK_PROPERTIES } from './traefik.ts'
+import { TUNNEL_PROPERTIES } from './tunnels.ts'
 
 const SEED = 20_261_121
 const RUNS = 250
@@ -29,6 +30,7 @@ for (const { name, property } of [
   ...FILE_PROPERTIES,
   ...TRAEFIK_PROPERTIES,
   ...REGISTRATOR_PROPERTIES,
+  ...TUNNEL_PROPERTIES,
 ]) {
   t.test(name, async () => {
     await fc.assert(property, { seed: SEED, numRuns: RUNS })
