@@ -8,6 +8,8 @@ export class ReachMetrics {
   connections = 0
   /** Received over carriers and not yet taken by a program. */
   bufferedBytes = 0
+  /** Streams whose window is larger than at first. */
+  wideStreams = 0
   readonly bytes = { to_service: 0, from_service: 0 }
   listeners = (): { readonly open: number; readonly failed: number } => ({ open: 0, failed: 0 })
   readonly carriers: Gauge

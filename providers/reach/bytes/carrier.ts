@@ -3,7 +3,9 @@ import type { Timer, Timers } from '../../../runtime/clock.ts'
 import { codeOf, REACH_CODES, ReachError } from '../errors.ts'
 import type { ReachMetrics } from '../metrics.ts'
 import { FRAME, FrameReader, frameHeader } from './frames.ts'
+import { InFlight } from './in-flight.ts'
 import { CarriedStream, type StreamCarrier } from './stream.ts'
+import { Turns } from './turns.ts'
 
 /** Answers a request for a stream. It resolves with what takes the stream once the caller has been told, or rejects with a ReachError. */
 export type Opener = (request: unknown, stream: CarriedStream) => Promise<() => void>
@@ -22,6 +24,8 @@ const SILENT_MS_MAX = 15_000
 const IDLE_MS = 5 * 60_000
 /** With more unsent bytes, streams take turns. */
 const QUEUED_BYTES_MAX = 256 * 1024
+/** Answers and pongs wait for no turn. So many of them mean that the other end asks and does not read. */
+const UNREAD_BYTES_MAX = 2 * 1024 * 1024
 const STREAM_ID_MAX = 2 ** 32 - 1
 
 /**
@@ -35,7 +39,8 @@ export class Carrier implements StreamCarrier {
   readonly #with: CarrierCollaborators
   readonly #streams = new Map<number, CarriedStream>()
   readonly #answers = new Map<number, (answer: number) => void>()
-  readonly #waiting: (() => void)[] = []
+  readonly #turns = new Turns()
+  readonly #inFlight: InFlight
   #lastId = 0
   #hasHeard = false
   #askedAtMs: number | null = null
@@ -47,6 +52,7 @@ export class Carrier implements StreamCarrier {
     const { clock, metrics } = collaborators
     this.#socket = socket
     this.#with = collaborators
+    this.#inFlight = new InFlight(clock)
     this.#usedAtMs = clock.now()
     this.#timer = clock.after(TICK_MS, () => this.#tick())
     metrics.carriers.inc()
@@ -81,6 +87,10 @@ export class Carrier implements StreamCarrier {
   /** False once it takes no new streams. */
   get isOpen(): boolean {
     return !this.#isRetired && !this.#socket.destroyed && this.#lastId < STREAM_ID_MAX
+  }
+
+  get frameBytes(): number {
+    return this.#inFlight.frameBytes
   }
 
   /** Asks the owner for a stream. @throws ReachError with the owner's answer, or `RCH_UNREACHABLE`; the reason of the signal */
@@ -122,27 +132,44 @@ export class Carrier implements StreamCarrier {
     socket.cork()
     socket.write(header)
     if (payload !== undefined) socket.write(payload)
+    if (type === FRAME.ping) this.#inFlight.pinged()
+    if (type === FRAME.data) this.#count(stream, payload?.length ?? 0)
     socket.uncork()
+    if (socket.writableLength > UNREAD_BYTES_MAX) this.destroy()
   }
 
-  whenFree(next: () => void): void {
-    if (this.#waiting.length === 0 && this.#hasRoom()) next()
-    else this.#waiting.push(next)
+  whenFree(stream: number, next: () => void): void {
+    if (this.#turns.isEmpty && this.#hasRoom()) next()
+    else this.#turns.wait(stream, next)
   }
 
   forget(stream: number): void {
     this.#streams.delete(stream)
     this.#answers.delete(stream)
+    this.#turns.forget(stream)
     this.#usedAtMs = this.#with.clock.now()
     if (this.#isRetired) this.retire()
   }
 
   #hasRoom(): boolean {
-    return this.#socket.writableLength < QUEUED_BYTES_MAX || !this.#socket.writableNeedDrain
+    const socket = this.#socket
+    return this.#inFlight.hasRoom && (socket.writableLength < QUEUED_BYTES_MAX || !socket.writableNeedDrain)
+  }
+
+  #count(stream: number, bytes: number): void {
+    this.#turns.count(stream, bytes)
+    this.#inFlight.count(bytes)
+    if (this.#inFlight.needsPing) this.send(FRAME.ping, 0)
+  }
+
+  #ponged(): void {
+    this.#inFlight.ponged()
+    if (this.#inFlight.needsPing) this.send(FRAME.ping, 0)
+    this.#drained()
   }
 
   #drained(): void {
-    while (this.#waiting.length > 0 && this.#hasRoom()) this.#waiting.shift()?.()
+    while (!this.#turns.isEmpty && this.#hasRoom()) this.#turns.next()
   }
 
   #ask(type: number, stream: number, payload?: Buffer): void {
@@ -164,7 +191,8 @@ export class Carrier implements StreamCarrier {
     else if (type === FRAME.fin) stream?.takeFin()
     else if (type === FRAME.reset) stream?.takeReset()
     else if (type === FRAME.credit) stream?.takeCredit(payload.readUInt32BE())
-    else if (type === FRAME.ping && this.#hasRoom()) this.send(FRAME.pong, 0)
+    else if (type === FRAME.ping) this.send(FRAME.pong, 0)
+    else if (type === FRAME.pong) this.#ponged()
   }
 
   #accept(id: number, request: unknown): void {

@@ -13,6 +13,7 @@ export const FRAME = Object.freeze({
   reset: 5,
   /** Four bytes: how much more the other end may send. */
   credit: 6,
+  /** Each gets a pong, in order. */
   ping: 7,
   pong: 8,
 })

@@ -1,14 +1,19 @@
 import { Duplex } from 'node:stream'
 import type { ReachMetrics } from '../metrics.ts'
-import { FRAME, PAYLOAD_BYTES_MAX } from './frames.ts'
+import { FRAME } from './frames.ts'
 
 /** What a stream needs of its carrier. */
 export interface StreamCarrier {
   send(type: number, stream: number, payload?: Buffer): void
-  /** Calls `next` as soon as the connection has room, in the order of these calls. */
-  whenFree(next: () => void): void
+  /** The most data that one frame should have now. */
+  readonly frameBytes: number
+  /** Calls `next` when the connection has room and it is this stream's turn to send one frame of data. */
+  whenFree(stream: number, next: () => void): void
   forget(stream: number): void
 }
+
+/** What all streams of an agent share. */
+type Memory = Pick<ReachMetrics, 'bufferedBytes' | 'wideStreams'>
 
 /** What an end may send before it gets credit. Both ends count on this number, so it never changes. */
 const WINDOW_BYTES_MIN = 64 * 1024
@@ -20,6 +25,8 @@ const FRAME_COST = 128
 export const BUFFERED_BYTES_MAX = 128 * 1024 * 1024
 /** Beyond this, windows only shrink. */
 const BUFFERED_BYTES_EASY = BUFFERED_BYTES_MAX / 4
+/** The windows that have grown share this. The kernel takes the first megabytes at once, so many slow readers all seem fast. */
+const WIDE_WINDOWS_BYTES = BUFFERED_BYTES_MAX / 2
 const HIGH_WATER_BYTES = 16 * 1024
 
 /**
@@ -30,7 +37,7 @@ const HIGH_WATER_BYTES = 16 * 1024
 export class CarriedStream extends Duplex {
   readonly id: number
   readonly #carrier: StreamCarrier
-  readonly #metrics: Pick<ReachMetrics, 'bufferedBytes'>
+  readonly #metrics: Memory
   #credit = WINDOW_BYTES_MIN
   #awaitsCredit: (() => void) | null = null
   #window = WINDOW_BYTES_MIN
@@ -41,7 +48,7 @@ export class CarriedStream extends Duplex {
   #hasFin = false
   #isKnownThere = true
 
-  constructor(id: number, carrier: StreamCarrier, metrics: Pick<ReachMetrics, 'bufferedBytes'>) {
+  constructor(id: number, carrier: StreamCarrier, metrics: Memory) {
     super({ highWaterMark: HIGH_WATER_BYTES })
     this.id = id
     this.#carrier = carrier
@@ -74,7 +81,7 @@ export class CarriedStream extends Duplex {
     const next = this.#credit > 0 ? this.#awaitsCredit : null
     if (next === null) return
     this.#awaitsCredit = null
-    this.#carrier.whenFree(next)
+    this.#carrier.whenFree(this.id, next)
   }
 
   /** The other end has reset the stream, or is gone. */
@@ -99,14 +106,14 @@ export class CarriedStream extends Duplex {
   override _write(chunk: Buffer, _encoding: BufferEncoding, done: () => void): void {
     const send = (): void => {
       if (this.destroyed) return
-      const data = chunk.subarray(0, PAYLOAD_BYTES_MAX)
+      const data = chunk.subarray(0, this.#carrier.frameBytes)
       this.#credit -= data.length + FRAME_COST
       this.#carrier.send(FRAME.data, this.id, data)
       if (data.length < chunk.length) this._write(chunk.subarray(data.length), _encoding, done)
       else done()
     }
     if (chunk.length === 0) done()
-    else if (this.#credit > 0) this.#carrier.whenFree(send)
+    else if (this.#credit > 0) this.#carrier.whenFree(this.id, send)
     else this.#awaitsCredit = send
   }
 
@@ -119,6 +126,7 @@ export class CarriedStream extends Duplex {
     if (this.#isKnownThere && !(this.#hasFin && this.writableFinished))
       this.#carrier.send(FRAME.reset, this.id)
     this.#carrier.forget(this.id)
+    this.#resize(WINDOW_BYTES_MIN)
     this.#account()
     done(error)
   }
@@ -129,13 +137,18 @@ export class CarriedStream extends Duplex {
     this.#buffered = buffered
   }
 
+  #resize(bytes: number): void {
+    const window = Math.max(WINDOW_BYTES_MIN, Math.min(WINDOW_BYTES_MAX, Math.floor(bytes)))
+    this.#metrics.wideStreams += Number(window > WINDOW_BYTES_MIN) - Number(this.#window > WINDOW_BYTES_MIN)
+    this.#window = window
+  }
+
   /** Gives credit once half of the window is used, so that small messages cost no frames of their own. */
   #grant(): void {
     if (this.destroyed || this.#hasFin || this.#granted > this.#window / 2) return
     const shrinks = this.#fellBehind || this.#metrics.bufferedBytes > BUFFERED_BYTES_EASY
-    this.#window = shrinks
-      ? Math.max(WINDOW_BYTES_MIN, this.#window / 2)
-      : Math.min(WINDOW_BYTES_MAX, this.#window * 2)
+    const share = WIDE_WINDOWS_BYTES / Math.max(1, this.#metrics.wideStreams)
+    this.#resize(Math.min(share, this.#window * (shrinks ? 0.5 : 2)))
     this.#fellBehind = false
     const more = this.#window - this.#granted
     if (more <= 0) return
