@@ -3,6 +3,7 @@ import type { ConsensusStatus } from '../../consensus/client.ts'
 import { formatHostPort } from '../../discovery/host-port.ts'
 import { announcement, KEYS_META } from '../../discovery/keyring/announcement.ts'
 import type { RingStore } from '../../discovery/keyring/ring-store.ts'
+import { NAT_META } from '../../discovery/membership/nat.ts'
 import type { MemberMeta, Membership } from '../../discovery/membership/types.ts'
 import type { Config } from '../config/types.ts'
 import { ACCESS_META, accessMeta } from '../security/access/announcement.ts'
@@ -22,6 +23,7 @@ export class SelfDescription {
   /** Whether it enforces access control. */
   access: string
   readonly #bootstrapExpect: number
+  readonly #behindNat: boolean
   readonly #ring: RingStore
   /** What the features tell. */
   readonly #added = new Map<string, string>()
@@ -31,6 +33,7 @@ export class SelfDescription {
     this.http = formatHostPort(config.http.listen)
     this.configure(config)
     this.#bootstrapExpect = config.cluster.bootstrapExpect
+    this.#behindNat = config.mesh.behindNat
     this.#ring = ring
     this.access = accessMeta(null, config.access.required)
   }
@@ -56,6 +59,7 @@ export class SelfDescription {
       era: String(this.era),
       // Only a client has this: the member that feeds it, or '' while it looks for one.
       ...(feed === undefined ? {} : { fed: feed.feeder ?? '' }),
+      ...(this.#behindNat ? NAT_META : {}),
       ...Object.fromEntries(this.#added),
       ...(keys === null ? {} : { [KEYS_META]: keys }),
     }

@@ -123,6 +123,7 @@ export interface Config {
   readonly mesh: {
     readonly listen: HostPort
     readonly advertise: HostPort | null
+    readonly behindNat: boolean
     readonly connectionsMax: number
     readonly onDemandMax: number
   }

@@ -45,6 +45,7 @@ export async function composeFacts(context: Context): Promise<Facts> {
       keys: ring.keys(),
       listen: config.mesh.listen,
       advertise: config.mesh.advertise,
+      behindNat: config.mesh.behindNat,
       limits: { connectionsMax, onDemandMax },
     },
     { log: logger('mesh'), metrics },

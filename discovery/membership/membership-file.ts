@@ -10,10 +10,12 @@ const PEERS_MAX = 1000
 const ADDRESS_CHARS_MAX = 300
 
 /** What a node remembers across a restart: its incarnation, so that the next one is higher, and the addresses of others. */
-interface RememberedState {
+export interface RememberedState {
   readonly incarnation: number
   /** host:port of other members. */
   readonly peers: readonly string[]
+  /** There were also members behind NAT, which dial this node. */
+  readonly awaitsOthers?: true
 }
 
 /** `<dataDir>/membership.json`. */
@@ -48,8 +50,8 @@ export class MembershipFile {
 
   save(state: () => RememberedState): void {
     this.#file.save(() => {
-      const { incarnation, peers } = state()
-      return `${JSON.stringify({ format: FORMAT, incarnation, peers: peers.slice(0, PEERS_MAX) })}\n`
+      const { peers, ...rest } = state()
+      return `${JSON.stringify({ format: FORMAT, ...rest, peers: peers.slice(0, PEERS_MAX) })}\n`
     })
   }
 
@@ -67,11 +69,11 @@ class ShapeError extends Error {}
 
 function decode(value: unknown): RememberedState {
   if (typeof value !== 'object' || value === null) throw new ShapeError()
-  const { format, incarnation, peers } = value as Record<string, unknown>
+  const { format, incarnation, peers, awaitsOthers } = value as Record<string, unknown>
   const counts = typeof incarnation === 'number' && Number.isSafeInteger(incarnation) && incarnation >= 0
   // An incarnation that the others would not believe is damage too. The node learns the right one from them.
   if (format !== FORMAT || !counts || incarnation > INCARNATION_STEP_MAX || !Array.isArray(peers))
     throw new ShapeError()
   const known = peers.filter((p): p is string => typeof p === 'string' && p.length <= ADDRESS_CHARS_MAX)
-  return { incarnation, peers: known.slice(0, PEERS_MAX) }
+  return { incarnation, peers: known.slice(0, PEERS_MAX), ...(awaitsOthers === true && { awaitsOthers }) }
 }

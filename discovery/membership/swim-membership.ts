@@ -8,8 +8,9 @@ import type { Coordinate } from './core/coordinate.ts'
 import { isLive } from './core/roster.ts'
 import { DEFAULT_TIMINGS, type ForceLeaveRefusal, type SwimTimings } from './core/types.ts'
 import { MembershipError } from './errors.ts'
-import { MembershipFile } from './membership-file.ts'
+import { MembershipFile, type RememberedState } from './membership-file.ts'
 import { MembershipMetrics } from './metrics.ts'
+import { isBehindNat } from './nat.ts'
 import type { Seed } from './seeder.ts'
 import { SYNC_CHANNEL } from './state-exchange.ts'
 import { CHANNEL, SwimRun } from './swim-run.ts'
@@ -66,6 +67,7 @@ export class SwimMembership implements Membership {
   readonly #transitions = new SerialQueue()
   #sorted: readonly Member[] | null = null
   #remembered: readonly string[] = []
+  #awaitsOthers = false
   #meta: MemberMeta
   #onLeaveAck: (() => void) | null = null
 
@@ -100,11 +102,11 @@ export class SwimMembership implements Membership {
   start(): Promise<void> {
     return this.#transitions.run(async () => {
       if (this.#running) return
-      const { incarnation, peers } = await this.#file.load()
+      const last = await this.#file.load()
       // On disk before anybody hears of it: after a crash the next incarnation must be higher than this one.
-      this.#file.save(() => ({ incarnation: incarnation + 1, peers }))
+      this.#file.save(() => ({ ...last, incarnation: last.incarnation + 1 }))
       await this.#file.flush()
-      this.#run(incarnation, peers)
+      this.#run(last)
     })
   }
 
@@ -185,6 +187,10 @@ export class SwimMembership implements Membership {
     return this.#running?.core.places.rttMs(a, b) ?? null
   }
 
+  via(id: PeerId): PeerId | null {
+    return this.#mesh.via(id)
+  }
+
   coordinate(id: PeerId): Coordinate | null {
     return this.#running?.core.places.get(id) ?? null
   }
@@ -193,9 +199,9 @@ export class SwimMembership implements Membership {
     return this.#listeners.add(listener)
   }
 
-  /** Whether there are addresses to find others by, configured or from an earlier run. The latter are known after `start`. */
+  /** Whether there are addresses to find others by, or others that will dial. Those of an earlier run are known after `start`. */
   get hasSeeds(): boolean {
-    return this.#options.join.length > 0 || this.#remembered.length > 0
+    return this.#options.join.length > 0 || this.#remembered.length > 0 || this.#awaitsOthers
   }
 
   /** Why another member did not admit this node, as a sentence for the operator; null if none refused it since the start. */
@@ -213,11 +219,12 @@ export class SwimMembership implements Membership {
     return this.#running?.core.healthScore ?? 0
   }
 
-  #run(lastIncarnation: number, peers: readonly string[]): void {
+  #run({ incarnation: lastIncarnation, peers, awaitsOthers }: RememberedState): void {
     const { name, address = this.#mesh.advertise } = this.#options
     const join = this.#options.join.filter((a) => a !== address)
     const remembered = [...new Set([...peers, ...(this.#options.alsoTry ?? [])])].filter((a) => a !== address)
     this.#remembered = remembered
+    this.#awaitsOthers = awaitsOthers === true
     this.#sorted = null
     const running = new SwimRun(
       {
@@ -260,8 +267,11 @@ export class SwimMembership implements Membership {
     if (!core) return
     this.#file.save(() => {
       const others = core.members().filter((m) => m.id !== core.self().id && m.status !== 'left')
-      const kept = others.length === 0 ? this.#remembered : others.map((m) => m.address)
-      return { incarnation: core.self().incarnation, peers: kept }
+      // The address of a member behind NAT leads to strangers, unless this node may be in the same network.
+      const dialable = others.filter((m) => this.#mesh.behindNat || !isBehindNat(m))
+      const peers = others.length === 0 ? this.#remembered : dialable.map((m) => m.address)
+      const awaitsOthers = others.length === 0 ? this.#awaitsOthers : dialable.length < others.length
+      return { incarnation: core.self().incarnation, peers, ...(awaitsOthers && { awaitsOthers }) }
     })
   }
 }

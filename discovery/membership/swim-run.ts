@@ -10,6 +10,7 @@ import { MembershipError } from './errors.ts'
 import { EventLoopDelay } from './event-loop-delay.ts'
 import { MemberLog } from './member-log.ts'
 import type { MembershipMetrics } from './metrics.ts'
+import { isBehindNat } from './nat.ts'
 import { Plausibility } from './plausibility.ts'
 import { type Seed, Seeder } from './seeder.ts'
 import { StateExchange } from './state-exchange.ts'
@@ -226,7 +227,8 @@ export class SwimRun {
   #changed(member: Member, previous: Member | undefined): void {
     const { mesh, log, metrics, now } = this.#with
     if (member.id === mesh.id) return
-    if (member.status !== 'left') mesh.setAddress(member.id, member.address)
+    // One that has left is only dialled by a node behind NAT, which it could not find when it comes back.
+    if (member.status !== 'left' || previous !== undefined || mesh.behindNat) this.#tellMesh(member)
     if (!this.#joined && isLive(member)) {
       this.#joined = true
       log.info({ member: member.name }, 'joined the cluster')
@@ -243,7 +245,12 @@ export class SwimRun {
     const { mesh } = this.#with
     const member = this.core.get(id)
     mesh.forget(id)
-    if (member) mesh.setAddress(id, member.address)
+    if (member) this.#tellMesh(member)
+  }
+
+  #tellMesh(member: Member): void {
+    const traits = { behindNat: isBehindNat(member), isGone: !isLive(member) }
+    this.#with.mesh.setAddress(member.id, member.address, traits)
   }
 
   async #dial(id: PeerId, address: string): Promise<void> {
@@ -251,8 +258,13 @@ export class SwimRun {
     const { signal } = this.#stopped
     let outcome: 'connected' | 'refused' | 'failed' = 'failed'
     try {
-      // Another identity at that address proves that the member is no longer there.
-      outcome = (await mesh.dial(address, signal)) === id ? 'connected' : 'refused'
+      if (mesh.behindNat || isBehindNat(this.core.get(id))) {
+        await mesh.connect(id)
+        outcome = 'connected'
+      } else {
+        // Another identity at that address proves that the member is no longer there.
+        outcome = (await mesh.dial(address, signal)) === id ? 'connected' : 'refused'
+      }
     } catch (error) {
       if (error instanceof NobodyListensError) outcome = 'refused'
     }

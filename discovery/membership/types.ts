@@ -47,6 +47,8 @@ export interface Membership {
    * member to itself; null while a coordinate is unknown.
    */
   rttMs(a: PeerId, b: PeerId): number | null
+  /** The member that relays the connection of this node to another; null if that is direct, or if there is none. */
+  via(id: PeerId): PeerId | null
   /** The network coordinate of a member; null while it is unknown or the member has measured nothing yet. */
   coordinate(id: PeerId): Coordinate | null
   /** Calls `listener` after each change of a member's record. `previous` is undefined for a new member. Returns a function that stops it. */

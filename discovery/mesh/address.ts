@@ -48,6 +48,12 @@ export function multiaddrToAddress(address: Multiaddr): string {
   return host === '' || port === '' ? address.toString() : formatHostPort({ host, port: Number(port) })
 }
 
+/** The member that relays the connection with this remote address; null if it is direct. */
+export function relayOf(address: Multiaddr): string | null {
+  const components = address.getComponents()
+  return components[components.findIndex(({ name }) => name === 'p2p-circuit') - 1]?.value ?? null
+}
+
 /** The IP address in a TCP multiaddr. */
 export function hostOf(address: Multiaddr): string {
   return address.getComponents()[0]?.value ?? ''

@@ -79,15 +79,21 @@ export async function createHost(
     streamOptions: { maxStreamWindowSize: STREAM_WINDOW_BYTES },
   })
   const port = {
-    connectionsMax: connectionsMax + UNFINISHED_MAX + SPARE_UNFINISHED + SOCKETS_MAX,
+    connectionsMax:
+      connectionsMax + UNFINISHED_MAX + SPARE_UNFINISHED + SOCKETS_MAX + 2 * options.limits.relayedMax,
     redeem: options.redeem,
+  }
+  let transport: TcpTransport | undefined
+  const transportOf = (components: TransportComponents): TcpTransport => {
+    transport ??= new TcpTransport(port, components)
+    return transport
   }
   return await createLibp2p({
     start: false,
     privateKey: options.privateKey,
     logger: quietLogger(collaborators.log),
     addresses: { listen: [toMultiaddr(ip, options.listen.port).toString()] },
-    transports: [(components: TransportComponents) => new TcpTransport(port, components)],
+    transports: [transportOf],
     connectionEncrypters: [
       (components) =>
         new MembershipProof(
@@ -122,6 +128,7 @@ export async function createHost(
       reconnectRetries: 0,
     },
     services: {
+      transport: transportOf,
       members: (components: MemberProtocolsComponents) => new MemberProtocols(components),
       gossip: gossipsub(gossipsubOptions({ bytesMax: options.limits.gossipBytesMax })),
     },

@@ -24,12 +24,16 @@ import { IdleConnections } from './idle-connections.ts'
 import { createHost, listenError, listeningPort, type MeshHost } from './libp2p-host.ts'
 import { DEFAULT_LIMITS, type MeshLimits } from './limits.ts'
 import { MeshMetrics } from './metrics.ts'
+import { NatDirectory } from './nat/directory.ts'
+import { Relay } from './nat/relay.ts'
+import { Traversal } from './nat/traversal.ts'
 import { isMissingField } from './private-fields.ts'
 import { Refusals } from './refusals.ts'
 import { Signing } from './signing.ts'
 import { Rendezvous } from './sockets/rendezvous.ts'
 import { Sockets } from './sockets/sockets.ts'
-import type { Mesh, PeerEvent, PeerId, RequestOptions } from './types.ts'
+import { Tickets } from './sockets/tickets.ts'
+import type { Mesh, PeerEvent, PeerId, PeerTraits, RequestOptions } from './types.ts'
 
 /** Settings of the mesh of one node. */
 export interface Libp2pMeshOptions {
@@ -59,6 +63,7 @@ interface Running {
   readonly connections: Connections
   readonly idle: IdleConnections
   readonly duplicates: DuplicateConnections
+  readonly traversal: Traversal
   readonly timer: NodeJS.Timeout
   readonly port: number
 }
@@ -75,17 +80,19 @@ const RUN_PROBE_MS_MAX = 2_000
  * agree (`idle-connections.ts`). On a new connection, noise encrypts and authenticates the peer ids; then each end proves with
  * an HMAC that it holds a cluster key (`handshake/`). Only after that do the other parts see the connection. A message goes
  * into the queue of its channel and peer, and from there as a frame to that channel's stream, at whose other end a handler
- * takes it (`channels/`).
+ * takes it (`channels/`). The same port takes connections for bulk (`sockets/`) and those that a third member relays (`nat/`).
  */
 export class Libp2pMesh implements Mesh {
   readonly id: PeerId
   /** Who talks with a guest of the mesh port, by the purpose that the guest names. */
   readonly guests = new Map<string, GuestHandler>()
-  readonly revoked = new RevokedPeers((peer) => this.sockets.end(peer))
+  readonly revoked = new RevokedPeers((peer) => this.#endSockets(peer))
   readonly gate = new ChannelGate()
   readonly behindNat: boolean
   readonly sockets: Sockets
-  readonly #rendezvous: Rendezvous
+  readonly #tickets = new Tickets()
+  readonly #directory: NatDirectory
+  readonly #relay: Relay
   readonly #options: Libp2pMeshOptions
   readonly #privateKey: Ed25519PrivateKey
   readonly #keys: Keyring
@@ -148,13 +155,27 @@ export class Libp2pMesh implements Mesh {
     this.guests.set(PROBE, (visit) => answerProbe(visit, { ...options, keys: this.#keys }))
     this.#gossip = new Gossip({ self: this.id, bytesMax: this.#limits.gossipBytesMax }, shared)
     this.behindNat = options.behindNat ?? false
-    const connections = (): Connections => this.#demandRunning().connections
-    this.#rendezvous = new Rendezvous({ mesh: this, connections, log: this.#log })
+    this.#directory = new NatDirectory(this.id, this.behindNat)
+    const parts = {
+      ...shared,
+      mesh: this,
+      tickets: this.#tickets,
+      connections: (): Connections => this.#demandRunning().connections,
+    }
+    this.#relay = new Relay(
+      { self: this.id, relayedMax: this.#limits.relayedMax },
+      {
+        ...parts,
+        rendezvous: new Rendezvous('relay', parts),
+        directory: this.#directory,
+        accept: (socket, address) => this.#demandRunning().host.services.transport.accept(socket, address),
+      },
+    )
     this.sockets = new Sockets({
-      rendezvous: this.#rendezvous,
-      connections,
+      ...parts,
+      rendezvous: new Rendezvous('socket', parts),
+      relay: this.#relay,
       isRevoked: (peer) => this.revoked.has(peer),
-      metrics: this.#metrics,
     })
   }
 
@@ -193,6 +214,11 @@ export class Libp2pMesh implements Mesh {
           log: this.#log,
           now: this.#now,
           listeners: this.#listeners,
+          nat: {
+            connect: (peer) =>
+              this.#directory.mayRelay(peer) ? this.#running?.traversal.connect(peer) : undefined,
+            needs: (peer) => this.#directory.isOwnRelay(peer),
+          },
         },
       )
       this.#connections = connections
@@ -229,7 +255,17 @@ export class Libp2pMesh implements Mesh {
         log: this.#log,
         now: this.#now,
       })
-      this.#running = { host, connections, idle, duplicates, timer, port }
+      const traversal = new Traversal(
+        { ...this.#limits, behindNat: this.behindNat },
+        {
+          directory: this.#directory,
+          relay: this.#relay,
+          transport: host.services.transport,
+          connections,
+          now: this.#now,
+        },
+      )
+      this.#running = { host, connections, idle, duplicates, traversal, timer, port }
       this.#log.info({ peer: this.id, listen: this.advertise }, `mesh listens, others dial ${this.advertise}`)
     })
   }
@@ -240,12 +276,13 @@ export class Libp2pMesh implements Mesh {
       if (running === undefined) return
       clearInterval(running.timer)
       running.duplicates.stop()
+      running.traversal.stop()
       await this.#channels.stop()
       await running.connections.stop()
       this.#gossip.stop()
       this.#running = undefined
       this.#connections = undefined
-      this.sockets.end()
+      this.#endSockets()
       await running.host.stop()
     })
   }
@@ -265,8 +302,24 @@ export class Libp2pMesh implements Mesh {
     return probe(target, { clusterName: this.#options.clusterName, keys: this.#keys })
   }
 
-  setAddress(peer: PeerId, address: string): void {
+  async connect(peer: PeerId): Promise<void> {
+    await this.#demandRunning().connections.connect(peer, true)
+  }
+
+  via(peer: PeerId): PeerId | null {
+    return this.#running?.connections.via(peer) ?? null
+  }
+
+  /** Whether this node is behind NAT, and has found no way to a peer that it wants to stay connected to. */
+  misses(peer: PeerId): boolean {
+    return this.#running?.traversal.misses(peer) ?? false
+  }
+
+  setAddress(peer: PeerId, address: string, traits: PeerTraits = { behindNat: false, isGone: false }): void {
     if (peer === this.id) return
+    // A relay that has died in silence closes nothing, and its connections would hide that another one is needed.
+    if (traits.isGone && !this.#directory.isGone(peer)) this.#relay.end(peer)
+    this.#directory.set(peer, traits)
     this.#addresses.set(peer, address)
     this.#running?.connections.setAddress(peer, address)
   }
@@ -274,10 +327,17 @@ export class Libp2pMesh implements Mesh {
   forget(peer: PeerId): void {
     this.#addresses.delete(peer)
     this.#channels.forget(peer)
-    this.sockets.end(peer)
+    this.#directory.set(peer, null)
+    this.#endSockets(peer)
     this.#forgetConnections(peer).catch((error: unknown) => {
       this.#log.debug({ peer, err: error }, 'a peer could not be forgotten')
     })
+  }
+
+  /** Ends the TCP connections besides that of the mesh: those of one peer, or all. */
+  #endSockets(peer?: PeerId): void {
+    this.sockets.end(peer)
+    this.#relay.end(peer)
   }
 
   async #forgetConnections(peer: PeerId): Promise<void> {
@@ -361,7 +421,7 @@ export class Libp2pMesh implements Mesh {
         limits: this.#limits,
         admit: (peer, raw) => this.#connections?.admit(peer, raw) === true,
         guests: this.guests,
-        redeem: this.#rendezvous.tickets.redeem,
+        redeem: this.#tickets.redeem,
         revoked: this.revoked,
         runs: {
           note: () => ({ run: this.#identityGuard.own, address: this.advertise }),

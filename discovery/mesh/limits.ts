@@ -20,6 +20,8 @@ export interface MeshLimits {
   readonly connectionsMax: number
   /** Most connections made on demand, for a message or by the other end. The two together bound all connections. */
   readonly onDemandMax: number
+  /** Most connections that this node relays for others. */
+  readonly relayedMax: number
   /** An on-demand connection is closed after this long without a message. */
   readonly idleMs: number
 }
@@ -36,5 +38,6 @@ export const DEFAULT_LIMITS: MeshLimits = Object.freeze({
   keepAliveMs: 15_000,
   connectionsMax: 128,
   onDemandMax: 512,
+  relayedMax: 1_024,
   idleMs: 30_000,
 })

@@ -27,6 +27,9 @@ export class MeshMetrics {
   readonly queued = { frames: 0, bytes: 0 }
   readonly frames = { in: 0, out: 0 }
   readonly sockets = { open: 0 }
+  readonly relayed = { open: 0, bytes: 0 }
+  readonly relays: Counter<'result'>
+  readonly indirect: Gauge
   readonly dropped: Counter<'reason'>
   readonly refused: Counter<'reason'>
   readonly dials: Counter<'result'>
@@ -42,6 +45,25 @@ export class MeshMetrics {
       Object.entries(this.frames),
     )
     mesh.readGauge('sockets', 'Open connections to members that carry tunnels', () => this.sockets.open)
+    mesh.readGauge(
+      'relay_connections',
+      'Connections that this node relays for others',
+      () => this.relayed.open,
+    )
+    mesh.readCounter(
+      'relay_bytes_total',
+      'Bytes that this node has relayed for others',
+      () => this.relayed.bytes,
+    )
+    this.relays = mesh.counter(
+      'relay_requests_total',
+      'Requests of others to relay a connection: ok, unreachable, or full if this node had no room',
+      ['result'],
+    )
+    this.indirect = mesh.gauge(
+      'indirect_connections',
+      'Open connections to members that a third member relays',
+    )
     this.connections = mesh.gauge('connections', 'Open connections to members')
     this.peers = mesh.gauge('peers', 'Members with at least one connection')
     this.onDemand = mesh.gauge('on_demand_connections', 'Open connections that are closed when they are idle')

@@ -15,6 +15,14 @@ export type PeerEvent =
   /** `parted`: both ends had agreed to close the connection, so its end says nothing about the peer. */
   | { readonly type: 'disconnected'; readonly peer: PeerId; readonly parted?: true }
 
+/** What the membership knows of a peer besides its address. */
+export interface PeerTraits {
+  /** Only nodes in its own network can dial it. */
+  readonly behindNat: boolean
+  /** It has failed or left, so it is no use as a relay. */
+  readonly isGone: boolean
+}
+
 /** A TCP connection of its own to a member, with TLS 1.3 from end to end. */
 export interface MeshSocket {
   readonly socket: TLSSocket
@@ -52,13 +60,20 @@ export interface Mesh {
   stop(): Promise<void>
   /** Connects to `host:port` and returns the id of the peer there. @throws MeshError with a sentence for the operator */
   dial(address: string, signal?: AbortSignal): Promise<PeerId>
+  /**
+   * Connects to a peer whose address is set, however often that failed before. If either node is behind NAT, a third member may
+   * relay the connection. @throws MeshError
+   */
+  connect(peer: PeerId): Promise<void>
   /** Sets the address to dial when there is a message for `peer` and no connection. */
-  setAddress(peer: PeerId, address: string): void
+  setAddress(peer: PeerId, address: string, traits?: PeerTraits): void
   /** Forgets the address of a peer and closes its connection. */
   forget(peer: PeerId): void
   /** Keeps the connections to these peers. Others are closed when idle and made again when a message needs one. Null: keeps all. */
   keep(peers: readonly PeerId[] | null): void
   connected(): readonly PeerId[]
+  /** The member that relays the connection to this peer; null if that is direct, or if there is none. */
+  via(peer: PeerId): PeerId | null
   /** The connected peers whose connections are kept. Periodic traffic to just any peer should go to these, so that it keeps no other connection in use. */
   neighbours(): readonly PeerId[]
   onPeer(listener: (event: PeerEvent) => void): () => void

@@ -97,6 +97,10 @@ export class FakeMesh implements Mesh {
     return peer.id
   }
 
+  async connect(peer: PeerId): Promise<void> {
+    await this.dial(this.#addresses.get(peer) ?? '')
+  }
+
   setAddress(peer: PeerId, address: string): void {
     this.#addresses.set(peer, address)
   }
@@ -112,6 +116,10 @@ export class FakeMesh implements Mesh {
 
   keep(peers: readonly PeerId[] | null): void {
     this.#kept = peers
+  }
+
+  via(): null {
+    return null
   }
 
   neighbours(): readonly PeerId[] {

@@ -25,7 +25,8 @@ const CASES = [
     n: 4,
     router: `${filter('forward', 'oifname r4 ct state new drop')}
       nft 'add chain ip t n { type nat hook postrouting priority 100; }; add rule ip t n ip saddr 10.9.4.2 masquerade'`,
-    err: /n1 sees this host as 10.9.1.1.*behind NAT.*VPN/,
+    flags: ['--advertise', '10.9.1.1'],
+    err: /n1 sees this host as 10.9.1.1.*behind NAT.*Leave out --advertise.*VPN/,
   },
   { n: 5, host: DOCKER, flags: ['--advertise', '172.17.0.1'], err: /bridge docker0.*--advertise 10.9.5.2/ },
   {

@@ -8,7 +8,7 @@ type Column = readonly [header: string, read: (node: Fields) => unknown]
 
 const COLUMNS: readonly Column[] = [
   ['NODE', (node) => node.name],
-  ['ADDRESS', (node) => node.address],
+  ['ADDRESS', addressOf],
   ['STATUS', (node) => node.status],
   ['ROLE', roleOf],
   ['VERSION', (node) => node.version],
@@ -66,6 +66,11 @@ function factTable(nodes: readonly Fields[]): readonly string[] {
     rows,
     'no node tells a public address, Tailscale, WARP or a network',
   )
+}
+
+function addressOf({ address, behindNat, via }: Fields): string {
+  const notes = [...(behindNat === true ? ['NAT'] : []), ...(via === undefined ? [] : [`via ${cell(via)}`])]
+  return notes.length === 0 ? cell(address) : `${cell(address)} (${notes.join(', ')})`
 }
 
 function roleOf(node: Fields): string {

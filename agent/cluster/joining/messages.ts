@@ -78,6 +78,8 @@ export interface Application {
   /** Where it listens, and the key for the probe there in base64. `ask` has neither. */
   readonly address?: string
   readonly probeKey?: string
+  /** It cannot be dialled, so the member does not try. */
+  readonly behindNat?: boolean
 }
 
 /** What a member answers to a newcomer whose invitation and name are good. */
@@ -93,6 +95,8 @@ export interface Reply {
   readonly clusterName: string
   /** Earlier releases leave it out. */
   readonly clusterId?: string | null
+  /** Whether the member is behind NAT itself. Releases that admit no host behind NAT leave it out. */
+  readonly behindNat?: boolean
   readonly dialBack?: ProbeResult
   /** Set once the use is counted. */
   readonly welcome?: Welcome

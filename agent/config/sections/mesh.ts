@@ -3,7 +3,7 @@ import type { Given } from '../given.ts'
 import { isLoopback } from '../host-port.ts'
 import { settingsOf, unset } from '../setting.ts'
 import type { Config } from '../types.ts'
-import { dialAddress, integer, listenAddress } from '../values.ts'
+import { dialAddress, flag, integer, listenAddress } from '../values.ts'
 
 const setting = settingsOf((config) => config.mesh)
 
@@ -21,6 +21,12 @@ export const MESH_SETTINGS = {
     unset('derived from mesh.listen'),
     'Address that other nodes are told to dial, if it differs from mesh.listen.',
     'advertise',
+  ),
+  'mesh.behind_nat': setting(
+    flag(),
+    'false',
+    'Nodes outside the network of this one cannot dial it. It dials them, and other members relay where neither end can. `join` sets it.',
+    'behindNat',
   ),
   'mesh.connections_max': setting(
     integer(4, 2048),

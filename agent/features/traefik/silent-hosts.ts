@@ -2,6 +2,7 @@ import { connect } from 'node:net'
 import { setImmediate as turn } from 'node:timers/promises'
 import type { Logger } from 'pino'
 import { splitHostPort } from '../../../discovery/health/probes/address.ts'
+import { isBehindNat } from '../../../discovery/membership/nat.ts'
 import type { Member, Membership } from '../../../discovery/membership/types.ts'
 import type { Timers } from '../../../runtime/clock.ts'
 import { within } from '../../../runtime/wait.ts'
@@ -63,7 +64,8 @@ export class SilentHosts {
     this.#silent.delete(name)
   }
 
-  async #examine({ name, address }: Member): Promise<void> {
+  async #examine(member: Member): Promise<void> {
+    const { name, address } = member
     const { clock, log, dial = hostAnswers } = this.#with
     const dials = new AbortController()
     const { signal } = dials
@@ -71,7 +73,8 @@ export class SilentHosts {
     const over = new Promise<void>((resolve) => signal.addEventListener('abort', () => resolve()))
     for (const waitMs of WAITS_MS) {
       if (signal.aborted) return
-      void dial(address, signal).then((answers) => answers && dials.abort())
+      // A host behind NAT cannot be asked, and its traffic needs its agent. So only a refutation counts.
+      if (!isBehindNat(member)) void dial(address, signal).then((answers) => answers && dials.abort())
       await within(clock, waitMs, over, () => {})
     }
     // If this process was held up, an answer may be waiting unread.

@@ -11,6 +11,7 @@ export const CUT_OFF = [
   'name-taken',
   'cloned-disk',
   'behind-nat',
+  'no-relay',
   'port-closed',
   'path-blocked',
   'mtu',
@@ -93,9 +94,18 @@ export const NETWORK_CODES = {
     severity: 'fail',
     dependsOn: BAD_ADDRESS,
     meaning:
-      'The connections of a node come from an address that it does not have, and nobody can dial it back.',
+      'The connections of a node come from an address that it does not have, and nobody can dial it back. It does not say so, and thus no member relays for it.',
     remedy:
-      'Connect the hosts with a VPN such as WireGuard or Tailscale, or forward the port and set `mesh.advertise`.',
+      'Set `mesh.behind_nat: true` on that host and restart its agent. A VPN, or a forwarded port with `mesh.advertise`, works too.',
+  },
+  'no-relay': {
+    check: 'mesh',
+    severity: 'fail',
+    afterMs: 15_000,
+    dependsOn: [...BAD_ADDRESS, 'port-closed', 'path-blocked', 'wrong-key'],
+    meaning: 'A node behind NAT cannot dial a member, and no third member joins the two.',
+    remedy:
+      'Upgrade the hosts that all can dial, and look at `constellation_mesh_relay_requests_total` there. Add another such host if they are full.',
   },
   'port-closed': {
     check: 'mesh',
@@ -103,14 +113,16 @@ export const NETWORK_CODES = {
     dependsOn: BAD_ADDRESS,
     meaning:
       'A node lives and dials the others, but none of those asked can dial it. It works only over connections that it opens itself.',
-    remedy: 'Let the TCP port of the mesh through the firewall of that host.',
+    remedy:
+      'Let the TCP port of the mesh through the firewall of that host. If it is to stay closed, set `mesh.behind_nat: true` there.',
   },
   'path-blocked': {
     check: 'mesh',
     severity: 'fail',
     dependsOn: BAD_ADDRESS,
     meaning: 'Some nodes can dial a node and others cannot.',
-    remedy: 'Look at the firewalls and routes between these hosts.',
+    remedy:
+      'Look at the firewalls and routes between these hosts. If only its own network is meant to dial the node, set `mesh.behind_nat: true` there.',
   },
   mtu: {
     check: 'mesh',

@@ -1,3 +1,4 @@
+import { isBehindNat } from '../../../discovery/membership/nat.ts'
 import type { Member, Membership } from '../../../discovery/membership/types.ts'
 import type { ProbeResult, ProbeTarget } from '../../../discovery/mesh/guests/probe.ts'
 import type { NodeReports } from '../../../discovery/mesh/reports.ts'
@@ -49,7 +50,10 @@ export class Dials {
     const others = membership.members().filter(({ name, status }) => name !== self.name && status !== 'left')
     // Silent members come first, then those whose names follow ours, so that each node samples other ones.
     const rank = ({ name, status }: Member) => (status !== 'alive' ? 0 : name > self.name ? 1 : 2)
-    const chosen = others.sort((a, b) => rank(a) - rank(b)).slice(0, TARGETS_MAX)
+    const chosen = others
+      .filter((member) => !isBehindNat(member))
+      .sort((a, b) => rank(a) - rank(b))
+      .slice(0, TARGETS_MAX)
     const witnessesOf = (target: Member) =>
       others.filter((each) => each.status === 'alive' && each !== target).slice(0, WITNESSES_MAX)
     const seeds = (withSeeds ? membership.seeds() : [])
@@ -74,8 +78,9 @@ export class Dials {
     return { targets: [self, ...chosen, ...seeds], dials: dials.flat() }
   }
 
-  /** Nothing if `from` does not answer. */
+  /** Nothing if `from` does not answer, or if `to` says itself that it cannot be dialled. */
   async #dial(from: Member, to: Member): Promise<readonly Dial[]> {
+    if (isBehindNat(to)) return []
     const answer = await this.#with.reports
       .ask(from.id, REPORT, to.id, { timeoutMs: ASK_MS })
       .catch(() => null)

@@ -113,7 +113,7 @@ function judge(reach: Reach, target: Target): Finding | undefined {
   const seen = `${listed(affects)} cannot reach ${node} at ${address} (${how})`
   const able = dials.filter((dial) => !isBlocked(dial)).map(({ from }) => from)
   if (able.length > 0) {
-    const remedy = `Look at the firewalls and routes from ${listed(affects)} to ${node}.`
+    const remedy = `Look at the firewalls and routes from ${listed(affects)} to ${node}. If only its own network is meant to dial it, set \`mesh.behind_nat: true\` there.`
     return finding('path-blocked', { node, affects, seen: `${seen}; ${listed(able)} can`, remedy })
   }
   if (own.length > 0) return closed(target, own, seen)
@@ -133,7 +133,7 @@ function closed({ name: node, address }: Target, own: readonly Dial[], seen: str
   if (outer !== undefined)
     return finding('behind-nat', { node, seen: `${outer.to} sees ${node} as ${outer.seenAs}, and ${seen}` })
   const port = Number(address.split(':').at(-1))
-  const remedy = `Let TCP ${port} in on ${node}, for example with \`ufw allow ${port}/tcp\`. If the address is wrong, set \`mesh.advertise\`.`
+  const remedy = `Let TCP ${port} in on ${node}, for example with \`ufw allow ${port}/tcp\`. If the address is wrong, set \`mesh.advertise\`. If the port is to stay closed, set \`mesh.behind_nat: true\`.`
   return finding('port-closed', { node, seen, remedy })
 }
 

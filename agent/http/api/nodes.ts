@@ -1,6 +1,7 @@
 import { Type } from 'typebox'
 import type { RaftPeer } from '../../../consensus/client.ts'
 import type { NodeFacts } from '../../../discovery/catalog/types.ts'
+import { isBehindNat } from '../../../discovery/membership/nat.ts'
 import type { Member } from '../../../discovery/membership/types.ts'
 import { byName } from '../../../runtime/text.ts'
 import { knownNode } from '../base/known-node.ts'
@@ -24,6 +25,12 @@ export const NodesSchema = Type.Array(
     address: Type.String(),
     role: Type.String({ description: 'leader, voter, learner, client or none' }),
     fedBy: Type.Optional(Type.String({ description: 'For a client: name of the node that feeds it' })),
+    behindNat: Type.Optional(
+      Type.Boolean({ description: 'True if only nodes in its own network can dial it' }),
+    ),
+    via: Type.Optional(
+      Type.String({ description: 'Name of the node that relays the connection of this agent to it' }),
+    ),
     cordoned: Type.Boolean({ description: 'An operator decided that it gets no new traffic and no vote' }),
     draining: Type.Boolean({ description: 'It gives up its leases as well' }),
     leases: Type.Array(Type.String({ description: 'Leases it holds' })),
@@ -49,6 +56,7 @@ export function nodesJson(context: HttpContext) {
     status: member.status as string,
     address: member.address,
     ...memberRole(context, member, peerRole(peers.get(member.id))),
+    ...wayOf(context, member),
     cordoned: cordoned.has(member.id),
     draining: draining.has(member.id),
     leases: leasesOf(context, member.name),
@@ -78,6 +86,17 @@ export function nodesJson(context: HttpContext) {
       meta: {},
     }))
   return [...rows, ...strangers].sort(byName)
+}
+
+function wayOf(
+  { membership }: HttpContext,
+  member: Member,
+): { readonly behindNat?: true; readonly via?: string } {
+  const via = membership.via(member.id)
+  return {
+    ...(isBehindNat(member) && { behindNat: true }),
+    ...(via && { via: membership.get(via)?.name ?? via }),
+  }
 }
 
 function factsOf({ catalog }: HttpContext, { id, name }: Member): { readonly facts?: NodeFacts } {

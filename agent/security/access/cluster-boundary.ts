@@ -6,10 +6,17 @@ import { Listeners } from '../../../runtime/listeners.ts'
 import { announced, isClosed } from './announcement.ts'
 
 /**
- * Nodes find each other and join a cluster through these. Consensus compares cluster ids itself. Records of the catalog are
+ * Nodes find each other and join a cluster through these, also from behind NAT. Consensus compares cluster ids itself. Records of the catalog are
  * relayed by third nodes, so `sharesFacts` is asked where they are shown.
  */
-const OPEN_CHANNELS: ReadonlySet<string> = new Set(['swim', 'swim-sync', 'raft', 'consensus', 'catalog'])
+const OPEN_CHANNELS: ReadonlySet<string> = new Set([
+  'swim',
+  'swim-sync',
+  'raft',
+  'consensus',
+  'catalog',
+  'relay',
+])
 
 /**
  * Decides what this node exchanges with a peer. The cluster key alone does not make a peer one of ours: a host whose data was

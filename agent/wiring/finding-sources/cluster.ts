@@ -1,4 +1,5 @@
 import { hostOf } from '../../../discovery/catalog/node-view.ts'
+import { isBehindNat } from '../../../discovery/membership/nat.ts'
 import type { Member, Membership } from '../../../discovery/membership/types.ts'
 import type { ForeignCluster } from '../../cluster/lease-eligibility/foreign-cluster.ts'
 import type { PeerNames } from '../../cluster/peer-names/peer-names.ts'
@@ -11,6 +12,7 @@ import { addressFindings } from '../../findings/rules/addresses.ts'
 import { etcdFindings, etcdSummaries } from '../../findings/rules/etcd.ts'
 import { clockFindings } from '../../findings/rules/host.ts'
 import { memberFindings } from '../../findings/rules/members.ts'
+import { natFindings } from '../../findings/rules/nat.ts'
 import { answering, raftFindings, withoutAddress } from '../../findings/rules/raft.ts'
 import { reachFindings } from '../../findings/rules/reach.ts'
 import { readinessFindings, strayFinding } from '../../findings/rules/readiness.ts'
@@ -103,6 +105,8 @@ export function meshSources(facts: ConsensusParts): readonly FindingSource[] {
     return [{ summaries: () => [skipped('mesh', 'without a cluster key the mesh does not listen')] }]
   const node = config.node.name
   const dials = new Dials(facts)
+  const way = (): string =>
+    mesh.behindNat ? 'behind NAT, so it dials the others' : `the others dial ${mesh.advertise}`
   const hasLeader = () => client.status().leader !== null
   const needsSeeds = () => !hasLeader() || livingOthers(membership).length === 0
   return [
@@ -122,6 +126,19 @@ export function meshSources(facts: ConsensusParts): readonly FindingSource[] {
       },
     },
     {
+      find: () => {
+        const others = membership.members().filter(({ id }) => id !== mesh.id)
+        return natFindings(
+          { name: node, behindNat: mesh.behindNat },
+          others.map((member) => ({
+            ...member,
+            behindNat: isBehindNat(member),
+            isMissed: mesh.misses(member.id),
+          })),
+        )
+      },
+    },
+    {
       isShared: true,
       probe: async () =>
         reachFindings({
@@ -130,9 +147,7 @@ export function meshSources(facts: ConsensusParts): readonly FindingSource[] {
           clusterName: config.cluster.name,
           hasLeader: hasLeader(),
         }),
-      summaries: () => [
-        ok('mesh', `the others dial ${mesh.advertise}; ${mesh.connected().length} connected`),
-      ],
+      summaries: () => [ok('mesh', `${way()}; ${mesh.connected().length} connected`)],
     },
   ]
 }

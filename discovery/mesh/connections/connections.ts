@@ -3,7 +3,7 @@ import type { Logger } from 'pino'
 import { Backoff } from '../../../runtime/backoff.ts'
 import { asError } from '../../../runtime/errors.ts'
 import type { Listeners } from '../../../runtime/listeners.ts'
-import { multiaddrToAddress, parseAddress } from '../address.ts'
+import { multiaddrToAddress, parseAddress, relayOf } from '../address.ts'
 import { MeshError } from '../errors.ts'
 import type { MeshMetrics } from '../metrics.ts'
 import type { Refusals } from '../refusals.ts'
@@ -16,6 +16,14 @@ interface ConnectionsOptions extends DialDeadlineOptions {
   readonly self: PeerId
   readonly connectionsMax: number
   readonly onDemandMax: number
+}
+
+/** What is different if this node or a peer is behind NAT. */
+interface Nat {
+  /** Connects in place of a plain dial; undefined if a plain dial will do. */
+  connect(peer: PeerId): Promise<Connection> | undefined
+  /** Whether this node needs the connection so that others can find it. */
+  needs(peer: PeerId): boolean
 }
 
 interface PendingDial {
@@ -37,6 +45,7 @@ const RETIRED_MS = 5_000
 export class Connections {
   readonly #options: ConnectionsOptions
   readonly #dialer: Dialer
+  readonly #nat: Nat | undefined
   readonly #metrics: MeshMetrics
   readonly #log: Logger
   readonly #now: () => number
@@ -44,6 +53,7 @@ export class Connections {
   readonly #addresses = new Map<PeerId, string>()
   /** The calls of `dial` that are under way, by address. */
   readonly #attempts = new Map<string, Promise<Connection>>()
+  readonly #directDials = new Map<PeerId, Promise<Connection>>()
   readonly #backoffs = new Map<PeerId, Backoff>()
   readonly #dialing = new Map<PeerId, PendingDial>()
   readonly #listeners: Listeners<[PeerEvent]>
@@ -66,6 +76,7 @@ export class Connections {
       readonly log: Logger
       readonly now: () => number
       readonly listeners: Listeners<[PeerEvent]>
+      readonly nat?: Nat
     },
   ) {
     this.#options = options
@@ -73,6 +84,7 @@ export class Connections {
     this.#log = collaborators.log
     this.#now = collaborators.now
     this.#listeners = collaborators.listeners
+    this.#nat = collaborators.nat
     const { host } = collaborators
     this.#dialer = new Dialer(options, {
       ...collaborators,
@@ -99,16 +111,23 @@ export class Connections {
 
   /** The open connections to this peer that no other member relays. */
   direct(peer: PeerId): readonly Connection[] {
-    return (this.#open.get(peer) ?? []).filter(({ status }) => status === 'open')
+    return (this.#open.get(peer) ?? []).filter(({ status, direct }) => status === 'open' && direct)
+  }
+
+  /** The member that relays the connection in use; null if that is direct, or if there is none. */
+  via(peer: PeerId): PeerId | null {
+    const connection = this.current(peer)
+    return connection === undefined ? null : relayOf(connection.remoteAddr)
   }
 
   // ---- several with one peer -----------------------------------------------------------------------------------
 
-  /** The connections to this peer that are not surplus, newest first. With more than one, the ends still have to agree. */
+  /** The connections to this peer that are not surplus, the direct and then the newest first. Of several, the ends have to agree on one. */
   unsettled(peer: PeerId): readonly Connection[] {
     return this.#usable(peer)
       .filter((connection) => !this.#surplus.has(connection.id))
       .toReversed()
+      .sort((a, b) => Number(b.direct) - Number(a.direct))
   }
 
   /** The connections to this peer that are not used because there is another one. */
@@ -158,14 +177,14 @@ export class Connections {
   }
 
   isKept(peer: PeerId): boolean {
-    return this.#kept === null || this.#kept.has(peer)
+    return this.#kept === null || this.#kept.has(peer) || this.#nat?.needs(peer) === true
   }
 
   /** How many connections are made on demand, that is, not kept. */
   get onDemand(): number {
     if (this.#kept === null) return 0
     let count = 0
-    for (const [peer, connections] of this.#open) if (!this.#kept.has(peer)) count += connections.length
+    for (const [peer, connections] of this.#open) if (!this.isKept(peer)) count += connections.length
     return count
   }
 
@@ -288,9 +307,9 @@ export class Connections {
 
   /**
    * Returns the open connection to this peer, or dials it. Concurrent callers share one dial.
-   * @throws MeshError `MSH_UNREACHABLE`, without dialling during the pause after a failed dial.
+   * @throws MeshError `MSH_UNREACHABLE`, without dialling during the pause after a failed dial unless `isUrgent`.
    */
-  async connect(peer: PeerId): Promise<Connection> {
+  async connect(peer: PeerId, isUrgent = false): Promise<Connection> {
     const open = this.current(peer)
     if (open !== undefined) return open
     const pending = this.#dialing.get(peer)
@@ -300,10 +319,21 @@ export class Connections {
       throw new MeshError('MSH_UNREACHABLE', `${peer} is not connected and its address is not known`)
     }
     const waitMs = this.#backoff(peer).waitMs(this.#now())
-    if (waitMs > 0) {
+    if (waitMs > 0 && !isUrgent) {
       throw new MeshError('MSH_UNREACHABLE', `${address} could not be reached, next attempt in ${waitMs} ms`)
     }
     return await this.#startDial(peer, address)
+  }
+
+  /** Dials the address of a peer although it may have a relayed connection. Concurrent callers share one dial. @throws MeshError */
+  async dialDirect(peer: PeerId): Promise<Connection> {
+    const address = this.#addresses.get(peer)
+    if (address === undefined) throw new MeshError('MSH_UNREACHABLE', `the address of ${peer} is not known`)
+    const dial =
+      this.#directDials.get(peer) ??
+      this.#dialAddress(address, peer).finally(() => this.#directDials.delete(peer))
+    this.#directDials.set(peer, dial)
+    return await dial
   }
 
   async #startDial(peer: PeerId, address: string): Promise<Connection> {
@@ -322,6 +352,9 @@ export class Connections {
 
   /** Waits for an attempt that is under way at this address, because a second handshake would only make a surplus connection. */
   async #dialPeer(peer: PeerId, address: string): Promise<Connection> {
+    if (!this.#hasPlace(peer)) throw this.#full()
+    const traversal = this.#nat?.connect(peer)
+    if (traversal !== undefined) return await traversal
     const attempt = this.#attempts.get(address)
     if (attempt !== undefined) await attempt.catch(() => {})
     return this.current(peer) ?? (await this.#dialAddress(address, peer))
@@ -356,6 +389,7 @@ export class Connections {
   #measure(): void {
     this.#metrics.peers.set(this.#open.size)
     this.#metrics.connections.set(this.all().length)
+    this.#metrics.indirect.set(this.all().filter(({ direct }) => !direct).length)
     this.#metrics.onDemand.set(this.onDemand)
     this.#metrics.surplus.set(this.#surplus.size)
   }

@@ -145,7 +145,7 @@ export class DuplicateConnections {
     this.#ask(peer, kept)
   }
 
-  /** The connection this end would keep: the newest on which no question went unanswered. */
+  /** The connection this end would keep: the first of `unsettled` on which no question went unanswered. */
   #choice(peer: PeerId): Connection | undefined {
     const unsettled = this.#with.connections.unsettled(peer)
     return unsettled.find((connection) => !this.#silent.has(connection)) ?? unsettled[0]

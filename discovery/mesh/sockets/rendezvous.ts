@@ -7,7 +7,7 @@ import { MeshError } from '../errors.ts'
 import { connectTo } from '../transport/tcp-transport.ts'
 import { drawTicket, encodeTicket, isTicket } from '../transport/ticket.ts'
 import type { Mesh, PeerId } from '../types.ts'
-import { Tickets } from './tickets.ts'
+import type { Tickets } from './tickets.ts'
 
 /** What a TCP connection is for. Its other fields belong to the kind, and come from another node. */
 export interface Use {
@@ -24,10 +24,10 @@ interface RendezvousCollaborators {
   readonly mesh: Pick<Mesh, 'request' | 'onRequest'>
   /** @throws MeshError `MSH_STOPPED` */
   readonly connections: () => Pick<Connections, 'direct'>
+  readonly tickets: Tickets
   readonly log: Logger
 }
 
-const CHANNEL = 'socket'
 /** How long a connection may take from the question to the end of its handshake. */
 export const SETUP_MS = 10_000
 
@@ -37,13 +37,14 @@ export const SETUP_MS = 10_000
  * never dials an address that another node names, and it never tries a direction that is not known to work.
  */
 export class Rendezvous {
-  readonly tickets = new Tickets()
+  readonly #channel: string
   readonly #with: RendezvousCollaborators
   readonly #kinds = new Map<string, Agree>()
 
-  constructor(collaborators: RendezvousCollaborators) {
+  constructor(channel: string, collaborators: RendezvousCollaborators) {
+    this.#channel = channel
     this.#with = collaborators
-    collaborators.mesh.onRequest(CHANNEL, (from, payload) => this.#answer(from, payload))
+    collaborators.mesh.onRequest(channel, (from, payload) => this.#answer(from, payload))
   }
 
   /** Answers the members that ask for a connection of this kind. */
@@ -59,7 +60,7 @@ export class Rendezvous {
       return await this.#dial(peer, await this.announce(peer, use, signal), signal)
     const ticket = drawTicket()
     const failed = new AbortController()
-    const arrival = this.tickets.expect(ticket, AbortSignal.any([signal, failed.signal]))
+    const arrival = this.#with.tickets.expect(ticket, AbortSignal.any([signal, failed.signal]))
     const asked = this.#ask(peer, { use, ticket, youDial: true }, signal)
     try {
       return (await Promise.all([arrival, asked]))[0]
@@ -80,10 +81,10 @@ export class Rendezvous {
   async #ask(peer: PeerId, question: object, signal: AbortSignal): Promise<void> {
     const payload = Buffer.from(JSON.stringify(question))
     try {
-      await this.#with.mesh.request(peer, CHANNEL, payload, { timeoutMs: SETUP_MS, signal })
+      await this.#with.mesh.request(peer, this.#channel, payload, { timeoutMs: SETUP_MS, signal })
     } catch (cause) {
       if (!/could not negotiate|channel could not be opened/.test(messageOf(cause))) throw cause
-      const text = `${peer} opens no sockets: it probably runs an older release, so upgrade it`
+      const text = `${peer} knows no ${this.#channel}s: it probably runs an older release, so upgrade it`
       throw new MeshError('MSH_PROTOCOL', text, { cause })
     }
   }
@@ -106,7 +107,9 @@ export class Rendezvous {
     const signal = deadline(SETUP_MS)
     const take = await agree(from, use, signal)
     // If this node cannot dial, the answer says so at once.
-    const arrival = youDial ? await this.#dial(from, ticket, signal) : this.tickets.expect(ticket, signal)
+    const arrival = youDial
+      ? await this.#dial(from, ticket, signal)
+      : this.#with.tickets.expect(ticket, signal)
     Promise.resolve(arrival)
       .then((socket) => take(socket, signal))
       .catch((err: unknown) => this.#with.log.debug({ peer: from, err }, 'a socket was not opened'))

@@ -1,9 +1,12 @@
+import type { Socket } from 'node:net'
 import type { TLSSocket } from 'node:tls'
 import { messageOf } from '../../../runtime/errors.ts'
 import { abortable } from '../../../runtime/wait.ts'
 import type { Connections } from '../connections/connections.ts'
 import { MeshError } from '../errors.ts'
 import type { MeshMetrics } from '../metrics.ts'
+import type { Relay } from '../nat/relay.ts'
+import { encodeTicket } from '../transport/ticket.ts'
 import type { MeshSocket, MeshSockets, PeerId } from '../types.ts'
 import { drawKey, isKey, secure } from './psk.ts'
 import { deadline, type Rendezvous, SETUP_MS, type Use } from './rendezvous.ts'
@@ -13,7 +16,8 @@ type Handler = Parameters<MeshSockets['accept']>[1]
 interface SocketsCollaborators {
   readonly rendezvous: Rendezvous
   /** @throws MeshError `MSH_STOPPED` */
-  readonly connections: () => Pick<Connections, 'connect'>
+  readonly connections: () => Pick<Connections, 'connect' | 'direct'>
+  readonly relay: Pick<Relay, 'open'>
   readonly isRevoked: (peer: PeerId) => boolean
   readonly metrics: MeshMetrics
 }
@@ -36,15 +40,24 @@ export class Sockets implements MeshSockets {
   }
 
   async open(peer: PeerId, purpose: string, signal: AbortSignal): Promise<MeshSocket> {
-    const { rendezvous, connections } = this.#with
+    const { rendezvous, connections, relay } = this.#with
     signal.throwIfAborted()
     this.#demandRoom(peer)
     const until = AbortSignal.any([signal, deadline(SETUP_MS)])
     const key = drawKey()
     try {
       await abortable(connections().connect(peer), until)
-      const raw = await rendezvous.open(peer, { kind: 'socket', purpose, key }, until)
-      return { socket: this.#hold(peer, await secure(raw, 'client', key, until)), via: null }
+      const use = { kind: 'socket', purpose, key }
+      const finish = async (raw: Socket, via: PeerId | null): Promise<MeshSocket> => ({
+        socket: this.#hold(peer, await secure(raw, 'client', key, until)),
+        via,
+      })
+      if (connections().direct(peer).length > 0)
+        return await finish(await rendezvous.open(peer, use, until), null)
+      const ticket = await rendezvous.announce(peer, use, until)
+      const { socket, via } = await relay.open(peer, until)
+      socket.write(encodeTicket(ticket))
+      return await finish(socket, via)
     } catch (cause) {
       until.throwIfAborted()
       if (cause instanceof MeshError) throw cause

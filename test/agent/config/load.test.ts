@@ -477,6 +477,7 @@ t.test('an empty configuration is one node on loopback', (t) => {
     mesh: {
       listen: { host: '127.0.0.1', port: 7946 },
       advertise: null,
+      behindNat: false,
       connectionsMax: 128,
       onDemandMax: 512,
     },

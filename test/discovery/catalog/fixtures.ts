@@ -152,6 +152,10 @@ export class FakeMembership implements Membership {
     this.set(id, { status: 'left' })
   }
 
+  via(): null {
+    return null
+  }
+
   rttMs(): null {
     return null
   }

@@ -11,9 +11,12 @@ import { call } from '../exchange.ts'
 import { type Application, DIAL_BACK_NAME, NEWCOMER, type Reply } from '../messages.ts'
 import { proofKey, type Token } from '../token.ts'
 import { type MeshPlace, ownAddresses } from './address.ts'
-import { diagnose } from './diagnosis.ts'
+import { diagnose, showsNat } from './diagnosis.ts'
 
 type Wishes = Pick<Application, 'name' | 'replace'>
+
+/** The last answer of the member. `isHidden`: this host joins as one behind NAT. */
+export type Redeemed = Reply & { readonly isHidden: boolean }
 
 /** A newcomer as it talks to the members that its token names. Every method throws JoinError. */
 export class JoinClient {
@@ -35,8 +38,15 @@ export class JoinClient {
     return this.#apply({ step: 'ask' })
   }
 
-  /** Listens where the agent will, and has a member dial back. If that works, calls `beforeUse` and redeems the invitation. */
-  async redeem(place: MeshPlace, beforeUse: () => Promise<void>): Promise<Reply> {
+  /**
+   * Listens where the agent will, and has a member dial back. If that works, calls `beforeUse` and redeems the invitation.
+   * So it does if this host turns out to be behind NAT, or is known to be (`behindNat`).
+   */
+  async redeem(
+    { behindNat, ...place }: MeshPlace & { readonly behindNat: boolean },
+    beforeUse: () => Promise<void>,
+  ): Promise<Redeemed> {
+    let isHidden = behindNat
     const key = randomBytes(CLUSTER_KEY_BYTES)
     const listener = new Libp2pMesh(
       { ...place, dataDir: '', clusterName: DIAL_BACK_NAME, keys: [key] },
@@ -47,7 +57,10 @@ export class JoinClient {
         step,
         address: formatHostPort(place.advertise),
         probeKey: base64(key),
+        behindNat: isHidden,
       })
+      if (step === 'try') isHidden ||= showsNat(reply, place.advertise, ownAddresses())
+      if (isHidden && reply.behindNat !== undefined) return reply
       const problem = diagnose(reply, place.advertise, ownAddresses())
       if (problem !== null) throw refusal(`${problem}. The invitation is still good`)
       return reply
@@ -60,7 +73,7 @@ export class JoinClient {
     try {
       await take('try')
       await beforeUse()
-      return await take('redeem')
+      return { ...(await take('redeem')), isHidden }
     } finally {
       await listener.stop()
     }

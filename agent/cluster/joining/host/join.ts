@@ -5,11 +5,11 @@ import { formatHostPort } from '../../../../discovery/host-port.ts'
 import { parseRing } from '../../../../discovery/keyring/ring-codec.ts'
 import { IDENTITY_FILE } from '../../../../discovery/mesh/identity.ts'
 import { refusal } from '../errors.ts'
-import type { Reply } from '../messages.ts'
 import { secretOf, type Token } from '../token.ts'
 import { type MeshPlace, namedPlace, placeAt, placeSettings, sourceTowards } from './address.ts'
+import { sourceOf } from './diagnosis.ts'
 import type { Changes } from './installation.ts'
-import { JoinClient } from './join-client.ts'
+import { JoinClient, type Redeemed } from './join-client.ts'
 import { identityFor, keepIdentity, moveIn } from './move-in.ts'
 import { askOwnAgent, keysOf, untilMember } from './own-agent.ts'
 import { checkDispensable, inspect, isInUse, type OwnData } from './own-data.ts'
@@ -118,11 +118,21 @@ async function enter(
   })
   // A configuration that cannot be changed must not cost a use.
   await installation.edited(changesFor(token.addresses))
-  const { member, dialBack, welcome } = await withoutAgent(setup, () =>
-    client.redeem(place, () => keepIdentity(dataDir, token.cluster, identity)),
+  const { member, dialBack, welcome, isHidden, ...reply } = await withoutAgent(setup, () =>
+    client.redeem({ ...place, behindNat: mesh.behindNat }, () =>
+      keepIdentity(dataDir, token.cluster, identity),
+    ),
   )
   if (welcome === undefined) throw refusal(`${member} sent no cluster key`)
-  say(`${member} reaches this host at ${formatHostPort(place.advertise)} and admits it as ${name}.`)
+  const seen =
+    reply.behindNat === true
+      ? `it shares a network with ${member}`
+      : `${member} sees it as ${sourceOf(reply)}`
+  say(
+    isHidden
+      ? `This host is behind NAT (${seen}) and needs no forwarded port. ${member} admits it as ${name}.`
+      : `${member} reaches this host at ${formatHostPort(place.advertise)} and admits it as ${name}.`,
+  )
   const aheadMs = dialBack?.clockAheadMs ?? 0
   if (Math.abs(aheadMs) > CLOCK_DIFFERENCE_MS_MAX) {
     const difference = `${Math.round(Math.abs(aheadMs) / 60_000)} min ${aheadMs > 0 ? 'ahead of' : 'behind'}`
@@ -135,7 +145,7 @@ async function enter(
     ring: parseRing(welcome.ring),
     settings: welcome.settings,
     hasAccessControl: welcome.hasAccessControl,
-    changes: changesFor(welcome.join),
+    changes: { ...changesFor(welcome.join), ...(isHidden ? { 'mesh.behind_nat': true } : {}) },
   })
   if (aside !== null) say(`What this host had before is in ${aside}.`)
   say(`Wrote ${installation.file} and ${installation.keyFile}.`)
@@ -143,7 +153,10 @@ async function enter(
 }
 
 /** Stops the agent of this host, which holds the mesh port, and starts it again if the host is refused. */
-async function withoutAgent({ installation, unit }: Setup, redeem: () => Promise<Reply>): Promise<Reply> {
+async function withoutAgent(
+  { installation, unit }: Setup,
+  redeem: () => Promise<Redeemed>,
+): Promise<Redeemed> {
   const { dataDir } = installation.config
   if (unit?.wasActive) await unit.run('stop')
   try {

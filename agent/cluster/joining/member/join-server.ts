@@ -3,7 +3,8 @@ import { ConsensusError } from '../../../../consensus/errors.ts'
 import { ringJson } from '../../../../discovery/keyring/ring-codec.ts'
 import type { RingStore } from '../../../../discovery/keyring/ring-store.ts'
 import { MembershipError } from '../../../../discovery/membership/errors.ts'
-import { probe } from '../../../../discovery/mesh/guests/probe.ts'
+import { isBehindNat } from '../../../../discovery/membership/nat.ts'
+import { type ProbeResult, probe } from '../../../../discovery/mesh/guests/probe.ts'
 import { bytesOf, type Message, textOf, type Visit } from '../../../../discovery/mesh/guests/visit.ts'
 import { CLUSTER_KEY_BYTES, Keyring } from '../../../../discovery/mesh/handshake/cluster-key.ts'
 import { integer, name as nodeName, type ScalarKind } from '../../../config/values.ts'
@@ -109,32 +110,30 @@ export class JoinServer {
     const { invitation } = await this.#invitations.check(id, peer)
     const name = invitation.name ?? field('the name', nodeName(), application.name)
     const address = application.step === 'ask' ? null : textOf(application.address)
-    const newcomer = { peer, name, address, replace: application.replace === true }
+    const behindNat = application.behindNat === true
+    const newcomer = { peer, name, address, behindNat, replace: application.replace === true }
     let replaced = claimName(newcomer, roster(this.#with), invitation.usedBy)
     const isOnEtcd = this.#with.client.status().etcd !== undefined
-    const reply = {
+    const reply: Reply = {
       member: this.#options.node,
       clusterName: this.#options.clusterName,
       name,
       clusterId: this.#with.client.status().clusterId,
       seenAs: ip,
+      behindNat: isBehindNat(this.#with.membership.local()),
       ...(isOnEtcd ? { isOnEtcd } : {}),
     }
     if (address === null) return reply
-    const probeKey = bytesOf(application.probeKey)
-    if (probeKey.length !== CLUSTER_KEY_BYTES)
-      throw refusal('the member cannot read this request: run the same release on both hosts')
-    const dialBack = await probe(
-      { address, peer, timeoutMs: DIAL_BACK_STEP_MS },
-      { clusterName: DIAL_BACK_NAME, keys: new Keyring([probeKey]) },
-    )
-    if (application.step !== 'redeem' || dialBack.outcome !== 'ok') return { ...reply, dialBack }
+    const tried: Reply = behindNat
+      ? reply
+      : { ...reply, dialBack: await dialBack(address, peer, application) }
+    if (application.step !== 'redeem' || (!behindNat && tried.dialBack?.outcome !== 'ok')) return tried
     await this.#invitations.redeem(id, newcomer, ({ usedBy }) => {
       replaced = claimName(newcomer, roster(this.#with), usedBy)
     })
     for (const host of replaced) await removeHost(this.#with, host.id)
     this.#with.log.info({ invitation: id, peer, address }, `${name} has redeemed an invitation`)
-    return { ...reply, dialBack, welcome: await this.#welcome(name) }
+    return { ...tried, welcome: await this.#welcome(name) }
   }
 
   async #welcome(newcomer: string): Promise<Welcome> {
@@ -169,10 +168,21 @@ export class JoinServer {
   }
 }
 
+async function dialBack(address: string, peer: string, application: Message): Promise<ProbeResult> {
+  const probeKey = bytesOf(application.probeKey)
+  if (probeKey.length !== CLUSTER_KEY_BYTES)
+    throw refusal('the member cannot read this request: run the same release on both hosts')
+  return await probe(
+    { address, peer, timeoutMs: DIAL_BACK_STEP_MS },
+    { clusterName: DIAL_BACK_NAME, keys: new Keyring([probeKey]) },
+  )
+}
+
+/** The address of a host behind NAT works in its own network only, so it is the last resort. */
 function addressesOf(hosts: readonly Host[], max: number): readonly string[] {
-  return hosts
-    .flatMap(({ isAlive, isStray, address }) => (isAlive && !isStray ? [address] : []))
-    .slice(0, max)
+  const living = hosts.filter(({ isAlive, isStray }) => isAlive && !isStray)
+  const dialable = living.filter(({ behindNat }) => !behindNat)
+  return (dialable.length > 0 ? dialable : living).map(({ address }) => address).slice(0, max)
 }
 
 function field<T>(what: string, kind: ScalarKind<T>, value: unknown): T {

@@ -1,6 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { ConsensusClient } from '../../../../consensus/client.ts'
 import { isConsensusError } from '../../../../consensus/errors.ts'
+import { isBehindNat } from '../../../../discovery/membership/nat.ts'
 import type { Membership } from '../../../../discovery/membership/types.ts'
 import type { PeerNames } from '../../peer-names/peer-names.ts'
 import { refusal } from '../errors.ts'
@@ -15,6 +16,7 @@ export interface Host {
   readonly address: string
   readonly isAlive: boolean
   readonly isVoter: boolean
+  readonly behindNat: boolean
   /** It gossips with this cluster, but has the log of another. */
   readonly isStray: boolean
 }
@@ -41,7 +43,8 @@ export function hostOf({ client, membership, peerNames }: RosterSources, id: str
   const { peers, clusterId } = client.status()
   const peer = peers.find((each) => each.id === id)
   const isStray = peer === undefined && !['', clusterId].includes(membership.get(id)?.meta.cluster ?? '')
-  return { id, name, address, isAlive: isLiving(status), isVoter: peer?.voter === true, isStray }
+  const behindNat = isBehindNat(membership.get(id))
+  return { id, name, address, behindNat, isAlive: isLiving(status), isVoter: peer?.voter === true, isStray }
 }
 
 function isLiving(status: string | undefined): boolean {
@@ -78,6 +81,8 @@ export function claimName(
     readonly name: string
     readonly replace: boolean
     readonly address: string | null
+    /** It is not dialled back, and its address may be that of a host in another network too. */
+    readonly behindNat?: boolean
   },
   hosts: readonly Host[],
   invited: readonly Use[],
@@ -95,7 +100,7 @@ export function claimName(
   if (!taken.has(wanted)) return []
   const holders = others.filter(({ name }) => name.toLowerCase() === wanted)
   const givesWay = ({ isStray, address }: Host): boolean =>
-    isStray && [null, address].includes(newcomer.address)
+    isStray && newcomer.behindNat !== true && [null, address].includes(newcomer.address)
   const living = holders.find((host) => host.isAlive && !givesWay(host))
   if (living === undefined && newcomer.replace) return holders
   const stem = wanted.replace(/\d+$/, '').slice(0, 56)

@@ -1,0 +1,158 @@
+import type { Socket } from 'node:net'
+import { type Multiaddr, multiaddr } from '@multiformats/multiaddr'
+import { messageOf } from '../../../runtime/errors.ts'
+import { abortable } from '../../../runtime/wait.ts'
+import { toMultiaddr } from '../address.ts'
+import type { Connections } from '../connections/connections.ts'
+import { MeshError } from '../errors.ts'
+import type { MeshMetrics } from '../metrics.ts'
+import { deadline, type Rendezvous } from '../sockets/rendezvous.ts'
+import { reset } from '../transport/socket-connection.ts'
+import type { PeerId } from '../types.ts'
+import type { NatDirectory } from './directory.ts'
+import { splice } from './splice.ts'
+
+/** A connection that a third member has joined to the mesh port of a peer. */
+export interface Relayed {
+  readonly socket: Socket
+  readonly via: PeerId
+}
+
+interface RelayCollaborators {
+  readonly rendezvous: Rendezvous
+  readonly directory: NatDirectory
+  /** @throws MeshError `MSH_STOPPED` */
+  readonly connections: () => Pick<Connections, 'connected' | 'direct' | 'dialDirect' | 'isKept' | 'via'>
+  /** Treats a socket as one that the mesh port has accepted. */
+  readonly accept: (socket: Socket, remoteAddr: Multiaddr) => void
+  readonly metrics: MeshMetrics
+}
+
+const ASKED_MAX = 6
+/** A member that has not joined the two connections after this long makes way for the next. */
+const RELAY_MS = 3_000
+
+/**
+ * Joins two members that cannot dial each other, as TURN does for TCP (RFC 6062). The caller and the peer each get a new TCP
+ * connection with the relay, which passes the bytes on. The peer treats its connection as one from a stranger at its mesh
+ * port, so all encryption and every proof run from end to end.
+ */
+export class Relay {
+  readonly #self: PeerId
+  readonly #relayedMax: number
+  readonly #with: RelayCollaborators
+  /** The connections that are part of a relayed one, by the member at their other end. */
+  readonly #legs = new Map<PeerId, Set<Socket>>()
+
+  constructor(
+    options: { readonly self: PeerId; readonly relayedMax: number },
+    collaborators: RelayCollaborators,
+  ) {
+    this.#self = options.self
+    this.#relayedMax = options.relayedMax
+    this.#with = collaborators
+    const { rendezvous, accept, metrics } = collaborators
+    rendezvous.serve('relay', async (from, { to }, signal) => {
+      const far = await this.#extend(from, peerIn(to), signal)
+      const giveUp = (): void => reset(far)
+      signal.addEventListener('abort', giveUp)
+      return (near) => {
+        signal.removeEventListener('abort', giveUp)
+        splice(this.#hold(from, near), far, (bytes) => {
+          metrics.relayed.bytes += bytes
+        })
+      }
+    })
+    rendezvous.serve('relayed', (via, use) => {
+      const from = peerIn(use.from)
+      return (socket) => accept(this.#hold(via, socket), circuitAddress({ socket, via }, from))
+    })
+  }
+
+  /** Asks one member after the other for a connection to this peer. @throws MeshError `MSH_UNREACHABLE`, or the signal's reason */
+  async open(peer: PeerId, signal: AbortSignal): Promise<Relayed> {
+    const { rendezvous, connections } = this.#with
+    let problem = 'no member is connected that could relay'
+    for (const via of this.#candidates(peer)) {
+      const until = AbortSignal.any([signal, deadline(RELAY_MS)])
+      try {
+        if (connections().direct(via).length === 0) await abortable(connections().dialDirect(via), until)
+        return {
+          socket: this.#hold(via, await rendezvous.open(via, { kind: 'relay', to: peer }, until)),
+          via,
+        }
+      } catch (error) {
+        signal.throwIfAborted()
+        problem = `no member relays (${messageOf(error)})`
+      }
+    }
+    throw new MeshError('MSH_UNREACHABLE', `${peer} cannot be dialled, and ${problem}`)
+  }
+
+  /** Ends what runs through one member and what this node relays for it, or all. */
+  end(peer?: PeerId): void {
+    for (const [other, legs] of this.#legs)
+      if (peer === undefined || peer === other) for (const leg of legs) leg.destroy()
+  }
+
+  #candidates(peer: PeerId): readonly PeerId[] {
+    const { directory } = this.#with
+    const connections = this.#with.connections()
+    const isDirect = (id: PeerId): boolean => connections.direct(id).length > 0
+    const others = connections.connected().filter(isDirect)
+    const all = new Set([
+      connections.via(peer) ?? peer,
+      // A kept member without a connection is being dialled anyway, and probably down.
+      ...directory.relaysOf(peer).filter((id) => isDirect(id) || !connections.isKept(id)),
+      ...others.filter((id) => !directory.isBehindNat(id)),
+      ...others,
+    ])
+    return [...all].filter((id) => id !== peer && id !== this.#self).slice(0, ASKED_MAX)
+  }
+
+  /** Makes the second half of a connection that this node is to relay. It never asks a further relay. */
+  async #extend(from: PeerId, to: PeerId, signal: AbortSignal): Promise<Socket> {
+    const { rendezvous, directory, connections, metrics } = this.#with
+    if (metrics.relayed.open >= this.#relayedMax) {
+      metrics.relays.inc({ result: 'full' })
+      throw new MeshError('MSH_FULL', `it relays ${this.#relayedMax} connections already`)
+    }
+    const release = (): void => {
+      metrics.relayed.open -= 1
+    }
+    metrics.relayed.open += 1
+    try {
+      const isOnDemand = !directory.isBehindNat(to) && !connections().isKept(to)
+      if (isOnDemand && connections().direct(to).length === 0) await connections().dialDirect(to)
+      const far = await rendezvous.open(to, { kind: 'relayed', from }, signal)
+      if (far.destroyed) throw new MeshError('MSH_CLOSED', `the connection to ${to} ended at once`)
+      metrics.relays.inc({ result: 'ok' })
+      return this.#hold(to, far).once('close', release)
+    } catch (error) {
+      release()
+      metrics.relays.inc({ result: 'unreachable' })
+      throw error
+    }
+  }
+
+  #hold(peer: PeerId, leg: Socket): Socket {
+    if (leg.destroyed) return leg
+    const legs = this.#legs.get(peer) ?? new Set()
+    this.#legs.set(peer, legs.add(leg))
+    return leg.once('close', () => {
+      legs.delete(leg)
+      if (legs.size === 0) this.#legs.delete(peer)
+    })
+  }
+}
+
+/** The address of a relayed peer in the notation of libp2p, which then demands that identity and knows the connection as indirect. */
+export function circuitAddress({ socket, via }: Relayed, peer: PeerId): Multiaddr {
+  const relay = toMultiaddr(socket.remoteAddress ?? '0.0.0.0', socket.remotePort ?? 0, via)
+  return multiaddr(`${relay}/p2p-circuit/p2p/${peer}`)
+}
+
+function peerIn(value: unknown): PeerId {
+  if (typeof value === 'string' && /^12D3KooW[1-9A-HJ-NP-Za-km-z]{44}$/.test(value)) return value
+  throw new MeshError('MSH_PROTOCOL', 'the request for a relay is malformed')
+}

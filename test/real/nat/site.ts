@@ -1,0 +1,66 @@
+import { join } from 'node:path'
+import { until } from '../../until.ts'
+import { type Finished, type Running, startCommand } from '../command.ts'
+import type { Place } from './topology.ts'
+
+/** A row of `constellation members --json`. */
+interface Row {
+  readonly name: string
+  readonly status: string
+  readonly role: string
+  readonly via?: string
+}
+
+/** The executable on one host of the topology. */
+export class Site {
+  readonly name: string
+  readonly place: Place
+  readonly folder: string
+  readonly #program: string
+  #agent: Running | undefined
+
+  constructor(name: string, place: Place, options: { readonly program: string; readonly base: string }) {
+    this.name = name
+    this.place = place
+    this.folder = join(options.base, name)
+    this.#program = options.program
+  }
+
+  get log(): string {
+    return `${this.#agent?.out()}${this.#agent?.err()}`
+  }
+
+  run(...args: readonly string[]): Promise<Finished> {
+    return this.#launch(args, 60_000).ended
+  }
+
+  /** Runs `init` or `join`. */
+  setUp(...args: readonly string[]): Promise<Finished> {
+    return this.run(...args, '--data-dir', join(this.folder, 'data'), '--node', this.name)
+  }
+
+  async start(): Promise<void> {
+    this.#agent = this.#launch(['agent'], 300_000)
+    await until(() => this.log.includes('is up'), { why: () => this.log })
+  }
+
+  async stop(signal: NodeJS.Signals): Promise<void> {
+    this.#agent?.signal(signal)
+    await this.#agent?.ended
+  }
+
+  /** Asks the HTTP interface. @throws Error unless it answers 200 */
+  http(path: string, ...options: readonly string[]): Promise<string> {
+    return this.place.shell(`curl -fsS --noproxy '*' -m 3 ${options.join(' ')} '127.0.0.1:8500${path}'`)
+  }
+
+  async members(): Promise<readonly Row[]> {
+    return JSON.parse(await this.http('/api/v1/nodes'))
+  }
+
+  #launch(args: readonly string[], timeoutMs: number): Running {
+    const [launcher = '', ...words] = this.place.launcher
+    const env = { CONSTELLATION_CONFIG: join(this.folder, 'c.yaml') }
+    return startCommand(launcher, [...words, this.#program, ...args], { env, timeoutMs })
+  }
+}
