@@ -67,6 +67,11 @@ export class LocalListeners {
     this.#open(own, false)
   }
 
+  /** Whether a client that connects to this address reaches this user. */
+  isListening(user: string, address: string): boolean {
+    return this.#all.get(user)?.get(address)?.server?.listening === true
+  }
+
   /** The addresses at which it cannot listen. It tries them again every two seconds. */
   problems(): readonly ListenProblem[] {
     return [...this.#all].flatMap(([user, own]) =>

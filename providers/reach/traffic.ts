@@ -1,5 +1,6 @@
 import type { Duplex } from 'node:stream'
 import type { Timers } from '../../runtime/clock.ts'
+import { firstSign } from './bytes/first-sign.ts'
 import { Pace } from './bytes/pace.ts'
 import { resetEnd, Splice, type Throttle } from './bytes/splice.ts'
 import { BUFFERED_BYTES_MAX } from './bytes/stream.ts'
@@ -7,8 +8,10 @@ import { ReachError } from './errors.ts'
 import type { ReachMetrics } from './metrics.ts'
 import type { ReachOptions } from './options.ts'
 
-/** A connection to a copy that has carried no byte yet. Call one of the two. */
+/** A connection to a copy that has carried no byte yet. Call `join` or `abort`. */
 export interface Line {
+  /** Resolves with what the copy does first: it sends a byte, or ends without one. Call it before `join`, if at all. */
+  heard(): Promise<'data' | 'ended'>
   join(client: Duplex): Splice
   abort(): void
 }
@@ -46,6 +49,7 @@ export class Traffic {
   /** Makes a line of a connection to a copy. */
   line(service: Duplex, throttle?: Throttle): Line {
     return {
+      heard: () => firstSign(service),
       abort: () => resetEnd(service),
       join: (client) => {
         const splice = new Splice(client, service, this.#with, throttle)

@@ -22,6 +22,38 @@ export const REACH_CODES = {
     remedy:
       'See that the program listens on that port, and at all addresses of its container, not only at 127.0.0.1. Its own host must reach the container, which it does not in a macvlan network or with rootless Docker: publish the port there.',
   },
+  'two-primaries': {
+    check: 'reach',
+    severity: 'fail',
+    afterMs: 5000,
+    meaning:
+      'Two healthy copies of a service with `constellation.any` or `constellation.role` have the tag `primary` or `master`. Until one is left, `primary.NAME.any` leads to neither.',
+    remedy:
+      'Find out which one has the newest data. Stop the other, or make it a replica with the tools of the database.',
+  },
+  'any-not-listening': {
+    check: 'reach',
+    severity: 'fail',
+    afterMs: 5000,
+    meaning:
+      'The agent cannot listen at the address of a service with `constellation.any`, so its names do not resolve on that host. Mostly a program listens on that port at all addresses.',
+    remedy:
+      "Find the program with `ss -ltnp` and bind it to the host's own address, or give the service another `constellation.any.port`.",
+  },
+  'any-too-many-names': {
+    check: 'reach',
+    severity: 'warn',
+    meaning:
+      'A service with `constellation.any` has more tags than can get an address, or too many services have that label.',
+    remedy: 'Remove tags, or write them as `key=value`, which needs no address.',
+  },
+  'reach-wish-wrong': {
+    check: 'reach',
+    severity: 'warn',
+    meaning:
+      'A tag that begins with `constellation.any`, `constellation.reach` or `constellation.tunnel` is wrong and has no effect, or the copies of a service name different ports.',
+    remedy: 'Correct the tag, and register the service again.',
+  },
 } as const
 
 /** Makes a finding with one of these codes. */

@@ -3,6 +3,8 @@ import { parseRange } from '../../../providers/reach/addresses.ts'
 import type { ReachOptions } from '../../../providers/reach/options.ts'
 import { Reach } from '../../../providers/reach/reach.ts'
 import type { Host } from '../../contract/host.ts'
+import { anyProxy } from './any.ts'
+import { nameSource, serviceSource } from './any-findings.ts'
 import { localRouteSource } from './bridge/findings.ts'
 import { addBridgeRoute, bridgeSurvey } from './bridge/survey.ts'
 import { listenerSource } from './findings.ts'
@@ -22,9 +24,12 @@ export function setUp(host: Host<ReachConfig>): void {
     local: catalog.local,
     containerPlace: (instance, port) => views.containerPlace?.(instance, port) ?? null,
   })
+  const proxy = anyProxy(host, reach, () => options)
+  views.proxyNames = proxy
   host.onConfig(() => {
     options = read()
     reach.reconfigure()
+    proxy.reconfigure()
   })
   host.findings.add(listenerSource(node, reach.listeners))
   const hasVisitors = (): boolean => views.traefik?.isPolled() === true
@@ -33,5 +38,8 @@ export function setUp(host: Host<ReachConfig>): void {
   const range = (): string => host.options().range
   host.findings.add(localRouteSource(node, range))
   addBridgeRoute(host.routes, bridgeSurvey(host, range))
+  host.findings.add(serviceSource(catalog.store))
+  host.findings.add(nameSource(node, proxy, reach.listeners))
   host.run('tunnels', reach, { startsEarly: true })
+  host.run('the addresses of services', proxy, { startsEarly: true })
 }

@@ -42,7 +42,7 @@ export class Exits {
     const service = this.#admitted(request, from)
     const line = await this.#with.connector.connect(service, this.#target(service, request.port), signal)
     return {
-      abort: line.abort,
+      ...line,
       join: (client) => {
         const splice = line.join(client)
         const reset = (): void => splice.reset()

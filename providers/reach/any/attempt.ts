@@ -1,0 +1,161 @@
+import type { Duplex } from 'node:stream'
+import type { Timers } from '../../../runtime/clock.ts'
+import { messageOf } from '../../../runtime/errors.ts'
+import { within } from '../../../runtime/wait.ts'
+import { firstSign } from '../bytes/first-sign.ts'
+import type { Splice } from '../bytes/splice.ts'
+import type { Dialer } from '../dialer.ts'
+import { codeOf } from '../errors.ts'
+import type { Line } from '../traffic.ts'
+import type { Attempt } from './breaker.ts'
+import type { Candidate } from './picker.ts'
+
+/** What this node has learnt of the protocol of a service. Without it, silence would say nothing. */
+export interface Habits {
+  /** A copy has sent a byte. A receiver of logs never does. */
+  answers: boolean
+  /** The last copy that sent a byte did so unasked, as MySQL or SSH do. */
+  greets: boolean
+}
+
+/** The connection of a client, as an attempt sees it. */
+export class Caller {
+  readonly socket: Duplex
+  /** Settles when it has sent a byte or closed its side. */
+  readonly stirred: Promise<unknown>
+  hasSpoken = false
+  /** It has closed its side or reset the connection, which explains why a copy does so too. */
+  hasLeft = false
+
+  constructor(socket: Duplex) {
+    this.socket = socket
+    this.stirred = firstSign(socket).then((sign) => {
+      this.hasSpoken = sign === 'data'
+    })
+    const left = (): void => {
+      this.hasLeft = true
+    }
+    socket.once('end', left).once('error', left)
+  }
+}
+
+/** What one attempt works with. */
+export interface AttemptCollaborators {
+  readonly dialer: Pick<Dialer, 'dial'>
+  readonly clock: Timers
+  readonly habits: Habits
+  /** Called if this attempt opens the breaker. */
+  onTrip(): void
+}
+
+/** A copy stalls if it takes longer than this to accept, to greet, or to begin its first answer. */
+export const STALL_MS = 2000
+/** The last copy gets time for two lost SYNs. */
+const LAST_CONNECT_MS = 5000
+/** Docker's proxy accepts, and closes when its container refuses. After a failure the client's bytes wait this long for that. */
+const PROBATION_MS = 100
+
+/**
+ * Tries to join a client to one copy, and tells the copy's breaker how it went. Unless it answers a splice, no byte has passed in
+ * either direction. `declined`: the copy is sound, but busy or forbidden.
+ * @param isLast there is no other copy to try, so it waits longer
+ */
+export async function attempt(
+  caller: Caller,
+  { copy, load }: Candidate,
+  { isLast, signal }: { readonly isLast: boolean; readonly signal: AbortSignal },
+  { dialer, clock, habits, onTrip }: AttemptCollaborators,
+): Promise<Splice | 'failed' | 'declined'> {
+  const verdict = load.breaker.begin(onTrip)
+  const startMs = clock.now()
+  const late = new AbortController()
+  const timer = clock.after(isLast ? LAST_CONNECT_MS : STALL_MS, () => late.abort())
+  let line: Line
+  try {
+    line = await dialer.dial(copy, AbortSignal.any([signal, late.signal]))
+  } catch (error) {
+    const isDeclined = ['RCH_BUSY', 'RCH_FORBIDDEN'].includes(codeOf(error))
+    if (isDeclined || signal.aborted) verdict.undecided()
+    else
+      verdict.failed(
+        late.signal.aborted
+          ? 'did not accept a connection in time'
+          : `could not be connected: ${messageOf(error)}`,
+      )
+    return isDeclined ? 'declined' : 'failed'
+  } finally {
+    timer.cancel()
+  }
+  load.measured(clock.now() - startMs)
+  const opening = new Opening(caller, line, verdict, { clock, habits, signal })
+  if ((await opening.isSound(isLast)) && !signal.aborted) return opening.join()
+  verdict.undecided()
+  line.abort()
+  return 'failed'
+}
+
+/** A line from the moment it is connected until the copy's first byte. */
+class Opening {
+  readonly #caller: Caller
+  readonly #line: Line
+  readonly #verdict: Attempt
+  readonly #with: Pick<AttemptCollaborators, 'clock' | 'habits'> & { readonly signal: AbortSignal }
+  readonly #heard: Promise<'data' | 'ended'>
+
+  constructor(
+    caller: Caller,
+    line: Line,
+    verdict: Attempt,
+    collaborators: Pick<AttemptCollaborators, 'clock' | 'habits'> & { readonly signal: AbortSignal },
+  ) {
+    this.#caller = caller
+    this.#line = line
+    this.#verdict = verdict
+    this.#with = collaborators
+    this.#heard = line.heard()
+  }
+
+  /** Waits until one side has a byte, for `STALL_MS` at most. False if the copy has failed before that. */
+  async isSound(isLast: boolean): Promise<boolean> {
+    const { clock, habits } = this.#with
+    const stirred = this.#verdict.followsFailure
+      ? within(clock, PROBATION_MS, this.#heard, () => 'stirred').then(() => this.#caller.stirred)
+      : this.#caller.stirred
+    const first = await this.#until(Promise.race([this.#heard, stirred.then(() => 'stirred' as const)]))
+    if (first === 'data') habits.greets = !this.#caller.hasSpoken
+    else if (first === 'stirred' && this.#caller.hasSpoken) habits.greets = false
+    else if (first === 'ended') {
+      this.#verdict.failed('accepted a connection and closed it')
+      return false
+    } else if (first === 'late' && habits.greets) {
+      this.#verdict.failed('accepted a connection and did not greet')
+      return isLast
+    } else if (first === 'late') this.#verdict.undecided()
+    return true
+  }
+
+  /** From here on the connection stays with this copy, but the breaker still learns whether the copy answers. */
+  join(): Splice {
+    const splice = this.#line.join(this.#caller.socket)
+    void this.#judge()
+    return splice
+  }
+
+  async #judge(): Promise<void> {
+    const { habits, signal } = this.#with
+    const first = await this.#until(this.#heard)
+    const { hasSpoken, hasLeft } = this.#caller
+    if (first === 'data' || !hasSpoken || signal.aborted) this.#verdict.undecided()
+    else if (first === 'ended' && !hasLeft) this.#verdict.failed('closed a connection without an answer')
+    else if (!habits.answers) this.#verdict.succeeded()
+    else if (first === 'late') this.#verdict.failed('did not answer the first bytes in time')
+    else this.#verdict.undecided()
+    if ((await this.#heard) !== 'data') return
+    habits.answers = true
+    this.#verdict.succeeded()
+  }
+
+  #until<T>(work: Promise<T>): Promise<T | 'late'> {
+    return within<T | 'late'>(this.#with.clock, STALL_MS, work, () => 'late')
+  }
+}

@@ -1,0 +1,75 @@
+import type { CatalogInstance } from '../../../discovery/catalog/types.ts'
+import { wayTo } from '../dialer.ts'
+import { mayConnect } from '../wishes.ts'
+import { claims, isExclusive, livingClaims, PRIMARY } from './claims.ts'
+import type { PartitionGuard } from './partition-guard.ts'
+import { asks, copyKey } from './services.ts'
+
+/** Where the connections of one name may go at this moment. */
+export interface Route {
+  /** The copies that may get a new connection. */
+  readonly copies: readonly CatalogInstance[]
+  /** Why there is none; else null. It names no node, since a reader may lack the right to know them. */
+  readonly why: string | null
+  /** Whether a connection to the copy with this {@link copyKey} may go on. */
+  keeps(copy: string): boolean
+}
+
+/** What this node knows besides the copies. */
+export interface Standpoint {
+  /** Name of this node. */
+  readonly node: string
+  /** Whether it has heard of all copies since its start. */
+  readonly isComplete: boolean
+  readonly guard: Pick<PartitionGuard, 'doubts' | 'isJustLost'>
+}
+
+/** The route of a tag, which is in lower case or "", among all copies of a service. */
+export function routeOf(copies: readonly CatalogInstance[], tag: string, standpoint: Standpoint): Route {
+  if (isExclusive(tag)) return exclusiveRoute(copies, standpoint)
+  const hasTag = ({ service }: CatalogInstance): boolean =>
+    tag === '' || service.tags.some((each) => each.toLowerCase() === tag)
+  // A copy that has left the catalog may still be finishing its requests, so it ends its connections itself.
+  const lost = new Set(copies.filter((copy) => !hasTag(copy)).map(copyKey))
+  return { ...usable(copies.filter(hasTag), tag, standpoint.node), keeps: (copy) => !lost.has(copy) }
+}
+
+/** Why a copy gets no new connection from this node, whatever its tags are; null if it may. It completes "the copy …". */
+export function whyUnusable(copy: CatalogInstance, node: string): string | null {
+  if (!asks(copy)) return 'lacks constellation.any'
+  if (!copy.node.alive) return 'is on a failed node'
+  if (copy.node.cordoned) return 'is on a cordoned node'
+  if (copy.status === 'critical') return 'fails a check or is in maintenance'
+  if (!mayConnect(copy.service, node, copy.node.record.name))
+    return 'does not name this node in constellation.reach.nodes'
+  return wayTo(copy).kind === 'none' ? 'has no port that can be reached' : null
+}
+
+function exclusiveRoute(copies: readonly CatalogInstance[], { node, isComplete, guard }: Standpoint): Route {
+  const closed = (why: string): Route => ({ copies: [], why, keeps: () => false })
+  if (!isComplete) return closed('this agent has not heard of all copies since its start')
+  if (copies.some(({ node }) => guard.doubts(node.record.id)))
+    return closed(
+      'this node is or was just cut off from the leader and from a copy, which may have been promoted',
+    )
+  const [holder, rival] = livingClaims(copies)
+  if (rival !== undefined) return closed('more than one copy claims to be the primary')
+  const claimants = copies.filter(claims)
+  if (holder === undefined) {
+    // A check that fails for a moment ends nothing, as long as no other copy takes over.
+    const kept = new Set(claimants.filter(({ node }) => node.alive).map(copyKey))
+    return { ...usable(claimants, PRIMARY, node), keeps: (copy) => kept.has(copy) }
+  }
+  if (claimants.some(({ node }) => !node.alive && guard.isJustLost(node.record.id)))
+    return closed('the host of the former primary was lost seconds ago, and its side may still use it')
+  const held = copyKey(holder)
+  return { ...usable([holder], PRIMARY, node), keeps: (copy) => copy === held }
+}
+
+function usable(tagged: readonly CatalogInstance[], tag: string, node: string): Omit<Route, 'keeps'> {
+  const copies = tagged.filter((copy) => whyUnusable(copy, node) === null)
+  if (copies.length > 0) return { copies, why: null }
+  if (tagged.length === 0) return { copies, why: tag === '' ? 'there is no copy' : 'no copy has the tag' }
+  const reasons = [...new Set(tagged.map((copy) => whyUnusable(copy, node)))].join(', or ')
+  return { copies, why: `${tagged.length === 1 ? 'its copy' : 'each copy'} ${reasons}` }
+}
