@@ -26,16 +26,17 @@ t.test('a rented server and two homes with the same network', { skip, timeout: 3
   const anna = new Site('anna', await first.host(), options)
   const bert = new Site('bert', await second.host(), options)
   const attic = new Site('attic', await first.host(), options)
+  const spare = new Site('spare', await internet.server(), options)
   const three = [rented, anna, bert]
   t.teardown(async () => {
-    await Promise.all([...three, attic].map((site) => site.stop('SIGKILL')))
+    await Promise.all([...three, attic, spare].map((site) => site.stop('SIGKILL')))
     internet.close()
   })
   const invite = async (site: Site): Promise<string> =>
     until(async () => JSON.parse((await site.run('invite', '--uses', '2', '--json')).out).token as string)
   const seen = async (by: Site, whom: Site) => (await by.members()).find(({ name }) => name === whom.name)
   let writes = 0
-  /** Waits until each sees all alive, and each reads what each has written. */
+  /** Waits until each sees all alive, reads what another has written, and gets through a tunnel to each other. */
   const whole = async (what: string, sites = three): Promise<void> => {
     const start = performance.now()
     const why = () => [
@@ -52,7 +53,12 @@ t.test('a rented server and two homes with the same network', { skip, timeout: 3
           if ((await sites.at(index - 1)?.http('/v1/kv/count?raw&consistent')) !== String(writes))
             return false
         }
-        return (await seen(anna, bert))?.via !== undefined || !sites.includes(bert)
+        for (const from of sites) {
+          const others = sites.filter((site) => site !== from)
+          const answers = await Promise.all(others.map((to) => from.through(to)))
+          if (answers.join() !== others.map(({ name }) => name).join()) return false
+        }
+        return true
       },
       { why },
     )
@@ -81,12 +87,12 @@ t.test('a rented server and two homes with the same network', { skip, timeout: 3
   )
   await whole('joined')
   t.match((await anna.run('members')).out, /bert +192\.168\.1\.2:7946 \(NAT, via rented\) +alive/)
-  await bert.http('/v1/agent/service/register', '-X PUT', `-d '{"Name":"web","Port":80}'`)
-  await until(async () => (await anna.http('/v1/catalog/service/web')).includes('"bert"'))
   await until(async () => (await rented.members()).every(({ role }) => role === 'voter' || role === 'leader'))
   const findings = async (site: Site): Promise<string> => (await site.run('doctor')).out
-  for (const out of await Promise.all(three.map(findings)))
+  for (const out of await Promise.all(three.map(findings))) {
+    t.match(out, /ok +mesh .*; 2 connected/i)
     t.notMatch(out, /FAIL|(WARN|warn) +(mesh|members|leader)/)
+  }
 
   for (const site of [bert, rented, anna]) {
     await lead(site)
@@ -119,11 +125,22 @@ t.test('a rented server and two homes with the same network', { skip, timeout: 3
 
   const fromHome = await invite(anna)
   t.strictSame(parseToken(fromHome).addresses, [`${rented.place.ip}:7946`], 'an invitation from a home')
-  t.match(await attic.setUp('join', fromHome), { code: 0, out: /behind NAT/ })
-  await attic.start()
-  await whole('a neighbour has joined', [...three, attic])
+  const joined = await Promise.all([attic.setUp('join', fromHome), spare.setUp('join', fromHome)])
+  t.match(joined, [
+    { code: 0, out: /behind NAT/ },
+    { code: 0, out: /rented reaches this host/ },
+  ])
+  await Promise.all([attic.start(), spare.start()])
+  const five = [...three, attic, spare]
+  await whole('a neighbour and a second server have joined', five)
   await until(
-    async () => (await seen(attic, bert))?.via === 'rented' && (await seen(attic, anna))?.via === undefined,
+    async () => (await seen(attic, bert))?.via !== undefined && (await seen(attic, anna))?.via === undefined,
   )
   t.pass('hosts in one LAN talk directly')
+
+  await until(async () => (await anna.members()).every(({ role }) => role === 'voter' || role === 'leader'))
+  t.equal((await seen(anna, bert))?.via, 'rented')
+  await rented.place.shell('ip link set eth0 down')
+  await whole('the relay has fallen silent', five.slice(1))
+  t.equal((await seen(anna, bert))?.via, 'spare')
 })

@@ -4,6 +4,7 @@ import { pino } from 'pino'
 import { Registry } from 'prom-client'
 import t, { type Test } from 'tap'
 import type { SwimTimings, Update } from '../../../discovery/membership/core/types.ts'
+import { NAT_META } from '../../../discovery/membership/nat.ts'
 import { SwimMembership, type SwimMembershipOptions } from '../../../discovery/membership/swim-membership.ts'
 import { encodeMessage, encodeSync } from '../../../discovery/membership/wire.ts'
 import { until } from '../../until.ts'
@@ -119,6 +120,22 @@ t.test('a restart raises the incarnation and finds the others without join', asy
   await until(() => String(statuses(a2)) === 'a:alive,b:alive', { why: 'found again' })
   await until(() => String(statuses(b2)) === 'a:alive,b:alive', { why: 'found again' })
   t.ok(b2.membership.local().incarnation > before)
+})
+
+t.test('after each restart a node expects its members behind NAT, and does not dial them', async (t) => {
+  const net = new FakeNetwork()
+  const dataDir = tempDir(t)
+  let server = await agent(t, net, 'a', { dataDir })
+  const home = await agent(t, net, 'b', { dataDir, join: ['a:7946'], meta: NAT_META })
+  await until(() => statuses(server).length === 2)
+  await home.membership.stop()
+  for (let restart = 0; restart < 2; restart += 1) {
+    await server.membership.stop()
+    await server.mesh.stop()
+    t.strictSame(JSON.parse(await readFile(join(dataDir, 'a', 'membership.json'), 'utf8')).peers, [])
+    server = await agent(t, net, 'a', { dataDir })
+    t.ok(server.membership.hasSeeds)
+  }
 })
 
 t.test('a damaged membership.json is set aside', async (t) => {

@@ -1,3 +1,4 @@
+import { mkdir, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { until } from '../../until.ts'
 import { type Finished, type Running, startCommand } from '../command.ts'
@@ -39,7 +40,11 @@ export class Site {
     return this.run(...args, '--data-dir', join(this.folder, 'data'), '--node', this.name)
   }
 
+  /** Starts the agent. It has a service of its name, which is its own HTTP interface behind a tunnel. */
   async start(): Promise<void> {
+    const service = { name: this.name, address: '127.0.0.1', port: 8500, tags: ['constellation.tunnel=true'] }
+    await mkdir(join(this.folder, 'services'), { recursive: true })
+    await writeFile(join(this.folder, 'services/own.json'), JSON.stringify({ service }))
     this.#agent = this.#launch(['agent'], 300_000)
     await until(() => this.log.includes('is up'), { why: () => this.log })
   }
@@ -54,13 +59,24 @@ export class Site {
     return this.place.shell(`curl -fsS --noproxy '*' -m 3 ${options.join(' ')} '127.0.0.1:8500${path}'`)
   }
 
+  /** The name of the agent that answers at the end of the tunnel to another site. */
+  async through({ name }: Site): Promise<string> {
+    const [{ ServiceTaggedAddresses }] = JSON.parse(await this.http(`/v1/catalog/service/${name}`))
+    const { Address, Port } = ServiceTaggedAddresses.tunnel
+    const answer = await this.place.shell(`curl -fsS --noproxy '*' -m 2 ${Address}:${Port}/v1/agent/self`)
+    return JSON.parse(answer).Config.NodeName
+  }
+
   async members(): Promise<readonly Row[]> {
     return JSON.parse(await this.http('/api/v1/nodes'))
   }
 
   #launch(args: readonly string[], timeoutMs: number): Running {
     const [launcher = '', ...words] = this.place.launcher
-    const env = { CONSTELLATION_CONFIG: join(this.folder, 'c.yaml') }
+    const env = {
+      CONSTELLATION_CONFIG: join(this.folder, 'c.yaml'),
+      CONSTELLATION_PROVIDERS_FILES_DIRECTORY: join(this.folder, 'services'),
+    }
     return startCommand(launcher, [...words, this.#program, ...args], { env, timeoutMs })
   }
 }

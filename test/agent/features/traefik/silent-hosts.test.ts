@@ -3,6 +3,7 @@ import { type AddressInfo, createServer } from 'node:net'
 import { setImmediate as turn } from 'node:timers/promises'
 import t, { type Test } from 'tap'
 import { hostAnswers, SilentHosts } from '../../../../agent/features/traefik/silent-hosts.ts'
+import { NAT_META } from '../../../../discovery/membership/nat.ts'
 import type { Member, MemberStatus } from '../../../../discovery/membership/types.ts'
 import { Listeners } from '../../../../runtime/listeners.ts'
 import { memoryLog } from '../../../discovery/health/fixtures.ts'
@@ -21,8 +22,8 @@ async function setUp(t: Test, isWanted = true) {
   })
   await hosts.start()
   t.teardown(() => hosts.stop())
-  const tell = (status: MemberStatus, name = 'n2') =>
-    changes.notify({ id: name, name, address: '10.0.0.2:7946', status, incarnation: 1, meta: {} }, undefined)
+  const tell = (status: MemberStatus, name = 'n2', meta = {}) =>
+    changes.notify({ id: name, name, address: '10.0.0.2:7946', status, incarnation: 1, meta }, undefined)
   const pass = async (ms: number) => {
     for (let at = 0; at < ms; at += 100) {
       clock.advance(100)
@@ -32,6 +33,13 @@ async function setUp(t: Test, isWanted = true) {
   }
   return { clock, dials, tell, pass, silent: () => [...hosts.names()] }
 }
+
+t.test('a suspect behind NAT is not dialled, since a stranger may answer at its address', async (t) => {
+  const { dials, tell, pass, silent } = await setUp(t)
+  tell('suspect', 'n2', NAT_META)
+  await pass(600)
+  t.same([dials, silent()], [[], ['n2']])
+})
 
 for (const end of ['alive', 'failed', 'left'] as const) {
   t.test(`a suspect that answers none of three dials is silent until it is ${end}`, async (t) => {

@@ -1,12 +1,15 @@
 import { randomBytes } from 'node:crypto'
 import { once } from 'node:events'
-import { connect } from 'node:net'
+import { type AddressInfo, connect, createServer } from 'node:net'
 import { buffer } from 'node:stream/consumers'
 import t, { type Test } from 'tap'
 import { parseAddress } from '../../../../discovery/mesh/address.ts'
+import { drawKey, secure } from '../../../../discovery/mesh/sockets/psk.ts'
+import { Rendezvous } from '../../../../discovery/mesh/sockets/rendezvous.ts'
+import { Tickets } from '../../../../discovery/mesh/sockets/tickets.ts'
 import { drawTicket, encodeTicket } from '../../../../discovery/mesh/transport/ticket.ts'
 import { until } from '../../../until.ts'
-import { makeNode, metric, WARN } from '../cluster.ts'
+import { capturedLog, makeNode, metric, WARN } from '../cluster.ts'
 
 const NEVER = new AbortController().signal
 
@@ -69,6 +72,44 @@ t.test('a ticket that nobody expects ends the connection', async (t) => {
   socket.write(encodeTicket(drawTicket()))
   t.match(await once(socket, 'error'), [{ code: 'ECONNRESET' }])
   t.strictSame(callers, [])
+})
+
+t.test('a peer without the channel is called an older release', async (t) => {
+  const { a, b } = await pair(t)
+  const rendezvous = new Rendezvous('novelty', {
+    mesh: a.mesh,
+    tickets: new Tickets(),
+    connections: () => ({ direct: () => [] }),
+    log: capturedLog().log,
+  })
+  for (const when of ['at first', 'during the pause after that'])
+    await t.rejects(
+      rendezvous.announce(b.mesh.id, { kind: 'any' }, NEVER),
+      { code: 'MSH_PROTOCOL', message: /older release/ },
+      when,
+    )
+})
+
+t.test('a ticket is valid once, and until its time is over', async (t) => {
+  const [tickets, over] = [new Tickets(), new AbortController()]
+  void tickets.expect('used', NEVER)
+  const late = tickets.expect('late', over.signal)
+  over.abort(new Error('over'))
+  await t.rejects(late, { message: 'over' })
+  t.strictSame(
+    ['used', 'used', 'late'].map((ticket) => tickets.redeem(ticket) !== undefined),
+    [true, false, false],
+  )
+})
+
+t.test('whoever has the connection but not the key gets no socket', async (t) => {
+  const server = createServer({ pauseOnConnect: true }).listen(0, '127.0.0.1')
+  t.teardown(() => void server.close())
+  await once(server, 'listening')
+  const raw = connect((server.address() as AddressInfo).port, '127.0.0.1')
+  const [[accepted]] = await Promise.all([once(server, 'connection'), once(raw, 'connect')])
+  const ends = [secure(raw, 'client', drawKey(), NEVER), secure(accepted, 'server', drawKey(), NEVER)]
+  t.match(await Promise.allSettled(ends), [{ status: 'rejected' }, { status: 'rejected' }])
 })
 
 t.test('two nodes have at most 64 sockets', async (t) => {
