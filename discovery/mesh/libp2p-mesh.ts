@@ -30,6 +30,7 @@ import { Traversal } from './nat/traversal.ts'
 import { isMissingField } from './private-fields.ts'
 import { Refusals } from './refusals.ts'
 import { Signing } from './signing.ts'
+import { PeerSockets } from './sockets/peer-sockets.ts'
 import { Rendezvous } from './sockets/rendezvous.ts'
 import { Sockets } from './sockets/sockets.ts'
 import { Tickets } from './sockets/tickets.ts'
@@ -93,6 +94,8 @@ export class Libp2pMesh implements Mesh {
   readonly #tickets = new Tickets()
   readonly #directory: NatDirectory
   readonly #relay: Relay
+  readonly #openSockets = new PeerSockets(() => this.#now())
+  readonly #legs = new PeerSockets(() => this.#now())
   readonly #options: Libp2pMeshOptions
   readonly #privateKey: Ed25519PrivateKey
   readonly #keys: Keyring
@@ -168,6 +171,7 @@ export class Libp2pMesh implements Mesh {
         ...parts,
         rendezvous: new Rendezvous('relay', parts),
         directory: this.#directory,
+        legs: this.#legs,
         accept: (socket, address) => this.#demandRunning().host.services.transport.accept(socket, address),
       },
     )
@@ -175,7 +179,11 @@ export class Libp2pMesh implements Mesh {
       ...parts,
       rendezvous: new Rendezvous('socket', parts),
       relay: this.#relay,
+      open: this.#openSockets,
       isRevoked: (peer) => this.revoked.has(peer),
+    })
+    this.onPeer((event) => {
+      if (event.type === 'disconnected' && event.parted !== true) this.#lost(event.peer)
     })
   }
 
@@ -318,7 +326,7 @@ export class Libp2pMesh implements Mesh {
   setAddress(peer: PeerId, address: string, traits: PeerTraits = { behindNat: false, isGone: false }): void {
     if (peer === this.id) return
     // A relay that has died in silence closes nothing, and its connections would hide that another one is needed.
-    if (traits.isGone && !this.#directory.isGone(peer)) this.#relay.end(peer)
+    if (traits.isGone && !this.#directory.isGone(peer)) this.#legs.end(peer)
     this.#directory.set(peer, traits)
     this.#addresses.set(peer, address)
     this.#running?.connections.setAddress(peer, address)
@@ -334,10 +342,15 @@ export class Libp2pMesh implements Mesh {
     })
   }
 
-  /** Ends the TCP connections besides that of the mesh: those of one peer, or all. */
-  #endSockets(peer?: PeerId): void {
-    this.sockets.end(peer)
-    this.#relay.end(peer)
+  /** Ends the TCP connections besides that of the mesh: those of one peer, or all. It spares those younger than `ageMs`. */
+  #endSockets(peer?: PeerId, ageMs?: number): void {
+    this.#openSockets.end(peer, ageMs)
+    this.#legs.end(peer, ageMs)
+  }
+
+  /** A NAT router forgets all its mappings at once and tells nobody. An idle socket would find that out at a visitor's cost. */
+  #lost(peer: PeerId, ageMs?: number): void {
+    if (this.#directory.mayRelay(peer)) this.#endSockets(peer, ageMs)
   }
 
   async #forgetConnections(peer: PeerId): Promise<void> {
@@ -444,7 +457,14 @@ export class Libp2pMesh implements Mesh {
     }
     return new DuplicateConnections(
       { self: this.id },
-      { host, connections, move, metrics: this.#metrics, log: this.#log },
+      {
+        host,
+        connections,
+        move,
+        replaced: (peer, kept) => this.#lost(peer, connections.ageMs(kept)),
+        metrics: this.#metrics,
+        log: this.#log,
+      },
     )
   }
 

@@ -11,6 +11,8 @@ interface DuplicateConnectionsCollaborators {
   readonly connections: Connections
   /** Moves the streams of surplus connections to `kept` without losing anything. Called repeatedly until the others are empty. */
   readonly move: (peer: PeerId, kept: Connection, surplus: readonly Connection[]) => void
+  /** A connection to the peer has died unnoticed before `kept` was made. */
+  readonly replaced?: (peer: PeerId, kept: Connection) => void
   readonly metrics: MeshMetrics
   readonly log: Logger
 }
@@ -182,6 +184,7 @@ export class DuplicateConnections {
         this.#ended.add(connection)
         log.debug({ peer }, 'a connection that the other end does not have is dead')
         connection.abort(new Error('the other end does not have this connection'))
+        this.#with.replaced?.(peer, kept)
       } else {
         this.#leaving.set(connection, { mine: true, wasEmpty: false, askedAt: performance.now() })
       }

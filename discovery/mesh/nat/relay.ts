@@ -6,6 +6,7 @@ import { toMultiaddr } from '../address.ts'
 import type { Connections } from '../connections/connections.ts'
 import { MeshError } from '../errors.ts'
 import type { MeshMetrics } from '../metrics.ts'
+import type { PeerSockets } from '../sockets/peer-sockets.ts'
 import { deadline, type Rendezvous } from '../sockets/rendezvous.ts'
 import { reset } from '../transport/socket-connection.ts'
 import type { PeerId } from '../types.ts'
@@ -25,6 +26,8 @@ interface RelayCollaborators {
   readonly connections: () => Pick<Connections, 'connected' | 'direct' | 'dialDirect' | 'isKept' | 'via'>
   /** Treats a socket as one that the mesh port has accepted. */
   readonly accept: (socket: Socket, remoteAddr: Multiaddr) => void
+  /** The connections that are part of a relayed one: those of this node to its relays, and both halves of what it relays. */
+  readonly legs: PeerSockets
   readonly metrics: MeshMetrics
 }
 
@@ -41,8 +44,6 @@ export class Relay {
   readonly #self: PeerId
   readonly #relayedMax: number
   readonly #with: RelayCollaborators
-  /** The connections that are part of a relayed one, by the member at their other end. */
-  readonly #legs = new Map<PeerId, Set<Socket>>()
 
   constructor(
     options: { readonly self: PeerId; readonly relayedMax: number },
@@ -58,14 +59,14 @@ export class Relay {
       signal.addEventListener('abort', giveUp)
       return (near) => {
         signal.removeEventListener('abort', giveUp)
-        splice(this.#hold(from, near), far, (bytes) => {
+        splice(this.#with.legs.add(from, near), far, (bytes) => {
           metrics.relayed.bytes += bytes
         })
       }
     })
     rendezvous.serve('relayed', (via, use) => {
       const from = peerIn(use.from)
-      return (socket) => accept(this.#hold(via, socket), circuitAddress({ socket, via }, from))
+      return (socket) => accept(this.#with.legs.add(via, socket), circuitAddress({ socket, via }, from))
     })
   }
 
@@ -78,7 +79,7 @@ export class Relay {
       try {
         if (connections().direct(via).length === 0) await abortable(connections().dialDirect(via), until)
         return {
-          socket: this.#hold(via, await rendezvous.open(via, { kind: 'relay', to: peer }, until)),
+          socket: this.#with.legs.add(via, await rendezvous.open(via, { kind: 'relay', to: peer }, until)),
           via,
         }
       } catch (error) {
@@ -87,12 +88,6 @@ export class Relay {
       }
     }
     throw new MeshError('MSH_UNREACHABLE', `${peer} cannot be dialled, and ${problem}`)
-  }
-
-  /** Ends what runs through one member and what this node relays for it, or all. */
-  end(peer?: PeerId): void {
-    for (const [other, legs] of this.#legs)
-      if (peer === undefined || peer === other) for (const leg of legs) leg.destroy()
   }
 
   #candidates(peer: PeerId): readonly PeerId[] {
@@ -127,22 +122,12 @@ export class Relay {
       const far = await rendezvous.open(to, { kind: 'relayed', from }, signal)
       if (far.destroyed) throw new MeshError('MSH_CLOSED', `the connection to ${to} ended at once`)
       metrics.relays.inc({ result: 'ok' })
-      return this.#hold(to, far).once('close', release)
+      return this.#with.legs.add(to, far).once('close', release)
     } catch (error) {
       release()
       metrics.relays.inc({ result: 'unreachable' })
       throw error
     }
-  }
-
-  #hold(peer: PeerId, leg: Socket): Socket {
-    if (leg.destroyed) return leg
-    const legs = this.#legs.get(peer) ?? new Set()
-    this.#legs.set(peer, legs.add(leg))
-    return leg.once('close', () => {
-      legs.delete(leg)
-      if (legs.size === 0) this.#legs.delete(peer)
-    })
   }
 }
 

@@ -8,6 +8,7 @@ import type { MeshMetrics } from '../metrics.ts'
 import type { Relay } from '../nat/relay.ts'
 import { encodeTicket } from '../transport/ticket.ts'
 import type { MeshSocket, MeshSockets, PeerId } from '../types.ts'
+import type { PeerSockets } from './peer-sockets.ts'
 import { drawKey, isKey, secure } from './psk.ts'
 import { deadline, type Rendezvous, SETUP_MS, type Use } from './rendezvous.ts'
 
@@ -19,6 +20,8 @@ interface SocketsCollaborators {
   readonly connections: () => Pick<Connections, 'connect' | 'direct'>
   readonly relay: Pick<Relay, 'open'>
   readonly isRevoked: (peer: PeerId) => boolean
+  /** Where the open ones are held. */
+  readonly open: PeerSockets
   readonly metrics: MeshMetrics
 }
 
@@ -29,7 +32,6 @@ const SOCKETS_PER_PEER_MAX = 64
 export class Sockets implements MeshSockets {
   readonly #with: SocketsCollaborators
   readonly #handlers = new Map<string, Handler>()
-  readonly #open = new Map<PeerId, Set<TLSSocket>>()
 
   constructor(collaborators: SocketsCollaborators) {
     this.#with = collaborators
@@ -70,12 +72,6 @@ export class Sockets implements MeshSockets {
     this.#handlers.set(purpose, handler)
   }
 
-  /** Destroys the sockets to one peer, or all. */
-  end(peer?: PeerId): void {
-    for (const [to, sockets] of this.#open)
-      if (peer === undefined || peer === to) for (const socket of sockets) socket.destroy()
-  }
-
   #agree(from: PeerId, { purpose, key }: Use): { readonly handler: Handler; readonly key: string } {
     if (typeof purpose !== 'string' || !isKey(key))
       throw new MeshError('MSH_PROTOCOL', 'the request for a socket is malformed')
@@ -89,7 +85,7 @@ export class Sockets implements MeshSockets {
   #demandRoom(peer: PeerId): void {
     if (this.#with.metrics.sockets.open >= SOCKETS_MAX)
       throw new MeshError('MSH_FULL', `a node may have ${SOCKETS_MAX} sockets`)
-    if ((this.#open.get(peer)?.size ?? 0) >= SOCKETS_PER_PEER_MAX)
+    if (this.#with.open.count(peer) >= SOCKETS_PER_PEER_MAX)
       throw new MeshError('MSH_FULL', `two nodes may have ${SOCKETS_PER_PEER_MAX} sockets between them`)
   }
 
@@ -105,13 +101,9 @@ export class Sockets implements MeshSockets {
       socket.destroy()
       throw error
     }
-    const sockets = this.#open.get(peer) ?? new Set()
-    this.#open.set(peer, sockets.add(socket))
     metrics.sockets.open += 1
-    return socket.once('close', () => {
+    return this.#with.open.add(peer, socket).once('close', () => {
       metrics.sockets.open -= 1
-      sockets.delete(socket)
-      if (sockets.size === 0) this.#open.delete(peer)
     })
   }
 }

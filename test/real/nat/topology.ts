@@ -11,7 +11,7 @@ export interface Place {
   shell(script: string): Promise<string>
 }
 
-/** A LAN behind a router that masquerades, forwards no port, and lets no new connection in. */
+/** A LAN behind a router that masquerades, forwards no port, and drops in silence what it has no mapping for. */
 export interface Home {
   readonly router: Place
   /** Adds a host. Every home has the network 192.168.1.0/24, and its first host is 192.168.1.2. */
@@ -27,6 +27,7 @@ echo 1 > /proc/sys/net/ipv4/ip_forward
 nft 'table ip home {
   chain leaving { type nat hook postrouting priority 100; oifname eth0 masquerade random; }
   chain passing { type filter hook forward priority 0; iifname eth0 ct state new drop; }
+  chain own { type filter hook input priority 0; iifname eth0 drop; }
 }'`
 
 type Space = Place & { readonly pid: number }

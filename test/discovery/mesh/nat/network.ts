@@ -29,8 +29,9 @@ export async function network(t: Test) {
   const add = async (
     options: Partial<Libp2pMeshOptions> = {},
     kept: readonly string[] | null = null,
+    now?: () => number,
   ): Promise<Node> => {
-    const node = await makeNode(t, base, options)
+    const node = await makeNode(t, base, options, 'info', now)
     node.mesh.onRequest('echo', async (_from, payload) => payload)
     node.mesh.sockets.accept('echo', (_from, socket) => socket.pipe(socket))
     node.mesh.keep(kept)

@@ -1,4 +1,6 @@
 import { randomBytes } from 'node:crypto'
+import { once } from 'node:events'
+import { type AddressInfo, connect, createServer, type Socket } from 'node:net'
 import { buffer } from 'node:stream/consumers'
 import t, { type Test } from 'tap'
 import { parseAddress } from '../../../../discovery/mesh/address.ts'
@@ -154,4 +156,41 @@ t.test('in a partial mesh a node behind NAT stays where others look for it', asy
   t.ok(via !== null && b.mesh.neighbours().includes(via))
   await until(() => a.mesh.connected().length === 3 && b.mesh.connected().length === 3)
   t.equal(text(await buffer(socket.end('late'))), 'late', 'a socket outlives the idle connection')
+})
+
+t.test('sockets end with a connection whose mapping the router has forgotten', async (t) => {
+  const { add } = await network(t)
+  let aheadMs = 0
+  const [server, home] = [await add({}, null, () => performance.now() + aheadMs), await add(NAT)]
+  const mappings: { readonly inner: Socket; readonly outer: Socket }[] = []
+  const router = createServer((inner) => {
+    const outer = connect(parseAddress(server.mesh.advertise))
+    for (const socket of [inner, outer]) t.teardown(() => void socket.destroy())
+    inner
+      .on('error', () => {})
+      .pipe(
+        outer.on('error', () => {}),
+        { end: false },
+      )
+      .pipe(inner, { end: false })
+    mappings.push({ inner, outer })
+  })
+  t.teardown(() => void router.close())
+  home.mesh.forget(server.mesh.id)
+  await once(router.listen(0, '127.0.0.1'), 'listening')
+  home.mesh.setAddress(server.mesh.id, `127.0.0.1:${(router.address() as AddressInfo).port}`)
+  await linked(home, server)
+  const { socket } = await server.mesh.sockets.open(home.mesh.id, 'echo', NEVER)
+  await until(async () => (await metric(home.metrics, 'constellation_mesh_sockets')) === 1)
+  // A younger connection is not called dead.
+  aheadMs = 1_000
+  // Only the end at home learns of it, and only for the connection on which it sends something.
+  for (const { inner, outer } of mappings) inner.unpipe(outer)
+  mappings[0]?.inner.resetAndDestroy()
+  await until(async () => (await metric(home.metrics, 'constellation_mesh_sockets')) === 0, {
+    within: 10_000,
+  })
+  await linked(home, server)
+  await until(() => socket.destroyed, { within: 10_000 })
+  t.equal(await echo(server, home), 'hello')
 })
