@@ -2,6 +2,7 @@ import type { Membership } from '../../../discovery/membership/types.ts'
 import type { Mesh, PeerId } from '../../../discovery/mesh/types.ts'
 import type { Timers } from '../../../runtime/clock.ts'
 import { messageOf } from '../../../runtime/errors.ts'
+import { abortable } from '../../../runtime/wait.ts'
 import { Carrier, type Opener } from '../bytes/carrier.ts'
 import type { CarriedStream } from '../bytes/stream.ts'
 import { ReachError } from '../errors.ts'
@@ -89,12 +90,17 @@ export class Carriers {
   }
 
   async #dial(owner: PeerId): Promise<Outbound> {
-    const signal = AbortSignal.any([AbortSignal.timeout(CONNECT_MS), this.#stopped.signal])
-    const { socket, via } = await this.#with.mesh.sockets
-      .open(owner, PURPOSE, signal)
+    const { mesh, clock } = this.#with
+    const late = new AbortController()
+    const timer = clock.after(CONNECT_MS, () =>
+      late.abort(new Error(`no connection within ${CONNECT_MS} ms`)),
+    )
+    const { socket, via } = await mesh.sockets
+      .open(owner, PURPOSE, AbortSignal.any([late.signal, this.#stopped.signal]))
       .catch((cause: unknown) => {
         throw new ReachError('RCH_UNREACHABLE', `its agent cannot be reached: ${messageOf(cause)}`, { cause })
       })
+      .finally(() => timer.cancel())
     const outbound = { carrier: new Carrier(socket, this.#with), via }
     this.#outbound.set(owner, outbound)
     this.#keep(owner, outbound.carrier)
@@ -109,14 +115,4 @@ export class Carriers {
     })
     if (this.#stopped.signal.aborted) carrier.destroy()
   }
-}
-
-/** The work goes on for the others who wait for it. */
-function abortable<T>(work: Promise<T>, signal: AbortSignal): Promise<T> {
-  return new Promise((resolve, reject) => {
-    const abort = (): void => reject(signal.reason)
-    if (signal.aborted) abort()
-    signal.addEventListener('abort', abort)
-    work.then(resolve, reject).finally(() => signal.removeEventListener('abort', abort))
-  })
 }

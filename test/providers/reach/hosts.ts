@@ -1,5 +1,8 @@
 import { once } from 'node:events'
+import { mkdtempSync, rmSync } from 'node:fs'
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
 import type { Test } from 'tap'
 import { LocalRecord } from '../../../discovery/catalog/local-record.ts'
 import { CatalogStore } from '../../../discovery/catalog/store.ts'
@@ -42,7 +45,9 @@ export function outcome(socket: Socket): Promise<{ text: string; end: string }> 
  * first is told of tunnels, and clients connect there. The others are behind NAT.
  */
 export async function hosts(t: Test, names: readonly string[]) {
-  const base = t.testdir()
+  const base = mkdtempSync(join(tmpdir(), 'reach-'))
+  // Teardowns run in reverse, so this one comes after the records are written.
+  t.teardown(() => rmSync(base, { recursive: true }))
   const { log } = capturedLog()
   // Tests of other files run at the same time, and must not meet at one address.
   const { port, server } = await serve(t, () => {})

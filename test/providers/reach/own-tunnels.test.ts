@@ -1,3 +1,5 @@
+import { mkdtempSync } from 'node:fs'
+import { join } from 'node:path'
 import t from 'tap'
 import { LocalRecord } from '../../../discovery/catalog/local-record.ts'
 import { CatalogStore } from '../../../discovery/catalog/store.ts'
@@ -18,11 +20,12 @@ import { FakeTimers } from '../../fake-timers.ts'
 import { fc } from '../../fast-check.ts'
 import { container, OPTIONS } from '../docker/fixtures.ts'
 
+const BASE = t.testdir()
 const ROUTED = { 'traefik.enable': 'true' }
 const BRIDGE = { networks: { other: '172.19.0.2', proxy: '172.18.0.2' } }
 
 /** The node n2 at 10.0.0.1, between n1 and n3, whose records the test writes. */
-async function owner(t, { isBehindNat = false, dataDir = t.testdir() } = {}) {
+async function owner(t, { isBehindNat = false, dataDir = mkdtempSync(join(BASE, 'n2-')) } = {}) {
   const { log } = capturedLog()
   const clock = new FakeTimers()
   const membership = new FakeMembership('n2')
@@ -111,11 +114,10 @@ t.test('labels may name ports that the image does not expose', async (t) => {
 })
 
 t.test('direct addresses win', async (t) => {
-  const dataDir = t.testdir()
   const published = (at, labels = {}) => ({ labels: { ...ROUTED, ...labels }, ports: { '80/tcp': [at] } })
   const file = { source: { kind: 'file', id: 'f', name: 'f' } }
   for (const isBehindNat of [false, true]) {
-    const { run, local, web } = await owner(t, { isBehindNat, dataDir: `${dataDir}/${isBehindNat}` })
+    const { run, local, web } = await owner(t, { isBehindNat })
     const ofNat = isBehindNat ? ['80 nat'] : []
     t.same(run(published('0.0.0.0:8080')).tunnels, ofNat)
     t.match(web(), { address: '10.0.0.1', port: 8080 }, 'its neighbours keep the direct address')
