@@ -65,7 +65,7 @@ export class CarriedStream extends Duplex {
       return
     }
     this.#granted -= piece.length + (isFirst ? FRAME_COST : 0)
-    const keepsUp = this.push(piece)
+    const keepsUp = this.push(compact(piece))
     this.#account()
     if (keepsUp) this.#grant()
     else if (this.#buffered > this.#window / 2) this.#fellBehind = true
@@ -96,6 +96,7 @@ export class CarriedStream extends Duplex {
   }
 
   override _read(): void {
+    if (this.#buffered === 0) return
     // The stream asks for more just before it hands out the chunk that makes room.
     process.nextTick(() => {
       this.#account()
@@ -157,4 +158,12 @@ export class CarriedStream extends Duplex {
     payload.writeUInt32BE(more)
     this.#carrier.send(FRAME.credit, this.id, payload)
   }
+}
+
+/** Node reads into buffers of 64 KiB. A few bytes that wait for a slow reader would each keep a whole one, which no bound counts. */
+function compact(piece: Buffer): Buffer {
+  if (piece.length * 8 >= piece.buffer.byteLength) return piece
+  const copy = Buffer.allocUnsafeSlow(piece.length)
+  piece.copy(copy)
+  return copy
 }

@@ -90,6 +90,12 @@ t.test('200 readers that keep up at first and then all stop are not reset', asyn
   t.match(metrics, { bufferedBytes: 0, wideStreams: 0 })
 })
 
+t.test('a few bytes that wait do not keep the large buffer in which they arrived', async (t) => {
+  const [client] = await pair(lan()).open()
+  client.takeData(Buffer.alloc(64 * KB).subarray(0, 10), true)
+  t.equal(client.read().buffer.byteLength, 10)
+})
+
 t.test('one download fills the line, be it slow, fast or long', async (t) => {
   for (const line of [uplink(), { delayMs: 25, bytesPerMs: 12_500 }, { delayMs: 300, bytesPerMs: 1250 }]) {
     const { download, run } = pair(line)
