@@ -3,7 +3,8 @@ import { readlinkSync } from 'node:fs'
 import { until } from '../../until.ts'
 import { type Fabric, FabricError, pairsAcross, type Site, type Traffic } from './fabric.ts'
 
-const HUB = '10.77.255.254'
+/** The address of the process that makes the fabric. */
+export const HUB = '10.77.255.254'
 const PORTS = { http: 8500, mesh: 7946, dns: 8600 }
 const COMMAND_MS = 20_000
 const READY_MS = 10_000
