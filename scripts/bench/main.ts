@@ -6,7 +6,7 @@ import { engine } from './parts/engine.ts'
 import { failover } from './parts/failover.ts'
 import { memory } from './parts/memory.ts'
 import { scale } from './parts/scale.ts'
-import { membership, traefik } from './parts/scripts.ts'
+import { membership, traefik, tunnels } from './parts/scripts.ts'
 import { start } from './parts/start.ts'
 import { reads, txn, writes } from './parts/throughput.ts'
 import { watch } from './parts/watch.ts'
@@ -25,6 +25,7 @@ const PARTS = {
   scale,
   traefik,
   membership,
+  tunnels,
 }
 
 // The clusters remove their processes and folders at an exit, which a signal alone would skip.

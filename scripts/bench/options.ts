@@ -24,7 +24,7 @@ export interface Options {
 /** One part of the suite, and one section of the page. */
 export interface Part {
   /** Programs that it runs. */
-  readonly needs: readonly ('etcd' | 'serf' | 'wrk' | 'h2load')[]
+  readonly needs: readonly ('etcd' | 'serf' | 'wrk' | 'h2load' | 'ssh' | 'haproxy')[]
   /** Options that change its figures. The page states them. */
   readonly uses: readonly (keyof Options)[]
   /** Measures, and answers paragraphs and tables in Markdown. */
@@ -51,7 +51,7 @@ export function commandLine(parts: readonly string[]): Command {
   const command = new Command('npm run bench --')
   return command
     .description(
-      'Measures Constellation beside etcd and serf. Each part writes its section of the page as it ends.',
+      'Measures Constellation beside etcd, serf, ssh and HAProxy. Each part writes its section of the page as it ends.',
     )
     .addArgument(command.createArgument('[parts...]', 'default all').choices(parts))
     .option('--rounds <n>', 'turns of each side for one figure', count, 5)

@@ -4,12 +4,23 @@ import { availableParallelism, cpus, loadavg } from 'node:os'
 import type { Options, Part } from './options.ts'
 import { withSection } from './report/page.ts'
 
-const PACKAGES = { etcd: 'etcd-server', serf: 'serf', wrk: 'wrk', h2load: 'nghttp2-client' }
+const PACKAGES = {
+  etcd: 'etcd-server',
+  serf: 'serf',
+  wrk: 'wrk',
+  h2load: 'nghttp2-client',
+  ssh: 'openssh-server',
+  haproxy: 'haproxy',
+}
+/** How to ask those for their version that do not know `--version`. */
+const VERSION_FLAGS: Readonly<Record<string, string>> = { ssh: '-V', haproxy: '-v' }
 
 function versionOf(program: string, advice: string): string {
-  const { error, stdout } = spawnSync(program, ['--version'], { encoding: 'utf8' })
+  const { error, stdout, stderr } = spawnSync(program, [VERSION_FLAGS[program] ?? '--version'], {
+    encoding: 'utf8',
+  })
   if (error !== undefined) throw new Error(`cannot run ${program}: ${advice}`)
-  return /\d+\.\d+\.\d+/.exec(stdout)?.[0] ?? 'of unknown version'
+  return /\d+\.\d+[.p]\d+/.exec(stdout + stderr)?.[0] ?? 'of unknown version'
 }
 
 async function section(name: string, part: Part, options: Options): Promise<string> {

@@ -41,6 +41,13 @@ export const membership: Part = {
   },
 }
 
+/** Tunnels and `any` addresses, beside `ssh -R` and HAProxy. */
+export const tunnels: Part = {
+  needs: ['ssh', 'haproxy'],
+  uses: ['rounds'],
+  run: async ({ executable, rounds }) => [await script('tunnels/main.ts', [executable, String(rounds)])],
+}
+
 /** What rendering the document for Traefik costs. */
 export const traefik: Part = {
   needs: [],

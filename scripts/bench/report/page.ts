@@ -1,7 +1,8 @@
 const HEAD = `# Benchmarks
 
-Constellation beside etcd and serf on one machine. \`npm run bench\` writes this page, and \`npm run bench -- PART\` writes one
-section of it; \`--help\` lists the options. It needs Linux and Debian's \`etcd-server\`, \`serf\`, \`wrk\` and \`nghttp2-client\`.
+Constellation beside etcd, serf, ssh and HAProxy on one machine. \`npm run bench\` writes this page, and \`npm run bench -- PART\` writes one
+section of it; \`--help\` lists the options. It needs Linux and Debian's \`etcd-server\`, \`serf\`, \`wrk\`, \`nghttp2-client\`,
+\`openssh-server\` and \`haproxy\`.
 [Measurements](measurements.md) says what these costs consist of, and has all other figures.
 
 **Method.** Each store has three nodes on loopback with default settings, and its data in \`TMPDIR\`. The nodes and the load share
