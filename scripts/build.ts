@@ -236,6 +236,8 @@ const LEFT_OUT: Readonly<Record<string, readonly string[]>> = {
   dockerode: ['@grpc/grpc-js', '@grpc/proto-loader', 'protobufjs'],
   // DOCKER_CERT_PATH. The package also lacks a licence text.
   'docker-modem': ['split-ca'],
+  // ~/.pgpass, the native client, and sockets of Cloudflare Workers.
+  pg: ['pgpass', 'pg-native', 'pg-cloudflare'],
 }
 
 /** Replaces those imports by an empty module. Other importers still get the package. */

@@ -6,12 +6,14 @@ import { NOTIFY } from './notify/feature.ts'
 import { PUBLIC_DNS } from './public-dns/feature.ts'
 import { REACH } from './reach/feature.ts'
 import { REBOOT } from './reboot/feature.ts'
+import { ROLES } from './roles/feature.ts'
 import { TRAEFIK } from './traefik/feature.ts'
 
 /** Every feature, in the order in which they start and in which the docs and `doctor` list them. */
 export const FEATURES: readonly Feature[] = [
   DOCKER,
   REACH,
+  ROLES,
   TRAEFIK,
   COMPOSE,
   LOAD_BALANCER,

@@ -58,6 +58,8 @@ export interface Container {
   readonly ports: readonly ContainerPort[]
   /** The ports that are published now. For a stopped container, those that will be, as far as they are fixed. */
   readonly bindings: readonly PortBinding[]
+  /** The TCP ports that the engine publishes on another port of the host at each start. Absent if there are none. */
+  readonly chosenPorts?: readonly number[]
   /** `bridge`, `host`, `none`, `container:ID` or the name of a network. */
   readonly networkMode: string
   /** By name. */
@@ -115,6 +117,11 @@ export function readContainer(inspection: unknown): Container {
     if (port !== null)
       ports.set(`${port.port}/${port.protocol}`, { port: port.port, protocol: port.protocol })
   }
+  const fixed = readBindings(hostConfig.PortBindings)
+  const chosenPorts = [...ports.values()]
+    .filter((port) => port.protocol === 'tcp' && bindings.some((each) => byPort(each, port) === 0))
+    .filter((port) => !fixed.some((each) => byPort(each, port) === 0))
+    .map(({ port }) => port)
   const name = text(root.Name).replace(/^\//, '')
   const env = list(config.Env).map(text)
   const traefik = traefikIn({
@@ -144,6 +151,7 @@ export function readContainer(inspection: unknown): Container {
     registratorVariables: Object.freeze(registratorVariables(env)),
     ports: Object.freeze([...ports.values()].sort(byPort)),
     bindings: Object.freeze(bindings.sort((a, b) => byPort(a, b) || a.hostPort - b.hostPort)),
+    ...(chosenPorts.length > 0 && { chosenPorts }),
     networkMode: text(hostConfig.NetworkMode),
     networks: Object.freeze(
       Object.entries(object(settings.Networks))

@@ -7,6 +7,7 @@ import { suggest } from '../../runtime/suggest.ts'
 import { byKey } from '../../runtime/text.ts'
 import { DNS_LABELS } from '../dns/plan/labels.ts'
 import { REACH_LABELS, reachWishes } from '../reach/wishes.ts'
+import { ROLE_LABELS } from '../roles/wish.ts'
 import type { Container, PortProtocol } from './container.ts'
 import { withinLimits } from './label-limits.ts'
 import type { DockerProblem } from './problem.ts'
@@ -112,6 +113,7 @@ export const LABELS: Readonly<Record<string, Reader>> = {
   'local-first': flag,
   'run-once': flag,
   ...DNS_LABELS,
+  ...ROLE_LABELS,
   ...REACH_LABELS,
   drain: flag,
   retries: flag,

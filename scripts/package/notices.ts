@@ -23,5 +23,13 @@ function noticeOf(folder: string): string {
   const texts = globSync(LICENCES, { cwd: join(ROOT, folder) })
     .sort()
     .map((file) => source(join(folder, file)))
+  if (texts.length === 0) texts.push(...licenceInReadme(folder))
   return [`== ${name} ${version} (${license})\n`, ...texts].join('\n')
+}
+
+/** A few packages have their licence only as the last section of their README. */
+function licenceInReadme(folder: string): readonly string[] {
+  return globSync('README.md', { cwd: join(ROOT, folder) }).flatMap(
+    (file) => /^#+ licen[cs]e\s+(.*Copyright.*)/ims.exec(source(join(folder, file)))?.[1] ?? [],
+  )
 }

@@ -53,6 +53,12 @@ function followEngine(host: Host, settings: DockerConfig): () => DockerReport {
   host.run('the Docker source', source, { startsEarly: true })
   host.onConfig(() => source.refresh())
   host.views.containerPlace = (instance, port) => source.placeOf(instance, port)
+  host.views.containerNetwork = (instance) => {
+    const container = source.fates().find((fate) => fate.instance === instance)?.translation.container
+    return container
+      ? { isHost: container.networkMode === 'host', chosenPorts: container.chosenPorts ?? [] }
+      : null
+  }
   host.findings.add(engineSource(node, source))
   const means = {
     source,

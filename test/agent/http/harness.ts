@@ -16,6 +16,7 @@ import { addNotifyRoutes } from '../../../agent/features/notify/routes.ts'
 import { addDnsRoutes } from '../../../agent/features/public-dns/routes.ts'
 import { addBridgeRoute } from '../../../agent/features/reach/bridge/survey.ts'
 import { addRebootRoutes } from '../../../agent/features/reboot/routes.ts'
+import { addRolesRoutes } from '../../../agent/features/roles/routes.ts'
 import { OwnTraefik } from '../../../agent/features/traefik/own-traefik.ts'
 import { addPollersRoute } from '../../../agent/features/traefik/pollers.ts'
 import { ReloadableTraefik } from '../../../agent/features/traefik/reloadable-traefik.ts'
@@ -118,6 +119,10 @@ function featuresOver({ traefik: given, docker = null, publicDns }: FeatureFakes
   addPollersRoute(routes, { ask: async () => ({ pollers: [], missing: [] }) })
   addDnsRoutes(routes, publicDns ?? { ask: async () => ({ node: 'n1', writer: null, zones: [] }) })
   addRebootRoutes(routes, { state: async () => NO_LOCK, request: async () => NO_LOCK })
+  addRolesRoutes(routes, {
+    report: async () => [],
+    records: { get: () => null, refresh: async () => {}, forget: async () => {} },
+  })
   addNotifyRoutes(routes, {
     queue: async () => ({ sender: null, receivers: [], messages: [] }),
     test: async () => [],

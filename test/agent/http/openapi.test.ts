@@ -210,6 +210,8 @@ t.test('every route is described, with its permission', async (t) => {
     'GET /api/v1/nodes/*/debug/*',
     'GET /api/v1/reboot',
     'PUT /api/v1/reboot',
+    'GET /api/v1/roles',
+    'DELETE /api/v1/roles',
     'GET /api/v1/notify',
     'PUT /api/v1/notify/test',
     'PUT /api/v1/notify/retry',

@@ -11,12 +11,13 @@ interface AgentsOptions {
   readonly program: string
   readonly folder: string
   readonly ports: PortBlock
-  readonly env: Readonly<Record<string, string>>
+  /** The settings of each agent, counted from 0. */
+  readonly envOf: (index: number) => Readonly<Record<string, string>>
 }
 
 /** Agents that make one cluster, not started. Named a1, a2, … */
 export async function makeAgents(options: AgentsOptions): Promise<readonly AgentProcess[]> {
-  const { count, program, folder, ports, env } = options
+  const { count, program, folder, ports, envOf } = options
   const keyFile = join(folder, 'cluster.key')
   writeFileSync(keyFile, `${generateClusterKey()}\n`, { mode: 0o600 })
   const mesh: number[] = []
@@ -33,7 +34,7 @@ export async function makeAgents(options: AgentsOptions): Promise<readonly Agent
         dataDir: join(folder, name),
         logFile: join(folder, `${name}.log`),
         args: [...join_, '--bootstrap-expect', String(count), '--cluster-key-file', keyFile],
-        env,
+        env: envOf(i),
       }),
     )
   }

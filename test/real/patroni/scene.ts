@@ -27,6 +27,10 @@ interface SceneOptions {
   readonly timing: Timing
   /** Settings of every agent, by variable. */
   readonly env?: Readonly<Record<string, string>>
+  /** Further settings of each agent, counted from 0. */
+  readonly envOf?: (index: number) => Readonly<Record<string, string>>
+  /** Tags that each Patroni registers besides its role. */
+  readonly serviceTags?: readonly string[]
 }
 
 /** Three agents and three Patronis, each of which asks its own agent; observers and writers of all of them. */
@@ -51,7 +55,7 @@ export class Scene {
 
   /** Reserves ports and folders; nothing runs yet. */
   static async make(options: SceneOptions): Promise<Scene> {
-    const { programs, timing, env = {} } = options
+    const { programs, timing, env = {}, envOf = () => ({}), serviceTags = [] } = options
     const program = await executable()
     const ports = reservePorts()
     const agentFolder = mkdtempSync(join(tmpdir(), 'constellation-patroni-'))
@@ -64,14 +68,14 @@ export class Scene {
       program,
       folder: agentFolder,
       ports,
-      env: { ...etcd?.env, ...env },
+      envOf: (index) => ({ ...etcd?.env, ...env, ...envOf(index) }),
     })
     const members: Member[] = []
     for (const [i, agent] of agents.entries()) {
       const own = { postgres: await ports.next(), rest: await ports.next() }
       const settings = {
         ...{ name: `m${i + 1}`, folder, ports: own, agentPort: agent.ports.http },
-        ...{ binDir: POSTGRES_BIN, timing },
+        ...{ binDir: POSTGRES_BIN, timing, serviceTags },
       }
       members.push(new Member(settings, programs.user))
     }

@@ -23,6 +23,7 @@ export interface MemberSettings {
   readonly agentPort: number
   readonly binDir: string
   readonly timing: Timing
+  readonly serviceTags: readonly string[]
 }
 
 /** Patroni's configuration of a member, as JSON, which is YAML. Keys are Patroni's. */
@@ -34,7 +35,13 @@ export function memberConfiguration(settings: MemberSettings, token?: string): s
       scope: SCOPE,
       name,
       restapi: { listen: `127.0.0.1:${ports.rest}`, connect_address: `127.0.0.1:${ports.rest}` },
-      consul: { host: '127.0.0.1', port: agentPort, register_service: true, token },
+      consul: {
+        host: '127.0.0.1',
+        port: agentPort,
+        register_service: true,
+        service_tags: settings.serviceTags,
+        token,
+      },
       bootstrap: {
         dcs: {
           ttl: timing.ttl,

@@ -8,6 +8,8 @@ import { startWebhook } from '../../providers/dns/servers/webhook.ts'
 import { fakeReceivers } from '../../providers/notify/fake-receivers.ts'
 import { envOf } from '../../providers/notify/fixtures.ts'
 import { until } from '../../until.ts'
+import { lacking, Servers } from '../roles/servers.ts'
+import { register } from '../roles/views.ts'
 import type { Host } from './host.ts'
 
 /** How one feature takes part in the rehearsal. */
@@ -134,6 +136,7 @@ export const FEATURES: Readonly<Record<Part, Feature> & Record<string, Feature>>
     },
     shows: ZONE,
   },
+  ...(lacking('redis-server', 'Debian') === false && { features: redisSet() }),
   messages: {
     env: async (t) => envOf({ ntfy: (await fakeReceivers(t)).settings.ntfy }),
     look: (host) => host.run('notify test'),
@@ -161,4 +164,23 @@ export const FEATURES: Readonly<Record<Part, Feature> & Record<string, Feature>>
     shows: '"cordoned":true',
     isLost: true,
   },
+}
+
+/** The record that a service has a set, without which fresh copies on the new hosts would form a second one. */
+function redisSet(): Feature {
+  const ports: number[] = []
+  return {
+    async env(t) {
+      const servers = new Servers(t)
+      for (const mode of ['redis', 'sentinel'] as const)
+        ports.push((await (await servers.redis(mode, '')).start()).port)
+      return {}
+    },
+    use: ({ agent }) =>
+      register(agent, 'cache', ports[0] ?? 0, [
+        `constellation.replicate=redis,copies=1,sentinel=${ports[1]}`,
+      ]),
+    look: async ({ agent }) => agent.get('constellation/feature-state/roles/cache'),
+    shows: 'formed',
+  }
 }

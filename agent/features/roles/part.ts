@@ -1,0 +1,39 @@
+import type { ServiceInstance } from '../../../discovery/catalog/types.ts'
+import { RoleChecks } from '../../../providers/roles/checks.ts'
+import type { Access } from '../../../providers/roles/places.ts'
+import { OwnCopies } from '../../../providers/roles/replication/own-copies.ts'
+import { SetRecords } from '../../../providers/roles/replication/records.ts'
+import { copyKey } from '../../../providers/roles/replication/survey.ts'
+import type { Host } from '../../contract/host.ts'
+import { roleSource } from './findings.ts'
+import { Replication } from './replication.ts'
+import { rolesReport } from './report.ts'
+import { addRolesRoutes } from './routes.ts'
+import type { RolesOptions } from './settings.ts'
+
+/** Asks the databases of this node for their roles, and forms the sets whose lease it holds. */
+export function setUp(host: Host<RolesOptions>): void {
+  const { node, views, clock: timers } = host
+  const { local, store: catalog } = host.catalog
+  const access: Access = {
+    nodeAddress: () => local.record().address,
+    isBehindNat: () => host.mesh.behindNat,
+    containerPlace: (id, port) => views.containerPlace?.(id, port) ?? null,
+    containerNetwork: (id) => views.containerNetwork?.(id) ?? null,
+    loginDir: () => host.options().loginDir,
+  }
+  const records = new SetRecords(host.keys, host)
+  const hasSet = ({ name, id }: ServiceInstance): boolean => {
+    const record = records.get(name)
+    return record !== null && !(record?.stage === 'forming' && record.founders[0] === copyKey(node, id))
+  }
+  const checks = new RoleChecks({ local, catalog, access, hasSet, timers, log: host.log })
+  const replication = new Replication(host, records)
+  new OwnCopies({ ...host, local, access, timers })
+  addRolesRoutes(host.routes, { records, report: (only, signal) => rolesReport(only, host, records, signal) })
+  host.findings.add(roleSource(host, checks, replication))
+  host.leases.annotate((lease) => replication.annotate(lease))
+  host.run('role checks', checks, { startsEarly: true })
+  host.run('the records of sets', records)
+  host.run('replication', replication, { handsOver: true, yields: true })
+}

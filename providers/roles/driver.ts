@@ -1,0 +1,54 @@
+import type { Duplex } from 'node:stream'
+import type { HostPort } from '../../discovery/host-port.ts'
+import type { Login } from './login.ts'
+
+/** No answer that the agent asks for comes near this. */
+const ANSWER_BYTES_MAX = 1024 * 1024
+
+/** The tags that role checks set. */
+export type Role = 'primary' | 'replica'
+
+/** Where this host reaches a database, and how it logs in. */
+export interface Target extends HostPort {
+  readonly login: Login
+}
+
+/** What a database has said about itself. */
+export interface Answer {
+  /** Null while it should get no clients. */
+  readonly role: Role | null
+  /** For people. It has no figure that changes, since each change is gossiped. */
+  readonly words: string
+  /** Set if it belongs to no set. `empty`: it is known to have no data. */
+  readonly alone?: 'empty' | 'used'
+}
+
+/** What a driver may know besides the answers of its database. */
+export interface Surroundings {
+  /** Monotonic milliseconds. */
+  now(): number
+  /** Asks for the next question at once. */
+  wake(): void
+  /** Whether another copy is tagged primary, or this node cannot know yet. */
+  mayHaveRival(): boolean
+  /** Which copy of the service has this `HOST:PORT`; null if none is known to. */
+  whoIs(address: string): 'self' | 'other' | null
+}
+
+/** Opens a connection that lasts until the signal aborts, and answers a function that asks over it. Both may reject. */
+export type Connect = (target: Target, signal: AbortSignal) => Promise<() => Promise<Answer>>
+
+/** Makes the `Connect` of one instance, which may remember things from one connection to the next. */
+export type Driver = (surroundings: Surroundings) => Connect
+
+/** Ends a connection whose server sends without end. Call the returned function after each whole answer. */
+export function limitAnswers(socket: Duplex): () => void {
+  let bytes = 0
+  socket.on('data', (chunk: Buffer) => {
+    bytes += chunk.length
+    if (bytes > ANSWER_BYTES_MAX) socket.destroy(new Error('its answer is too long'))
+  })
+  return () => {
+    bytes = 0
+  }
+}

@@ -1,0 +1,70 @@
+import { networkInterfaces } from 'node:os'
+import type { ServiceInstance } from '../../../discovery/catalog/types.ts'
+import { formatHostPort } from '../../../discovery/host-port.ts'
+import { isLoopback } from '../../docker/endpoints.ts'
+import { RoleError } from '../errors.ts'
+import type { Access } from '../places.ts'
+import type { Copy } from './types.ts'
+
+/**
+ * The `HOST:PORT` under which a port of an own instance becomes a member. A port has a tunnel only if others cannot connect directly.
+ * @throws RoleError `ROL_REFUSED` if it has no address that others reach and that survives a restart
+ */
+export function memberAddress(service: ServiceInstance, port: number, access: Access): string {
+  const refused = (why: string): Error => new RoleError('ROL_REFUSED', why)
+  const host = service.address || access.nodeAddress()
+  // Otherwise whoever may register a service could have the agent reconfigure any database that it reaches.
+  if (service.source === undefined && !isOwn(host, access))
+    throw refused(
+      `${host} is no IP address of its node; register a database of another host in a service file`,
+    )
+  const tunnel = service.tunnels?.find(({ containerPort }) => containerPort === port)
+  if (tunnel !== undefined) return formatHostPort({ host: tunnel.address, port: tunnel.port })
+  if (service.source?.kind !== 'docker') return formatHostPort({ host, port })
+  const network = access.containerNetwork(service.id)
+  const endpoint = service.endpoints?.find((each) => each.containerPort === port && each.protocol === 'tcp')
+  if (endpoint === undefined && network?.isHost) return formatHostPort({ host, port })
+  if (endpoint === undefined || endpoint.problem !== undefined)
+    throw refused(`other hosts do not reach its port ${port}; publish it, or add it to constellation.tunnel`)
+  if (network?.chosenPorts.includes(port) && endpoint.port !== port)
+    throw refused(`Docker publishes its port ${port} on another port at each start; write "${port}:${port}"`)
+  return formatHostPort({ host: endpoint.address || host, port: endpoint.port })
+}
+
+/** Whether `HOST:PORT` means the host of whoever connects. The default addresses of tunnels do. */
+export function isLocal(address: string): boolean {
+  return isLoopback(address.replace(/:\d+$/, '').replace(/^\[|\]$/g, ''))
+}
+
+/** Why a copy cannot be in one set with these others; null if it can. */
+export function whyApart(copy: Copy<unknown>, others: readonly Copy<unknown>[]): string | null {
+  for (const other of others) {
+    if (other === copy) continue
+    if (other.address === copy.address) return `it has the same address as ${other.key}, ${copy.address}`
+    // A server that somebody has registered under the name of the service must get neither its password nor its data.
+    if (other.hasLogin !== copy.hasLogin)
+      return `only one of it and ${other.key} has the password of the service; give it to all copies and their agents`
+    const why = whyUnreached(copy, other) ?? whyUnreached(other, copy)
+    if (why !== null) return why
+  }
+  return null
+}
+
+function whyUnreached(from: Copy<unknown>, to: Copy<unknown>): string | null {
+  // Two hosts behind NAT may share a network, so that is left to the attempt.
+  if (to.nat === 'hidden' && from.nat === 'none')
+    return `${from.key} cannot reach ${to.key}, whose host is behind NAT; list its ports in constellation.tunnel`
+  const address = [to.address, to.sentinelAddress].find(isLocal)
+  if (address === undefined) return null
+  const what = `${from.key} cannot reach ${to.key} at ${address}`
+  if (from.isBridged)
+    return `${what} from its container; publish the port, or give tunnels a providers.reach.range outside 127.0.0.0/8`
+  return from.node === to.node || to.isOnEveryHost
+    ? null
+    : `${what} from another host; register an address that all reach`
+}
+
+function isOwn(host: string, access: Access): boolean {
+  const own = Object.values(networkInterfaces()).flatMap((each = []) => each.map(({ address }) => address))
+  return isLoopback(host) || host === access.nodeAddress() || own.includes(host)
+}

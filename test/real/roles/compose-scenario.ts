@@ -1,0 +1,108 @@
+import { execFile, execFileSync } from 'node:child_process'
+import { copyFileSync, createReadStream, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs'
+import { dirname, join } from 'node:path'
+import { text } from 'node:stream/consumers'
+import { promisify } from 'node:util'
+import t from 'tap'
+import { dockerClient } from '../../../discovery/health/probes/docker-client.ts'
+import { until } from '../../until.ts'
+import { Cluster } from '../cluster.ts'
+import { RealEngine } from '../docker/engine.ts'
+import { BUSYBOX } from '../docker/image.ts'
+import { HOST_ADDRESS } from '../docker/own-namespace.ts'
+import { redisCall } from './servers.ts'
+import { found, primaryAddress, rolesOf, settled } from './views.ts'
+
+const PAGE = readFileSync(join(import.meta.dirname, '../../../docs/reference/roles.md'), 'utf8')
+const COMPOSE = /```yaml\n(services:\n {2}cache:[^`]*)```/.exec(PAGE)?.[1] ?? ''
+const password = 'correct-horse-battery'
+
+/** Stands in for the image `redis:7`: this machine's Redis with a shell, and the same working directory. */
+async function loadRedis(engine: RealEngine): Promise<void> {
+  const root = join(engine.folder, 'redis')
+  const program = execFileSync('sh', ['-c', 'command -v redis-server'], { encoding: 'utf8' }).trim()
+  const libraries = execFileSync('ldd', [program], { encoding: 'utf8' }).match(/\/\S+/g) ?? []
+  for (const file of [program, BUSYBOX, ...libraries]) {
+    mkdirSync(dirname(join(root, file)), { recursive: true })
+    copyFileSync(file, join(root, file))
+  }
+  for (const name of ['sh', 'cat']) symlinkSync(BUSYBOX, join(root, 'bin', name))
+  execFileSync('tar', ['-C', root, '-cf', `${root}.tar`, '.'])
+  const docker = await dockerClient({ path: engine.socket })
+  const changes = ['WORKDIR /data', 'EXPOSE 6379']
+  await text(await docker.importImage(createReadStream(`${root}.tar`), { repo: 'redis', tag: '7', changes }))
+}
+
+t.setTimeout(200_000)
+
+t.test(
+  'the Compose file for Redis of the docs, three times on one engine',
+  { timeout: 200_000 },
+  async (t) => {
+    const engine = new RealEngine('docker', ['--iptables=false', '--default-ulimit=nofile=1024:1024'])
+    t.teardown(() => engine.close())
+    await engine.start()
+    await loadRedis(engine)
+    const cluster = await Cluster.create(t)
+    writeFileSync(join(cluster.folder, 'cache'), `${password}\n`)
+    const agent = await cluster.add('n1', {
+      bootstrapExpect: 1,
+      env: {
+        CONSTELLATION_PROVIDERS_DOCKER: 'true',
+        CONSTELLATION_PROVIDERS_DOCKER_SOCKET: engine.socket,
+        CONSTELLATION_PROVIDERS_DOCKER_ADDRESS: HOST_ADDRESS,
+        CONSTELLATION_PROVIDERS_ROLES_LOGIN_DIR: cluster.folder,
+      },
+    })
+    await cluster.start()
+    const up = async (project: string, ports: string): Promise<void> => {
+      const file = join(cluster.folder, `${project}.yaml`)
+      writeFileSync(
+        file,
+        COMPOSE.replace(/ports: .*/, `ports: [${ports}]`).replace(
+          '/etc/constellation/logins',
+          cluster.folder,
+        ),
+      )
+      const env = { ...process.env, DOCKER_HOST: `unix://${engine.socket}` }
+      await promisify(execFile)(
+        'docker-compose',
+        ['-p', project, '-f', file, 'up', '-d', '--pull', 'never'],
+        { env },
+      )
+    }
+    const fixed = (n: number): string => `"700${n}:6379", "2700${n}:26379"`
+    await Promise.all([up('a', fixed(1)), up('b', fixed(2)), up('c', '"6379", "27003:26379"')])
+
+    const blocked = async () =>
+      (await found(agent, 'replication-blocked')).find((seen) => /at each start/.test(seen))
+    t.match(
+      await until(blocked, { why: () => [rolesOf(agent, 'cache')] }),
+      /write "6379:6379"/,
+      'a port that Docker picks is refused',
+    )
+    await up('c', fixed(3))
+    const first = await settled(agent, 'cache', 2)
+    const count = async (port: number, what: string) =>
+      ((await redisCall({ host: HOST_ADDRESS, port, password }, 'sentinel', what, 'cache')) as unknown[])
+        .length
+    for (const port of [27001, 27002, 27003])
+      await until(async () => (await count(port, 'sentinels')) === 2 && (await count(port, 'replicas')) === 2)
+    const place = { ...(await primaryAddress(agent, 'cache')), password }
+    await redisCall(place, 'set', 'greeting', 'hello')
+    for (const port of [7001, 7002, 7003])
+      await until(() => redisCall({ host: HOST_ADDRESS, port, password }, 'get', 'greeting'))
+
+    const container = `${'abc'[first - 7001]}-cache-1`
+    await engine.ask(`POST /containers/${container}/kill`)
+    await until(async () => (await settled(agent, 'cache', 1)) !== first, { within: 90_000 })
+    t.equal(
+      await until(() => redisCall(place, 'append', 'greeting', '!')),
+      6,
+      'the same address leads to the next master',
+    )
+    await engine.ask(`POST /containers/${container}/start`)
+    t.not(await settled(agent, 'cache', 2), first, 'the killed one comes back as a replica')
+    t.match((await rolesOf(agent, 'cache')).replication, { stage: 'formed', steps: [], problems: [] })
+  },
+)
