@@ -2,9 +2,8 @@ import type { Contender } from '../contender.ts'
 import type { Step } from '../quick-start.ts'
 import { ask, constellation } from './constellation.ts'
 
-/** The row `route` registers a port of the host, and no container publishes one here. */
-const HOST_SERVER = `mkdir /run/site; echo served >/run/site/index.html
-  systemd-run busybox httpd -f -p 8080 -h /run/site`
+/** The row `route` registers a port of the host, which the site does not have here. */
+const HOST_SERVER = 'docker run -d -p 8080:80 nginx'
 
 const quickStart = constellation('on', withoutPorts)
 
