@@ -1,10 +1,11 @@
+import { isBehindNat } from '../../../discovery/membership/nat.ts'
 import type { Member } from '../../../discovery/membership/types.ts'
 import { explained, type Finding, finding } from '../finding.ts'
 import { argument, listed } from '../words.ts'
 
 /** Members that do not answer, and a cluster that is too small to lose one. `raftPeers`: how many nodes Raft has, stopped ones too. */
 export function memberFindings(
-  members: readonly Pick<Member, 'name' | 'address' | 'status'>[],
+  members: readonly (Pick<Member, 'name' | 'address' | 'status'> & Partial<Pick<Member, 'meta'>>)[],
   raftPeers: number,
 ): readonly Finding[] {
   const found = members.flatMap(({ name: node, address, status }) => {
@@ -14,8 +15,11 @@ export function memberFindings(
     const remedy = `Start the host or its agent. If it is gone for good: \`constellation force-leave ${argument(node, 'NAME')}\`.`
     return finding('host-failed', { node, seen: `${node} (${address}) does not answer`, remedy })
   })
-  const hosts = members.filter(({ status }) => status !== 'left').map(({ name }) => name)
-  if (hosts.length !== 2 || raftPeers > 2) return found
+  const present = members.filter(({ status }) => status !== 'left')
+  // Visitors cannot come to a host behind NAT, so nobody has added it to take over from the other.
+  if (present.length !== 2 || raftPeers > 2 || present.some(({ meta = {} }) => isBehindNat({ meta })))
+    return found
+  const hosts = present.map(({ name }) => name)
   const texts = explained(
     `${listed(hosts)} are the only hosts, so neither may die`,
     'one of two is no majority and cannot take over writes and leases',

@@ -7,6 +7,7 @@ import { type Finding, finding } from '../../../agent/findings/finding.ts'
 import { clockFindings, diskFindings, loadFindings } from '../../../agent/findings/rules/host.ts'
 import { memberFindings } from '../../../agent/findings/rules/members.ts'
 import { loopbackFindings } from '../../../agent/findings/rules/services.ts'
+import { NAT_META } from '../../../discovery/membership/nat.ts'
 import { problem } from '../../../providers/traefik/problem.ts'
 import { instance } from '../../providers/traefik/fixtures.ts'
 import { TABLES } from '../tables.ts'
@@ -46,6 +47,12 @@ t.test('sound set-ups that look like broken ones', async (t) => {
   const sound = {
     'a ready node': [...readiness(), ...silent()],
     'one host': memberFindings(members().slice(0, 1), 1),
+    'a server and a host behind NAT': memberFindings(
+      members()
+        .slice(0, 2)
+        .map((member, i) => ({ ...member, meta: i === 0 ? {} : NAT_META })),
+      2,
+    ),
     'two of three hosts': memberFindings(members().slice(0, 2), 3),
     'a cluster on loopback': addresses({
       advertised: '127.0.0.1',
