@@ -11,13 +11,14 @@ const CONFIG = '/etc/constellation/constellation.yaml'
 const DB = `docker run -d --restart always --hostname db -l constellation.enable=true -l constellation.service=db \
   -l constellation.any=true nginx`
 /** As docs/reference/dns.md has it. */
-const DNS_FOR_CONTAINERS = `echo 'dns: { listen: "172.17.0.1:53" }' >>${CONFIG}
+const DNS_FOR_CONTAINERS = `sed -i s/127.0.0.1:8600/172.17.0.1:53/ ${CONFIG}
   mkdir -p /etc/systemd/system/constellation.service.d; cd /etc/systemd/system/constellation.service.d
   printf '%s\\n' '[Unit]' After=docker.service '[Service]' CapabilityBoundingSet=CAP_NET_BIND_SERVICE \
     AmbientCapabilities=CAP_NET_BIND_SERVICE PrivateUsers=no >dns.conf
   systemctl daemon-reload; systemctl restart constellation`
-const CLIENT =
-  'docker run --rm --network clients --dns 172.17.0.1 nginx wget -qO- -T 2 http://db.any.constellation:8513/'
+/** The BusyBox of the image cannot resolve names, so the container borrows the curl of its host. */
+const CLIENT = `docker run --rm --network clients --dns 172.17.0.1 -v /usr:/usr:ro -v /lib:/lib:ro nginx \
+  curl -sSf -m 2 http://db.any.constellation:8513/`
 
 export const BRIDGE: readonly Scene[] = [
   {
