@@ -37,7 +37,7 @@ export interface Row {
   /** Its target is a time that the work of other contenders would lengthen. So they play it in turns, while the others rest. */
   readonly isTimed?: true
   /** The name of the contender that plays it in the short form. */
-  readonly short?: 'constellation' | 'access'
+  readonly short?: 'constellation' | 'access' | 'tunnels'
   /** Which contenders play it; all by default. */
   isFor?(contender: Contender): boolean
   /** Starts something on this machine. All contenders then play the row at the same time. */

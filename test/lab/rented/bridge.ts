@@ -75,6 +75,7 @@ export const BRIDGE: readonly Scene[] = [
     },
   },
   { what: 'a host that joins later gets the route, unless it routes that range elsewhere', play: joinLater },
+  { what: '`init --bridge` gives a new cluster the range from its start', play: initBridge },
 ]
 
 /** Replaces the managed Traefik by that of `traefik config --bridge`, and leaves out the step that gives it the route. */
@@ -117,6 +118,16 @@ async function joinLater(site: RentedSite): Promise<void> {
   site.members.push(host)
   await site.served()
   await site.well()
+}
+
+async function initBridge({ network }: RentedSite): Promise<void> {
+  const host = await network.boot('alone', { address: '203.0.113.13', gateway: INTERNET.gateway })
+  await host.must('dpkg -i /mnt/constellation_*.deb')
+  const said = await host.must('constellation init --docker --traefik --bridge --domain example.com')
+  assert.equal(said.match(/Set providers.reach.range/g)?.length, 1, said)
+  await host.must('docker run -d -l traefik.enable=true -l constellation.service=www nginx')
+  await answers(host)
+  assert.match(await host.must('constellation traefik'), /\/\/198\.18\./)
 }
 
 function finds(host: Host, code: string): Promise<void> {

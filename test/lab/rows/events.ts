@@ -80,6 +80,7 @@ export const EVENTS: readonly Row[] = [
     name: 'agent',
     what: 'the agent of the address holder restarts',
     target: NONE_FAILS,
+    short: 'tunnels',
     async play(lab) {
       const holder = await lab.holder()
       return cost(lab, async () => {
@@ -92,6 +93,7 @@ export const EVENTS: readonly Row[] = [
     name: 'agent-other',
     what: 'the agent of another host restarts',
     target: NONE_FAILS,
+    short: 'tunnels',
     play: onOther((lab, host) => host.must(`systemctl restart ${lab.contender.unit}`)),
   },
   {
@@ -107,6 +109,7 @@ export const EVENTS: readonly Row[] = [
     what: 'cable of another host, which leads Raft',
     target: FEW_FAIL,
     causes: HOST_GONE,
+    short: 'tunnels',
     play: cable({ holds: false, leads: true }),
   },
   {
