@@ -90,7 +90,7 @@ export class Carrier implements StreamCarrier {
   }
 
   get frameBytes(): number {
-    return this.#inFlight.frameBytes
+    return this.#inFlight.frameBytes(this.#turns.waiting)
   }
 
   /** Asks the owner for a stream. @throws ReachError with the owner's answer, or `RCH_UNREACHABLE`; the reason of the signal */
@@ -139,7 +139,7 @@ export class Carrier implements StreamCarrier {
   }
 
   whenFree(stream: number, next: () => void): void {
-    if (this.#turns.isEmpty && this.#hasRoom()) next()
+    if (this.#turns.waiting === 0 && this.#hasRoom()) next()
     else this.#turns.wait(stream, next)
   }
 
@@ -169,7 +169,7 @@ export class Carrier implements StreamCarrier {
   }
 
   #drained(): void {
-    while (!this.#turns.isEmpty && this.#hasRoom()) this.#turns.next()
+    while (this.#turns.waiting > 0 && this.#hasRoom()) this.#turns.next()
   }
 
   #ask(type: number, stream: number, payload?: Buffer): void {

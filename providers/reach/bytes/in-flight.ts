@@ -5,6 +5,7 @@ const LIMIT_BYTES_MIN = 16 * 1024
 const LIMIT_BYTES_MAX = 16 * 1024 * 1024
 /** Besides two round trips. It covers an agent that is busy for a moment. */
 const SLACK_MS = 30
+const FRAME_BYTES_MIN = 2048
 const PINGS_PER_LIMIT = 4
 
 /** A ping that waits for its pong. */
@@ -37,9 +38,10 @@ export class InFlight {
     return this.#sent - this.#confirmed < this.#limit
   }
 
-  /** The most data in one frame. Frames are short on a slow line, so that streams take turns often. */
-  get frameBytes(): number {
-    return Math.min(PAYLOAD_BYTES_MAX, Math.ceil(this.#limit / PINGS_PER_LIMIT))
+  /** The most data in one frame, such that all streams that wait have had a turn within about one limit. */
+  frameBytes(waiting: number): number {
+    const share = Math.ceil(this.#limit / (PINGS_PER_LIMIT + waiting))
+    return Math.min(PAYLOAD_BYTES_MAX, Math.max(FRAME_BYTES_MIN, share))
   }
 
   /** True if the carrier has to ping now, or it could wait for room for ever. */

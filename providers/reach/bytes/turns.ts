@@ -12,8 +12,8 @@ export class Turns {
   readonly #ends = new Map<number, number>()
   #now = 0
 
-  get isEmpty(): boolean {
-    return this.#waiting.length === 0
+  get waiting(): number {
+    return this.#waiting.length
   }
 
   /** A stream waits for one frame at a time. */

@@ -135,6 +135,21 @@ t.test('beside 20 downloads on a slow line, an answer waits for none of them', a
   }
 })
 
+t.test('an answer does not wait for a long frame of each of 50 downloads that have just begun', async (t) => {
+  const { open, run } = pair({ delayMs: 50, bytesPerMs: 250 })
+  const streams = []
+  for (let i = 0; i <= 50; i++) streams.push(await open())
+  const [[client, server], ...downloads] = streams
+  server.write(Buffer.alloc(500 * KB))
+  client.resume()
+  await run(3000)
+  client.pause()
+  for (const [, each] of downloads) flood(each)
+  server.write('answer')
+  const ms = await run(10_000, () => client.readableLength > 0)
+  t.ok(ms < 1000, `${ms} ms`)
+})
+
 t.test('a carrier lives through a long download on a very slow line', async (t) => {
   const line = { delayMs: 100, bytesPerMs: 12_500 }
   const { download, run, caller, owner } = pair(line)
