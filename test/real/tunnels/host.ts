@@ -89,7 +89,10 @@ export class Host {
     if (this.site.launcher.length > 0)
       return prepared(await this.#make<Socket>({ kind: 'connect', ...place }))
     const socket = prepared(connect(place))
-    await once(socket, 'connect')
+    // A quick reset may overtake the event of the connection.
+    await once(socket, 'connect').catch((error) => {
+      if (error.code !== 'ECONNRESET') throw error
+    })
     return socket
   }
 
