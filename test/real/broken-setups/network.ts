@@ -71,7 +71,7 @@ export const NETWORK_SETUPS: Readonly<Record<string, Setup>> = {
   },
   nat: {
     code: 'behind-nat',
-    says: /sees n3 as 10\.0\.0\.4.*192\.168\.7\.2:7946.*VPN/,
+    says: /sees n3 as 10\.0\.0\.4.*192\.168\.7\.2:7946.*`mesh.behind_nat: true`/,
     make: async ({ n1, n2, n3, n4: router }) => {
       await n3.must('ip link del eth0')
       await router.must(`ip link add lan type veth peer name eth0 netns n3; ip addr add 192.168.7.1/24 dev lan; ip link set lan up
@@ -82,6 +82,7 @@ export const NETWORK_SETUPS: Readonly<Record<string, Setup>> = {
       await Promise.all([n1.start(), n2.start(), n3.start({ mesh: { listen: '192.168.7.2:7946' } })])
       return [n3, n1]
     },
+    mend: ({ n3 }) => n3.start({ mesh: { listen: '192.168.7.2:7946', behind_nat: true } }),
   },
   'other-key': {
     code: 'wrong-key',
