@@ -1,4 +1,5 @@
 import type { LeaseInfo } from '../../../consensus/client.ts'
+import { isBehindNat } from '../../../discovery/membership/nat.ts'
 import { compareText } from '../../../runtime/text.ts'
 import type { Placement } from '../../cluster/lease-eligibility/cluster-leases.ts'
 import { type EligibilityCollaborators, priority } from '../../cluster/lease-eligibility/eligibility.ts'
@@ -27,6 +28,8 @@ interface Candidate {
   readonly priority: number
   /** How many of the earlier ingress leases it has. */
   readonly load: number
+  /** Public DNS would send the visitors to its router, which may forward no port. */
+  readonly behindNat: boolean
 }
 
 interface IngressPlacementCollaborators extends EligibilityCollaborators {
@@ -37,7 +40,7 @@ interface IngressPlacementCollaborators extends EligibilityCollaborators {
 
 /**
  * Decides where the ingress leases belong: `lb_leader`, and one for each further floating address. Nodes are compared by fitness,
- * cordon, load and priority, in this order. No fitness excludes a node, so the leases always have a holder. The load counts only
+ * cordon, load, priority and NAT, in this order. No fitness excludes a node, so the leases always have a holder. The load counts only
  * leases that come earlier in the list: the place of a lease never depends on later ones, so they cannot chase each other.
  */
 export class IngressPlacement implements Placement {
@@ -92,6 +95,8 @@ export class IngressPlacement implements Placement {
     // Only the best one counts, because that one would take the lease.
     const [best] = better
     if (best === undefined || now() - (since.get(best.name) ?? now()) < this.#minHoldMs) return null
+    if (best.load === own.load && best.priority === own.priority)
+      return `${own.name} is behind NAT, and ${best.name} is not`
     return `${best.name} has ${best.load < own.load ? 'fewer addresses' : 'a lower priority number'} than ${own.name}`
   }
 
@@ -115,7 +120,15 @@ export class IngressPlacement implements Placement {
       .map((member) => {
         const { name, meta } = member
         const isCordoned = cordoned.includes(member.id)
-        return { name, meta, fitness: 0, cordoned: isCordoned, priority: priority(member), load: 0 }
+        return {
+          name,
+          meta,
+          fitness: 0,
+          cordoned: isCordoned,
+          priority: priority(member),
+          load: 0,
+          behindNat: isBehindNat(member),
+        }
       })
     const holders = new Map(leases().map(({ name, holder }) => [name, holder]))
     for (const [position, earlier] of this.#names.entries()) {
@@ -149,7 +162,8 @@ function canFloat(fitness: number): boolean {
 
 function compare(a: Candidate, b: Candidate): number {
   const byCordon = Number(a.cordoned) - Number(b.cordoned)
-  return a.fitness - b.fitness || byCordon || a.load - b.load || a.priority - b.priority
+  const byNat = Number(a.behindNat) - Number(b.behindNat)
+  return a.fitness - b.fitness || byCordon || a.load - b.load || a.priority - b.priority || byNat
 }
 
 /** What is wrong with a node and not with the best one. */

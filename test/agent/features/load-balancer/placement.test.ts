@@ -1,5 +1,6 @@
 import t from 'tap'
 import { IngressPlacement } from '../../../../agent/features/load-balancer/placement.ts'
+import { NAT_META } from '../../../../discovery/membership/nat.ts'
 import { FakeMembership } from '../../../discovery/catalog/fixtures.ts'
 
 /** The view of `self`, with nodes given as "FITNESS/ROUTES PRIORITY FLOATS", and the holder of each lease. */
@@ -23,7 +24,7 @@ function view(nodes: Record<string, string>, holders: (string | null)[] = ['a'],
     world.now = now
     return placement.whyYield(lease, false)
   }
-  return { placement, world, set, at }
+  return { placement, world, set, at, membership }
 }
 
 t.test('without a node that checks its entry point, the usual rules apply', async (t) => {
@@ -67,6 +68,17 @@ t.test('a preferred node gets the lease when it has been well for the whole hold
   t.equal(placement.whyYield('l0', true), null, 'unless an operator chose this node')
   const equal = view({ a: 'up', b: 'up' }, ['b'], 'b')
   t.strictSame([equal.at(0), equal.at(9000)], [null, null])
+})
+
+t.test('public DNS follows the lease, so a host behind NAT keeps it only by its priority', async (t) => {
+  for (const [priority, reason] of [
+    ['100', 'a is behind NAT, and b is not'],
+    ['10', null],
+  ] as const) {
+    const { at, membership } = view({ a: 'up', b: 'up' })
+    membership.set('a', { meta: { lb: 'up', priority, ...NAT_META } })
+    t.strictSame([at(0), at(1000)], [null, reason])
+  }
 })
 
 t.test('from any start, four addresses spread over three nodes and then rest', async (t) => {
