@@ -295,6 +295,9 @@ export class FakeMembership implements Membership {
   coordinate(id: string): Coordinate | null {
     return this.places.get(id) ?? null
   }
+  via(): null {
+    return null
+  }
   rttMs(a: string, b: string): number | null {
     const [from, to] = [this.places.get(a), this.places.get(b)]
     if (!from || !to) return null
