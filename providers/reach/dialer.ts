@@ -64,6 +64,11 @@ export function wayTo({ node, service }: Copy, containerPort = mainPort(service)
   return { kind: 'direct', host: endpoint.address || host, port: endpoint.port }
 }
 
+/** Whether this address of a copy is of no use to others if its host is behind NAT. In another home it may be another machine's. */
+export function isHiddenByNat({ node, service }: Copy, address: string): boolean {
+  return address === node.record.address && service.labels?.['constellation.address'] === undefined
+}
+
 /** Connects this node to a copy of a service, through its tunnel if it has one. */
 export class Dialer {
   readonly #self: { readonly id: PeerId; readonly name: string }

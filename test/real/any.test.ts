@@ -122,6 +122,23 @@ void t.test('one address for a service', { skip, timeout: 190_000 }, async (t) =
     t.notOk(writes.some(({ to }) => to === 'n2'))
   })
 
+  await t.test('reach and DNS show only what a token may read', async (t) => {
+    await register(n3, { Name: 'secret', Port: 1, Tags: ['constellation.any=true'] })
+    await resolve(n1, 'secret.any.constellation')
+    const text = await operator.run('reach db')
+    t.match(text, RegExp(`db +n2 +${ports.get('n2')}/tcp +direct`))
+    t.match(text, RegExp(`${PRIMARY} +${places[0].host}:${places[0].port} +1 +1 +-`))
+    t.match(text, /db +n1 +primary,master +1 +closed/)
+    await t.rejects(operator.run('reach nothing'), /there is no service "nothing"/)
+    const token = await operator.token(['service "db" { policy = "read" }', 'node "n1" { policy = "read" }'])
+    const { text: filtered } = await n1.ask('/api/v1/reach', { headers: { 'x-consul-token': token } })
+    t.match(JSON.parse(filtered).services, [{ name: 'db', copies: [{ node: 'n1' }] }])
+    t.equal((await n1.ask('/api/v1/reach', { headers: {} })).status, 403)
+    await operator.run('access token update dns --policy policy-1')
+    await until(async () => (await dig(n1.ports.dns, 'secret.any.constellation')).includes('NXDOMAIN'))
+    t.same(await digShort(n1.ports.dns, PRIMARY), [places[0].host])
+  })
+
   await t.test('two primaries get no connection, and are a finding', async (t) => {
     await announce(n2, 'primary')
     await until(() => resets().every((count) => count > 0))

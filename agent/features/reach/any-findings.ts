@@ -2,7 +2,7 @@ import type { Catalog, CatalogInstance } from '../../../discovery/catalog/types.
 import { wishesOf, wishOf } from '../../../discovery/catalog/wishes.ts'
 import { livingClaims } from '../../../providers/reach/any/claims.ts'
 import { type AnyName, NAMES_MAX, TAGS_MAX } from '../../../providers/reach/any/names.ts'
-import { ANY_LISTENERS, type AnyProxy } from '../../../providers/reach/any/proxy.ts'
+import type { AnyProxy } from '../../../providers/reach/any/proxy.ts'
 import { asks, copiesOf, type Services } from '../../../providers/reach/any/services.ts'
 import type { LocalListeners } from '../../../providers/reach/listeners.ts'
 import { REACH_LABELS, reachWishes } from '../../../providers/reach/wishes.ts'
@@ -110,10 +110,9 @@ export function nameSource(
   }
 }
 
-/** The error codes of the addresses (`ip:port`) of services at which the agent cannot listen. */
+/** The error codes of the local addresses (`ip:port`) at which the agent cannot listen. */
 export function listenCodes(listeners: Pick<LocalListeners, 'problems'>): ReadonlyMap<string, string> {
-  const own = listeners.problems().filter(({ user }) => user === ANY_LISTENERS)
-  return new Map(own.map(({ address, code }) => [address, code]))
+  return new Map(listeners.problems().map(({ address, code }) => [address, code]))
 }
 
 /** Why the agent does not listen for a name, and what to do; null if it does. */

@@ -1,5 +1,6 @@
 import { join } from 'node:path'
 import type { RecordVersion } from '../../../discovery/catalog/types.ts'
+import { isBehindNat } from '../../../discovery/membership/nat.ts'
 import { MeshError } from '../../../discovery/mesh/errors.ts'
 import type { PeerId } from '../../../discovery/mesh/types.ts'
 import { completeness } from '../../../providers/reach/any/completeness.ts'
@@ -41,9 +42,16 @@ export function anyProxy(host: Host, { listeners, dialer }: Reach, options: () =
     ...host,
     ...{ options, catalog, guard, listeners, dialer },
     self: { id: mesh.id, name: host.node },
+    isBeyondNat: (id) => isBeyondNat(host, id),
     isComplete: completeness(knowledge, clock),
     file: new KeptFile({ path: join(host.config().dataDir, 'any.json'), throttleMs: 50 }, host),
   })
+}
+
+/** Whether another host is behind NAT, and not in the network of this one. Only a direct connection between the two shows that it is. */
+export function isBeyondNat({ mesh, membership }: Pick<Host, 'mesh' | 'membership'>, id: PeerId): boolean {
+  if (id === mesh.id || !isBehindNat(membership.get(id))) return false
+  return !mesh.behindNat || !mesh.connected().includes(id) || mesh.via(id) !== null
 }
 
 async function askVersion(reports: Host['reports'], id: PeerId): Promise<RecordVersion | null> {

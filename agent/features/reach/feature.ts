@@ -1,6 +1,7 @@
 import type { Feature } from '../../contract/feature.ts'
 import { BRIDGE_CODES } from './bridge/findings.ts'
 import { REACH_CODES } from './codes.ts'
+import { reachCommand } from './report/command.ts'
 import { REACH_SETTINGS, type ReachConfig } from './settings.ts'
 
 /** Tunnels to ports that other hosts cannot reach, and one address for each service that asks for it. */
@@ -8,6 +9,13 @@ export const REACH: Feature<ReachConfig> = {
   name: 'reach',
   settings: REACH_SETTINGS,
   codes: { ...REACH_CODES, ...BRIDGE_CODES },
+  commands: [
+    {
+      group: 'Services',
+      summary: 'Show how each copy is reached: direct, tunnel or not at all',
+      build: reachCommand,
+    },
+  ],
   setup: {
     flags: [
       { name: 'bridge', description: 'let containers in bridge networks reach tunnels, by a local route' },

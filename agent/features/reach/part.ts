@@ -8,6 +8,8 @@ import { nameSource, serviceSource } from './any-findings.ts'
 import { localRouteSource } from './bridge/findings.ts'
 import { addBridgeRoute, bridgeSurvey } from './bridge/survey.ts'
 import { listenerSource } from './findings.ts'
+import { reportContext } from './report/context.ts'
+import { addReachRoute } from './report/route.ts'
 import type { ReachConfig } from './settings.ts'
 import { tunnelProbes } from './tunnel-probe.ts'
 
@@ -40,6 +42,7 @@ export function setUp(host: Host<ReachConfig>): void {
   addBridgeRoute(host.routes, bridgeSurvey(host, range))
   host.findings.add(serviceSource(catalog.store))
   host.findings.add(nameSource(node, proxy, reach.listeners))
+  addReachRoute(host.routes, reportContext(host, reach, proxy))
   host.run('tunnels', reach, { startsEarly: true })
   host.run('the addresses of services', proxy, { startsEarly: true })
 }

@@ -42,8 +42,9 @@ export class AddressBook {
   take(name: string, range: AddressRange): string | null {
     const known = this.#entries.get(name)
     if (known !== undefined && range.includes(known.address)) {
-      if (known.idleAt !== null) this.#onChange()
+      if (known.idleAt === null) return known.address
       known.idleAt = null
+      this.#onChange()
       return known.address
     }
     this.#drop(name)

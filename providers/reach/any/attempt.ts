@@ -78,9 +78,7 @@ export async function attempt(
     if (isDeclined || signal.aborted) verdict.undecided()
     else
       verdict.failed(
-        late.signal.aborted
-          ? 'did not accept a connection in time'
-          : `could not be connected: ${messageOf(error)}`,
+        late.signal.aborted ? 'did not accept a connection in time' : `failed: ${messageOf(error)}`,
       )
     return isDeclined ? 'declined' : 'failed'
   } finally {

@@ -16,16 +16,18 @@ import { claims } from './claims.ts'
 import { AnyMetrics } from './metrics.ts'
 import { type AnyName, AnyNames, nameId } from './names.ts'
 import type { PartitionGuard } from './partition-guard.ts'
+import type { Standpoint } from './route.ts'
 import { anyWishes, copiesOf, type Services } from './services.ts'
 
 /** What {@link AnyProxy} works with. */
 export interface AnyCollaborators {
   readonly self: { readonly id: PeerId; readonly name: string }
   readonly options: () => Pick<ReachOptions, 'range' | 'port'>
-  readonly catalog: Services & Pick<Catalog, 'onChange' | 'indexOf'>
+  readonly catalog: Services & Pick<Catalog, 'nodes' | 'onChange' | 'indexOf'>
   readonly membership: Pick<Membership, 'rttMs' | 'onChange'>
   /** Whether this node has heard of all copies since its start. */
   readonly isComplete: () => boolean
+  readonly isBeyondNat: Standpoint['isBeyondNat']
   readonly guard: Pick<PartitionGuard, 'look' | 'doubts' | 'isJustLost'>
   readonly listeners: Pick<LocalListeners, 'set' | 'isListening'>
   readonly dialer: Pick<Dialer, 'dial'>
@@ -37,7 +39,7 @@ export interface AnyCollaborators {
 }
 
 /** The name under which these addresses use the listeners. */
-export const ANY_LISTENERS = 'any'
+const ANY_LISTENERS = 'any'
 /** The verdicts of the guard follow time, not events. */
 const LOOK_MS = 200
 
@@ -156,23 +158,23 @@ export class AnyProxy implements ProxyNames {
   }
 
   #balancerFor({ key }: AnyName): Balancer {
-    const { self, guard } = this.#with
-    const blank = { copies: [], isNearest: false, standpoint: { node: self.name, isComplete: false, guard } }
+    const blank = { copies: [], isNearest: false, standpoint: this.#standpoint(false) }
     const make = () => ({ balancer: new Balancer(blank, this.#forBalancers), seen: [] })
     return this.#balancers.getOrInsertComputed(key, make).balancer
   }
 
   #route(): void {
-    const { catalog, self, guard, isComplete } = this.#with
+    const { catalog, guard, isComplete } = this.#with
     const named = new Map(this.names.all.values().map(({ key, wish }) => [key, wish]))
     for (const [key, { balancer }] of this.#balancers)
       if (!named.has(key) && balancer.isIdle) this.#balancers.delete(key)
     const all = [...this.#balancers].map(([key, entry]) => ({ key, entry, copies: copiesOf(catalog, key) }))
-    const standpoint = { node: self.name, isComplete: all.length > 0 && isComplete(), guard }
+    const standpoint = this.#standpoint(all.length > 0 && isComplete())
     const watched = all.flatMap(({ copies }) => (standpoint.isComplete && copies.some(claims) ? copies : []))
     guard.look(new Set(watched.flatMap((copy) => this.#otherHostOf(copy))))
     for (const { key, entry, copies } of all) {
       const verdicts = copies.flatMap(({ node: { record } }) => [
+        standpoint.isBeyondNat(record.id),
         guard.doubts(record.id),
         guard.isJustLost(record.id),
       ])
@@ -182,6 +184,11 @@ export class AnyProxy implements ProxyNames {
       entry.seen = seen
       entry.balancer.update({ copies, isNearest: named.get(key)?.isNearest ?? false, standpoint })
     }
+  }
+
+  #standpoint(isComplete: boolean): Standpoint {
+    const { self, guard, isBeyondNat } = this.#with
+    return { node: self.name, isComplete, guard, isBeyondNat }
   }
 
   /** A declared node has no agent to ask. */

@@ -1,5 +1,7 @@
 import type { CatalogInstance } from '../../../discovery/catalog/types.ts'
-import { wayTo } from '../dialer.ts'
+import type { PeerId } from '../../../discovery/mesh/types.ts'
+import { isLoopback } from '../../docker/endpoints.ts'
+import { isHiddenByNat, wayTo } from '../dialer.ts'
 import { mayConnect } from '../wishes.ts'
 import { claims, isExclusive, livingClaims, PRIMARY } from './claims.ts'
 import type { PartitionGuard } from './partition-guard.ts'
@@ -22,6 +24,8 @@ export interface Standpoint {
   /** Whether it has heard of all copies since its start. */
   readonly isComplete: boolean
   readonly guard: Pick<PartitionGuard, 'doubts' | 'isJustLost'>
+  /** Whether another host is behind NAT, and not in the network of this one. */
+  isBeyondNat(host: PeerId): boolean
 }
 
 /** The route of a tag, which is in lower case or "", among all copies of a service. */
@@ -31,21 +35,30 @@ export function routeOf(copies: readonly CatalogInstance[], tag: string, standpo
     tag === '' || service.tags.some((each) => each.toLowerCase() === tag)
   // A copy that has left the catalog may still be finishing its requests, so it ends its connections itself.
   const lost = new Set(copies.filter((copy) => !hasTag(copy)).map(copyKey))
-  return { ...usable(copies.filter(hasTag), tag, standpoint.node), keeps: (copy) => !lost.has(copy) }
+  return { ...usable(copies.filter(hasTag), tag, standpoint), keeps: (copy) => !lost.has(copy) }
 }
 
 /** Why a copy gets no new connection from this node, whatever its tags are; null if it may. It completes "the copy …". */
-export function whyUnusable(copy: CatalogInstance, node: string): string | null {
+export function whyUnusable(
+  copy: CatalogInstance,
+  { node, isBeyondNat }: Pick<Standpoint, 'node' | 'isBeyondNat'>,
+): string | null {
   if (!asks(copy)) return 'lacks constellation.any'
   if (!copy.node.alive) return 'is on a failed node'
   if (copy.node.cordoned) return 'is on a cordoned node'
   if (copy.status === 'critical') return 'fails a check or is in maintenance'
   if (!mayConnect(copy.service, node, copy.node.record.name))
     return 'does not name this node in constellation.reach.nodes'
-  return wayTo(copy).kind === 'none' ? 'has no port that can be reached' : null
+  const way = wayTo(copy)
+  if (way.kind === 'none') return 'has no port that can be reached'
+  const { id, name, address } = copy.node.record
+  if (way.kind === 'tunnel' || name === node) return null
+  if (isLoopback(way.host) && !isLoopback(address)) return 'has an address for its own host only'
+  return isBeyondNat(id) && isHiddenByNat(copy, way.host) ? 'is behind NAT without a tunnel' : null
 }
 
-function exclusiveRoute(copies: readonly CatalogInstance[], { node, isComplete, guard }: Standpoint): Route {
+function exclusiveRoute(copies: readonly CatalogInstance[], standpoint: Standpoint): Route {
+  const { isComplete, guard } = standpoint
   const closed = (why: string): Route => ({ copies: [], why, keeps: () => false })
   if (!isComplete) return closed('this agent has not heard of all copies since its start')
   if (copies.some(({ node }) => guard.doubts(node.record.id)))
@@ -58,18 +71,22 @@ function exclusiveRoute(copies: readonly CatalogInstance[], { node, isComplete, 
   if (holder === undefined) {
     // A check that fails for a moment ends nothing, as long as no other copy takes over.
     const kept = new Set(claimants.filter(({ node }) => node.alive).map(copyKey))
-    return { ...usable(claimants, PRIMARY, node), keeps: (copy) => kept.has(copy) }
+    return { ...usable(claimants, PRIMARY, standpoint), keeps: (copy) => kept.has(copy) }
   }
   if (claimants.some(({ node }) => !node.alive && guard.isJustLost(node.record.id)))
     return closed('the host of the former primary was lost seconds ago, and its side may still use it')
   const held = copyKey(holder)
-  return { ...usable([holder], PRIMARY, node), keeps: (copy) => copy === held }
+  return { ...usable([holder], PRIMARY, standpoint), keeps: (copy) => copy === held }
 }
 
-function usable(tagged: readonly CatalogInstance[], tag: string, node: string): Omit<Route, 'keeps'> {
-  const copies = tagged.filter((copy) => whyUnusable(copy, node) === null)
+function usable(
+  tagged: readonly CatalogInstance[],
+  tag: string,
+  standpoint: Standpoint,
+): Omit<Route, 'keeps'> {
+  const copies = tagged.filter((copy) => whyUnusable(copy, standpoint) === null)
   if (copies.length > 0) return { copies, why: null }
   if (tagged.length === 0) return { copies, why: tag === '' ? 'there is no copy' : 'no copy has the tag' }
-  const reasons = [...new Set(tagged.map((copy) => whyUnusable(copy, node)))].join(', or ')
+  const reasons = [...new Set(tagged.map((copy) => whyUnusable(copy, standpoint)))].join(', or ')
   return { copies, why: `${tagged.length === 1 ? 'its copy' : 'each copy'} ${reasons}` }
 }

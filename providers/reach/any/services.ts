@@ -1,4 +1,5 @@
-import type { Catalog, CatalogInstance } from '../../../discovery/catalog/types.ts'
+import type { Catalog, CatalogInstance, NodeRecord } from '../../../discovery/catalog/types.ts'
+import { compareText } from '../../../runtime/text.ts'
 import { reachWishes } from '../wishes.ts'
 
 /** What is read of the catalog. */
@@ -17,6 +18,9 @@ export interface AnyWish {
 
 const DNS_LABEL = /^[a-z0-9]([a-z0-9_-]{0,61}[a-z0-9])?$/
 
+/** Every agent looks at each change of any service, so it goes through only the records that are new. */
+const askingIn = new WeakMap<NodeRecord, readonly string[]>()
+
 /** Whether a copy has `constellation.any`. */
 export function asks({ service }: Pick<CatalogInstance, 'service'>): boolean {
   return reachWishes(service).any !== null
@@ -33,11 +37,15 @@ export function copiesOf(catalog: Services, service: string): readonly CatalogIn
 }
 
 /** The services of which a copy has `constellation.any`, by their names in lower case. */
-export function anyWishes(catalog: Services): ReadonlyMap<string, AnyWish> {
-  const all = catalog
-    .services()
-    .keys()
-    .flatMap((name) => catalog.instances(name).filter(asks))
+export function anyWishes(catalog: Pick<Catalog, 'nodes' | 'instances'>): ReadonlyMap<string, AnyWish> {
+  const names = catalog
+    .nodes()
+    .flatMap(({ record }) =>
+      askingIn.getOrInsertComputed(record, () =>
+        [...record.services.values()].flatMap((service) => (asks({ service }) ? service.name : [])),
+      ),
+    )
+  const all = [...new Set(names)].sort(compareText).flatMap((name) => catalog.instances(name).filter(asks))
   const wishes = new Map<string, AnyWish>()
   for (const [key, copies] of Map.groupBy(all, ({ service }) => service.name.toLowerCase())) {
     const each = copies.map(({ service }) => reachWishes(service))

@@ -15,6 +15,7 @@ import { addDockerRoutes } from '../../../agent/features/docker/routes.ts'
 import { addNotifyRoutes } from '../../../agent/features/notify/routes.ts'
 import { addDnsRoutes } from '../../../agent/features/public-dns/routes.ts'
 import { addBridgeRoute } from '../../../agent/features/reach/bridge/survey.ts'
+import { addReachRoute } from '../../../agent/features/reach/report/route.ts'
 import { addRebootRoutes } from '../../../agent/features/reboot/routes.ts'
 import { addRolesRoutes } from '../../../agent/features/roles/routes.ts'
 import { OwnTraefik } from '../../../agent/features/traefik/own-traefik.ts'
@@ -30,8 +31,11 @@ import { AuditLog } from '../../../agent/security/audit/audit-log.ts'
 import { RequestLimits } from '../../../agent/security/limits/request-limits.ts'
 import { ClusterEventLog } from '../../../agent/telemetry/cluster-events/event-log.ts'
 import { KeyBackup } from '../../../consensus/forwarding/key-backup.ts'
+import type { Catalog } from '../../../discovery/catalog/types.ts'
 import { GossipEvents } from '../../../discovery/events/gossip-events.ts'
 import { NodeReports } from '../../../discovery/mesh/reports.ts'
+import { AddressBook } from '../../../providers/reach/any/address-book.ts'
+import { AnyNames } from '../../../providers/reach/any/names.ts'
 import { HeldPolls } from '../../../providers/traefik/held-polls.ts'
 import { systemClock } from '../../../runtime/clock.ts'
 import { FakeNetwork } from '../../discovery/fake-mesh.ts'
@@ -102,7 +106,10 @@ interface FeatureFakes {
   readonly publicDns?: Parameters<typeof addDnsRoutes>[1]
 }
 
-function featuresOver({ traefik: given, docker = null, publicDns }: FeatureFakes): FeatureInterfaces {
+function featuresOver(
+  { traefik: given, docker = null, publicDns }: FeatureFakes,
+  catalog: Catalog,
+): FeatureInterfaces {
   const own = new OwnTraefik(
     { dataDir: tmpdir(), bootId: null },
     { isReady: () => true, now: systemClock.now, log: pino({ level: 'silent' }) },
@@ -115,6 +122,19 @@ function featuresOver({ traefik: given, docker = null, publicDns }: FeatureFakes
   const routes = { add: (route: RouteSpec) => all.push(route) }
   addDockerRoutes(routes, docker)
   addTraefikRoutes(routes, 'n1', traefik)
+  addReachRoute(routes, {
+    catalog,
+    readiness: { complete: true, whenComplete: async () => true },
+    sources: () => ({
+      ...{ node: 'n1', domain: 'constellation', hasTunnels: false, listenCodes: new Map() },
+      proxy: {
+        names: new AnyNames(new AddressBook(systemClock, () => {}), systemClock),
+        balancerOf: () => undefined,
+      },
+      isBeyondNat: () => false,
+      via: () => null,
+    }),
+  })
   addBridgeRoute(routes, async () => ({ range: '127.64.0.0/10', missing: [] }))
   addPollersRoute(routes, { ask: async () => ({ pollers: [], missing: [] }) })
   addDnsRoutes(routes, publicDns ?? { ask: async () => ({ node: 'n1', writer: null, zones: [] }) })
@@ -208,7 +228,7 @@ export function harness(
       revocations: { list: () => [], revoke: async (id) => ({ id, name: id, unconfirmed: [] }) },
       migration: { run: async () => ({ outcome: 'already', pauseMs: 0, absent: [] }) },
       leaseMoves: { move: () => Promise.reject(new Error('there is no lease')), history: async () => [] },
-      features: featuresOver(overrides),
+      features: featuresOver(overrides, catalog),
       readiness: {
         ready: () => true,
         reasons: () => [],

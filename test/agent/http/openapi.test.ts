@@ -224,6 +224,7 @@ t.test('every route is described, with its permission', async (t) => {
     'GET /api/v1/traefik/explain',
     'GET /api/v1/traefik/pollers',
     'GET /api/v1/bridge',
+    'GET /api/v1/reach',
     'GET /',
     'GET /healthz',
     'GET /readyz',

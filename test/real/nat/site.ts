@@ -42,7 +42,12 @@ export class Site {
 
   /** Starts the agent. It has a service of its name, which is its own HTTP interface behind a tunnel. */
   async start(): Promise<void> {
-    const service = { name: this.name, address: '127.0.0.1', port: 8500, tags: ['constellation.tunnel=true'] }
+    const service = {
+      name: this.name,
+      address: '127.0.0.1',
+      port: 8500,
+      tags: ['constellation.tunnel=true', 'constellation.any=true'],
+    }
     await mkdir(join(this.folder, 'services'), { recursive: true })
     await writeFile(join(this.folder, 'services/own.json'), JSON.stringify({ service }))
     this.#agent = this.#launch(['agent'], 300_000)

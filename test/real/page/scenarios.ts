@@ -4,6 +4,7 @@ import { signingIn } from './access.ts'
 import { hostActions, keyActions, oddNames, settingActions } from './actions.ts'
 import { brokenServices, lostHosts } from './faults.ts'
 import { largeCluster } from './large.ts'
+import { reachedServices } from './reach.ts'
 import { launch, Visitor } from './visitor.ts'
 
 const TIMEOUT_MS = 240_000
@@ -16,6 +17,7 @@ clusterTest('the page of a real cluster', { nodes: 3, timeoutMs: TIMEOUT_MS }, a
   t.teardown(() => visitor.page.close())
   const scenarios = {
     'it tells of a failing check and a wrong label': brokenServices,
+    'it tells how a service is reached': reachedServices,
     'what users wrote stays text': oddNames,
     'hosts and copies are taken out, and a lease moves': hostActions,
     'keys are edited, exported and imported': keyActions,

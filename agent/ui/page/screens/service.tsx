@@ -13,6 +13,7 @@ import { Findings } from '../parts/findings.tsx'
 import { Graph } from '../parts/graph.tsx'
 import { Await, Head, Section, Table } from '../parts/layout.tsx'
 import { WhatMoved } from '../parts/moments.tsx'
+import { ServiceReachSections } from '../parts/reach.tsx'
 import { Named, Outputs, Prose, State } from '../parts/text.tsx'
 import { maintenance } from '../questions/hosts.tsx'
 
@@ -56,6 +57,7 @@ export function ServiceScreen({
       <Section title="Instances">
         <Copies service={row} cluster={cluster} />
       </Section>
+      <ServiceReachSections name={name} />
       <Section title="Routers">
         <Graph service={row} />
         {row.routers.length === 0 && (

@@ -7,6 +7,7 @@ import { searchText, servicesCsv } from '../data/services.ts'
 import { counted, matches, tally } from '../data/words.ts'
 import { HostTable } from '../parts/host-table.tsx'
 import { Head, Section } from '../parts/layout.tsx'
+import { IndirectServices } from '../parts/reach.tsx'
 import { IdleContainers, ServiceTable } from '../parts/service-table.tsx'
 
 export function ServicesScreen({
@@ -42,6 +43,7 @@ export function ServicesScreen({
           empty={isAll ? undefined : 'No service has this in its name, hosts, rules or containers.'}
         />
       </Section>
+      <IndirectServices shown={rows} />
       <IdleContainers hosts={cluster.hosts} search={search} />
     </>
   )
