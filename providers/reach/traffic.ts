@@ -25,12 +25,15 @@ interface TrafficCollaborators {
 /** A stopping agent has nine seconds for everything. */
 const DRAIN_MS_MAX = 3_000
 const QUIET_MS = 100
+/** A new connection is silent until its request has come, which on a busy host takes longer than `QUIET_MS`. */
+const FRESH_MS = 1_000
 
 /** All connections that this agent carries: how many there may be, and how they end when it stops. */
 export class Traffic {
   readonly #with: TrafficCollaborators & { readonly pace: Pace }
   readonly #splices = new Set<Splice>()
   #isStopping = false
+  #admittedAtMs = Number.NEGATIVE_INFINITY
 
   constructor(collaborators: TrafficCollaborators) {
     this.#with = { ...collaborators, pace: new Pace() }
@@ -38,11 +41,12 @@ export class Traffic {
 
   /** Counts the connection of a client until it closes. @throws ReachError `RCH_BUSY` */
   admit(client: Duplex): void {
-    const { metrics, options } = this.#with
+    const { clock, metrics, options } = this.#with
     if (this.#isStopping) throw new ReachError('RCH_BUSY', 'the agent stops')
     if (metrics.connections >= options().connectionsMax || metrics.bufferedBytes > BUFFERED_BYTES_MAX)
       throw new ReachError('RCH_BUSY', 'the agent carries as much as it may')
     metrics.connections++
+    this.#admittedAtMs = clock.now()
     client.once('close', () => metrics.connections--)
   }
 
@@ -69,6 +73,7 @@ export class Traffic {
     while (metrics.connections > 0 && clock.now() < endMs) {
       const before = moved()
       await new Promise<void>((resolve) => clock.after(QUIET_MS, resolve))
+      if (clock.now() < this.#admittedAtMs + FRESH_MS) continue
       if (moved() === before && !this.#splices.values().some(({ awaitsAnswer }) => awaitsAnswer)) break
     }
     for (const splice of this.#splices) splice.reset()

@@ -33,12 +33,16 @@ const PATIENCE_MS = 400
 const SPARES_MAX = 3
 /** An address that two tunnels had stays closed until Traefik has surely dropped the one that moved. */
 const DISPUTED_MS = 5_000
+/** The port for retries of a tunnel that has gone stays open until Traefik has surely dropped it. */
+const LINGER_MS = 5_000
 
 /** The caller's end of tunnels: a listener for each tunnel of each living node. */
 export class Entrances {
   readonly #with: EntrancesCollaborators
   /** Until when an address stays closed. */
   readonly #disputed = new Map<string, number>()
+  /** By `ip:port`, the ports for retries. `untilMs` is set once the tunnel has gone. */
+  #retryPorts = new Map<string, { readonly claim: Claim; readonly untilMs?: number }>()
   #timer: Timer | null = null
 
   constructor(collaborators: EntrancesCollaborators) {
@@ -53,34 +57,60 @@ export class Entrances {
     const nowMs = clock.now()
     for (const [address, untilMs] of this.#disputed) if (untilMs <= nowMs) this.#disputed.delete(address)
     const wanted = new Map<string, Receiver>()
+    const lingering = this.#lingering(nowMs)
+    this.#retryPorts = new Map(lingering)
     for (const [address, all] of claims.current()) {
       const [claim, rival] = all.filter(({ node }) => node.alive)
       if (rival !== undefined) this.#disputed.set(address, nowMs + DISPUTED_MS)
       if (claim === undefined || this.#disputed.has(address) || !ranges.some((range) => isIn(range, address)))
         continue
       const { port, retryPort } = claim.tunnel
-      wanted.set(`${address}:${port}`, (client) => this.#connect(client, claim, []))
-      if (retryPort !== undefined)
-        wanted.set(`${address}:${retryPort}`, (client) => this.#connect(client, claim, this.#spares(claim)))
+      wanted.set(`${address}:${port}`, (client) => this.#connect(client, claim, claim, []))
+      if (retryPort === undefined) continue
+      const at = `${address}:${retryPort}`
+      this.#retryPorts.set(at, { claim })
+      wanted.set(at, (client) => this.#connect(client, claim, claim, this.#spares(claim)))
     }
+    for (const [at, { claim }] of lingering) wanted.set(at, (client) => this.#standIn(client, claim))
     listeners.set(TUNNEL_LISTENERS, wanted)
     this.#timer?.cancel()
-    this.#timer = this.#disputed.size === 0 ? null : clock.after(DISPUTED_MS, () => this.update())
+    const ends = [...this.#disputed.values(), ...lingering.map(([, { untilMs }]) => untilMs)]
+    const nextMs = ends.reduce((first, end) => Math.min(first, end), Number.POSITIVE_INFINITY)
+    this.#timer = ends.length === 0 ? null : clock.after(nextMs - nowMs, () => this.update())
   }
 
   stop(): void {
     this.#timer?.cancel()
   }
 
-  #connect(client: Socket, claim: Claim, spares: Iterable<Copy>): void {
+  /**
+   * The ports for retries whose tunnel has just gone, and which another copy can serve. Closing a listener resets the connections
+   * that the kernel has accepted for it, and Traefik does not repeat a request that it has sent there.
+   */
+  #lingering(nowMs: number): (readonly [string, { readonly claim: Claim; readonly untilMs: number }])[] {
+    const claims = this.#with.claims.current()
+    return [...this.#retryPorts].flatMap(([at, { claim, untilMs = nowMs + LINGER_MS }]) => {
+      if (untilMs <= nowMs || claims.get(claim.tunnel.address)?.some(({ node }) => node.alive)) return []
+      const [spare] = this.#spares(claim)
+      return spare === undefined ? [] : [[at, { claim, untilMs }] as const]
+    })
+  }
+
+  #standIn(client: Socket, claim: Claim): void {
+    const [first, ...more] = this.#spares(claim)
+    if (first === undefined) resetEnd(client)
+    else this.#connect(client, claim, first, more)
+  }
+
+  #connect(client: Socket, claim: Claim, first: Copy, spares: Iterable<Copy>): void {
     const { dialer, membership, clock, metrics } = this.#with
-    const rttMs = membership.rttMs(membership.local().id, claim.node.record.id) ?? 0
+    const rttMs = membership.rttMs(membership.local().id, first.node.record.id) ?? 0
     const { containerPort } = claim.tunnel
     // Copies outside containers each have a port of their own.
     const port = containerPort === mainPort(claim.service) ? undefined : containerPort
     const dial = (copy: Copy, signal: AbortSignal): Promise<Line> => dialer.dial(copy, signal, port)
     const times = { patienceMs: PATIENCE_MS + rttMs, limitMs: CONNECT_MS }
-    void firstLine(claim, spares, { dial, clock, ...times }).then((won) => {
+    void firstLine(first, spares, { dial, clock, ...times }).then((won) => {
       if (won === null) return resetEnd(client)
       if (won.copy !== claim) metrics.retries.inc()
       won.line.join(client)

@@ -204,6 +204,39 @@ t.test('an owner that stops lets a request have its answer', async (t) => {
   await stopped
 })
 
+t.test('an owner that stops waits for the request of a connection that it has just accepted', async (t) => {
+  const {
+    all: [, b],
+    announce,
+  } = await hosts(t, ['a', 'b'])
+  const { port, sockets } = await serve(t, (socket) => socket.once('data', () => socket.end('answer')))
+  const client = (await announce(b, 'web', { port })).dial()
+  await until(() => sockets.size > 0)
+  const stopped = b.reach.stop()
+  setTimeout(() => client.end('GET'), 400)
+  t.same(await outcome(client), { text: 'answer', end: 'fin' })
+  await stopped
+})
+
+t.test('the port for retries outlives its owner for a while, if an equal copy is there', async (t) => {
+  const {
+    all: [a, b, c],
+    announce,
+  } = await hosts(t, ['a', 'b', 'c'])
+  const copy = async (host) =>
+    announce(host, 'web', { port: (await serve(t, (socket) => socket.end(host.name))).port, tags: ROUTED })
+  const [ofB, ofC] = [await copy(b), await copy(c)]
+  const listeners = (count) => until(async () => (await a.metric('listeners', { state: 'open' })) <= count)
+  a.membership.set(b.mesh.id, { status: 'left' })
+  await listeners(3)
+  t.same(await outcome(ofB.dial(ofB.retryPort)), { text: 'c', end: 'fin' })
+  t.equal((await outcome(ofB.dial())).end, 'ECONNREFUSED')
+  await listeners(2)
+  a.membership.set(c.mesh.id, { status: 'left' })
+  await listeners(1)
+  t.equal((await outcome(ofC.dial(ofC.retryPort))).end, 'ECONNREFUSED')
+})
+
 t.test('nobody listens at a disputed address, or at one outside the range', async (t) => {
   const {
     all: [a, b, c],
