@@ -88,11 +88,11 @@ const BAD: readonly (readonly [yaml: string, ...lines: string[]])[] = [
   ['<<: { http: {} }', `F:1: <<: unknown key; allowed: ${SECTIONS}`],
   [
     'providers:\n  dokcer: {}',
-    'F:2: providers.dokcer: unknown key; did you mean "docker"? allowed: files, tailscale, warp, docker, reach, traefik, cloudflare, rfc2136, dns_webhook',
+    'F:2: providers.dokcer: unknown key; did you mean "docker"? allowed: files, tailscale, warp, docker, reach, roles, traefik, cloudflare, rfc2136, dns_webhook',
   ],
   [
     'providers: { route53: {} }',
-    'F:1: providers.route53: unknown key; allowed: files, tailscale, warp, docker, reach, traefik, cloudflare, rfc2136, dns_webhook',
+    'F:1: providers.route53: unknown key; allowed: files, tailscale, warp, docker, reach, roles, traefik, cloudflare, rfc2136, dns_webhook',
   ],
   [
     'providers: { traefik: { entrypoints: [web] } }',
