@@ -85,15 +85,13 @@ export class LocalRecord implements LocalCatalog {
    */
   async open(identity: LocalIdentity): Promise<void> {
     const { services: stored, checks: kept } = await this.#file.load()
-    const services = stored.map((service) => this.#amended(service))
-    const checks = this.#withLastResults(
-      kept,
-      [...services, ...kept].map(sizeOf).reduce((a, b) => a + b, 0),
-    )
     const { id, name, address, meta, incarnation } = identity
     this.#bytes.clear()
     this.#bytesTotal = 0
-    for (const service of services) this.#count(serviceKey(service.id), service)
+    for (const service of stored) this.#count(serviceKey(service.id), service)
+    for (const check of kept) this.#count(checkKey(check.id), check)
+    const services = stored.map((service) => this.#amendedAsFits(service))
+    const checks = this.#withLastResults(kept, this.#bytesTotal)
     for (const check of checks) this.#count(checkKey(check.id), check)
     this.#record = Object.freeze({
       id,
@@ -146,7 +144,10 @@ export class LocalRecord implements LocalCatalog {
 
   /** Adds or replaces an instance. @throws CatalogError `CAT_INVALID` or `CAT_TOO_LARGE`, without any change */
   putService(service: ServiceInstance): void {
-    const next = this.#amended(readService(service))
+    this.#put(this.#amendments.reduce(amended, readService(service)))
+  }
+
+  #put(next: ServiceInstance): void {
     const record = this.#registered()
     if (sameEntry(record.services.get(next.id), next)) return
     this.#reserve(serviceKey(next.id), next, `service ${next.id}`)
@@ -160,21 +161,27 @@ export class LocalRecord implements LocalCatalog {
   amend(amendment: Amendment): () => void {
     this.#amendments.push(amendment)
     return () => {
-      for (const service of this.#record?.services.values() ?? []) {
-        if (amendment(service) === service) continue
-        try {
-          this.putService(service)
-        } catch (error) {
-          if (!(error instanceof CatalogError)) throw error
-          this.#log.warn({ service: service.name }, error.message)
-        }
-      }
+      for (const service of this.#record?.services.values() ?? [])
+        if (amendment(service) !== service) this.#put(this.#amendedAsFits(service))
     }
   }
 
-  #amended(service: ServiceInstance): ServiceInstance {
-    const next = this.#amendments.reduce((each, amendment) => amendment(each), service)
-    return next === service ? service : readService(next)
+  /**
+   * Amends an instance that the record has already, and counts its new size. An amendment that does not fit is left out, because
+   * other nodes would refuse the whole record. The others still apply, since one may take the tag `primary` away.
+   */
+  #amendedAsFits(service: ServiceInstance): ServiceInstance {
+    return this.#amendments.reduce((before, amendment) => {
+      try {
+        const next = amended(before, amendment)
+        if (next !== before) this.#reserve(serviceKey(next.id), next, `service ${next.id}`)
+        return next
+      } catch (error) {
+        if (!(error instanceof CatalogError)) throw error
+        this.#log.warn({ service: service.name }, error.message)
+        return before
+      }
+    }, service)
   }
 
   removeService(id: string): boolean {
@@ -340,6 +347,12 @@ export function doesNotFit(what: string, bytes: number): CatalogError {
     'CAT_TOO_LARGE',
     `${what} does not fit: with it the services and checks of this node would have ${bytes} bytes as JSON, the limit is ${LIMITS.recordBytes}`,
   )
+}
+
+/** @throws CatalogError `CAT_INVALID` */
+function amended(service: ServiceInstance, amendment: Amendment): ServiceInstance {
+  const next = amendment(service)
+  return next === service ? service : readService(next)
 }
 
 function outputCharsMax(checks: number): number {

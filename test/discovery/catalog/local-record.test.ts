@@ -2,6 +2,7 @@ import { readFile, stat, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { pino } from 'pino'
 import t from 'tap'
+import { LIMITS } from '../../../discovery/catalog/limits.ts'
 import { LocalRecord } from '../../../discovery/catalog/local-record.ts'
 import { NOT_RUN_OUTPUT } from '../../../discovery/catalog/services-file.ts'
 import { tempDir } from '../temp-dir.ts'
@@ -234,4 +235,44 @@ t.test('nothing works before it is open', async (t) => {
   const local = new LocalRecord({ dataDir: tempDir(t) }, { log })
   t.throws(() => local.record(), { code: 'CAT_NOT_STARTED' })
   t.throws(() => local.putService(service('web-1')), { code: 'CAT_NOT_STARTED' })
+})
+
+t.test('an instance is loaded without an amendment that the record cannot hold', async (t) => {
+  const dataDir = tempDir(t)
+  const full = await opened(dataDir)
+  const tags = ['x'.repeat(500)]
+  t.throws(
+    () => {
+      for (let i = 0; ; i++) full.putService(service(`web-${i}`, { tags }))
+    },
+    { code: 'CAT_TOO_LARGE' },
+  )
+  await full.flush()
+  const reopened = async (more: readonly string[]) => {
+    const local = new LocalRecord({ dataDir }, { log })
+    local.amend((each) => ({ ...each, tags: [...tags, ...more] }))
+    await local.open(identity)
+    return [...local.record().services.values()]
+  }
+  const services = await reopened(['y'])
+  t.equal(services.length, full.record().services.size)
+  t.ok(
+    services.reduce((sum, each) => sum + JSON.stringify(each).length, 0) <= LIMITS.recordBytes,
+    'other nodes accept the record',
+  )
+  t.ok(services.some((each) => each.tags.includes('y')))
+  t.same((await reopened(Array(LIMITS.tags).fill('y')))[0].tags, tags, 'the agent starts')
+})
+
+t.test('an amendment without room does not hold up another', async (t) => {
+  const local = new LocalRecord({ dataDir: tempDir(t) }, { log })
+  const wanted = { more: [] as string[], without: '' }
+  local.amend((each) => ({ ...each, tags: [...each.tags, ...wanted.more] }))
+  const again = local.amend((each) => ({ ...each, tags: each.tags.filter((tag) => tag !== wanted.without) }))
+  await local.open(identity)
+  local.putService(service('db', { tags: ['primary'] }))
+  Object.assign(wanted, { more: Array(LIMITS.tags + 1).fill('y'), without: 'primary' })
+  again()
+  t.same(local.record().services.get('db').tags, [])
+  await local.flush()
 })
