@@ -148,6 +148,7 @@ export const LABELS: Readonly<Record<string, Reader>> = {
 const FAILING_CLOSED: ReadonlyMap<string, string> = new Map([
   ['requires', 'is met by no node'],
   ['tunnel', 'counts as false'],
+  ['reach.nodes', 'admits no other node'],
 ])
 
 interface Alias {

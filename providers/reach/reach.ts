@@ -25,7 +25,7 @@ export interface ReachCollaborators {
   readonly options: () => ReachOptions
   readonly mesh: Pick<Mesh, 'id' | 'sockets'>
   readonly membership: Pick<Membership, 'get' | 'local' | 'rttMs' | 'onChange'>
-  readonly catalog: Pick<Catalog, 'index' | 'nodes' | 'instances' | 'onChange'>
+  readonly catalog: Pick<Catalog, 'indexOf' | 'nodes' | 'instances' | 'onChange'>
   readonly local: Pick<LocalRecord, 'record' | 'amend' | 'onChange'>
   /** Where this host reaches a port of a running container; else null. */
   readonly containerPlace: (instance: string, containerPort: number) => HostPort | null
@@ -83,7 +83,7 @@ export class Reach {
     const { catalog, local } = this.#with
     this.carriers.start()
     this.#subscriptions = [
-      catalog.onChange({ kind: 'all' }, () => this.#updateSoon()),
+      catalog.onChange({ kind: 'services' }, () => this.#updateSoon()),
       local.onChange(() => this.#exits.review()),
     ]
     this.reconfigure()

@@ -1,3 +1,4 @@
+import { LIMITS } from '../../discovery/catalog/limits.ts'
 import { type Wisher, wishesOf } from '../../discovery/catalog/wishes.ts'
 import { messageOf } from '../../runtime/errors.ts'
 import { parseBool } from '../traefik/syntax/scalars.ts'
@@ -44,8 +45,11 @@ export const REACH_LABELS = {
     return isOn ? 'balanced' : null
   },
   'any.port': (value: string): number => whole(value, 1024, 65_535, 'a port from 1024 on'),
-  // It refuses nothing, because a label that is left out would admit every node.
-  'reach.nodes': (value: string): readonly string[] => words(value.toLowerCase()),
+  // It refuses only what the catalog cannot hold, because a label that is left out would admit every node.
+  'reach.nodes'(value: string): readonly string[] {
+    if (value.length <= LIMITS.labelValueChars) return words(value.toLowerCase())
+    throw new Error(`may have ${LIMITS.labelValueChars} characters, so use * in the names`)
+  },
   'reach.connections': (value: string): number => whole(value, 1, 1_000_000, 'a whole number from 1 on'),
   'reach.rate'(value: string): number {
     const [, number, unit = ''] = /^(\d{1,12}(?:\.\d{1,3})?) ?(?:([kKmMgG]i?)?B)?(?:\/s)?$/.exec(value) ?? []

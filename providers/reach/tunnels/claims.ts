@@ -1,10 +1,4 @@
-import type {
-  Catalog,
-  CatalogNode,
-  NodeRecord,
-  ServiceInstance,
-  Tunnel,
-} from '../../../discovery/catalog/types.ts'
+import type { Catalog, CatalogNode, ServiceInstance, Tunnel } from '../../../discovery/catalog/types.ts'
 import type { Clock } from '../../../runtime/clock.ts'
 
 /** A tunnel as its owner announces it. */
@@ -27,34 +21,36 @@ export function tunnelKey(node: string, service: Pick<ServiceInstance, 'id'>, co
 
 /** Which tunnels the nodes of the catalog announce at which address, and which did so lately. */
 export class Claims {
-  readonly #catalog: Pick<Catalog, 'index' | 'nodes'>
+  readonly #catalog: Pick<Catalog, 'indexOf' | 'nodes'>
   readonly #clock: Pick<Clock, 'now'>
-  readonly #ofRecord = new WeakMap<NodeRecord, readonly Omit<Claim, 'node'>[]>()
+  readonly #byNode = new Map<CatalogNode, readonly Claim[]>()
+  readonly #byAddress = new Map<string, readonly Claim[]>()
   #index = 0
-  #byAddress: ReadonlyMap<string, readonly Claim[]> = new Map()
   /** By address, the oldest first. */
   readonly #gone = new Map<string, { readonly key: string; readonly untilMs: number }>()
 
   constructor({
     catalog,
     clock,
-  }: { readonly catalog: Pick<Catalog, 'index' | 'nodes'>; readonly clock: Pick<Clock, 'now'> }) {
+  }: { readonly catalog: Pick<Catalog, 'indexOf' | 'nodes'>; readonly clock: Pick<Clock, 'now'> }) {
     this.#catalog = catalog
     this.#clock = clock
   }
 
   /** The claims by address. An address has several only until their owners have heard of each other. */
   current(): ReadonlyMap<string, readonly Claim[]> {
-    if (this.#index === this.#catalog.index) return this.#byAddress
-    this.#index = this.#catalog.index
-    const before = this.#byAddress
-    // Only an agent serves tunnels, so those of a declared node or service mean nothing.
-    const all = this.#catalog.nodes().flatMap((node) => {
-      const { declared, reported = node.record } = node.record
-      return declared === undefined ? this.#read(reported).map((claim) => ({ ...claim, node })) : []
-    })
-    this.#byAddress = Map.groupBy(all, ({ tunnel }) => tunnel.address)
-    this.#remember(before)
+    const index = this.#catalog.indexOf({ kind: 'services' })
+    if (index === this.#index) return this.#byAddress
+    this.#index = index
+    // Each own instance that is registered asks again, so it reads only the nodes that have changed.
+    const nodes = new Set(this.#catalog.nodes())
+    const outdated = [...this.#byNode].filter(([node]) => !nodes.has(node))
+    for (const node of nodes) if (!this.#byNode.has(node)) this.#add(node)
+    for (const [node, claims] of outdated) this.#remove(node, claims)
+    for (const [address, { untilMs }] of this.#gone) {
+      if (untilMs > this.#clock.now() && this.#gone.size <= REMEMBERED_MAX) break
+      this.#gone.delete(address)
+    }
     return this.#byAddress
   }
 
@@ -75,28 +71,35 @@ export class Claims {
     )
   }
 
-  #read(record: NodeRecord): readonly Omit<Claim, 'node'>[] {
-    return this.#ofRecord.getOrInsertComputed(record, () =>
-      [...record.services.values()].flatMap((service) =>
-        (service.tunnels ?? []).map((tunnel) => ({
-          key: tunnelKey(record.name, service, tunnel.containerPort),
-          service,
-          tunnel,
-        })),
-      ),
+  #add(node: CatalogNode): void {
+    const { name, declared, reported = node.record } = node.record
+    // Only an agent serves tunnels, so those of a declared node or service mean nothing.
+    const claims = [...(declared === undefined ? reported.services.values() : [])].flatMap((service) =>
+      (service.tunnels ?? []).map((tunnel) => ({
+        key: tunnelKey(name, service, tunnel.containerPort),
+        node,
+        service,
+        tunnel,
+      })),
     )
+    this.#byNode.set(node, claims)
+    for (const claim of claims) {
+      const { address } = claim.tunnel
+      this.#byAddress.set(address, [...(this.#byAddress.get(address) ?? []), claim])
+    }
   }
 
-  #remember(before: ReadonlyMap<string, readonly Claim[]>): void {
-    const nowMs = this.#clock.now()
-    for (const [address, [claim]] of before) {
-      if (claim === undefined || this.#byAddress.has(address)) continue
-      this.#gone.delete(address)
-      this.#gone.set(address, { key: claim.key, untilMs: nowMs + QUIET_MS })
-    }
-    for (const [address, { untilMs }] of this.#gone) {
-      if (untilMs > nowMs && this.#gone.size <= REMEMBERED_MAX) break
-      this.#gone.delete(address)
+  #remove(node: CatalogNode, claims: readonly Claim[]): void {
+    this.#byNode.delete(node)
+    for (const claim of claims) {
+      const { address } = claim.tunnel
+      const others = this.#byAddress.get(address)?.filter((each) => each !== claim) ?? []
+      if (others.length > 0) this.#byAddress.set(address, others)
+      else {
+        this.#byAddress.delete(address)
+        this.#gone.delete(address)
+        this.#gone.set(address, { key: claim.key, untilMs: this.#clock.now() + QUIET_MS })
+      }
     }
   }
 }

@@ -13,8 +13,9 @@ import {
 } from '../../../providers/reach/addresses.ts'
 import { Claims } from '../../../providers/reach/tunnels/claims.ts'
 import { OwnTunnels } from '../../../providers/reach/tunnels/own-tunnels.ts'
+import { mayConnect } from '../../../providers/reach/wishes.ts'
 import { renderTraefik } from '../../../providers/traefik/render.ts'
-import { FakeMembership, record, service } from '../../discovery/catalog/fixtures.ts'
+import { check, FakeMembership, record, service } from '../../discovery/catalog/fixtures.ts'
 import { capturedLog } from '../../discovery/mesh/cluster.ts'
 import { FakeTimers } from '../../fake-timers.ts'
 import { fc } from '../../fast-check.ts'
@@ -47,7 +48,7 @@ async function owner(t, { isBehindNat = false, dataDir = mkdtempSync(join(BASE, 
   const web = () => local.record().services.get('web')
   let sequence = 0
   return {
-    ...{ catalog, clock, options, local, again, web, dataDir },
+    ...{ catalog, claims, clock, options, local, again, web, dataDir },
     run(parts) {
       const translation = translate(container({ ...BRIDGE, ...parts }), {
         ...OPTIONS,
@@ -111,6 +112,26 @@ t.test('labels may name ports that the image does not expose', async (t) => {
     status: 'critical',
     tunnels: [],
   })
+})
+
+t.test('a list of nodes that is too long for the catalog admits nobody', async (t) => {
+  const { run, web } = await owner(t)
+  const nodes = Array.from({ length: 500 }, (_, i) => `worker-${i}`).join()
+  const { problems } = run({ labels: { ...ROUTED, 'constellation.reach.nodes': nodes }, exposed: ['80/tcp'] })
+  t.match(problems, [{ about: 'constellation.reach.nodes', message: /admits no other node/ }])
+  t.equal(mayConnect(web(), 'n3', 'n2'), false)
+})
+
+t.test('a change on one node does not go through the tunnels of the others', async (t) => {
+  const { claims, rival, local, run, web } = await owner(t)
+  rival('n1', '127.64.0.1')
+  const ofOther = claims.current().get('127.64.0.1')
+  run({ labels: ROUTED, exposed: ['80/tcp'] })
+  const own = () => claims.current().get(web().tunnels[0].address)
+  const before = own()
+  t.equal(claims.current().get('127.64.0.1'), ofOther)
+  local.putCheck(check('c', 'web'))
+  t.equal(own(), before, 'and the result of a check through none')
 })
 
 t.test('direct addresses win', async (t) => {
