@@ -44,7 +44,7 @@ t.test('what the fuzzer found stays right', async (t) => {
   t.teardown(() => subject.close())
   for (const [name, input, status] of FOUND) {
     await subject.reset()
-    const { wrong, exchange } = await new Run(subject).try(input)
+    const { wrong, exchange } = await new Run(subject).try(input, false)
     t.strictSame(wrong, [], name)
     t.equal(parseAnswers(exchange.received, false).answers[0]?.status, status, name)
   }

@@ -165,8 +165,8 @@ export class Run implements FuzzResult {
     }
   }
 
-  /** Sends one input. */
-  async try(input: Input) {
+  /** Sends one input. If it `mayBeHalf` a request, the client soon closes its side, and a slow server then answers nothing. */
+  async try(input: Input, mayBeHalf = Buffer.isBuffer(input)) {
     const subject = this.#subject
     this.requests++
     const now = String(subject.index)
@@ -177,7 +177,7 @@ export class Run implements FuzzResult {
     const before = this.#contents ?? (await subject.contents())
     subject.take()
     const exchanged = await exchange(subject.port, bytes, {
-      mayBeHalf: Buffer.isBuffer(input),
+      mayBeHalf,
       isParked: async () => (await subject.parked()) > 0,
     })
     await this.#released()
