@@ -4,6 +4,7 @@ import type { CatalogInstance, ServiceInstance, Tunnel } from '../../discovery/c
 import { hostOf } from '../../discovery/host-port.ts'
 import type { PeerId } from '../../discovery/mesh/types.ts'
 import type { Timers } from '../../runtime/clock.ts'
+import { abortable } from '../../runtime/wait.ts'
 import { isLoopback } from '../docker/endpoints.ts'
 import { isIn } from './addresses.ts'
 import type { Connector } from './connector.ts'
@@ -112,7 +113,7 @@ export class Dialer {
       throw new ReachError('RCH_FORBIDDEN', 'constellation.reach.nodes does not name this node')
     return await connector.connect(
       service,
-      { host: await this.#resolve(way.host, copy), port: way.port },
+      { host: await abortable(this.#resolve(way.host, copy), signal), port: way.port },
       signal,
     )
   }

@@ -48,6 +48,8 @@ export class Exits {
         const reset = (): void => splice.reset()
         this.#open.set(reset, { request, from })
         void splice.ended.then(() => this.#open.delete(reset))
+        // The record may have changed while the program was being connected.
+        if (!this.#mayStay(request, from)) reset()
         return splice
       },
     }
@@ -76,13 +78,15 @@ export class Exits {
 
   /** Resets the connections whose tunnel was closed, or whose node is no longer named. Those of a removed instance end with its program. */
   review(): void {
-    const { services } = this.#with.local.record()
-    for (const [reset, { request, from }] of this.#open) {
-      try {
-        if (services.has(request.id)) this.#admitted(request, from)
-      } catch {
-        reset()
-      }
+    for (const [reset, { request, from }] of this.#open) if (!this.#mayStay(request, from)) reset()
+  }
+
+  #mayStay(request: TunnelRequest, from: PeerId): boolean {
+    try {
+      if (this.#with.local.record().services.has(request.id)) this.#admitted(request, from)
+      return true
+    } catch {
+      return false
     }
   }
 

@@ -1,3 +1,6 @@
+import dns from 'node:dns/promises'
+import { syncBuiltinESMExports } from 'node:module'
+import { setImmediate } from 'node:timers/promises'
 import t from 'tap'
 import { LOOPBACK_RANGE, parseRange } from '../../../providers/reach/addresses.ts'
 import { Dialer } from '../../../providers/reach/dialer.ts'
@@ -28,4 +31,17 @@ t.test('the address of a service does not lead into this host, or back to this a
   t.equal(await target({ node: 'n1', address: '127.100.0.1' }), 'RCH_FORBIDDEN')
   t.equal(await target({ tags: ['constellation.reach.nodes=n3'] }), 'RCH_FORBIDDEN')
   t.equal(await target({ port: 0 }), 'RCH_UNKNOWN')
+})
+
+t.test('the signal ends a dial that waits for DNS', async (t) => {
+  t.teardown(syncBuiltinESMExports)
+  t.capture(dns, 'lookup', () => new Promise(() => {}))
+  syncBuiltinESMExports()
+  const collaborators = { connector: {}, clock: new FakeTimers(), metrics: new ReachMetrics() }
+  const late = new AbortController()
+  const dial = new Dialer({ id: 'peer-n1', name: 'n1' }, collaborators as never)
+    .dial(instance({ node: 'n2', address: 'db.invalid' }), late.signal)
+    .catch(({ message }) => message)
+  late.abort(new Error('late'))
+  t.equal(await Promise.race([dial, setImmediate('it waits')]), 'late')
 })

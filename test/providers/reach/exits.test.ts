@@ -1,0 +1,29 @@
+import { PassThrough } from 'node:stream'
+import t from 'tap'
+import { Exits } from '../../../providers/reach/tunnels/exits.ts'
+import { record, service } from '../../discovery/catalog/fixtures.ts'
+
+t.test('a node that is taken off the list while its connection is being made gets a reset', async (t) => {
+  const tunnels = [{ containerPort: 80, address: '127.64.0.1', port: 8513, why: 'nat' }]
+  let nodes = 'n2'
+  let resets = 0
+  const splice = { reset: () => resets++, ended: new Promise(() => {}) }
+  const exits = new Exits({
+    local: {
+      record: () =>
+        record('n1', 1, [service('db', { tunnels, tags: [`constellation.reach.nodes=${nodes}`] })]),
+    },
+    membership: { get: (name) => ({ name }) },
+    connector: { connect: async () => ({ join: () => splice }) },
+  } as never)
+  const connect = () =>
+    exits.connect({ service: service('db').name, id: 'db', port: 80 }, 'n2', new AbortController().signal)
+  const [early, late] = [await connect(), await connect()]
+  early.join(new PassThrough())
+  t.equal(resets, 0)
+  nodes = 'n3'
+  exits.review()
+  t.equal(resets, 1)
+  late.join(new PassThrough())
+  t.equal(resets, 2)
+})
