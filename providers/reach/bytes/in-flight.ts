@@ -6,6 +6,8 @@ const LIMIT_BYTES_MAX = 16 * 1024 * 1024
 /** Besides two round trips. It covers an agent that is busy for a moment. */
 const SLACK_MS = 30
 const FRAME_BYTES_MIN = 2048
+/** Short frames cost CPU. On a fast line that lowers the limit, which would shorten them further. */
+const FRAMES_PER_LIMIT_MAX = 32
 const PINGS_PER_LIMIT = 4
 
 /** A ping that waits for its pong. */
@@ -38,9 +40,9 @@ export class InFlight {
     return this.#sent - this.#confirmed < this.#limit
   }
 
-  /** The most data in one frame, such that all streams that wait have had a turn within about one limit. */
+  /** The most data in one frame, which is less the slower the line is and the more streams wait for a turn. */
   frameBytes(waiting: number): number {
-    const share = Math.ceil(this.#limit / (PINGS_PER_LIMIT + waiting))
+    const share = Math.ceil(this.#limit / Math.min(FRAMES_PER_LIMIT_MAX, PINGS_PER_LIMIT + waiting))
     return Math.min(PAYLOAD_BYTES_MAX, Math.max(FRAME_BYTES_MIN, share))
   }
 

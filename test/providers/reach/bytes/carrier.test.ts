@@ -150,6 +150,13 @@ t.test('an answer does not wait for a long frame of each of 50 downloads that ha
   t.ok(ms < 1000, `${ms} ms`)
 })
 
+t.test('200 downloads on a fast line keep long frames', async (t) => {
+  const { download, run, owner } = pair({ delayMs: 1, bytesPerMs: 12_500 })
+  for (let i = 0; i < 200; i++) await download()
+  await run(200)
+  t.ok(owner.frameBytes > 8 * KB, `${owner.frameBytes} bytes`)
+})
+
 t.test('a carrier lives through a long download on a very slow line', async (t) => {
   const line = { delayMs: 100, bytesPerMs: 12_500 }
   const { download, run, caller, owner } = pair(line)
