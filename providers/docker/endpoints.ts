@@ -52,13 +52,16 @@ export function endpointsOf(
     if (ignored.has(port) && port !== wishes.check?.port) ports.delete(name)
   const wanted = wantedPort(wishes.port, ports, owner ?? container)
   if (wanted !== null) ports.set(nameOf(wanted), wanted)
+  const lowest = (): ContainerPort | undefined =>
+    [...ports.values()].sort(byPort).find(({ port }) => !ignored.has(port))
+  const own = wanted ?? lowest()
   // A tunnel does not need the image to expose its port.
   for (const { port } of openPorts(wishes, null, reach.tunnels ?? false)) {
     const named = wantedPort({ port, protocol: 'tcp' }, ports, owner ?? container)
     if (named !== null) ports.set(nameOf(named), named)
   }
   const sorted = [...ports.values()].sort(byPort)
-  const main = wanted ?? sorted.find(({ port }) => !ignored.has(port)) ?? null
+  const main = own ?? lowest() ?? null
   const ordered = main === null ? [] : [main, ...sorted.filter((port) => nameOf(port) !== nameOf(main))]
   const endpoints = ordered
     .slice(0, LIMITS.endpoints)

@@ -315,10 +315,12 @@ function traefikPort(sorted: readonly (readonly [string, string])[]): Wishes['po
   return null
 }
 
-/** The first port that `constellation.tunnel` names. */
+/** The first port that `constellation.tunnel` names, unless that would move a route, which leads to the main port. */
 function tunnelPort(wisher: Wisher): Wishes['port'] {
   const { tunnel } = reachWishes(wisher)
-  return Array.isArray(tunnel) ? { port: tunnel[0], protocol: 'tcp' } : null
+  return Array.isArray(tunnel) && !isBehindTraefik(wisher.labels ?? {})
+    ? { port: tunnel[0], protocol: 'tcp' }
+    : null
 }
 
 /** `kop.<service>.bind.ip` gives the address of one of several services of a container. Here a container is one service. */

@@ -38,8 +38,8 @@ export class Connector {
     const { connectionsMax, bytesPerSecond } = reachWishes(service)
     const use = this.#uses.getOrInsertComputed(service.name, () => ({ connections: 0, paidAtMs: -Infinity }))
     if (connectionsMax !== null && use.connections >= connectionsMax)
-      throw new ReachError(
-        'RCH_BUSY',
+      throw this.#traffic.busy(
+        service.name,
         `it has the ${connectionsMax} connections that constellation.reach.connections allows`,
       )
     const socket = new Socket({ allowHalfOpen: true, noDelay: true, ...KEEP_ALIVE })

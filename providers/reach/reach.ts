@@ -44,8 +44,8 @@ export class Reach {
   readonly listeners: LocalListeners
   readonly dialer: Dialer
   readonly carriers: Carriers
+  readonly traffic: Traffic
   readonly #with: ReachCollaborators
-  readonly #traffic: Traffic
   readonly #exits: Exits
   readonly #entrances: Entrances
   readonly #own: OwnTunnels
@@ -66,7 +66,7 @@ export class Reach {
     }
     const exits = new Exits(shared)
     this.#with = collaborators
-    this.#traffic = traffic
+    this.traffic = traffic
     this.#exits = exits
     this.listeners = new LocalListeners({ ...shared, bridges: new HostBridges(clock) })
     this.carriers = new Carriers({ ...shared, openerFor: (from) => exits.openerFor(from) })
@@ -95,7 +95,7 @@ export class Reach {
     this.#subscriptions = []
     this.#entrances.stop()
     this.listeners.stop()
-    await this.#traffic.stop()
+    await this.traffic.stop()
     this.carriers.stop()
   }
 

@@ -27,11 +27,15 @@ const DRAIN_MS_MAX = 3_000
 const QUIET_MS = 100
 /** A new connection is silent until its request has come, which on a busy host takes longer than `QUIET_MS`. */
 const FRESH_MS = 1_000
+/** How long a refusal is remembered. */
+const BUSY_MS = 60_000
 
 /** All connections that this agent carries: how many there may be, and how they end when it stops. */
 export class Traffic {
   readonly #with: TrafficCollaborators & { readonly pace: Pace }
   readonly #splices = new Set<Splice>()
+  /** By service, and null for the agent as a whole. */
+  readonly #busyAtMs = new Map<string | null, number>()
   #isStopping = false
   #admittedAtMs = Number.NEGATIVE_INFINITY
 
@@ -44,10 +48,24 @@ export class Traffic {
     const { clock, metrics, options } = this.#with
     if (this.#isStopping) throw new ReachError('RCH_BUSY', 'the agent stops')
     if (metrics.connections >= options().connectionsMax || metrics.bufferedBytes > BUFFERED_BYTES_MAX)
-      throw new ReachError('RCH_BUSY', 'the agent carries as much as it may')
+      throw this.busy(null, 'the agent carries as much as it may')
     metrics.connections++
     this.#admittedAtMs = clock.now()
     client.once('close', () => metrics.connections--)
+  }
+
+  /** Notes that the quota of a service, or with null a bound of the agent, turns a client away. Answers the error for it. */
+  busy(service: string | null, message: string): ReachError {
+    if (!this.#busyAtMs.has(service)) this.latelyBusy()
+    this.#busyAtMs.set(service, this.#with.clock.now())
+    return new ReachError('RCH_BUSY', message)
+  }
+
+  /** What has been `busy` in the last minute. It forgets the rest. */
+  latelyBusy(): readonly (string | null)[] {
+    const sinceMs = this.#with.clock.now() - BUSY_MS
+    for (const [service, atMs] of this.#busyAtMs) if (atMs <= sinceMs) this.#busyAtMs.delete(service)
+    return [...this.#busyAtMs.keys()]
   }
 
   /** Makes a line of a connection to a copy. */

@@ -166,7 +166,11 @@ function explainLabel(
     return { label, fate: 'left out', why }
   }
   if (!isConfigLabel(label)) {
-    const used = lower === 'traefik.enable' || lower === REQUIRES || isPlacementLabel(label)
+    const used =
+      lower === 'traefik.enable' ||
+      lower === REQUIRES ||
+      lower === 'constellation.tunnel' ||
+      isPlacementLabel(label)
     return { label, fate: used ? 'used' : 'ignored', why: null }
   }
   const object = lower.split('.', 4).join('.')

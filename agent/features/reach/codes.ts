@@ -22,6 +22,21 @@ export const REACH_CODES = {
     remedy:
       'See that the program listens on that port, and at all addresses of its container, not only at 127.0.0.1. Its own host must reach the container, which it does not in a macvlan network or with rootless Docker: publish the port there.',
   },
+  'tunnel-forbidden': {
+    check: 'reach',
+    severity: 'warn',
+    meaning:
+      'A host has a Traefik, and `constellation.reach.nodes` keeps it from a tunnel that an HTTP route leads to.',
+    remedy: 'Add the host to that label. If no visitor is meant to arrive there, stop its Traefik.',
+  },
+  'reach-busy': {
+    check: 'reach',
+    severity: 'warn',
+    meaning:
+      'In the last minute, the quota of a service or a bound of the agent has turned a connection away.',
+    remedy:
+      'Raise `constellation.reach.connections`. The connections that each Traefik keeps open between requests count too.',
+  },
   'two-primaries': {
     check: 'reach',
     severity: 'fail',
@@ -51,7 +66,7 @@ export const REACH_CODES = {
     check: 'reach',
     severity: 'warn',
     meaning:
-      'A tag that begins with `constellation.any`, `constellation.reach` or `constellation.tunnel` is wrong and has no effect, or the copies of a service name different ports.',
+      'A tag that begins with `constellation.any`, `constellation.reach` or `constellation.tunnel` is wrong, a limit has no effect, or the copies of a service name different ports.',
     remedy: 'Correct the tag, and register the service again.',
   },
 } as const

@@ -8,6 +8,7 @@ import { nameSource, serviceSource } from './any-findings.ts'
 import { localRouteSource } from './bridge/findings.ts'
 import { addBridgeRoute, bridgeSurvey } from './bridge/survey.ts'
 import { listenerSource } from './findings.ts'
+import { limitSource } from './limit-findings.ts'
 import { reportContext } from './report/context.ts'
 import { addReachRoute } from './report/route.ts'
 import type { ReachConfig } from './settings.ts'
@@ -37,6 +38,7 @@ export function setUp(host: Host<ReachConfig>): void {
   const hasVisitors = (): boolean => views.traefik?.isPolled() === true
   for (const source of tunnelProbes(node, { catalog: catalog.store, dialer: reach.dialer, hasVisitors }))
     host.findings.add(source)
+  host.findings.add(limitSource(node, { catalog: catalog.store, traffic: reach.traffic, hasVisitors }))
   const range = (): string => host.options().range
   host.findings.add(localRouteSource(node, range))
   addBridgeRoute(host.routes, bridgeSurvey(host, range))

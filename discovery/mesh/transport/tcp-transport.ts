@@ -43,7 +43,7 @@ export async function connectTo(address: MeshAddress, signal: AbortSignal): Prom
 /** TCP for libp2p. Unlike that of `@libp2p/tcp`, it shares its port with connections that present a ticket. */
 export class TcpTransport implements Transport {
   readonly [transportSymbol] = true
-  readonly [Symbol.toStringTag] = 'constellation/tcp'
+  readonly [Symbol.toStringTag] = 'TcpTransport'
   readonly #components: TransportComponents
   readonly #redeem: Redeem
   readonly #connectionsMax: number

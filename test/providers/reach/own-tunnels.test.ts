@@ -134,6 +134,15 @@ t.test('a change on one node does not go through the tunnels of the others', asy
   t.equal(own(), before, 'and the result of a check through none')
 })
 
+t.test('a further tunnel does not move the route', async (t) => {
+  const { run } = await owner(t)
+  for (const port of ['22', '81'])
+    t.same(run({ labels: { ...ROUTED, 'constellation.tunnel': port }, exposed: ['80/tcp'] }).tunnels, [
+      '80 unpublished',
+      `${port} unpublished`,
+    ])
+})
+
 t.test('direct addresses win', async (t) => {
   const published = (at, labels = {}) => ({ labels: { ...ROUTED, ...labels }, ports: { '80/tcp': [at] } })
   const file = { source: { kind: 'file', id: 'f', name: 'f' } }
