@@ -14,6 +14,7 @@ import type { Findings } from '../findings/findings.ts'
 import type { AgentReadiness } from '../findings/readiness.ts'
 import type { FeatureViews, StatusField } from '../http/collaborators.ts'
 import type { Routes } from '../http/route-table.ts'
+import type { DescriptorShares } from '../process/descriptors.ts'
 import type { Part } from '../process/parts.ts'
 import type { ClusterEventLog } from '../telemetry/cluster-events/event-log.ts'
 
@@ -41,6 +42,7 @@ export interface Host<Options = unknown> {
   readonly log: Logger
   readonly metrics: Registry
   readonly clock: Clock & Timers
+  readonly descriptors: DescriptorShares
   readonly client: ConsensusClient
   /** Prefixes of the feature's own keys, which users cannot write. Only those below `backedUp` are in snapshots. */
   readonly keys: { readonly backedUp: string; readonly transient: string }

@@ -43,11 +43,14 @@ export interface DescriptorShares {
   readonly httpClients: number
   readonly dnsClients: number
   readonly checks: { readonly quickMax: number; readonly slowMax: number }
+  /** For the bytes of other programs: connections and relayed ones, which take two each, and listeners of each of two kinds. */
+  readonly carried: { readonly connections: number; readonly relayed: number; readonly listeners: number }
 }
 
 /**
  * Divides the descriptors of a process: files, connections, pipes. HTTP gets what the others leave. If there is not enough for
- * everybody, HTTP gets half of it, and each of the others the same part of what it wants.
+ * everybody, HTTP gets half of it, and each of the others the same part of what it wants. Carried connections get what HTTP does
+ * not want. If that is less than HTTP has, they may use as much again, since most agents carry nothing and would lose by a split.
  */
 export function shareDescriptors(
   openFilesMax: number,
@@ -61,10 +64,18 @@ export function shareDescriptors(
     2 * (QUICK_CHECKS + SLOW_CHECKS) +
     2 * DNS_CLIENTS
   const part = Math.min(1, shared / 2 / others)
+  const left = Math.floor(shared - others * part)
+  const httpClients = Math.min(HTTP_CLIENTS_MAX, left)
+  const carried = Math.max(httpClients, left - httpClients)
   return {
-    httpClients: Math.min(HTTP_CLIENTS_MAX, Math.floor(shared - others * part)),
+    httpClients,
     dnsClients: Math.ceil(DNS_CLIENTS * part),
     checks: { quickMax: Math.ceil(QUICK_CHECKS * part), slowMax: Math.ceil(SLOW_CHECKS * part) },
+    carried: {
+      connections: Math.ceil(carried / 4),
+      relayed: Math.ceil(carried / 24),
+      listeners: Math.ceil(carried / 6),
+    },
   }
 }
 

@@ -7,6 +7,7 @@ import { RingStore } from '../../discovery/keyring/ring-store.ts'
 import { SwimMembership } from '../../discovery/membership/swim-membership.ts'
 import { readClusterKey } from '../../discovery/mesh/handshake/cluster-key.ts'
 import { Libp2pMesh } from '../../discovery/mesh/libp2p-mesh.ts'
+import { DEFAULT_LIMITS } from '../../discovery/mesh/limits.ts'
 import { NodeReports } from '../../discovery/mesh/reports.ts'
 import { mayResume, resultBeforeFirstLook } from '../../providers/docker/checks.ts'
 import { FactMonitor } from '../../providers/node-facts/monitor.ts'
@@ -38,6 +39,7 @@ export async function composeFacts(context: Context): Promise<Facts> {
   const fileKey = cluster.keyFile === null ? null : await readClusterKey(cluster.keyFile)
   const ring = await RingStore.open({ dataDir, fileKey }, { log: logger('keyring') })
   const { connectionsMax, onDemandMax } = config.mesh
+  const relayedMax = Math.min(DEFAULT_LIMITS.relayedMax, descriptors.carried.relayed)
   const mesh = await Libp2pMesh.create(
     {
       dataDir,
@@ -46,7 +48,7 @@ export async function composeFacts(context: Context): Promise<Facts> {
       listen: config.mesh.listen,
       advertise: config.mesh.advertise,
       behindNat: config.mesh.behindNat,
-      limits: { connectionsMax, onDemandMax },
+      limits: { connectionsMax, onDemandMax, relayedMax },
     },
     { log: logger('mesh'), metrics },
   )

@@ -27,6 +27,7 @@ export async function setUpFeatures(features: readonly Feature[], core: Core): P
     config: () => settings.running,
     onConfig: (listener) => settings.onChange(listener),
     clock: systemClock,
+    descriptors: core.descriptors,
     run: (name, part, schedule) => parts.push({ name, part, ...schedule }),
     routes: { add: (route) => routes.push(route) },
     status: { add: (field) => status.push(field) },

@@ -22,6 +22,8 @@ export interface ListenProblem {
 }
 
 interface ListenersCollaborators {
+  /** Lowers {@link LISTENERS_MAX}. */
+  readonly listenersMax?: number
   readonly traffic: Traffic
   readonly bridges: Pick<HostBridges, 'isHere'>
   readonly clock: Timers
@@ -41,6 +43,8 @@ const RETRY_MS = 2_000
 
 /** The local addresses at which this agent listens. It admits only this host and the containers in its bridges. */
 export class LocalListeners {
+  /** Most listeners of one user. */
+  readonly max: number
   readonly #with: ListenersCollaborators
   /** By user, then by address. */
   readonly #all = new Map<string, Map<string, Listener>>()
@@ -48,6 +52,7 @@ export class LocalListeners {
 
   constructor(collaborators: ListenersCollaborators) {
     this.#with = collaborators
+    this.max = Math.min(LISTENERS_MAX, collaborators.listenersMax ?? LISTENERS_MAX)
     collaborators.metrics.listeners = () => {
       const failed = this.problems().length
       return { open: this.#all.values().reduce((sum, { size }) => sum + size, -failed), failed }
@@ -89,7 +94,7 @@ export class LocalListeners {
   }
 
   #open(own: ReadonlyMap<string, Listener>, again: boolean): void {
-    let room = LISTENERS_MAX
+    let room = this.max
     for (const { server } of own.values()) if (server !== null) room--
     for (const [address, listener] of own) {
       if (listener.server !== null || (listener.problem !== null && !again)) continue

@@ -23,6 +23,8 @@ import { type Owner, OwnTunnels } from './tunnels/own-tunnels.ts'
 export interface ReachCollaborators {
   readonly owner: () => Owner
   readonly options: () => ReachOptions
+  /** How many listeners of each kind the limit of open files allows. */
+  readonly listenersMax?: number
   readonly mesh: Pick<Mesh, 'id' | 'sockets'>
   readonly membership: Pick<Membership, 'get' | 'local' | 'rttMs' | 'onChange'>
   readonly catalog: Pick<Catalog, 'indexOf' | 'nodes' | 'instances' | 'onChange'>

@@ -2,10 +2,14 @@ import { LISTENERS_MAX, type LocalListeners } from '../../../providers/reach/lis
 import { TUNNEL_LISTENERS } from '../../../providers/reach/tunnels/entrances.ts'
 import { explained } from '../../findings/finding.ts'
 import type { FindingSource } from '../../findings/source.ts'
+import { RAISE_OPEN_FILES } from '../../process/descriptors.ts'
 import { finding } from './codes.ts'
 
 /** Tunnels at whose addresses this node cannot listen. */
-export function listenerSource(node: string, listeners: Pick<LocalListeners, 'problems'>): FindingSource {
+export function listenerSource(
+  node: string,
+  listeners: Pick<LocalListeners, 'problems' | 'max'>,
+): FindingSource {
   return {
     find() {
       const [first] = listeners.problems().filter(({ user }) => user === TUNNEL_LISTENERS)
@@ -15,12 +19,13 @@ export function listenerSource(node: string, listeners: Pick<LocalListeners, 'pr
         return [
           finding('tunnel-port-taken', { node, ...explained(summary, `${first.address} (${first.code})`) }),
         ]
-      const remedy = 'Publish the ports of some services, so that they need no tunnel.'
+      const orRaise = listeners.max < LISTENERS_MAX ? `, or ${RAISE_OPEN_FILES}` : ''
+      const remedy = `Publish the ports of some services, so that they need no tunnel${orRaise}.`
       return [
         finding('tunnel-port-taken', {
           node,
           remedy,
-          ...explained(summary, `they need more than ${LISTENERS_MAX} listeners`),
+          ...explained(summary, `they need more than ${listeners.max} listeners`),
         }),
       ]
     },

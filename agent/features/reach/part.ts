@@ -17,12 +17,18 @@ import { tunnelProbes } from './tunnel-probe.ts'
 /** Carries connections to other hosts. It runs on every node, since a label on any host can ask for a tunnel. */
 export function setUp(host: Host<ReachConfig>): void {
   const { node, mesh, catalog, views } = host
-  const read = (): ReachOptions => ({ ...host.options(), range: parseRange(host.options().range) })
+  const { carried } = host.descriptors
+  const read = (): ReachOptions => ({
+    ...host.options(),
+    range: parseRange(host.options().range),
+    connectionsMax: Math.min(host.options().connectionsMax, carried.connections),
+  })
   let options = read()
   const reach = new Reach({
     ...host,
     owner: () => ({ name: node, address: hostOf(mesh.advertise), isBehindNat: mesh.behindNat }),
     options: () => options,
+    listenersMax: carried.listeners,
     catalog: catalog.store,
     local: catalog.local,
     containerPlace: (instance, port) => views.containerPlace?.(instance, port) ?? null,
