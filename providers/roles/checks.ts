@@ -6,9 +6,10 @@ import type { Catalog, CatalogInstance, ServiceInstance } from '../../discovery/
 import { formatHostPort } from '../../discovery/host-port.ts'
 import type { Timers } from '../../runtime/clock.ts'
 import { Loop } from '../../runtime/loop.ts'
+import { mainPort } from '../reach/dialer.ts'
 import type { Driver } from './driver.ts'
 import { RoleError } from './errors.ts'
-import { type Access, mainPortOf, placeOf, targetOf } from './places.ts'
+import { type Access, placeOf, targetOf } from './places.ts'
 import { ROLE_CHECK, roleCheck, type Verdict, verdictOf } from './verdict.ts'
 import { RoleWatch } from './watch.ts'
 import { type Database, roleWishOf } from './wish.ts'
@@ -118,12 +119,12 @@ export class RoleChecks {
     const watch = new RoleWatch({
       timers,
       driver: async () => (await drivers[database]()).driver,
-      target: () => targetOf(service, mainPortOf(service), access),
+      target: () => targetOf(service, mainPort(service), access),
       onResult: () => this.#show(service.id),
       mayHaveRival: () =>
         !catalog.synced || catalog.instances(service.name).some((copy) => !isSelf(copy) && claims(copy)),
       whoIs(address) {
-        const place = placeOf(service, mainPortOf(service), access)
+        const place = placeOf(service, mainPort(service), access)
         const copies = catalog.instances(service.name).filter((copy) => addressesOf(copy).includes(address))
         if (copies.some(isSelf) || (place !== null && formatHostPort(place) === address)) return 'self'
         return copies.length > 0 ? 'other' : null
@@ -174,11 +175,11 @@ export class RoleChecks {
 
 function keyOf(service: ServiceInstance): string {
   const { id, name, address, source } = service
-  return JSON.stringify([id, name, roleWishOf(service).database, address, mainPortOf(service), source?.id])
+  return JSON.stringify([id, name, roleWishOf(service).database, address, mainPort(service), source?.id])
 }
 
 function addressesOf({ node, service }: CatalogInstance): readonly string[] {
-  const tunnels = (service.tunnels ?? []).filter(({ containerPort }) => containerPort === mainPortOf(service))
+  const tunnels = (service.tunnels ?? []).filter(({ containerPort }) => containerPort === mainPort(service))
   return [service, ...tunnels].map(({ address, port }) =>
     formatHostPort({ host: address || node.record.address, port }),
   )

@@ -17,11 +17,6 @@ export interface Access {
   loginDir(): string | null
 }
 
-/** The port that the program of an instance listens on; 0 if it has none. */
-export function mainPortOf({ endpoints, port }: ServiceInstance): number {
-  return endpoints?.[0]?.containerPort ?? port
-}
-
 /** Where this host reaches a port of one of its instances; null if nowhere. A label cannot send the agent to another host. */
 export function placeOf(service: ServiceInstance, port: number, access: Access): HostPort | null {
   if (port === 0) return null

@@ -6,8 +6,9 @@ import type { Timers } from '../../../runtime/clock.ts'
 import { fieldsOf } from '../../../runtime/json.ts'
 import { within } from '../../../runtime/wait.ts'
 import { isLoopback } from '../../docker/endpoints.ts'
+import { mainPort } from '../../reach/dialer.ts'
 import { RoleError, withoutSecret } from '../errors.ts'
-import { type Access, mainPortOf, targetOf } from '../places.ts'
+import { type Access, targetOf } from '../places.ts'
 import { type ReplicateWish, roleWishOf } from '../wish.ts'
 import { memberAddress } from './addresses.ts'
 import { leaseKey } from './records.ts'
@@ -69,8 +70,7 @@ export class OwnCopies {
       if (timers.now() - atMs > FAILURE_MS) this.#failures.delete(key)
     return this.#using(id, OBSERVE.ms, async (operator, reach, service, wish) => {
       const seen = await operator.observe(reach)
-      const ports =
-        wish.database === 'redis' ? [mainPortOf(service), wish.sentinelPort] : [mainPortOf(service)]
+      const ports = wish.database === 'redis' ? [mainPort(service), wish.sentinelPort] : [mainPort(service)]
       const [address = '', sentinelAddress = ''] = ports.map((port) => memberAddress(service, port, access))
       const isTunnelled = ports.every((port) => service.tunnels?.some((each) => each.containerPort === port))
       const isAtNode = (each: string): boolean => splitHostPort(each)?.host === access.nodeAddress()
@@ -92,7 +92,7 @@ export class OwnCopies {
     const key = String(id)
     const refusal = await this.#using(key, APPLY.ms, async (operator, reach, service, wish) => {
       if (wish.isDryRun) throw new RoleError('ROL_REFUSED', 'its label asks for a dry run')
-      memberAddress(service, mainPortOf(service), access)
+      memberAddress(service, mainPort(service), access)
       // An order may have been on its way for long. This read also fails on a host that is cut off from the quorum.
       const lease = (await client.read('consistent', { signal: reach.signal })).view.kvGet(
         leaseKey(service.name),
@@ -128,7 +128,7 @@ export class OwnCopies {
       const wish = service && roleWishOf(service).replicate
       if (!service || !wish) throw new RoleError('ROL_FAILED', 'its node no longer has it with this label')
       const { operator } = await OPERATORS[wish.database]()
-      const main = await targetOf(service, mainPortOf(service), access)
+      const main = await targetOf(service, mainPort(service), access)
       const sentinel = wish.database === 'redis' ? await sentinelOf(service, wish, access) : null
       password = main.login.password || (sentinel?.login.password ?? '')
       const reach = { service: service.name, main, sentinel, signal: abort.signal }
