@@ -34,6 +34,12 @@ t.test('Patroni', { timeout: 300_000, skip: typeof programs === 'string' && prog
   const agent = scene.agents[0] as AgentProcess
   await scene.start()
   await scene.probe.end()
+  // initdb trusts loopback.
+  const rules = ['all', 'replication'].map((database) => `('host ${database} all 127.0.0.1/32 md5')`)
+  for (const member of scene.members) {
+    const [file] = await member.sql('show hba_file')
+    await member.sql(`copy (values ${rules}) to '${file}'; select pg_reload_conf()`)
+  }
   await (await scene.settled()).sql(`create table ${ASKED} (n int); create table ${SCOPE} (n int)`)
 
   await t.test(

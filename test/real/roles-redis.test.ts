@@ -190,6 +190,16 @@ t.test('Redis with Sentinel', { timeout: 240_000, skip: lacking('redis-server', 
     },
   )
 
+  await t.test('the lease passes on when its holder dies, and the roles return with the agent', async (t) => {
+    const first = await settled(n1, 'cache', 2)
+    const holderAt = async (agent: AgentProcess) => (await rolesOf(agent, 'cache')).replication?.holder
+    const holder = cluster.agent(await until(() => holderAt(n1)))
+    await holder.kill()
+    await until(async () => ((await holderAt(holder === n1 ? n2 : n1)) ?? holder.name) !== holder.name)
+    await cluster.heal()
+    t.equal(await settled(holder, 'cache', 2), first)
+  })
+
   await t.test('a later copy is added, and one with data is not', async (t) => {
     await call(used.redis, 'set', 'mine', 'precious')
     await label(used)

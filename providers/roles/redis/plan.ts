@@ -91,7 +91,8 @@ function around({ copies, wish }: Scene<RedisState>, master: RedisCopy): Plan<Re
   const problems: Problem[] = []
   const fresh: RedisCopy[] = []
   for (const copy of copies.filter((each) => !inSet.includes(each))) {
-    const { used } = copy.state
+    const isTaken = copy.state.isWatchedByOthers && !known.has(copy.address)
+    const used = copy.state.used || (isTaken ? 'other Sentinels watch it' : '')
     // The Sentinels themselves bring back a former member.
     if (used !== '' && known.has(copy.address)) continue
     const text =

@@ -15,7 +15,7 @@ import { leaseKey } from './records.ts'
 import type { Observation, Operator, Reach } from './types.ts'
 
 /** The names of the two reports, and how long the agent of a copy works on each. */
-export const OBSERVE = { name: 'roles.observe', ms: 4000 } as const
+export const OBSERVE = { name: 'roles.observe', ms: 8000 } as const
 export const APPLY = { name: 'roles.apply', ms: 20_000 } as const
 /** How long a failed step is reported. It is tried again sooner. */
 const FAILURE_MS = 60_000

@@ -73,6 +73,7 @@ t.test('a later copy follows the master of the Sentinels, but not while they are
 })
 
 t.test('a copy with data never follows, and a former master is left to the Sentinels', async (t) => {
+  t.same(planRedis(scene([...set(), fresh(4, { isWatchedByOthers: true })], FORMED)).steps, [])
   t.match(planRedis(scene([...set(), fresh(4, { used: 'it has data' })], FORMED)), {
     steps: [],
     problems: [{ copy: 'n4/db' }],

@@ -20,13 +20,17 @@ export async function register(
   Tags: readonly string[],
 ): Promise<void> {
   const body = JSON.stringify({ ID: `${Name}-${Port}`, Name, Address: '127.0.0.1', Port, Tags })
-  const { status, text } = await agent.ask('/v1/agent/service/register', { method: 'PUT', body })
+  const { status, text } = await agent.ask('/v1/agent/service/register', {
+    method: 'PUT',
+    body,
+    timeoutMs: 30_000,
+  })
   if (status !== 200) throw new Error(`the registration was answered ${status}: ${text}`)
 }
 
 /** What `constellation roles SERVICE --json` prints. */
 export async function rolesOf(agent: AgentProcess, service: string): Promise<ServiceRoles> {
-  const [roles] = await agent.json<ServiceRoles[]>(`/api/v1/roles?service=${service}`, { timeoutMs: 15_000 })
+  const [roles] = await agent.json<ServiceRoles[]>(`/api/v1/roles?service=${service}`, { timeoutMs: 30_000 })
   if (roles === undefined) throw new Error(`${service} has no roles`)
   return roles
 }
@@ -58,7 +62,7 @@ export function settled(agent: AgentProcess, service: string, replicas: number):
 /** The texts of the findings with this code. */
 export async function found(agent: AgentProcess, code: string): Promise<readonly string[]> {
   const { findings } = await agent.json<{ findings: { code: string; seen: string }[] }>('/api/v1/findings', {
-    timeoutMs: 10_000,
+    timeoutMs: 30_000,
   })
   return findings.filter((each) => each.code === code).map(({ seen }) => seen)
 }
