@@ -1,9 +1,5 @@
-import type { Duplex } from 'node:stream'
 import type { HostPort } from '../../discovery/host-port.ts'
 import type { Login } from './login.ts'
-
-/** No answer that the agent asks for comes near this. */
-const ANSWER_BYTES_MAX = 1024 * 1024
 
 /** The tags that role checks set. */
 export type Role = 'primary' | 'replica'
@@ -40,15 +36,3 @@ export type Connect = (target: Target, signal: AbortSignal) => Promise<() => Pro
 
 /** Makes the `Connect` of one instance, which may remember things from one connection to the next. */
 export type Driver = (surroundings: Surroundings) => Connect
-
-/** Ends a connection whose server sends without end. Call the returned function after each whole answer. */
-export function limitAnswers(socket: Duplex): () => void {
-  let bytes = 0
-  socket.on('data', (chunk: Buffer) => {
-    bytes += chunk.length
-    if (bytes > ANSWER_BYTES_MAX) socket.destroy(new Error('its answer is too long'))
-  })
-  return () => {
-    bytes = 0
-  }
-}

@@ -1,24 +1,25 @@
 import { addAbortListener } from 'node:events'
 import pg from 'pg'
-import { type Answer, type Driver, limitAnswers, type Target } from './driver.ts'
+import type { Answer, Driver, Target } from './driver.ts'
 import { RoleError } from './errors.ts'
+import { guard } from './guard.ts'
 import { loginError } from './login.ts'
 
 /** SQLSTATE: wrong user or password, no such database, no right. */
 const NOT_LET_IN = /^(28...|3D000|42501)$/
 const TOO_MANY_CONNECTIONS = '53300'
 const NOT_AUTHORIZED = '28000'
+/** The type of a message and its length, which counts all but the type. */
+const HEADER_BYTES = 5
 
 /** Asks `pg_is_in_recovery()`, which every version answers to every user. */
 export const driver: Driver =
   ({ wake }) =>
   async (target, signal) => {
     const client = await logIn(target, signal)
-    const answered = limitAnswers(client.connection.stream)
     client.on('end', () => signal.aborted || wake())
     return async (): Promise<Answer> => {
       const { rows } = await client.query<{ standby: unknown }>('select pg_is_in_recovery() as standby')
-      answered()
       const standby = rows[0]?.standby
       if (typeof standby !== 'boolean') throw new RoleError('ROL_FAILED', 'it does not answer as PostgreSQL')
       return standby
@@ -60,7 +61,30 @@ async function connect({ host, port, login }: Target, tls: boolean, signal: Abor
   })
   // The next query fails with the same error.
   client.on('error', () => {})
+  const { connection } = client
+  const protect = (): void => void connection.on('readyForQuery', guard(connection.stream, wholeMessages()))
+  // With TLS the library reads from a second socket.
+  if (tls) connection.once('sslconnect', protect)
+  else protect()
   addAbortListener(signal, () => client.connection.stream.destroy())
   await client.connect()
   return client
+}
+
+/** Passes only whole messages. The library loops for ever on an error or a notice that lacks its two closing zeros. */
+function wholeMessages(): (chunk: Buffer) => readonly Buffer[] {
+  let waiting: Buffer = Buffer.alloc(0)
+  return (chunk) => {
+    const whole: Buffer[] = []
+    waiting = Buffer.concat([waiting, chunk])
+    while (waiting.length >= HEADER_BYTES && waiting.readUInt32BE(1) < waiting.length) {
+      const message = waiting.subarray(0, waiting.readUInt32BE(1) + 1)
+      const hasFields = /[EN]/.test(message.toString('latin1', 0, 1))
+      if (message.length < HEADER_BYTES || (hasFields && message.readUInt16BE(message.length - 2) !== 0))
+        throw new Error('it does not answer as PostgreSQL')
+      whole.push(message)
+      waiting = waiting.subarray(message.length)
+    }
+    return whole
+  }
 }

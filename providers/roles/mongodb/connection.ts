@@ -4,6 +4,7 @@ import { formatHostPort, hostOf } from '../../../discovery/host-port.ts'
 import type { Target } from '../driver.ts'
 import { RoleError } from '../errors.ts'
 import { loginError } from '../login.ts'
+import { GuardedConnection } from './guarded.ts'
 
 /** Unauthorized and AuthenticationFailed. */
 const NOT_LET_IN: readonly unknown[] = [13, 18]
@@ -20,6 +21,7 @@ export async function connectMongo({ host, port, login }: Target, signal: AbortS
     directConnection: true,
     maxPoolSize: 1,
     serverMonitoringMode: 'poll',
+    ...{ connectionType: GuardedConnection },
     appName: 'constellation',
     ...(login.password !== '' && {
       auth: { username: login.user || 'root', password: login.password },

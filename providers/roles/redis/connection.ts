@@ -1,8 +1,9 @@
 import { addAbortListener } from 'node:events'
 import { Redis } from 'ioredis'
 import { messageOf } from '../../../runtime/errors.ts'
-import { limitAnswers, type Target } from '../driver.ts'
+import type { Target } from '../driver.ts'
 import { RoleError } from '../errors.ts'
+import { guard } from '../guard.ts'
 import { loginError } from '../login.ts'
 
 /** The lines of `INFO`, or the pairs of an answer such as that of `CONFIG GET`. */
@@ -42,7 +43,9 @@ export class RedisConnection {
     const client = connection.#client
     addAbortListener(signal, () => client.disconnect())
     await client.connect().catch((error: unknown) => Promise.reject(connection.#failure ?? error))
-    connection.#answered = limitAnswers(client.stream)
+    connection.#answered = guard(client.stream)
+    // The library would throw what an odd answer causes on the next tick, where it ends the process. Now it ends the connection.
+    Reflect.get(client, 'dataHandler').dispatch = (handle: () => void): void => handle()
     return connection
   }
 

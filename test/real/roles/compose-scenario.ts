@@ -6,6 +6,7 @@ import { promisify } from 'node:util'
 import t from 'tap'
 import { dockerClient } from '../../../discovery/health/probes/docker-client.ts'
 import { until } from '../../until.ts'
+import { runCli } from '../cli.ts'
 import { Cluster } from '../cluster.ts'
 import { RealEngine } from '../docker/engine.ts'
 import { BUSYBOX } from '../docker/image.ts'
@@ -36,7 +37,7 @@ async function loadRedis(engine: RealEngine): Promise<void> {
 t.setTimeout(200_000)
 
 t.test(
-  'the Compose file for Redis of the docs, three times on one engine',
+  'the Compose file for Redis of the docs, three times on one engine, with published ports and with tunnels',
   { timeout: 200_000 },
   async (t) => {
     const engine = new RealEngine('docker', ['--iptables=false', '--default-ulimit=nofile=1024:1024'])
@@ -47,6 +48,8 @@ t.test(
     writeFileSync(join(cluster.folder, 'cache'), `${password}\n`)
     const agent = await cluster.add('n1', {
       bootstrapExpect: 1,
+      // The agent looks for bridges in /sys, which still shows the network outside this namespace.
+      launcher: ['unshare', '--mount', 'sh', '-c', 'mount -t sysfs sysfs /sys && exec "$@"', 'sh'],
       env: {
         CONSTELLATION_PROVIDERS_DOCKER: 'true',
         CONSTELLATION_PROVIDERS_DOCKER_SOCKET: engine.socket,
@@ -55,14 +58,13 @@ t.test(
       },
     })
     await cluster.start()
-    const up = async (project: string, ports: string): Promise<void> => {
+    const up = async (project: string, ports: string, compose = COMPOSE): Promise<void> => {
       const file = join(cluster.folder, `${project}.yaml`)
       writeFileSync(
         file,
-        COMPOSE.replace(/ports: .*/, `ports: [${ports}]`).replace(
-          '/etc/constellation/logins',
-          cluster.folder,
-        ),
+        compose
+          .replace(/ports: .*/, `ports: [${ports}]`)
+          .replace('/etc/constellation/logins', cluster.folder),
       )
       const env = { ...process.env, DOCKER_HOST: `unix://${engine.socket}` }
       await promisify(execFile)(
@@ -104,5 +106,31 @@ t.test(
     await engine.ask(`POST /containers/${container}/start`)
     t.not(await settled(agent, 'cache', 2), first, 'the killed one comes back as a replica')
     t.match((await rolesOf(agent, 'cache')).replication, { stage: 'formed', steps: [], problems: [] })
+
+    const unpublished = COMPOSE.replace(
+      'service: cache',
+      'service: hidden\n      constellation.tunnel: 6379,26379',
+    )
+    writeFileSync(join(cluster.folder, 'hidden'), password)
+    await Promise.all(['d', 'e', 'f'].map((project) => up(project, '', unpublished)))
+    const unreached = async () =>
+      (await found(agent, 'replication-blocked')).find((seen) => /cannot reach/.test(seen))
+    t.match(
+      await until(unreached, { why: () => [rolesOf(agent, 'hidden')] }),
+      /at 127\..* from its container/,
+      'tunnels on loopback are refused',
+    )
+    execFileSync('ip', ['route', 'add', 'local', '198.18.0.0/15', 'dev', 'lo'])
+    t.match(await runCli(agent, ['settings', 'set', 'providers.reach.range', '198.18.0.0/15']), { code: 0 })
+    await settled(agent, 'hidden', 2)
+    const { copies } = await until(async () => {
+      const roles = await rolesOf(agent, 'hidden')
+      return roles.replication?.stage === 'formed' && roles.replication.steps.length === 0 && roles
+    })
+    t.match(
+      copies.map(({ output }) => output).sort(),
+      [/^primary/, /^replica of 198\.18\.[\d.]+:8513$/, /^replica of 198/],
+      'a range with a route forms the set',
+    )
   },
 )
