@@ -16,7 +16,7 @@ interface CarriersCollaborators {
   readonly metrics: ReachMetrics
 }
 
-/** The carrier over which this node opens streams to one owner. */
+/** A carrier over which this node opens streams to one owner. */
 interface Outbound {
   readonly carrier: Carrier
   readonly via: PeerId | null
@@ -31,7 +31,8 @@ const SILENT_MS_MAX = 2_000
 /** The carriers of this node. They are made when a stream needs one, and have connections of their own, apart from Raft's. */
 export class Carriers {
   readonly #with: CarriersCollaborators
-  readonly #outbound = new Map<PeerId, Outbound>()
+  /** The oldest first. */
+  readonly #outbound = new Map<PeerId, Set<Outbound>>()
   readonly #connecting = new Map<PeerId, Promise<Outbound>>()
   /** In both directions. */
   readonly #all = new Map<Carrier, PeerId>()
@@ -61,14 +62,13 @@ export class Carriers {
 
   /** The member that passes on the carrier to an owner; null if it is direct, undefined if there is none now. */
   via(owner: PeerId): PeerId | null | undefined {
-    return this.#outbound.get(owner)?.via
+    return this.#usable(owner)?.via
   }
 
   /** Opens a stream to an owner. @throws ReachError, or the reason of the signal */
   async open(owner: PeerId, request: unknown, signal: AbortSignal): Promise<CarriedStream> {
-    const known = this.#outbound.get(owner)?.carrier
-    if (known !== undefined && known.silentMs > SILENT_MS_MAX) known.retire()
-    if (known?.isOpen) {
+    const known = this.#usable(owner)?.carrier
+    if (known !== undefined) {
       try {
         return await known.open(request, signal)
       } catch (error) {
@@ -80,10 +80,17 @@ export class Carriers {
     return await carrier.open(request, signal)
   }
 
+  /** One that answers again is used again. Else each stall would leave one behind for as long as its streams last, and a pair has few. */
+  #usable(owner: PeerId): Outbound | undefined {
+    return this.#outbound
+      .get(owner)
+      ?.values()
+      .find(({ carrier }) => carrier.isOpen && carrier.silentMs <= SILENT_MS_MAX)
+  }
+
   #connect(owner: PeerId): Promise<Outbound> {
-    const known = this.#outbound.get(owner)
-    if (known?.carrier.isOpen) return Promise.resolve(known)
-    known?.carrier.retire()
+    const known = this.#usable(owner)
+    if (known !== undefined) return Promise.resolve(known)
     return this.#connecting.getOrInsertComputed(owner, () =>
       this.#dial(owner).finally(() => this.#connecting.delete(owner)),
     )
@@ -102,17 +109,18 @@ export class Carriers {
       })
       .finally(() => timer.cancel())
     const outbound = { carrier: new Carrier(socket, this.#with), via }
-    this.#outbound.set(owner, outbound)
+    const all = this.#outbound.getOrInsertComputed(owner, () => new Set()).add(outbound)
+    void outbound.carrier.closed.then(() => {
+      all.delete(outbound)
+      if (all.size === 0) this.#outbound.delete(owner)
+    })
     this.#keep(owner, outbound.carrier)
     return outbound
   }
 
   #keep(peer: PeerId, carrier: Carrier): void {
     this.#all.set(carrier, peer)
-    void carrier.closed.then(() => {
-      this.#all.delete(carrier)
-      if (this.#outbound.get(peer)?.carrier === carrier) this.#outbound.delete(peer)
-    })
+    void carrier.closed.then(() => this.#all.delete(carrier))
     if (this.#stopped.signal.aborted) carrier.destroy()
   }
 }
