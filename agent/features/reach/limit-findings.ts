@@ -38,7 +38,7 @@ function busy(node: string, service: string | null): Finding {
     return finding('reach-busy', { node, service, subject: service, ...texts })
   }
   const remedy =
-    'Raise `providers.reach.connections_max` there, or give the busiest service the label `constellation.reach.connections`.'
+    'Raise `providers.reach.connections_max` there, and the limit of open files if it is low, or give the busiest service the label `constellation.reach.connections`.'
   return finding('reach-busy', {
     node,
     remedy,
