@@ -86,11 +86,10 @@ export class RedisJudge {
     const primary = { role: 'primary', words: 'primary: Redis is a master' } as const
     // The Sentinels still name the former master until they have seen the promotion.
     if (now - run.promotedAtMs < HELLO_WAIT_MS) return primary
-    if (run.hello !== null) {
-      const { master } = run.hello
-      if (this.#with.whoIs(master) !== 'other') return primary
+    const master = run.hello?.master
+    if (master !== undefined && this.#with.whoIs(master) === 'other')
       return { role: null, words: `Redis says that it is a master, but the Sentinels name ${master}` }
-    }
+    // Even a greeting that names this one does not end the wait: its Sentinel may not know of the failover yet.
     const alone = run.isInSet ? {} : ({ alone: keysOf(info) === 0 ? 'empty' : 'used' } as const)
     if (run.isPrimary || now - run.sinceMs >= HELLO_WAIT_MS || !this.#with.mayHaveRival())
       return { ...primary, ...alone }

@@ -50,6 +50,8 @@ t.test('a master that starts beside a primary waits for the Sentinels, but not f
   const { answer, hello, timers } = judged(true)
   t.equal(answer().role, null)
   hello(1, 0)
+  t.equal(answer().role, null, 'a Sentinel may not have heard of the failover yet')
+  timers.advance(5000)
   t.equal(answer().role, 'primary')
   t.equal(answer({ run_id: 'b' }).role, null, 'a restart voids what was heard')
   timers.advance(5000)
