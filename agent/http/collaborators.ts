@@ -79,10 +79,12 @@ export interface FeatureViews {
   proxyNames?: ProxyNames
   /** Where this host reaches a TCP port of the running container of an instance, published or not; else null. */
   containerPlace?: (instance: string, containerPort: number) => HostPort | null
-  /** Whether the container of an instance shares the network of its host, and its ports whose host port the engine picks. */
-  containerNetwork?: (
-    instance: string,
-  ) => { readonly isHost: boolean; readonly chosenPorts: readonly number[] } | null
+  /** Whether the container of an instance runs and shares the network of its host, and its ports whose host port the engine picks. */
+  containerNetwork?: (instance: string) => {
+    readonly isHost: boolean
+    readonly isRunning: boolean
+    readonly chosenPorts: readonly number[]
+  } | null
 }
 
 /** A field that a feature adds to /api/v1/status. */

@@ -156,7 +156,9 @@ export class RoleChecks {
         )
     }
     try {
-      local.putCheck(roleCheck(id, verdict), { isNews: verdict.role !== null })
+      const check = roleCheck(id, verdict)
+      const isOtherKind = kindOf(check.output) !== kindOf(local.record().checks.get(check.id)?.output ?? '')
+      local.putCheck(check, { isNews: verdict.role !== null || isOtherKind })
     } catch (error) {
       // The record is full. The tag matters more than the check that explains it.
       if (!(error instanceof CatalogError)) throw error
@@ -171,6 +173,11 @@ export class RoleChecks {
     const isSame = tags.length === service.tags.length && tags.every((tag, at) => tag === service.tags[at])
     return isSame ? service : { ...service, tags }
   }
+}
+
+/** A reason that differs only in its figures can wait, like the output of any check. */
+function kindOf(output: string): string {
+  return output.replace(/\d+/g, '')
 }
 
 function keyOf(service: ServiceInstance): string {

@@ -5,9 +5,12 @@ const MESSAGE_CHARS_MAX = 300
 
 /**
  * `ROL_LOGIN`: the login is missing, wrong, or lacks a right. `ROL_BUSY`: the database lives, but cannot answer now.
- * `ROL_REFUSED`: a step was not taken, because what it relies on no longer holds. `ROL_FAILED`: anything else.
+ * `ROL_REFUSED`: a step was not taken, because what it relies on no longer holds. `ROL_MOVED`: the address of a member in its set
+ * no longer leads to it. `ROL_FAILED`: anything else.
  */
-export class RoleError extends CodedError<'ROL_LOGIN' | 'ROL_BUSY' | 'ROL_REFUSED' | 'ROL_FAILED'> {
+export class RoleError extends CodedError<
+  'ROL_LOGIN' | 'ROL_BUSY' | 'ROL_REFUSED' | 'ROL_MOVED' | 'ROL_FAILED'
+> {
   override readonly name = 'RoleError'
 }
 

@@ -12,7 +12,9 @@ export interface Access {
   /** Where this host reaches a port of a running container. */
   containerPlace(id: string, containerPort: number): HostPort | null
   /** Null for an unknown container. `chosenPorts`: its ports for which the engine picks another port of the host at each start. */
-  containerNetwork(id: string): { readonly isHost: boolean; readonly chosenPorts: readonly number[] } | null
+  containerNetwork(
+    id: string,
+  ): { readonly isHost: boolean; readonly isRunning: boolean; readonly chosenPorts: readonly number[] } | null
   /** `providers.roles.login_dir`. */
   loginDir(): string | null
 }
@@ -27,6 +29,8 @@ export function placeOf(service: ServiceInstance, port: number, access: Access):
 /** The place with its login. @throws RoleError if there is no such place */
 export async function targetOf(service: ServiceInstance, port: number, access: Access): Promise<Target> {
   const place = placeOf(service, port, access)
+  if (place === null && access.containerNetwork(service.id)?.isRunning === false)
+    throw new RoleError('ROL_FAILED', 'its container does not run')
   if (place === null)
     throw new RoleError(
       'ROL_FAILED',

@@ -56,7 +56,11 @@ function followEngine(host: Host, settings: DockerConfig): () => DockerReport {
   host.views.containerNetwork = (instance) => {
     const container = source.fates().find((fate) => fate.instance === instance)?.translation.container
     return container
-      ? { isHost: container.networkMode === 'host', chosenPorts: container.chosenPorts ?? [] }
+      ? {
+          isHost: container.networkMode === 'host',
+          isRunning: container.state === 'running',
+          chosenPorts: container.chosenPorts ?? [],
+        }
       : null
   }
   host.findings.add(engineSource(node, source))

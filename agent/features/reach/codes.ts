@@ -10,7 +10,7 @@ export const REACH_CODES = {
     meaning:
       'The agent cannot listen at the local addresses of tunnels, so clients on its host do not reach those copies. Mostly a program listens on that port at all addresses.',
     remedy:
-      'Find the program with `ss -ltnp` and give it another port, or choose one for all hosts with `constellation settings set providers.reach.port PORT`.',
+      'Find the program with `ss -ltnp` and give it another port, or choose one for all hosts with `constellation settings set providers.reach.port PORT`. That moves the members of tunnelled Redis and MongoDB sets.',
   },
   'tunnel-broken': {
     check: 'reach',

@@ -18,7 +18,11 @@ export const REACH: Feature<ReachConfig> = {
   ],
   setup: {
     flags: [
-      { name: 'bridge', description: 'let containers in bridge networks reach tunnels, by a local route' },
+      {
+        name: 'bridge',
+        description:
+          'let containers in bridge networks reach tunnels, by a local route; this moves the members of tunnelled Redis and MongoDB sets',
+      },
     ],
     load: () => import('./setup.ts'),
   },

@@ -20,13 +20,13 @@ const TABLE = {
   'providers.reach.range': cluster(
     text(`a private range of IPv4 addresses such as ${BRIDGE_RANGE}`, (value) => parseRange(value).text),
     LOOPBACK_RANGE,
-    'The local addresses of tunnels and services. A range outside loopback needs a local route on every host, and containers in bridge networks reach it.',
+    'The local addresses of tunnels and services. A range outside loopback needs a local route on every host, and containers in bridge networks reach it. A change moves the members of tunnelled Redis and MongoDB sets, which you must then tell their new addresses.',
     'range',
   ),
   'providers.reach.port': cluster(
     integer(1024, 65_534),
     '8513',
-    'The port at those addresses. Tunnels with an HTTP route use the next one too. No program may listen on these ports at all addresses.',
+    'The port at those addresses. Tunnels with an HTTP route use the next one too. No program may listen on these ports at all addresses. A change moves the members of tunnelled Redis and MongoDB sets, which you must then tell their new addresses.',
     'port',
   ),
   'providers.reach.connections_max': node(

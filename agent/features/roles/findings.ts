@@ -1,7 +1,7 @@
 import type { RoleChecks } from '../../../providers/roles/checks.ts'
 import { roleWishOf } from '../../../providers/roles/wish.ts'
 import type { Host } from '../../contract/host.ts'
-import { explained } from '../../findings/finding.ts'
+import { explained, type Finding } from '../../findings/finding.ts'
 import type { FindingSource } from '../../findings/source.ts'
 import { finding } from './codes.ts'
 import type { Replication } from './replication.ts'
@@ -29,19 +29,50 @@ export function roleSource(
           ...explained(`${node} cannot ask "${id}" for its role`, why),
         }),
       ),
-      ...replication.problems().map(({ service, copy, text }) =>
-        finding('replication-blocked', {
-          node: null,
-          service,
-          subject: copy ?? service,
-          ...explained(
-            copy === null
-              ? `the set of "${service}" needs you`
-              : `"${copy}" is held back from the set of "${service}"`,
-            text,
-          ),
-        }),
-      ),
+      ...movedFindings(replication.problems(), catalog.store),
+      ...replication
+        .problems()
+        .filter(({ hasMoved }) => !hasMoved)
+        .map(({ service, copy, text }) =>
+          finding('replication-blocked', {
+            node: null,
+            service,
+            subject: copy ?? service,
+            ...explained(
+              copy === null
+                ? `the set of "${service}" needs you`
+                : `"${copy}" is held back from the set of "${service}"`,
+              text,
+            ),
+          }),
+        ),
     ],
   }
+}
+
+function movedFindings(
+  problems: ReturnType<Replication['problems']>,
+  catalog: Host['catalog']['store'],
+): Finding[] {
+  const moved = problems.filter(({ hasMoved }) => hasMoved)
+  const lacksPrimary = (name: string): boolean =>
+    !catalog.instances(name).some(({ node, service }) => node.alive && service.tags.includes('primary'))
+  return [
+    ...[...new Set(moved.map(({ service }) => service))].filter(lacksPrimary).map((service) =>
+      finding('set-without-primary', {
+        node: null,
+        service,
+        subject: service,
+        seen: `the set of "${service}" has no primary, and members of it have moved`,
+      }),
+    ),
+    ...moved.map(({ service, copy, text }) =>
+      finding('member-moved', {
+        node: null,
+        service,
+        subject: copy ?? service,
+        ...explained(`"${copy}" of "${service}" has moved`, text),
+      }),
+    ),
+  ]
 }

@@ -76,7 +76,7 @@ async function replicationOf(
     holder: (knownLeader && session && view.session(session)?.node) || null,
     steps: plan.steps.map(({ words }) => words),
     waitingFor: knownLeader || plan.steps.length === 0 ? plan.waiting : 'a quorum of the agents',
-    problems: plan.problems,
+    problems: plan.problems.map(({ copy, text }) => ({ copy, text })),
   }
 }
 

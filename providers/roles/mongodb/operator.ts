@@ -18,6 +18,8 @@ export const operator: Operator<MongoState, MongoOrder> = {
     return { state: await stateOf(await connectMongo(main, signal)), hasLogin: main.login.password !== '' }
   },
 
+  namesIn: ({ me }) => [me],
+
   async apply({ main, signal }, order) {
     const command = await connectMongo(main, signal)
     if (order.action === 'initiate') {

@@ -1,5 +1,7 @@
+import { abridged } from '../../../runtime/text.ts'
 import { isLocal, whyApart } from '../replication/addresses.ts'
 import { founding, halted, named, noteFormed } from '../replication/founders.ts'
+import { movedText } from '../replication/moved.ts'
 import type { Copy, Plan, Problem, Scene, Step } from '../replication/types.ts'
 import { COPIES_MAX } from '../wish.ts'
 
@@ -62,6 +64,8 @@ export function planMongo(scene: Scene<MongoState>): Plan<MongoOrder> {
   const [primary] = primaries
   const outside = scene.copies.filter((copy) => !members.includes(copy))
   const problems = outside.flatMap((copy): Problem[] => {
+    const moved = whyMoved(copy, scene)
+    if (moved !== null) return [{ copy: copy.key, text: moved, hasMoved: true }]
     const text = whyNotAdded(copy, members)
     return text === null ? [] : [{ copy: copy.key, text }]
   })
@@ -119,6 +123,15 @@ function grow(
   return { steps, waiting: mayBeListed ? `the first heartbeats to ${named(young)}` : null }
 }
 
+/** A mongod that starts at another address does not know which member it was. It is one of those that no copy accounts for. */
+function whyMoved({ state, address }: MongoCopy, { copies, unseen }: Scene<MongoState>): string | null {
+  const hosts = state.members.map(({ host }) => host)
+  if (state.kind !== 'removed' || hosts.includes(address)) return null
+  const left = hosts.filter((host) => !copies.some((copy) => host === (copy.state.me || copy.address)))
+  if (left.length <= unseen.length) return null
+  return movedText(`${left.length > 1 ? 'one of ' : ''}${abridged(left, 5)}`, `it is at ${address} now`)
+}
+
 function whyNotAdded(copy: MongoCopy, members: readonly MongoCopy[]): string | null {
   const [member] = members
   if (copy.state.kind === 'removed')
@@ -143,7 +156,7 @@ function whyUnfit({ state, address }: MongoCopy, setName: string, otherAddress: 
   if (setName !== '' && state.setName !== setName)
     return `it runs with --replSet "${state.setName}", and others with "${setName}"; use one name`
   if (isLocal(address) === isLocal(otherAddress)) return null
-  return `MongoDB allows no set with both ${address} and ${otherAddress}; publish the port of every copy, or give tunnels a providers.reach.range outside 127.0.0.0/8`
+  return `MongoDB allows no set with both ${address} and ${otherAddress}; publish the port of every copy, or run "sudo constellation setup --bridge" on each host`
 }
 
 function whyUsed({ state: { collections } }: MongoCopy): string | null {

@@ -39,6 +39,8 @@ export const operator: Operator<RedisState, RedisOrder> = {
     return { state, hasLogin: redis.hasLogin }
   },
 
+  namesIn: ({ announces, sentinelAnnounces }) => [announces, sentinelAnnounces],
+
   async apply(reach, order) {
     const { redis, sentinel } = await open(reach)
     const { login } = reach.main

@@ -44,21 +44,23 @@ export function whyApart(copy: Copy<unknown>, others: readonly Copy<unknown>[]):
     // A server that somebody has registered under the name of the service must get neither its password nor its data.
     if (other.hasLogin !== copy.hasLogin)
       return `only one of it and ${other.key} has the password of the service; give it to all copies and their agents`
-    const why = whyUnreached(copy, other) ?? whyUnreached(other, copy)
+    const why =
+      whyUnreached(copy, other, `it cannot reach ${other.key}`) ??
+      whyUnreached(other, copy, `${other.key} cannot reach it`)
     if (why !== null) return why
   }
   return null
 }
 
-function whyUnreached(from: Copy<unknown>, to: Copy<unknown>): string | null {
+function whyUnreached(from: Copy<unknown>, to: Copy<unknown>, cannot: string): string | null {
   // Two hosts behind NAT may share a network, so that is left to the attempt.
   if (to.nat === 'hidden' && from.nat === 'none')
-    return `${from.key} cannot reach ${to.key}, whose host is behind NAT; list its ports in constellation.tunnel`
+    return `${cannot} behind NAT; list the ports of the copy behind NAT in constellation.tunnel`
   const address = [to.address, to.sentinelAddress].find(isLocal)
   if (address === undefined) return null
-  const what = `${from.key} cannot reach ${to.key} at ${address}`
+  const what = `${cannot} at ${address}`
   if (from.isBridged)
-    return `${what} from its container; publish the port, or give tunnels a providers.reach.range outside 127.0.0.0/8`
+    return `${what} from its container; publish the port, or run "sudo constellation setup --bridge" on each host`
   return from.node === to.node || to.isOnEveryHost
     ? null
     : `${what} from another host; register an address that all reach`

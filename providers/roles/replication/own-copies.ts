@@ -11,6 +11,7 @@ import { RoleError, withoutSecret } from '../errors.ts'
 import { type Access, targetOf } from '../places.ts'
 import { type ReplicateWish, roleWishOf } from '../wish.ts'
 import { memberAddress } from './addresses.ts'
+import { requireUnmoved } from './moved.ts'
 import { leaseKey } from './records.ts'
 import type { Observation, Operator, Reach } from './types.ts'
 
@@ -71,6 +72,12 @@ export class OwnCopies {
     return this.#using(id, OBSERVE.ms, async (operator, reach, service, wish) => {
       const seen = await operator.observe(reach)
       const ports = wish.database === 'redis' ? [mainPort(service), wish.sentinelPort] : [mainPort(service)]
+      const names = operator.namesIn(seen.state)
+      await requireUnmoved(
+        service,
+        ports.map((port, at) => ({ port, name: names[at] ?? '' })),
+        access,
+      )
       const [address = '', sentinelAddress = ''] = ports.map((port) => memberAddress(service, port, access))
       const isTunnelled = ports.every((port) => service.tunnels?.some((each) => each.containerPort === port))
       const isAtNode = (each: string): boolean => splitHostPort(each)?.host === access.nodeAddress()

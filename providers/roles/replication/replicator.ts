@@ -70,7 +70,9 @@ export class Replicator {
   /** A new output of a check is no reason to ask the databases. */
   #noticeCopies(): void {
     const instances = this.#with.catalog.instances(this.#service)
-    const copies = JSON.stringify(instances.map(({ node, service, status }) => [node.alive, service, status]))
+    const copies = JSON.stringify(
+      instances.map(({ node, service, status }) => [node.alive, node.record.address, service, status]),
+    )
     if (copies !== this.#copies) this.wake()
     this.#copies = copies
   }

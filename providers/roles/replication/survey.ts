@@ -71,7 +71,9 @@ export async function survey(
   const isDue = (key: string): boolean => plan.steps.some((step) => 'copy' in step && step.copy === key)
   const problems = [
     ...plan.problems,
-    ...unseen.filter(({ isAway }) => !isAway).map(({ key, why }) => ({ copy: key, text: why })),
+    ...unseen
+      .filter(({ isAway }) => !isAway)
+      .map(({ key, why, hasMoved }) => ({ copy: key, text: why, ...(hasMoved && { hasMoved }) })),
     ...copies
       .filter(({ key, failure }) => failure !== '' && isDue(key))
       .map(({ key, failure }) => ({ copy: key, text: `the last step has failed: ${failure}` })),
@@ -96,7 +98,12 @@ async function look(
     if (isLike({ ...OBSERVATION, state: STATES[wish.database] }, answer))
       return { ...(answer as Observation<unknown>), ...name }
     const { why = 'its agent gives an answer of another release', code } = fieldsOf(answer)
-    return { ...name, why: String(why), isAway: code === 'ROL_FAILED' || code === 'ROL_BUSY' }
+    return {
+      ...name,
+      why: String(why),
+      isAway: code === 'ROL_FAILED' || code === 'ROL_BUSY',
+      hasMoved: code === 'ROL_MOVED',
+    }
   } catch (error) {
     const isOld = messageOf(error).includes('no such report')
     return { ...name, why: isOld ? 'its agent is too old; upgrade it' : messageOf(error), isAway: !isOld }

@@ -30,10 +30,11 @@ export interface CopyName {
 /** A copy that could be asked. */
 export type Copy<State> = CopyName & Observation<State>
 
-/** A copy that could not. `isAway`: its host or its program does not answer, of which other findings tell. */
+/** A copy that could not, or that has moved. `isAway`: its host or its program does not answer, of which other findings tell. */
 export interface Unseen extends CopyName {
   readonly why: string
   readonly isAway: boolean
+  readonly hasMoved?: boolean
 }
 
 /** What the store knows about the set of a service. */
@@ -68,6 +69,8 @@ export interface Problem {
   /** Key of the copy; null if it is about the whole service. */
   readonly copy: string | null
   readonly text: string
+  /** The copy is a member whose address in the set no longer leads to it. */
+  readonly hasMoved?: boolean
 }
 
 /** What is to be done. Only the first step is taken, and none while `waiting` is set; then the copies are asked again. */
@@ -87,9 +90,11 @@ export interface Reach {
   readonly signal: AbortSignal
 }
 
-/** What the agent of a copy does with one kind of database. Both functions may reject. */
+/** What the agent of a copy does with one kind of database. Both promises may reject. */
 export interface Operator<State, Order> {
   observe(reach: Reach): Promise<Pick<Observation<State>, 'state' | 'hasLogin'>>
+  /** The addresses under which the set knows the copy, and then its Sentinel; "" for none. */
+  namesIn(state: State): readonly string[]
   /** Looks again first. @throws RoleError `ROL_REFUSED` if the order no longer fits */
   apply(reach: Reach, order: Order): Promise<void>
 }

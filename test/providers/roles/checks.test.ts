@@ -5,6 +5,7 @@ import { LocalRecord } from '../../../discovery/catalog/local-record.ts'
 import { RoleChecks } from '../../../providers/roles/checks.ts'
 import type { Answer, Driver } from '../../../providers/roles/driver.ts'
 import { RoleError } from '../../../providers/roles/errors.ts'
+import { targetOf } from '../../../providers/roles/places.ts'
 import { service } from '../../discovery/catalog/fixtures.ts'
 import { tempDir } from '../../discovery/temp-dir.ts'
 import { FakeTimers } from '../../fake-timers.ts'
@@ -142,4 +143,30 @@ t.test('a copy that waits to join a set is no primary, unless it is the one with
     await pass(600)
     t.same([tags(), check()?.status], expected)
   }
+})
+
+t.test('a reason of another kind is news, and one with other figures is not', async (t) => {
+  const { checks, database, pass, register, local } = await checked(t)
+  await checks.start()
+  register()
+  const puts = t.capture(local, 'putCheck', local.putCheck)
+  const isNews = async (words: string): Promise<boolean> => {
+    database.usual = { role: null, words }
+    await pass(600)
+    return puts().some(({ args }) => args[1]?.isNews)
+  }
+  await isNews('Redis loads its data')
+  t.equal(await isNews('connect ECONNREFUSED 10.0.0.1:9'), true)
+  t.equal(await isNews('connect ECONNREFUSED 10.0.0.1:10'), false)
+})
+
+t.test('a container that does not run is said to be so', async (t) => {
+  const container = service('db', { source: { kind: 'docker', id: 'c', name: 'db-1' } })
+  const target = (isRunning: boolean) =>
+    targetOf(container, 1, {
+      ...ACCESS,
+      containerNetwork: () => ({ isHost: false, chosenPorts: [], isRunning }),
+    })
+  await t.rejects(target(false), { message: 'its container does not run' })
+  await t.rejects(target(true), { message: 'this host does not reach its port 1' })
 })

@@ -102,8 +102,11 @@ t.test('what is not added, and why', async (t) => {
     [fresh(4, { setName: 'other' }), /use one name/],
     [member(4, { setId: 'B' }), /another replica set/],
     [member(4, { kind: 'removed' }), /was removed/],
-    [copy(4, NEW, { address: '127.70.0.1:8513', isOnEveryHost: true }), /allows no set with both/],
-    [copy(4, NEW, { nat: 'hidden' }), /n1\/db cannot reach n4\/db, whose host is behind NAT/],
+    [
+      copy(4, NEW, { address: '127.70.0.1:8513', isOnEveryHost: true }),
+      /allows no set with both .*sudo constellation setup --bridge/,
+    ],
+    [copy(4, NEW, { nat: 'hidden' }), /n1\/db cannot reach it behind NAT/],
     [copy(4, NEW, { hasLogin: true }), /only one of it and n1\/db has the password/],
   ] as const)
     t.match(planMongo(scene([...set(), odd], FORMED)), { steps: [], problems: [{ copy: 'n4/db', text }] })
@@ -165,4 +168,14 @@ t.test('only members that serve clients have a role', async (t) => {
     ].map(roleOf),
     ['primary', 'replica', null, null, null],
   )
+})
+
+t.test('a member that has started at another address is told from one that was removed', async (t) => {
+  const lost = member(4, { kind: 'removed', me: '' })
+  t.match(planMongo(scene([member(1), member(2), lost], FORMED)).problems, [
+    { copy: 'n4/db', hasMoved: true, text: /knows it as 10.0.0.3:1, but it is at 10.0.0.4:1 now/ },
+  ])
+  t.match(planMongo(scene([member(1), member(2), lost], { ...FORMED, unseen: AWAY })).problems, [
+    { hasMoved: undefined, text: /was removed/ },
+  ])
 })

@@ -99,7 +99,9 @@ t.test('a tunnel on loopback serves copies on the host, and none in a bridge net
   t.not(due(planRedis(scene([fresh(1), fresh(2), tunnelled]))).length, 0)
   t.match(planRedis(scene([copy(1, NEW, { isBridged: true }), fresh(2), tunnelled])), {
     steps: [],
-    problems: [{ text: /from its container/ }],
+    problems: [
+      { text: /^n1\/db cannot reach it at .* from its container; .*sudo constellation setup --bridge/ },
+    ],
   })
   t.match(planRedis(scene([fresh(1), fresh(2), { ...tunnelled, isOnEveryHost: false }])), {
     steps: [],

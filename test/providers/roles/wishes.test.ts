@@ -81,7 +81,11 @@ t.test('a member has an address that others reach and that stays', async (t) => 
     more: Partial<ServiceInstance>,
     port = 6379,
     network = { isHost: false, chosenPorts: [] as number[] },
-  ) => memberAddress(service('db', more), port, { ...ACCESS, containerNetwork: () => network })
+  ) =>
+    memberAddress(service('db', more), port, {
+      ...ACCESS,
+      containerNetwork: () => ({ ...network, isRunning: true }),
+    })
   t.equal(of({}), '10.0.0.1:6379')
   t.equal(of({ source, endpoints: [endpoint] }), '10.0.0.1:7000')
   t.equal(of({ source, endpoints: [closed], tunnels: [tunnel] }), '198.18.0.5:8513')
