@@ -132,5 +132,16 @@ t.test(
       [/^primary/, /^replica of 198\.18\.[\d.]+:8513$/, /^replica of 198/],
       'a range with a route forms the set',
     )
+    const hasMoved = async (count: number) => (await found(agent, 'member-moved')).length === count
+    t.ok(await hasMoved(0))
+    await runCli(agent, ['settings', 'set', 'providers.reach.port', '8600'])
+    await until(() => hasMoved(3), { why: () => [rolesOf(agent, 'hidden')] })
+    t.match(
+      (await found(agent, 'member-moved'))[0],
+      /knows it as (198\.18\.[\d.]+):8513, but it is at \1:8600 now/,
+      'another port moves the members',
+    )
+    await runCli(agent, ['settings', 'set', 'providers.reach.port', '8513'])
+    await until(() => hasMoved(0), { why: () => [rolesOf(agent, 'hidden')] })
   },
 )
