@@ -67,7 +67,7 @@ async function moveRange(api: ApiClient, host: SetupHost): Promise<void> {
   const { range, missing } = (await api.expectJson('/api/v1/bridge')) as BridgeSurvey
   if (!isLoopbackRange(range)) return
   host.say(
-    `A new ${RANGE} moves the members of tunnelled Redis and MongoDB sets. If you have one, see "Moving a set" in docs/reference/roles.md.`,
+    `A new ${RANGE} moves the members of tunnelled Redis and MongoDB sets. If you have one, see "Moving a set" in the reference of roles.`,
   )
   // In a dry run this host has no route yet.
   const others = missing.filter((name) => name !== host.config.node.name)

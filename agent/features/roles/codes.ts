@@ -30,14 +30,14 @@ export const ROLES_CODES = {
     meaning:
       'The address of a member in its Redis or MongoDB set no longer leads to it. Open connections may hide that until they break.',
     remedy:
-      'Undo the change of its port, tunnel or address, or follow "Moving a set" in docs/reference/roles.md. The agents move no member.',
+      'Undo the change of its port, tunnel or address, or follow "Moving a set" in the reference of roles. The agents move no member.',
   },
   'set-without-primary': {
     check: 'services',
     severity: 'fail',
     meaning: 'Members of a Redis or MongoDB set have moved, and no copy is the primary.',
     remedy:
-      'Go back to the addresses that `constellation roles SERVICE` names, or follow "Moving a set" in docs/reference/roles.md.',
+      'Go back to the addresses that `constellation roles SERVICE` names, or follow "Moving a set" in the reference of roles.',
   },
 } as const
 

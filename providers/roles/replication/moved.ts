@@ -17,7 +17,7 @@ interface Named {
 
 /** The problem of a member that has moved. @param now a clause that says where it is */
 export function movedText(old: string, now: string): string {
-  return `the set knows it as ${old}, but ${now}; go back, or move the set as docs/reference/roles.md says under "Moving a set"`
+  return `the set knows it as ${old}, but ${now}; go back, or follow "Moving a set" in the reference of roles`
 }
 
 /**
