@@ -23,7 +23,7 @@ t.test('a member has moved if its address in the set leads nowhere', async (t) =
       plain,
       '10.0.0.9:1',
       false,
-      /^the set knows it as 10.0.0.9:1, but it is at 10.0.0.1:1 now; go back, or move/,
+      /^the set knows it as 10.0.0.9:1, but it is at 10.0.0.1:1 now; go back, or follow/,
     ],
     [plain, '198.18.0.1:8513', false, /as 198.18.0.1:8513, but it is at 10.0.0.1:1 now/],
     [tunnelled, '198.18.0.1:8513', true, /as 198.18.0.1:8513, but it is at 198.18.0.1:8600 now/],
