@@ -13,6 +13,7 @@ import type { ReachOptions } from '../options.ts'
 import type { Line } from '../traffic.ts'
 import type { Claim, Claims } from './claims.ts'
 import { firstLine } from './first-line.ts'
+import { joinStandIn } from './stand-in.ts'
 
 interface EntrancesCollaborators {
   readonly options: () => ReachOptions
@@ -112,8 +113,9 @@ export class Entrances {
     const times = { patienceMs: PATIENCE_MS + rttMs, limitMs: CONNECT_MS }
     void firstLine(first, spares, { dial, clock, ...times }).then((won) => {
       if (won === null) return resetEnd(client)
-      if (won.copy !== claim) metrics.retries.inc()
-      won.line.join(client)
+      if (won.copy === claim) return void won.line.join(client)
+      metrics.retries.inc()
+      return joinStandIn(client, won.line)
     })
   }
 

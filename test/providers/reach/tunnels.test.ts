@@ -1,4 +1,6 @@
 import { once } from 'node:events'
+import { Agent, createServer, request } from 'node:http'
+import { text } from 'node:stream/consumers'
 import t from 'tap'
 import { record, service } from '../../discovery/catalog/fixtures.ts'
 import { until } from '../../until.ts'
@@ -249,3 +251,38 @@ t.test('nobody listens at a disputed address, or at one outside the range', asyn
   t.equal((await outcome(dial())).end, 'ECONNREFUSED')
   t.same(a.reach.listeners.problems(), [])
 })
+
+t.test(
+  'a copy that stands in serves one request, so that the first gets its share when it is back',
+  async (t) => {
+    const {
+      all: [, b, c],
+      announce,
+    } = await hosts(t, ['a', 'b', 'c'])
+    const site = (name) => {
+      const server = createServer((request, response) => request.pipe(response.setHeader('copy', name)))
+      server.on('upgrade', ({ headers }, socket) => socket.end(headers.connection))
+      return serve(t, (socket) => server.emit('connection', socket))
+    }
+    const [first, spare] = [await site('b'), await site('c')]
+    first.server.close()
+    const { address, retryPort, dial } = await announce(b, 'web', { port: first.port, tags: ROUTED })
+    await announce(c, 'web', { port: spare.port, tags: ROUTED })
+    const agent = new Agent({ keepAlive: true, maxSockets: 1 })
+    t.teardown(() => agent.destroy())
+    const visit = async () => {
+      const sent = request({ host: address, port: retryPort, agent, method: 'POST' })
+      // Traefik, unlike Node, says nothing about the connection.
+      sent.removeHeader('connection')
+      const [response] = await once(sent.end('body'), 'response')
+      return `${response.headers.copy} ${await text(response)}`
+    }
+    t.equal(await visit(), 'c body')
+    const upgrade = dial(retryPort)
+    upgrade.write('GET / HTTP/1.1\r\nHost: a\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n\r\n')
+    t.equal((await outcome(upgrade)).text, 'Upgrade')
+    await once(first.server.listen(first.port, '127.0.0.1'), 'listening')
+    t.same([await visit(), await visit()], ['b body', 'b body'])
+    t.equal(first.sockets.size, 1, 'the copy itself keeps its connection')
+  },
+)

@@ -1,0 +1,25 @@
+import type { Duplex } from 'node:stream'
+import { firstSign } from '../bytes/first-sign.ts'
+import type { Line } from '../traffic.ts'
+
+const REQUEST_LINE = /^[A-Z-]+ \S+ HTTP\/1\.1\r\n/
+
+/**
+ * Joins a connection of Traefik to a copy that stands in for another, and has that copy close it after one request. Traefik would
+ * keep it for as long as visitors come, and the other copy would get none of them when it is back. Anything but a plain request of
+ * HTTP/1.1 passes unchanged. Never rejects.
+ */
+export async function joinStandIn(client: Duplex, line: Line): Promise<void> {
+  await Promise.race([firstSign(client), line.heard()])
+  const first: Buffer | null = client.read()
+  if (first !== null) client.unshift(withClose(first))
+  line.join(client)
+}
+
+function withClose(bytes: Buffer): Buffer {
+  const end = bytes.indexOf('\r\n\r\n')
+  const head = bytes.toString('latin1', 0, Math.max(0, end + 2))
+  // An upgrade has this header, and must keep its connection.
+  if (!REQUEST_LINE.test(head) || /\r\nconnection:/i.test(head)) return bytes
+  return Buffer.concat([Buffer.from(`${head}Connection: close\r\n`, 'latin1'), bytes.subarray(head.length)])
+}
