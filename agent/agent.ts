@@ -210,6 +210,7 @@ export class Agent {
     await parts.start('names of peers', core.peerNames)
     const { https, auditLog } = core
     await parts.start('https', https)
+    await core.secrets.open()
     await parts.start('keyring', core.keyring)
     // Before the catalog, so that the first record of this run has the facts.
     await parts.start('facts about this node', core.monitor)
@@ -231,6 +232,7 @@ export class Agent {
     // Writes under way need consensus to end. A client that is slow to send or read must not keep it from stopping.
     parts.add('requests', () => Promise.race([closeHttp(), sleep(LEADER_WAIT_MS, undefined, { ref: false })]))
     if (https.authority !== null) await parts.start('the certificate authority', https.authority)
+    await parts.start('the secrets', core.secrets)
     await this.#startOnReplicatedState(core)
   }
 

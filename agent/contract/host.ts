@@ -16,6 +16,7 @@ import type { FeatureViews, StatusField } from '../http/collaborators.ts'
 import type { Routes } from '../http/route-table.ts'
 import type { DescriptorShares } from '../process/descriptors.ts'
 import type { Part } from '../process/parts.ts'
+import type { SealedMap } from '../security/secrets/sealed-map.ts'
 import type { ClusterEventLog } from '../telemetry/cluster-events/event-log.ts'
 
 /** When a part runs. Without any of these it starts after consensus, and stops before it. */
@@ -46,6 +47,8 @@ export interface Host<Options = unknown> {
   readonly client: ConsensusClient
   /** Prefixes of the feature's own keys, which users cannot write. Only those below `backedUp` are in snapshots. */
   readonly keys: { readonly backedUp: string; readonly transient: string }
+  /** The encrypted values of all features, so begin each name with a word of your own. They are in snapshots. */
+  readonly secrets: Omit<SealedMap, 'open' | 'start' | 'stop'>
   readonly mesh: Mesh
   readonly membership: Membership
   readonly peerNames: PeerNames

@@ -1,4 +1,5 @@
 import type { Feature } from '../contract/feature.ts'
+import { CERTIFICATES } from './certificates/feature.ts'
 import { COMPOSE } from './compose/feature.ts'
 import { DOCKER } from './docker/feature.ts'
 import { LOAD_BALANCER } from './load-balancer/feature.ts'
@@ -18,6 +19,7 @@ export const FEATURES: readonly Feature[] = [
   COMPOSE,
   LOAD_BALANCER,
   PUBLIC_DNS,
+  CERTIFICATES,
   REBOOT,
   NOTIFY,
 ]

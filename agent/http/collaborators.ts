@@ -1,4 +1,4 @@
-import type { FastifyInstance } from 'fastify'
+import type { FastifyInstance, FastifyRequest } from 'fastify'
 import type { Logger } from 'pino'
 import type { Registry } from 'prom-client'
 import type { TSchema } from 'typebox'
@@ -20,7 +20,8 @@ import type { Membership } from '../../discovery/membership/types.ts'
 import type { NodeReports } from '../../discovery/mesh/reports.ts'
 import type { DockerReport } from '../../providers/docker/report.ts'
 import type { ServiceFilesReport } from '../../providers/files/service-files.ts'
-import type { PollLog } from '../../providers/traefik/polls.ts'
+import type { Additions } from '../../providers/traefik/additions.ts'
+import type { Poll, PollLog } from '../../providers/traefik/polls.ts'
 import type { Rendered } from '../../providers/traefik/render.ts'
 import type { PeerNames } from '../cluster/peer-names/peer-names.ts'
 import type { ClusterSettings } from '../cluster/settings/cluster-settings.ts'
@@ -37,6 +38,7 @@ import type { Https } from '../security/tls/https.ts'
 import type { ClusterEventLog } from '../telemetry/cluster-events/event-log.ts'
 import type { LogFeed } from '../telemetry/log-feed.ts'
 import type { Timeline } from '../telemetry/timeline/timeline.ts'
+import type { HttpError } from './base/errors.ts'
 import type { KnownHosts } from './base/known-hosts.ts'
 import type { StoreQuota } from './consul/store/quota.ts'
 import type { ParkingLot } from './reads/blocking.ts'
@@ -70,9 +72,19 @@ interface TraefikView {
   readonly settleMs: number
 }
 
+/** What a poller gets beside the routes of the catalog. */
+export interface TraefikAdditions {
+  keys(request: FastifyRequest): Poll['keys']
+  /** Why it must get no document at all; null if it may have one. */
+  refusal(request: FastifyRequest): HttpError | null
+  /** Cheap while nothing changes. */
+  of(request: FastifyRequest): Additions
+}
+
 /** What features show to the core. Each is absent while its feature is off. */
 export interface FeatureViews {
   traefik?: TraefikView
+  traefikAdditions?: TraefikAdditions
   /** The containers of this host and what became of them. */
   docker?: () => DockerReport
   /** What DNS answers below `any`. */

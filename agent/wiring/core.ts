@@ -20,6 +20,7 @@ import { ClusterAudit } from '../security/audit/cluster-audit.ts'
 import { RequestLimits } from '../security/limits/request-limits.ts'
 import { Revocations } from '../security/revocation/revocations.ts'
 import { RevokedList } from '../security/revocation/revoked-list.ts'
+import { SealedMap } from '../security/secrets/sealed-map.ts'
 import { Https } from '../security/tls/https.ts'
 import { ClusterEventLog } from '../telemetry/cluster-events/event-log.ts'
 import { ClusterEventSource } from '../telemetry/cluster-events/event-source.ts'
@@ -40,6 +41,7 @@ import { composeKeyring } from './keyring.ts'
 export interface Core extends ConsensusParts {
   readonly access: AccessControl
   readonly keyring: ClusterKeyring
+  readonly secrets: SealedMap
   readonly revoked: RevokedList
   readonly revocations: Revocations
   readonly externalNodes: ExternalNodes
@@ -98,6 +100,7 @@ export function composeCore(below: ConsensusParts): Core {
     ...below,
     ...{ externalNodes, peerNames, foreign, readiness, journal, access, auditLog, revoked },
     keyring: composeKeyring(below, { client, log: logger('keyring') }),
+    secrets: new SealedMap({ dataDir }, { client, ring, log: logger('secrets') }),
     revocations: new Revocations({ ...below, peerNames, list: revoked }),
     clusterSettings: new ClusterSettings({ ...shared, settings: below.settings }),
     findings: composeFindings(below),

@@ -28,6 +28,7 @@ export async function setUpFeatures(features: readonly Feature[], core: Core): P
     onConfig: (listener) => settings.onChange(listener),
     clock: systemClock,
     descriptors: core.descriptors,
+    secrets: core.secrets,
     run: (name, part, schedule) => parts.push({ name, part, ...schedule }),
     routes: { add: (route) => routes.push(route) },
     status: { add: (field) => status.push(field) },

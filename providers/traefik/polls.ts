@@ -9,12 +9,14 @@ export interface Poll {
   readonly waits: boolean
   /** What its token is worth under access control, whether that is on or not. `weak`: it lacks the right. */
   readonly token: 'none' | 'unknown' | 'weak' | 'valid'
+  /** What it has shown to get certificates with their keys. `exposed`: the right secret, but by plain HTTP from another host. */
+  readonly keys: 'none' | 'wrong' | 'exposed' | 'valid'
   /** ISO 8601. */
   readonly time: string
   /** 200; 503 while the document is not to be trusted; 4xx if it was refused. */
   readonly status: number
   readonly bytes: number
-  /** Entity tag of the answer; null without a document. */
+  /** Entity tag of the routes in the answer, without its additions; null without a document. */
   readonly etag: string | null
   /** Number of its polls since the start of the agent. */
   readonly count: number

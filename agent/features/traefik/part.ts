@@ -18,7 +18,7 @@ export function setUp(host: Host<TraefikConfig | null>): void {
   const traefik =
     options &&
     new ReloadableTraefik(options, { ...host, catalog: host.catalog.store, synced, isStopping, place })
-  addTraefikRoutes(host.routes, host.node, traefik)
+  addTraefikRoutes(host.routes, host.node, traefik, host.views)
   const pollers = new Pollers(host, traefik)
   addPollersRoute(host.routes, pollers)
   host.status.add(traefikStatus(traefik))

@@ -1,5 +1,6 @@
 import type { Socket } from 'node:net'
 import type { FastifyReply, FastifyRequest } from 'fastify'
+import { type Additions, bodyWith, etagWith } from '../../../providers/traefik/additions.ts'
 import type { HeldPolls } from '../../../providers/traefik/held-polls.ts'
 import type { Poll } from '../../../providers/traefik/polls.ts'
 import { DurationError, parseGoDuration } from '../../../runtime/duration.ts'
@@ -7,7 +8,8 @@ import type { ErrorAnswer } from '../../http/base/error-answers.ts'
 import { badRequest, ClientGoneError, HttpError } from '../../http/base/errors.ts'
 import { admitted, refusalOf } from '../../http/base/permissions.ts'
 import { firstParam, hasParam } from '../../http/base/query.ts'
-import { clientSignal, sendJsonText } from '../../http/base/replies.ts'
+import { clientSignal, sendJsonBytes } from '../../http/base/replies.ts'
+import type { FeatureViews } from '../../http/collaborators.ts'
 import { clientAddress } from '../../process/client-address.ts'
 import type { OwnTraefik } from './own-traefik.ts'
 import { isLocal, isTraefik, refusalFor, tokenStanding } from './poller.ts'
@@ -19,6 +21,7 @@ export type Polled = Pick<ReloadableTraefik, 'document' | 'reason' | 'polls'> & 
   readonly own: OwnTraefik
 }
 
+const NO_ADDITIONS: Additions = { routes: null, certificates: null }
 const RETRY_AFTER_SECONDS = 2
 /** A longer `?wait` is shortened. */
 const WAIT_MS_MAX = 60_000
@@ -29,17 +32,19 @@ const STARTING_MS = 3000
 export class PollRoute {
   readonly #node: string
   readonly #traefik: Polled
+  readonly #views: FeatureViews
   /** The entity tag of the last document on each connection. Traefik sends no `If-None-Match`, but keeps its connection. */
   readonly #sent = new WeakMap<Socket, string>()
   readonly #watched = new WeakSet<Socket>()
 
   /** @param node name of this node, which `?local=1` means */
-  constructor(node: string, traefik: Polled) {
+  constructor(node: string, traefik: Polled, views: FeatureViews) {
+    this.#views = views
     this.#node = node
     this.#traefik = traefik
   }
 
-  /** @throws HttpError 400 for a bad `?wait`, 403 if the right ended during the wait, 503 while there is no document */
+  /** @throws HttpError 400 for a bad `?wait`, 403 if the right ended during the wait or the secret for keys is refused, 503 while there is no document */
   async answer(request: FastifyRequest, reply: FastifyReply): Promise<FastifyReply> {
     const traefik = this.#traefik
     const { socket } = request.raw
@@ -51,23 +56,25 @@ export class PollRoute {
     // A proxy that compresses marks the tag as weak.
     const had = request.headers['if-none-match']?.replace(/^W\//, '') ?? this.#sent.get(socket)
     // Traefik pauses longer after each 503, so it had better wait here for the first document.
-    if (this.#reason(request) !== null)
-      await this.#hold(reply, null, waitMs || (isFromTraefik ? STARTING_MS : 0))
-    else if (had !== undefined) await this.#hold(reply, had, waitMs)
-    const reason = this.#reason(request)
-    if (reason !== null) {
-      reply.header('retry-after', String(RETRY_AFTER_SECONDS))
-      throw new HttpError('HTTP_UNAVAILABLE', 503, reason)
-    }
-    const { body, etag } = traefik.document(this.#variant(request), waitMs > 0)
-    const bytes = Buffer.byteLength(body)
-    this.#note(request, { status: 200, bytes, etag })
+    const before = this.#refusal(request)
+    if (before?.statusCode === 503) await this.#hold(reply, null, waitMs || (isFromTraefik ? STARTING_MS : 0))
+    else if (before === null && had !== undefined) await this.#hold(reply, had, waitMs)
+    const refusal = this.#refusal(request)
+    if (refusal?.statusCode === 503) reply.header('retry-after', String(RETRY_AFTER_SECONDS))
+    if (refusal !== null) throw refusal
+    const routes = traefik.document(this.#variant(request), waitMs > 0)
+    const additions = this.#additions(request)
+    const etag = etagWith(routes.etag, additions)
+    const body = bodyWith(routes.body, additions)
+    const bytes = body.length
+    if (additions.certificates !== null) reply.header('cache-control', 'no-store')
+    this.#note(request, { status: 200, bytes, etag: routes.etag })
     if (isOwn) traefik.own.answered(keyOf(reply), { bytes, isComplete: traefik.reason() === null })
     // A Traefik that was never refused keeps its connection, so its polls do not speak for another one at its address.
     if (isFromTraefik && !this.#sent.has(socket)) traefik.own.refusals.end(clientAddress(socket))
     if (isPoll) this.#sent.set(socket, etag)
     // Never 304, because Traefik takes every status other than 200 for an error.
-    return sendJsonText(reply.header('etag', etag), body)
+    return sendJsonBytes(reply.header('etag', etag), body)
   }
 
   /** Notes a poll that gets no document, also one that was refused before `answer`. */
@@ -82,9 +89,19 @@ export class PollRoute {
   }
 
   /** Why this poller gets no document; null if it gets one. */
-  #reason(request: FastifyRequest): string | null {
+  #refusal(request: FastifyRequest): HttpError | null {
     const reason = this.#traefik.reason()
-    return reason !== null && this.#traefik.own.servesAlone && isLocal(request) ? null : reason
+    if (reason !== null && !(this.#traefik.own.servesAlone && isLocal(request)))
+      return new HttpError('HTTP_UNAVAILABLE', 503, reason)
+    return this.#views.traefikAdditions?.refusal(request) ?? null
+  }
+
+  #additions(request: FastifyRequest): Additions {
+    return this.#views.traefikAdditions?.of(request) ?? NO_ADDITIONS
+  }
+
+  #keys(request: FastifyRequest): Poll['keys'] {
+    return this.#views.traefikAdditions?.keys(request) ?? 'none'
   }
 
   #variant({ query }: FastifyRequest): string | undefined {
@@ -100,6 +117,7 @@ export class PollRoute {
       userAgent: request.headers['user-agent'] ?? '',
       waits: hasParam(request.query, 'wait'),
       token: tokenStanding(request),
+      keys: this.#keys(request),
       ...answer,
     })
   }
@@ -129,11 +147,12 @@ export class PollRoute {
     const unwatch = request.server.access.onChange(() => {
       if (refusalOf(request) !== null) refused.abort()
     })
-    const etagNow = () => (this.#reason(request) === null ? traefik.document(local, true).etag : null)
-    await traefik.held.hold(
-      { variant: `${isLocal(request)} ${local ?? ''}`, etagNow, etag, waitMs },
-      AbortSignal.any([client, refused.signal]),
-    )
+    const etagNow = () =>
+      this.#refusal(request) === null
+        ? etagWith(traefik.document(local, true).etag, this.#additions(request))
+        : null
+    const variant = [isLocal(request), this.#keys(request), request.raw.socket.localAddress, local].join(' ')
+    await traefik.held.hold({ variant, etagNow, etag, waitMs }, AbortSignal.any([client, refused.signal]))
     unwatch()
     if (client.aborted) throw new ClientGoneError()
     await admitted(request)

@@ -1,7 +1,7 @@
 import { Type } from 'typebox'
 import { notFound } from '../../http/base/errors.ts'
 import { nullable } from '../../http/base/schemas.ts'
-import type { StatusField } from '../../http/collaborators.ts'
+import type { FeatureViews, StatusField } from '../../http/collaborators.ts'
 import type { Routes } from '../../http/route-table.ts'
 import { type Polled, PollRoute } from './poll-route.ts'
 import type { ReloadableTraefik } from './reloadable-traefik.ts'
@@ -27,6 +27,9 @@ const TraefikStatusSchema = Type.Object({
       userAgent: Type.String(),
       waits: Type.Boolean({ description: 'It asks with ?wait' }),
       token: Type.String({ description: 'none, unknown, weak (it lacks the right) or valid' }),
+      keys: Type.String({
+        description: 'Its secret for certificates: none, wrong, exposed (no HTTPS) or valid',
+      }),
       time: Type.String(),
       status: Type.Integer(),
       bytes: Type.Integer(),
@@ -67,8 +70,13 @@ export function traefikStatus(traefik: TraefikView | null): StatusField {
 }
 
 /** The document that Traefik polls, and an explanation of it: /api/v1/traefik and /api/v1/traefik/explain. */
-export function addTraefikRoutes(routes: Routes, node: string, view: TraefikView | null): void {
-  const polls = view && new PollRoute(node, view)
+export function addTraefikRoutes(
+  routes: Routes,
+  node: string,
+  view: TraefikView | null,
+  views: FeatureViews = {},
+): void {
+  const polls = view && new PollRoute(node, view, views)
   routes.add({
     method: 'GET',
     url: '/api/v1/traefik',
@@ -91,6 +99,7 @@ export function addTraefikRoutes(routes: Routes, node: string, view: TraefikView
     responses: {
       200: { description: 'Dynamic configuration', json: Type.Object({}) },
       400: '`wait` is not a duration',
+      403: 'The poller asks for certificates and may not have them',
       404: NOT_CONFIGURED,
       503: 'The view is not trustworthy yet; Traefik keeps what it has',
     },

@@ -1,0 +1,67 @@
+import { hash } from 'node:crypto'
+import type { FastifyRequest } from 'fastify'
+import { servedOf } from '../../../providers/certificates/served.ts'
+import type { CertificateStore } from '../../../providers/certificates/store.ts'
+import type { Addition, Additions } from '../../../providers/traefik/additions.ts'
+import type { Poll } from '../../../providers/traefik/polls.ts'
+import { counted } from '../../findings/words.ts'
+import { HttpError } from '../../http/base/errors.ts'
+import type { TraefikAdditions } from '../../http/collaborators.ts'
+import type { KeyRight } from './key-right.ts'
+
+interface AdditionsCollaborators {
+  readonly store: CertificateStore
+  readonly right: Pick<KeyRight, 'standing' | 'refusal'>
+  /** The routes to the open challenges, for a poller that has reached the agent at this address; null if there are none. */
+  readonly routesFor: (localAddress: string | undefined) => Additions['routes']
+  readonly wall: () => number
+}
+
+/** Adds the certificates to the document of a poller that may have them, and the routes to challenges to every document. */
+export class CertificateAdditions implements TraefikAdditions {
+  readonly #with: AdditionsCollaborators
+  #last: { version: number; fromMs: number; untilMs: number; list: Addition<Buffer> | null } | null = null
+
+  constructor(collaborators: AdditionsCollaborators) {
+    this.#with = collaborators
+  }
+
+  keys(request: FastifyRequest): Poll['keys'] {
+    return this.#with.right.standing(request)
+  }
+
+  /** A document without certificates takes them all from a running Traefik, while after an error it keeps what it has. */
+  refusal(request: FastifyRequest): HttpError | null {
+    const { store, right } = this.#with
+    if (this.keys(request) === 'none') return null
+    const { length: locked } = store.locked
+    if (store.isKnown && store.certificates.size + locked === 0) return null
+    const refusal = right.refusal(request)
+    if (refusal !== null || (store.isKnown && locked === 0)) return refusal
+    const why = store.isKnown
+      ? `no cluster key of this node opens ${counted(locked, 'certificate')}`
+      : 'no leader has told this node yet which certificates there are'
+    return new HttpError('HTTP_UNAVAILABLE', 503, why)
+  }
+
+  of(request: FastifyRequest): Additions {
+    return {
+      routes: this.#with.routesFor(request.raw.socket.localAddress),
+      certificates: this.keys(request) === 'valid' ? this.#list() : null,
+    }
+  }
+
+  /** Encoded once for all polls, since 500 certificates are megabytes. */
+  #list(): Addition<Buffer> | null {
+    const { store, wall } = this.#with
+    const now = wall()
+    const last = this.#last
+    if (last?.version === store.version && last.fromMs <= now && now < last.untilMs) return last.list
+    const { certificates, untilMs } = servedOf(store.certificates.values(), now)
+    const items = certificates.map(({ id, chain }) => ({ certFile: chain, keyFile: store.keyOf(id) }))
+    const tag = hash('sha256', certificates.map(({ chain }) => chain).join(''), 'base64url')
+    const list = items.length === 0 ? null : { tag, value: Buffer.from(JSON.stringify(items)) }
+    this.#last = { version: store.version, fromMs: now, untilMs, list }
+    return list
+  }
+}

@@ -1,0 +1,19 @@
+import { CertificateStore } from '../../../providers/certificates/store.ts'
+import type { Host } from '../../contract/host.ts'
+import { CertificateAdditions } from './additions.ts'
+import { KeyRight } from './key-right.ts'
+import type { CertificatesOptions } from './settings.ts'
+
+/** Hands the certificates to the Traefik of this host, and orders them while this node holds the lease `certificates`. */
+export function setUp(host: Host<CertificatesOptions>): void {
+  const store = new CertificateStore(host.secrets)
+  const right = new KeyRight(host)
+  host.run('the secret for private keys', right, { startsEarly: true })
+  host.onConfig(() => void right.start())
+  host.views.traefikAdditions = new CertificateAdditions({
+    store,
+    right,
+    routesFor: () => null,
+    wall: host.clock.wall,
+  })
+}

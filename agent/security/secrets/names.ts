@@ -1,0 +1,15 @@
+import { type ByteKey, FEATURE_PREFIX, keyToText, textToKey } from '../../../consensus/client.ts'
+import type { SecretKind } from './seal.ts'
+
+/** Where the secrets of `SealedMap` lie. Earlier releases protect and back up this prefix too. */
+export const SECRETS_PREFIX = `${FEATURE_PREFIX}secrets/`
+
+/** Each name has a purpose of its own, so a value that is copied to another key does not open there. */
+export function kindOf(name: string): SecretKind {
+  return { key: SECRETS_PREFIX + textToKey(name), purpose: `secret ${name}` }
+}
+
+/** The name of the secret in a key below `SECRETS_PREFIX`. */
+export function nameOf(key: ByteKey): string {
+  return keyToText(key.slice(SECRETS_PREFIX.length))
+}

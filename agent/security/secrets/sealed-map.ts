@@ -1,0 +1,221 @@
+import { join } from 'node:path'
+import { isDeepStrictEqual } from 'node:util'
+import type { Logger } from 'pino'
+import type {
+  CallOptions,
+  ConsensusClient,
+  KvEntry,
+  KvOperation,
+  StateView,
+} from '../../../consensus/client.ts'
+import { Follower } from '../../../consensus/records/follower.ts'
+import type { RingStore } from '../../../discovery/keyring/ring-store.ts'
+import { KeptFile } from '../../../runtime/kept-file.ts'
+import { Listeners } from '../../../runtime/listeners.ts'
+import { Loop } from '../../../runtime/loop.ts'
+import { kindOf, nameOf, SECRETS_PREFIX } from './names.ts'
+import { decodeSealed, encodeSealed, keyVersionOf, type Sealed, type Secret, seal, unseal } from './seal.ts'
+
+interface SealedMapCollaborators {
+  readonly client: Pick<ConsensusClient, 'read' | 'propose' | 'watch' | 'status'>
+  readonly ring: Pick<RingStore, 'ring' | 'keys' | 'onChange'>
+  readonly log: Logger
+}
+
+/** A key of the store, and what this node makes of it. */
+interface Stored {
+  readonly entry: KvEntry
+  readonly sealed: Sealed | null
+  /** A key of this node has opened it. */
+  readonly isOpen: boolean
+}
+
+const RESEAL_BATCH = 32
+/** After a change of keys the other nodes leave the work to the leader for one to two times this long. */
+const PATIENCE_MS = 1000
+
+/**
+ * The secrets of the features, by name. Each lies in a key of the replicated state, encrypted with the primary cluster key, and is
+ * encrypted anew when that changes. Each node also keeps encrypted copies in `secrets.json`. With them it starts without a quorum,
+ * and it repairs what a quick change of keys has left unreadable in the store.
+ */
+export class SealedMap {
+  readonly #with: SealedMapCollaborators
+  readonly #file: KeptFile
+  readonly #follower: Follower
+  readonly #resealing: Loop
+  readonly #listeners = new Listeners<[ReadonlySet<string>]>()
+  readonly #values = new Map<string, Secret>()
+  readonly #locked = new Set<string>()
+  #stored = new Map<string, Stored>()
+  #isKnown = false
+  #hasWaited = false
+  #stopSaving = (): void => {}
+
+  constructor({ dataDir }: { readonly dataDir: string }, collaborators: SealedMapCollaborators) {
+    this.#with = collaborators
+    const { client, ring, log } = collaborators
+    this.#file = new KeptFile({ path: join(dataDir, 'secrets.json'), throttleMs: 0 }, { log })
+    this.#follower = new Follower(
+      // A stale read would show replaced secrets while the log is replayed.
+      { selector: { kind: 'prefix', prefix: SECRETS_PREFIX }, consistency: 'default' },
+      { client, log, take: (view) => this.#take(view), alsoOn: (wake) => ring.onChange(wake) },
+    )
+    this.#resealing = new Loop(
+      { retryMs: PATIENCE_MS },
+      {
+        step: (signal) => this.#reseal({ signal }),
+        failed: (err) => log.debug({ err }, 'cannot encrypt the secrets with the new key yet'),
+      },
+    )
+  }
+
+  /** Where no key of this node opens the stored value, this is the last one that it could read. */
+  get values(): ReadonlyMap<string, Secret> {
+    return this.#values
+  }
+
+  /** The names of the secrets that no key of this node opens, and of which it has no copy. */
+  get locked(): ReadonlySet<string> {
+    return this.#locked
+  }
+
+  /** False until this node has read the secrets from a leader, in this run or an earlier one. */
+  get isKnown(): boolean {
+    return this.#isKnown
+  }
+
+  /** Tells `listener` the names whose values have changed. Returns the function that ends the subscription. */
+  onChange(listener: (names: ReadonlySet<string>) => void): () => void {
+    return this.#listeners.add(listener)
+  }
+
+  /** The operation of a `kv.txn` that adds or replaces a secret. @throws Error if this node has no cluster key */
+  storing(name: string, secret: Secret): KvOperation & { readonly verb: 'set' } {
+    const kind = kindOf(name)
+    return {
+      verb: 'set',
+      key: kind.key,
+      value: encodeSealed(kind, seal(kind, secret, this.#with.ring)),
+      flags: 0n,
+    }
+  }
+
+  /** The operation of a `kv.txn` that removes a secret. */
+  removing(name: string): KvOperation {
+    return { verb: 'delete', key: kindOf(name).key }
+  }
+
+  /** Resolves when `values` shows every write that has ended. @throws ConsensusError as `read` */
+  refresh(call: CallOptions): Promise<void> {
+    return this.#follower.refresh('consistent', call)
+  }
+
+  /** Reads the copies of this node. Call it before the keyring starts, which may remove the key that opens them. */
+  async open(): Promise<void> {
+    const { ring } = this.#with
+    await this.#file.load((text) => {
+      for (const [name, sealed] of JSON.parse(text) as readonly [string, Sealed | null][]) {
+        const secret = unseal(kindOf(name), sealed, ring.keys())
+        if (secret === null) this.#locked.add(name)
+        else this.#values.set(name, secret)
+      }
+      this.#isKnown = true
+    }, 'the copies of the secrets are damaged; this node gets them again from a leader')
+    this.#listeners.notify(new Set(this.#values.keys()))
+    this.#stopSaving = ring.onChange(() => this.#save())
+  }
+
+  /** Begins to follow the store, and waits for no leader. Consensus must be running. */
+  start(): Promise<void> {
+    this.#resealing.start()
+    return this.#follower.start()
+  }
+
+  async stop(): Promise<void> {
+    this.#stopSaving()
+    await Promise.all([this.#follower.stop(), this.#resealing.stop()])
+    await this.#file.flush().catch(() => {
+      // The file has logged why.
+    })
+  }
+
+  #take(view: StateView): void {
+    const changed = new Set<string>()
+    const stored = new Map(
+      view.kvList(SECRETS_PREFIX).map((entry) => [nameOf(entry.key), this.#read(entry, changed)]),
+    )
+    for (const name of [...this.#values.keys()].filter((name) => !stored.has(name))) {
+      this.#values.delete(name)
+      changed.add(name)
+    }
+    this.#stored = stored
+    const locked = [...stored.keys()].filter((name) => !this.#values.has(name))
+    const isNews = !this.#isKnown || changed.size > 0 || !isDeepStrictEqual(new Set(locked), this.#locked)
+    this.#locked.clear()
+    for (const name of locked) this.#locked.add(name)
+    this.#isKnown = true
+    if (isNews) this.#save()
+    if (!this.#hasWaited) this.#resealing.wake()
+    if (changed.size > 0) this.#listeners.notify(changed)
+  }
+
+  /** Decrypts only what is new, and takes it over into `values`. */
+  #read(entry: KvEntry, changed: Set<string>): Stored {
+    const name = nameOf(entry.key)
+    const before = this.#stored.get(name)
+    if (before?.isOpen && Buffer.compare(before.entry.value, entry.value) === 0) return { ...before, entry }
+    const kind = kindOf(name)
+    const sealed = decodeSealed(kind, entry.value)
+    const secret = unseal(kind, sealed, this.#with.ring.keys())
+    if (secret !== null && !isDeepStrictEqual(secret, this.#values.get(name))) {
+      this.#values.set(name, secret)
+      changed.add(name)
+    }
+    return { entry, sealed, isOpen: secret !== null }
+  }
+
+  /** Stores some of the secrets that the primary key has not encrypted. Answers when to go on, in milliseconds. */
+  async #reseal(call: CallOptions): Promise<number> {
+    const { client } = this.#with
+    const due = this.#outdated().slice(0, RESEAL_BATCH)
+    if (due.length === 0) {
+      this.#hasWaited = false
+      return Number.POSITIVE_INFINITY
+    }
+    if (!this.#hasWaited && client.status().role !== 'leader') {
+      this.#hasWaited = true
+      return PATIENCE_MS * (1 + Math.random())
+    }
+    const operations = due.map(
+      ({ name, secret, index }): KvOperation => ({ ...this.storing(name, secret), verb: 'cas', index }),
+    )
+    const { ok } = await client.propose({ type: 'kv.txn', operations }, call)
+    // Another node is at work.
+    if (!ok) this.#hasWaited = false
+    await this.refresh(call)
+    return 0
+  }
+
+  #outdated(): readonly { readonly name: string; readonly secret: Secret; readonly index: number }[] {
+    const version = keyVersionOf(this.#with.ring)
+    return [...this.#stored].flatMap(([name, { entry, sealed, isOpen }]) => {
+      const secret = this.#values.get(name)
+      if (secret === undefined || secret.label !== sealed?.label) return []
+      // A later version comes from a node whose keyring is ahead of this one.
+      return sealed.keyVersion < version + (isOpen ? 0 : 1)
+        ? [{ name, secret, index: entry.modifyIndex }]
+        : []
+    })
+  }
+
+  #save(): void {
+    if (!this.#isKnown) return
+    this.#file.save(() =>
+      JSON.stringify([
+        ...[...this.#values].map(([name, secret]) => [name, seal(kindOf(name), secret, this.#with.ring)]),
+        ...[...this.#locked].map((name) => [name, null]),
+      ]),
+    )
+  }
+}

@@ -1,0 +1,37 @@
+import { hash } from 'node:crypto'
+import { childObject, type JsonObject } from './syntax/json.ts'
+
+/** A value, and a text that changes whenever the value does. */
+export interface Addition<Value> {
+  readonly tag: string
+  readonly value: Value
+}
+
+/** What one poller gets beside the routes of the catalog. The view never holds it, so no explanation or bug report shows a key. */
+export interface Additions {
+  /** Objects of the section `http`, by kind and name. */
+  readonly routes: Addition<Readonly<Record<string, JsonObject>>> | null
+  /** `tls.certificates`, as JSON. */
+  readonly certificates: Addition<Buffer> | null
+}
+
+/** The entity tag of a document with its additions. Without any it is that of the document. */
+export function etagWith(etag: string, { routes, certificates }: Additions): string {
+  if (routes === null && certificates === null) return etag
+  return `"${hash('sha256', JSON.stringify([etag, routes?.tag, certificates?.tag]), 'base64url').slice(0, 22)}"`
+}
+
+/** The bytes of a document with its additions. Labels cannot make a section `tls`, so the certificates are simply appended. */
+export function bodyWith(body: string, { routes, certificates }: Additions): Buffer {
+  const text = routes === null ? body : withRoutes(body, routes.value)
+  if (certificates === null) return Buffer.from(text)
+  const head = `${text.slice(0, -1)},"tls":{"certificates":`
+  return Buffer.concat([Buffer.from(head), certificates.value, Buffer.from('}}')])
+}
+
+function withRoutes(body: string, routes: Readonly<Record<string, JsonObject>>): string {
+  const document: JsonObject = JSON.parse(body)
+  for (const [kind, objects] of Object.entries(routes))
+    Object.assign(childObject(childObject(document, 'http'), kind), objects)
+  return JSON.stringify(document)
+}
