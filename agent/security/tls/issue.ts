@@ -8,9 +8,9 @@ import {
   sign,
   X509Certificate,
 } from 'node:crypto'
-import { isIP } from 'node:net'
-import { AsnConvert, OctetString } from '@peculiar/asn1-schema'
+import { AsnConvert } from '@peculiar/asn1-schema'
 import * as x509 from '@peculiar/asn1-x509'
+import { alternativeNames, extension, publicKeyInfo, signedPartOf } from '../../../runtime/x509.ts'
 import type { KeyPair } from './certificate-files.ts'
 
 const ECDSA_WITH_SHA256 = '1.2.840.10045.4.3.2'
@@ -43,15 +43,12 @@ export function makeAuthority(cluster: string, now: number): KeyPair {
 
 /** Makes a new key and a certificate for a server with these names and addresses. */
 export function issueForServer(authority: KeyPair, subject: Subject, hosts: readonly string[]): KeyPair {
-  const names = hosts.map(
-    (host) => new x509.GeneralName(isIP(host) ? { iPAddress: host } : { dNSName: host }),
-  )
   const keyIdentifier = new x509.KeyIdentifier(identify(createPublicKey(authority.key)))
   return certify(subject, authority, [
     extension(x509.id_ce_basicConstraints, new x509.BasicConstraints(), true),
     extension(x509.id_ce_keyUsage, new x509.KeyUsage(x509.KeyUsageFlags.digitalSignature), true),
     extension(x509.id_ce_extKeyUsage, new x509.ExtendedKeyUsage([x509.id_kp_serverAuth])),
-    extension(x509.id_ce_subjectAltName, new x509.SubjectAlternativeName(names)),
+    alternativeNames(hosts),
     extension(x509.id_ce_authorityKeyIdentifier, new x509.AuthorityKeyIdentifier({ keyIdentifier })),
   ])
 }
@@ -69,13 +66,13 @@ function certify(
     // The first byte keeps the number positive and its encoding minimal.
     serialNumber: Uint8Array.of(1, ...randomBytes(16)).buffer,
     signature: algorithm,
-    issuer: issuer === null ? subject : subjectOf(issuer.cert),
+    issuer: issuer === null ? subject : signedPartOf(issuer.cert).subject,
     validity: new x509.Validity({
       notBefore: wholeSecond(now - BACKDATED_MS),
       notAfter: wholeSecond(now + lifetimeMs),
     }),
     subject,
-    subjectPublicKeyInfo: AsnConvert.parse(encoded(publicKey), x509.SubjectPublicKeyInfo),
+    subjectPublicKeyInfo: publicKeyInfo(privateKey),
     extensions: new x509.Extensions([
       ...extensions,
       extension(x509.id_ce_subjectKeyIdentifier, new x509.SubjectKeyIdentifier(identify(publicKey))),
@@ -101,23 +98,12 @@ function commonName(name: string): x509.Name {
   ])
 }
 
-function subjectOf(cert: string): x509.Name {
-  return AsnConvert.parse(new X509Certificate(cert).raw, x509.Certificate).tbsCertificate.subject
-}
-
-function extension(extnID: string, value: object, critical = false): x509.Extension {
-  return new x509.Extension({ extnID, critical, extnValue: new OctetString(AsnConvert.serialize(value)) })
-}
-
 /** RFC 5280 §4.1.2.5 forbids fractions of a second. */
 function wholeSecond(ms: number): Date {
   return new Date(ms - (ms % 1000))
 }
 
-function encoded(publicKey: KeyObject): Buffer {
-  return publicKey.export({ type: 'spki', format: 'der' })
-}
-
 function identify(publicKey: KeyObject): ArrayBuffer {
-  return Uint8Array.from(hash('sha256', encoded(publicKey), 'buffer').subarray(0, 20)).buffer
+  const der = publicKey.export({ type: 'spki', format: 'der' })
+  return Uint8Array.from(hash('sha256', der, 'buffer').subarray(0, 20)).buffer
 }
