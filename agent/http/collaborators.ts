@@ -58,6 +58,8 @@ export type OwnRoutes =
 interface TraefikView {
   /** The latest document with all that led to it. */
   current(): Rendered & { readonly etag: string }
+  /** As `current`, but the agent works on meanwhile. For nodes that no Traefik polls, where nothing is cached. */
+  latest(): Promise<Rendered & { readonly etag: string }>
   /** Who polled last. */
   readonly polls: Pick<PollLog, 'list'>
   /** When a Traefik last got a document here. `etag`: that of `current` if it still has the latest; else null. */

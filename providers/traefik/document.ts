@@ -2,9 +2,9 @@ import { findShadowed } from './duplicates.ts'
 import type { Contribution } from './instance/contribution.ts'
 import { SENTINEL } from './instance/mistakes.ts'
 import type { Merged } from './merge.ts'
-import type { NodeRoute } from './node-hosts.ts'
 import { problem, type TraefikProblem } from './problem.ts'
 import type { RenderCache } from './render-cache.ts'
+import type { Ordered } from './resolvers.ts'
 import type { Added } from './retries.ts'
 import { STEP_OBJECTS, type Steps } from './steps.ts'
 import { childObject, type JsonObject, newObject } from './syntax/json.ts'
@@ -17,6 +17,7 @@ interface DocumentOptions {
   /** Whether there are routes `service.node.domain`; needs a domain. */
   readonly nodeHosts: boolean
   readonly retries: boolean
+  readonly resolvers: readonly string[]
   readonly silent: ReadonlySet<string>
   readonly local?: string | undefined
   readonly priorities: ReadonlyMap<string, number>
@@ -28,6 +29,7 @@ export interface BuiltDocument {
   /** The instance from which an object comes, by "section.kind.name". */
   readonly ownerOf: (key: string) => Contribution | undefined
   readonly problems: readonly TraefikProblem[]
+  readonly ordered: readonly Ordered[]
   /** Null without `retries`. */
   readonly added: Added | null
   /** The instances that are left out of a load balancer because their node is silent. */
@@ -36,13 +38,13 @@ export interface BuiltDocument {
 
 /**
  * Fills the load balancers with servers, adds the routes of single nodes, the retries and the sentinel, and leaves out routers
- * that could never get a request. The sections and kinds of the document are new objects. The objects in them may be shared with
+ * that could never get a request, and the cluster's resolvers. The sections and kinds of the document are new objects. The objects in them may be shared with
  * `merged` and earlier documents.
  */
 export function* buildDocument(
   merged: Merged,
   options: DocumentOptions,
-  { balancers, nodeRoutes, retries }: Pick<RenderCache, 'balancers' | 'nodeRoutes' | 'retries'>,
+  { balancers, nodeRoutes, resolvers, retries }: RenderCache,
 ): Steps<BuiltDocument> {
   const document = newObject()
   const parts = new Map<string, Contribution>()
@@ -50,6 +52,7 @@ export function* buildDocument(
   const shadowed = new Map(findShadowed(merged).map((each) => [each.router, each.by]))
   const declined = new Set<string>()
   const avoided = new Set<Contribution>()
+  const found = { ordered: [] as Ordered[], problems }
   let seen = 0
   for (const object of merged.values()) {
     if (seen++ % STEP_OBJECTS === 0) yield
@@ -64,7 +67,8 @@ export function* buildDocument(
     const objects = childObject(childObject(document, section), kind)
     const balanced = balancers.of(object, options)
     if (balanced === null) {
-      objects[name] = value
+      const placed = { section, name, from: owner, isNodeHost: false }
+      objects[name] = kind === 'routers' ? resolvers.take(value, placed, options.resolvers, found) : value
       continue
     }
     for (const [part, service] of balanced.services) {
@@ -76,7 +80,14 @@ export function* buildDocument(
     for (const each of balanced.avoided) avoided.add(each)
   }
   const routing = yield* nodeRoutes.of(merged, options.nodeHosts ? options.domain : null)
-  addNodeRoutes(document, routing.routes)
+  for (const [at, route] of routing.routes.entries()) {
+    if (at % STEP_OBJECTS === 0 && options.resolvers.length > 0) yield
+    const { section, routerName: name, from } = route
+    const placed = { section, name, from, isNodeHost: true }
+    const kinds = childObject(document, section)
+    childObject(kinds, 'routers')[name] = resolvers.take(route.router, placed, options.resolvers, found)
+    childObject(kinds, 'services')[route.serviceName] = route.service
+  }
   for (const { from, label, what } of routing.notDerived)
     problems.push(problem('link', from.instance, label, what))
   for (const { serviceName, balancer } of routing.routes)
@@ -85,15 +96,7 @@ export function* buildDocument(
   const added = options.retries ? yield* retries.addTo(http, declined, options.release) : null
   addSentinel(document)
   const ownerOf = (key: string) => merged.get(key)?.owner ?? parts.get(key) ?? routing.ownerOf(key)
-  return { document, ownerOf, problems, added, avoided }
-}
-
-function addNodeRoutes(document: JsonObject, routes: readonly NodeRoute[]): void {
-  for (const { section, routerName, router, serviceName, service } of routes) {
-    const kinds = childObject(document, section)
-    childObject(kinds, 'routers')[routerName] = router
-    childObject(kinds, 'services')[serviceName] = service
-  }
+  return { document, ownerOf, problems, ordered: found.ordered, added, avoided }
 }
 
 function addSentinel(document: JsonObject): void {

@@ -5,6 +5,7 @@ import type { Contribution } from './instance/contribution.ts'
 import { isPlacementLabel } from './placement.ts'
 import type { TraefikProblem } from './problem.ts'
 import type { Rendered } from './render.ts'
+import { OWN_RESOLVER } from './resolvers.ts'
 import { ADDITIONS } from './retries.ts'
 import { isObject, type JsonObject, objectAt } from './syntax/json.ts'
 import { isConfigLabel } from './syntax/labels.ts'
@@ -187,10 +188,24 @@ function explainLabel(
       ? by(worst)
       : { ...by(worst), why: `${worst.label} has a mistake` }
   }
+  const ordering = explainResolver(rendered, label, contribution.labels.get(label))
+  if (ordering !== null) return { label, fate: 'used', why: ordering }
   const owner = rendered.trace.merged.get(declared.find(({ key }) => isOwn(key))?.key ?? '')?.owner
   if (owner === undefined || owner === contribution) return { label, fate: 'used', why: null }
   const where = `${JSON.stringify(owner.instance.service.id)} on node ${JSON.stringify(owner.instance.node.record.name)}`
   return { label, fate: 'used', why: `together with ${where}, which says the same` }
+}
+
+/** Who orders for a router. Traefik may have a resolver that is named like ours, so that is no problem while ordering is off. */
+function explainResolver({ ordered, trace }: Rendered, label: string, value?: string): string | null {
+  const [, section, name] = /^traefik\.(http|tcp)\.routers\.([^.]+)\.tls\.certresolver$/i.exec(label) ?? []
+  if (section === undefined || name === undefined) return null
+  const { certResolver } = objectAt(trace.document, section.toLowerCase(), 'routers', name, 'tls')
+  if (certResolver === OWN_RESOLVER && value === OWN_RESOLVER)
+    return 'certificates.email is not set, so the cluster orders nothing and Traefik needs a resolver of this name'
+  const names = certResolver === undefined ? ordered.filter(({ router }) => router === name) : []
+  if (names.length === 0) return null
+  return `it asks the cluster for ${[...new Set(names.flatMap((each) => each.names))].join(', ')}`
 }
 
 function routersTo(document: JsonObject, balancers: readonly string[]): readonly string[] {

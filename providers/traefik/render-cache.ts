@@ -3,6 +3,7 @@ import type { Contribution } from './instance/contribution.ts'
 import { Linker } from './link.ts'
 import { type Merged, merge } from './merge.ts'
 import { NodeRoutes } from './node-hosts.ts'
+import { Resolvers } from './resolvers.ts'
 import { Retries } from './retries.ts'
 import type { Steps } from './steps.ts'
 import { KnownObjects } from './syntax/known-objects.ts'
@@ -21,6 +22,7 @@ export class RenderCache {
   readonly objects = new KnownObjects()
   readonly balancers = new Balancers()
   readonly nodeRoutes = new NodeRoutes()
+  readonly resolvers = new Resolvers()
   readonly retries = new Retries()
   readonly #linker = new Linker()
   #last: { readonly given: Joined; readonly linked: Joined } | null = null;

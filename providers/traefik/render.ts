@@ -7,6 +7,7 @@ import type { InstanceOptions } from './instance/defaults.ts'
 import type { Merged } from './merge.ts'
 import { problem, type TraefikProblem } from './problem.ts'
 import { RenderCache } from './render-cache.ts'
+import type { Ordered } from './resolvers.ts'
 import { atOnce, STEP_OBJECTS, type Steps } from './steps.ts'
 import { childObject, isObject, type JsonObject } from './syntax/json.ts'
 import type { KnownObjects } from './syntax/known-objects.ts'
@@ -17,6 +18,8 @@ import { NEWEST_RELEASE } from './syntax/schema.ts'
 export interface RenderOptions extends InstanceOptions {
   /** Whether there are also routes for `service.node.domain`; needs a domain. Default true. */
   readonly nodeHosts?: boolean
+  /** The certificate resolvers that the cluster stands in for. Default none. */
+  readonly resolvers?: readonly string[]
 }
 
 /** What may differ between the documents that one node serves. */
@@ -49,6 +52,8 @@ export interface Rendered {
   /** Sorted by service, node, instance, label. */
   readonly problems: readonly TraefikProblem[]
   readonly counts: { readonly routers: number; readonly services: number; readonly servers: number }
+  /** The certificates that routers ask the cluster for, also those of a service that has just gone. */
+  readonly ordered: readonly Ordered[]
   readonly trace: RenderTrace
 }
 
@@ -94,6 +99,7 @@ export function* renderSteps(
     domain: options.domain ?? null,
     nodeHosts: options.nodeHosts ?? true,
     retries: options.retries ?? false,
+    resolvers: options.resolvers ?? [],
     silent: (options.retries ? variant.silent : undefined) ?? new Set<string>(),
     local: variant.local,
     priorities: variant.priorities ?? new Map(),
@@ -116,6 +122,7 @@ export function* renderSteps(
     body: cache.objects.documentJson(document),
     problems: sorted(ofThePresent(problems, contributions)),
     counts: count(document),
+    ordered: built.ordered,
     trace: { contributions, merged, built, document, quarantined },
   }
 }

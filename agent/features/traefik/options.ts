@@ -1,18 +1,31 @@
 import type { Member } from '../../../discovery/membership/types.ts'
+import { OWN_RESOLVER } from '../../../providers/traefik/resolvers.ts'
 import { DEFAULT_PRIORITY } from '../../../providers/traefik/traffic-split.ts'
 import type { TraefikViewOptions } from '../../../providers/traefik/view.ts'
 import { byKey } from '../../../runtime/text.ts'
+import { optionsOf } from '../../config/feature-settings.ts'
+import type { Config } from '../../config/types.ts'
+import { CERTIFICATES_SETTINGS } from '../certificates/settings.ts'
 import type { TraefikConfig } from './settings.ts'
 
-/** The settings in the form that the view takes. */
-export function traefikOptions(settings: TraefikConfig): TraefikViewOptions {
+/** The settings in the form that the view takes. `resolvers`: what `resolversOf` answers. */
+export function traefikOptions(
+  settings: TraefikConfig,
+  resolvers: readonly string[] = [],
+): TraefikViewOptions {
   const { version, domain, nodeHosts, entryPoints, certResolver, retries, guardPercent, holdMs, settleMs } =
     settings
   return {
-    render: { release: version, domain, nodeHosts, entryPoints, certResolver, retries },
+    render: { release: version, domain, nodeHosts, entryPoints, certResolver, retries, resolvers },
     guard: { percent: guardPercent, holdMs },
     settleMs,
   }
+}
+
+/** The certificate resolvers that the cluster stands in for; none while it does not order. */
+export function resolversOf(config: Config): readonly string[] {
+  const { email, resolvers } = optionsOf(config, CERTIFICATES_SETTINGS)
+  return email === null ? [] : [OWN_RESOLVER, ...resolvers]
 }
 
 /** `node.priority` by the name of the node, for nodes with another priority than the default. */

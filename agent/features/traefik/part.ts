@@ -2,6 +2,7 @@ import { bootIdOf } from '../../../runtime/boot-id.ts'
 import { MetricGroup } from '../../../runtime/metrics.ts'
 import type { Host } from '../../contract/host.ts'
 import { traefikSources } from './findings.ts'
+import { resolversOf } from './options.ts'
 import { watchOwnTraefik } from './own-watch.ts'
 import { addPollersRoute, Pollers } from './pollers.ts'
 import { ReloadableTraefik } from './reloadable-traefik.ts'
@@ -15,9 +16,10 @@ export function setUp(host: Host<TraefikConfig | null>): void {
   const synced = (): boolean => host.readiness.synced()
   const isStopping = (): boolean => host.readiness.isStopping
   const place = { dataDir: host.config().dataDir, bootId: bootIdOf(process.env) }
+  const resolvers = resolversOf(host.config())
+  const catalog = host.catalog.store
   const traefik =
-    options &&
-    new ReloadableTraefik(options, { ...host, catalog: host.catalog.store, synced, isStopping, place })
+    options && new ReloadableTraefik(options, { ...host, catalog, synced, isStopping, place, resolvers })
   addTraefikRoutes(host.routes, host.node, traefik, host.views)
   const pollers = new Pollers(host, traefik)
   addPollersRoute(host.routes, pollers)
@@ -32,7 +34,7 @@ export function setUp(host: Host<TraefikConfig | null>): void {
   if (options === null || traefik === null) return
   host.views.traefik = traefik
   for (const source of serverSources(host, traefik)) host.findings.add(source)
-  host.onConfig(() => traefik.configure(host.options() ?? options))
+  host.onConfig(() => traefik.configure(host.options() ?? options, resolversOf(host.config())))
   host.run('traefik', traefik.memory)
   host.run('silent hosts', traefik.silent)
   host.run('held polls', traefik.held)

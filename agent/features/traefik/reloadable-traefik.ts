@@ -26,6 +26,8 @@ interface TraefikCollaborators {
   /** Whether this node knows enough to replace the routes of a running Traefik. */
   readonly synced: () => boolean
   readonly isStopping: () => boolean
+  /** The certificate resolvers that the cluster stands in for, at the start. */
+  readonly resolvers?: readonly string[]
   /** Where this agent keeps its files, and in which boot of its host it runs. */
   readonly place: { readonly dataDir: string; readonly bootId: string | null }
   readonly clock: Clock & Timers
@@ -72,7 +74,7 @@ export class ReloadableTraefik {
     })
     this.silent = new SilentHosts({ membership, isWanted: () => this.#settings.retries, clock, log })
     const priorities = () => prioritiesOf(membership.members())
-    this.#view = new TraefikView(traefikOptions(settings), {
+    this.#view = new TraefikView(traefikOptions(settings, collaborators.resolvers), {
       catalog: withoutWrongBridges(catalog, { node: collaborators.node, bridges: new HostBridges(clock) }),
       log,
       priorities,
@@ -82,10 +84,10 @@ export class ReloadableTraefik {
     })
   }
 
-  configure(settings: TraefikConfig): void {
+  configure(settings: TraefikConfig, resolvers: readonly string[] = []): void {
     this.#settings = settings
     this.memory.configure(settings)
-    this.#view.configure(traefikOptions(settings))
+    this.#view.configure(traefikOptions(settings, resolvers))
   }
 
   get settleMs(): number {
