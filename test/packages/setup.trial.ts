@@ -1,4 +1,6 @@
 import t, { type Test } from 'tap'
+import type { Poll } from '../../providers/traefik/polls.ts'
+import { api } from '../lab/contenders/constellation.ts'
 import { dockerHosts, dockerHostsUnavailable, TRAEFIK_IMAGE } from '../lab/machines/docker-hosts.ts'
 import type { Host } from '../real/hosts/host.ts'
 import { Hosts } from '../real/hosts/hosts.ts'
@@ -8,6 +10,7 @@ import { debOnHost, PACKAGES } from './built.ts'
 const FOLDER = '/etc/constellation/traefik'
 const STARTS = 'journalctl -u constellation -o cat | grep -c ^Started'
 const SECRET = `sed -n 's/.*Bearer //p' ${FOLDER}/traefik.yml`
+const SECRET_FILE = '/var/lib/constellation/certificates.secret'
 /** All that the steps may change. */
 const STATE = `find /etc/constellation /etc/systemd/system -type f | sort | xargs sha256sum; id constellation
   systemctl show -p InvocationID constellation; docker ps -aq | xargs -r docker inspect -f '{{.Id}} {{.State.StartedAt}}'`
@@ -46,6 +49,13 @@ function serves(host: Host, address = '127.0.0.1'): Promise<string> {
     within: 60_000,
     why: async () => `${host.name} serves the site; ${(await host.run('constellation status')).out}`,
   })
+}
+
+/** Waits until the last poll of Traefik has entitled it to the certificates. */
+function showsSecret(host: Host): Promise<unknown> {
+  const polls = async () => (await api<{ traefik: { polls: Poll[] } }>(host, 'status')).traefik.polls
+  const isValid = async () => (await polls()).find(({ userAgent }) => userAgent !== '')?.keys === 'valid'
+  return until(isValid, { why: polls })
 }
 
 async function refuses(t: Test, host: Host, command: string, err: RegExp): Promise<void> {
@@ -131,9 +141,16 @@ async function member(t: Test, host: Host, bareLine: string): Promise<void> {
 
 async function managed(t: Test, host: Host): Promise<void> {
   const secret = await host.must(SECRET)
+  const forKeys = await host.must(`cat ${SECRET_FILE}`)
   const seen = await host.must(`docker inspect constellation-traefik; docker logs constellation-traefik 2>&1
     journalctl -o cat | tail -n 2000; ps -eo args; constellation access token list --json`)
   t.notOk(seen.includes(secret), 'the token is in no log and no argument')
+  t.notOk(seen.includes(forKeys), 'nor is the secret for certificates')
+  t.equal(
+    await host.must(`grep -rl ${forKeys} /etc /var/lib/constellation | xargs stat -c '%a %U %n'`),
+    `600 root ${FOLDER}/traefik.yml\n600 constellation ${SECRET_FILE}`,
+  )
+  await showsSecret(host)
   t.equal(
     await host.must(`grep -rl ${secret} /etc /var/lib/constellation | xargs stat -c '%a %U %n'`),
     `600 root ${FOLDER}/traefik.yml`,
@@ -151,10 +168,19 @@ async function managed(t: Test, host: Host): Promise<void> {
   await host.must(
     `constellation access token delete $(constellation access token list | awk '/Traefik on n2/ { print $1 }')`,
   )
+  // As under the release before, the agent has made no secret and Traefik shows none.
+  await host.must(
+    `rm ${SECRET_FILE}; sed -i /X-Constellation/d ${FOLDER}/traefik.yml; : >${FOLDER}/custom.yml`,
+  )
+  const before = await host.must(STATE)
+  t.match(await host.must('constellation setup --dry-run'), /Would replace the container/)
+  t.equal(await host.must(STATE), before)
   t.match(await custom('entryPoints: { more: { address: ":81" } }'), {
     code: 0,
-    out: /Made a token.*Replaced/s,
+    out: /^(?!.*[\da-f]{64}).*Made a token.*Replaced/s,
   })
+  t.not(await host.must(`cat ${SECRET_FILE}`), forKeys)
+  await showsSecret(host)
   t.not(await host.must(SECRET), secret)
   t.match(await serves(host, '127.0.0.1:81'), 'nginx')
 
@@ -176,12 +202,15 @@ async function ownTraefik(t: Test, host: Host): Promise<void> {
       await host.must(
         `echo '${tls}' >>/etc/constellation/constellation.yaml; systemctl restart constellation`,
       )
-    const [token = '', ...more] = [...text.matchAll(/^# +(sudo .*)/gm)].map(([, command = '']) => command)
+    const [token = '', forKeys = '', ...more] = [...text.matchAll(/^# +(sudo .*)/gm)].map(
+      ([, command = '']) => command,
+    )
     for (const command of more) await until(() => inFolder(command))
     await inFolder(
-      `sed -i "s/Bearer TOKEN/Bearer $(${token})/" traefik.yml; chmod 600 traefik.yml; docker compose up -d`,
+      `sed -i "s/Bearer TOKEN/Bearer $(${token})/; s/: SECRET/: $(${forKeys})/" traefik.yml; chmod 600 traefik.yml; docker compose up -d`,
     )
     t.match(await serves(host, host.address), 'nginx', `form "${flag}"`)
+    await showsSecret(host)
     t.equal(await host.must('curl -s 127.0.0.1:8580/ping'), 'OK')
     await refuses(
       t,

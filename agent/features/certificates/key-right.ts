@@ -4,16 +4,13 @@ import { TLSSocket } from 'node:tls'
 import type { FastifyRequest } from 'fastify'
 import type { Poll } from '../../../providers/traefik/polls.ts'
 import { exists, replaceFile } from '../../../runtime/atomic-file.ts'
-import { decodeText } from '../../../runtime/encoding.ts'
 import { messageOf } from '../../../runtime/errors.ts'
 import { SerialQueue } from '../../../runtime/serial-queue.ts'
 import type { Host } from '../../contract/host.ts'
 import { HttpError } from '../../http/base/errors.ts'
 import { isLocal } from '../traefik/poller.ts'
-import { SECRET_HEADER, secretFileOf } from './secret-file.ts'
+import { SECRET_HEADER, secretFileOf, secretIn } from './secret-file.ts'
 import type { CertificatesOptions } from './settings.ts'
-
-const SECRET = /^[\x21-\x7e]{20,512}$/
 
 /**
  * Tells who may have private keys: whoever shows the secret of a file on this host. No token would do, because anybody can make
@@ -73,9 +70,7 @@ export class KeyRight {
     try {
       if (this.#host.options().secretFile === null && !(await exists(path)))
         await replaceFile(path, `${randomBytes(32).toString('hex')}\n`)
-      const secret = decodeText(await readFile(path)).trim()
-      if (!SECRET.test(secret)) throw new Error('it must hold one word of 20 to 512 ASCII characters')
-      this.#digest = digestOf(secret)
+      this.#digest = digestOf(secretIn(await readFile(path)))
       this.#problem = null
     } catch (error) {
       this.#digest = null

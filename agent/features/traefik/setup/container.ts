@@ -3,6 +3,7 @@ import { stripVTControlCharacters } from 'node:util'
 import { httpRequest } from '../../../../runtime/http-request.ts'
 import { type Printed, runProgram } from '../../../cli/setup/program.ts'
 import { refusal } from '../../../cluster/joining/errors.ts'
+import { SECRET_HEADER } from '../../certificates/secret-file.ts'
 import { USUAL_SOCKET } from '../../docker/settings.ts'
 import type { TraefikFolder } from './folder.ts'
 import { CONTAINER, IMAGE, PING_URL } from './static-config.ts'
@@ -64,7 +65,7 @@ export async function pull(image: string): Promise<void> {
   await runProgram(command('pull', '--quiet', image), explain, PULL_MS_MAX)
 }
 
-/** The arguments of `docker run` but for name and label. They hold no secret: the token is in a file. */
+/** The arguments of `docker run` but for name and label. They hold no secret: those are in a file. */
 export function runArguments(folder: TraefikFolder, chosenImage: string | null): readonly string[] {
   const { restart, stopSeconds, capability, securityOption, configFolder, dataFolder, log } = CONTAINER
   return [
@@ -134,10 +135,15 @@ async function untilAnswering(): Promise<void> {
     if (answer?.status === 200) return
   }
   const { out, err } = await docker('logs', '--tail', '1', NAME)
-  const said = stripVTControlCharacters(err || out).replace(/Bearer [\w-]+/g, 'Bearer …')
+  const said = withoutSecrets(stripVTControlCharacters(err || out))
   throw refusal(
     `Traefik does not answer at ${PING_URL} (its log: ${said.slice(0, 500) || 'empty'}). Check custom.yml and the image, then repeat this command`,
   )
+}
+
+/** At the level DEBUG, one line of Traefik's log is its whole static configuration, with the headers of its polls. */
+export function withoutSecrets(line: string): string {
+  return line.replace(new RegExp(`(Bearer|${SECRET_HEADER}).*`, 'is'), '$1 …')
 }
 
 async function inspect(name: string): Promise<Inspected | null> {

@@ -9,6 +9,7 @@ import { isObject } from '../../../../runtime/json.ts'
 import { readIfThere } from '../../../../runtime/read.ts'
 import { suggest } from '../../../../runtime/suggest.ts'
 import { refusal } from '../../../cluster/joining/errors.ts'
+import { SECRET_HEADER } from '../../certificates/secret-file.ts'
 import { type AgentAccess, CONTAINER, staticConfig } from './static-config.ts'
 
 type Tree = Readonly<Record<string, unknown>>
@@ -18,13 +19,11 @@ const HEADER =
 const CUSTOM = `# Your own static configuration of Traefik. \`sudo constellation setup --traefik\` lays it over traefik.yml.
 # The container sees this folder as ${CONTAINER.configFolder}, keeps ${CONTAINER.dataFolder} in a volume, and gets the variables of custom.env.
 #
-# certificatesResolvers:
-#   letsencrypt:
-#     acme:
-#       email: you@example.com
-#       storage: ${CONTAINER.dataFolder}/acme.json
-#       dnsChallenge: { provider: cloudflare }
+# This example sends every visitor from HTTP to HTTPS:
+#
+# entryPoints: { web: { http: { redirections: { entryPoint: { to: websecure } } } } }
 `
+const SECRET_LINE = new RegExp(`^ +${SECRET_HEADER}: .*\\n`, 'm')
 
 /** The sections of the static configuration of Traefik 3.7. */
 const SECTIONS =
@@ -77,7 +76,9 @@ export class TraefikFolder {
     const file = join(this.path, 'custom.yml')
     return Object.entries(this.#custom).flatMap(([key, value]) => {
       if (key.toLowerCase() === 'log' && /"level":"(debug|trace)"/i.test(JSON.stringify(value)))
-        return [`at the log level of ${file}, Traefik writes its token into its log`]
+        return [
+          `at the log level of ${file}, Traefik writes its token into its log, and the secret that gives the keys of the certificates`,
+        ]
       if (SECTIONS.some((section) => section.toLowerCase() === key.toLowerCase())) return []
       const near = suggest(key, SECTIONS)
       return [
@@ -100,9 +101,10 @@ export class TraefikFolder {
   }
 }
 
-/** The hash leaves the token out, so that a wrong one is replaced and does not count as the user's work. */
+/** The hash leaves both secrets out, so that a wrong one is replaced and does not count as the user's work. */
 function sealed(body: string): string {
-  return `${HEADER}${hash('sha256', body.replace(/^ +Authorization: .*$/m, ''))}\n${body}`
+  const withoutSecrets = body.replace(/^ +Authorization: .*$/m, '').replace(SECRET_LINE, '')
+  return `${HEADER}${hash('sha256', withoutSecrets)}\n${body}`
 }
 
 function parseCustom(file: string, bytes: Buffer | null): Tree {

@@ -1,5 +1,6 @@
 import { stringify } from 'yaml'
 import type { Config } from '../../../config/types.ts'
+import { secretFileOf } from '../../certificates/secret-file.ts'
 import {
   type AgentAccess,
   CONTAINER,
@@ -21,19 +22,26 @@ export function ownTraefikFiles(config: Config, isInBridge: boolean): Readonly<R
   const access: AgentAccess = {
     origin: plain ?? `https://${isInBridge ? 'host.docker.internal' : 'localhost'}:${tlsPort}`,
     secret: 'TOKEN',
+    certificatesSecret: 'SECRET',
     isInBridge,
     ...(plain === null ? { caFile: `${CONTAINER.configFolder}/${CA_FILE}` } : {}),
   }
   return {
-    'traefik.yml': comments(['traefik.yml', ...steps(access, tlsPort)]) + stringify(staticConfig(access)),
+    'traefik.yml':
+      comments(['traefik.yml', ...steps(access, tlsPort, secretFileOf(config))]) +
+      stringify(staticConfig(access)),
     'compose.yaml': comments(['compose.yaml, in the folder of traefik.yml']) + stringify(compose(access)),
   }
 }
 
-function steps({ caFile, isInBridge }: AgentAccess, tlsPort: number): readonly string[] {
+function steps({ caFile, isInBridge }: AgentAccess, tlsPort: number, secretFile: string): readonly string[] {
   const token = [
     'Put the secret of a token in place of TOKEN, and give this file the owner root and the mode 600:',
     '  sudo constellation access token create --policy builtin/traefik --description Traefik',
+  ]
+  const certificates = [
+    "Put the secret of this host in place of SECRET. It gives Traefik the cluster's certificates; without those, delete its line:",
+    `  sudo cat ${secretFile}`,
   ]
   const settings = [
     'Add this to the configuration of the agent, and restart it:',
@@ -51,6 +59,7 @@ function steps({ caFile, isInBridge }: AgentAccess, tlsPort: number): readonly s
   ]
   const all = [
     token,
+    certificates,
     [...settings, ...(isInBridge ? closed : [])],
     ...(caFile === undefined ? [] : [root]),
     ...(isInBridge ? [route] : []),

@@ -1,6 +1,7 @@
 import { formatHostPort } from '../../../../discovery/host-port.ts'
 import { isWildcard } from '../../../config/host-port.ts'
 import type { Config } from '../../../config/types.ts'
+import { SECRET_HEADER } from '../../certificates/secret-file.ts'
 
 /** The release that the tests run. */
 export const IMAGE = 'traefik:v3.7.1'
@@ -21,7 +22,7 @@ export const CONTAINER = {
   securityOption: 'no-new-privileges',
   /** Traefik looks for traefik.yml here. */
   configFolder: '/etc/traefik',
-  /** A volume, for the certificates of ACME. */
+  /** A volume, for the acme.json of a resolver of Traefik's own. */
   dataFolder: '/data',
   log: { driver: 'json-file', options: { 'max-size': '10m', 'max-file': '3' } },
 } as const
@@ -30,14 +31,18 @@ export const CONTAINER = {
 export interface AgentAccess {
   /** Scheme, host and port. */
   readonly origin: string
+  /** The secret of its token. */
   readonly secret: string
+  /** The secret that gives it the certificates and their keys. */
+  readonly certificatesSecret: string
   /** The root certificate, as a path in the container. */
   readonly caFile?: string
   readonly isInBridge?: boolean
 }
 
 /** The static configuration of every Traefik that this program runs or describes. */
-export function staticConfig({ origin, secret, caFile, isInBridge }: AgentAccess): Record<string, unknown> {
+export function staticConfig(access: AgentAccess): Record<string, unknown> {
+  const { origin, secret, certificatesSecret, caFile, isInBridge } = access
   const transport = () => ({
     lifeCycle: { requestAcceptGraceTimeout: `${ACCEPT_SECONDS}s`, graceTimeOut: `${FINISH_SECONDS}s` },
   })
@@ -56,7 +61,7 @@ export function staticConfig({ origin, secret, caFile, isInBridge }: AgentAccess
         endpoint: `${origin}/api/v1/traefik?wait=4s`,
         pollInterval: '50ms',
         pollTimeout: '10s',
-        headers: { Authorization: `Bearer ${secret}` },
+        headers: { Authorization: `Bearer ${secret}`, [SECRET_HEADER]: certificatesSecret },
         ...(caFile === undefined ? {} : { tls: { ca: caFile } }),
       },
     },

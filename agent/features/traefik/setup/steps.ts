@@ -12,6 +12,7 @@ import { optionsOf } from '../../../config/feature-settings.ts'
 import type { SetupChoices, SetupHost, SetupPlan } from '../../../contract/setup.ts'
 import { LB_SETTINGS } from '../../load-balancer/settings.ts'
 import { TRAEFIK_SETTINGS } from '../settings.ts'
+import { awaitsSecret, readSecret } from './certificates-secret.ts'
 import {
   findContainer,
   hasImage,
@@ -51,7 +52,7 @@ export async function present(): Promise<SetupChoices> {
   return { traefik: true, ...(found.chosenImage !== null && { 'traefik-image': found.chosenImage }) }
 }
 
-/** Runs Traefik in a container, with a token and with the check that moves the address away from it. @throws JoinError */
+/** Runs Traefik in a container, with its two secrets and with the check that moves the address away from it. @throws JoinError */
 export async function plan(choices: SetupChoices, host: SetupHost): Promise<SetupPlan | null> {
   const { traefik, 'traefik-image': named } = choices
   if (named !== undefined && (traefik === undefined || !/^\w[\w.:/@-]*$/.test(String(named))))
@@ -69,6 +70,7 @@ export async function plan(choices: SetupChoices, host: SetupHost): Promise<Setu
   const found = await findContainer()
   if (!found?.isRunning) await checkPorts()
   const folder = await TraefikFolder.read(FOLDER)
+  await readSecret(host.config)
   const image = named === undefined ? (found?.chosenImage ?? IMAGE) : String(named)
   const version = /:v?(3\.\d+(?:\.\d+)?)(?:@|$)/.exec(image)?.[1]
   // A tag without a patch number stands for the newest patch.
@@ -80,7 +82,7 @@ export async function plan(choices: SetupChoices, host: SetupHost): Promise<Setu
     settings: optionsOf(host.config, LB_SETTINGS).checks === null ? { 'lb.check': [PING_URL] } : {},
     // An existing cluster may have older Traefiks on other hosts.
     defaults: version === undefined ? {} : { 'providers.traefik.version': version },
-    needsRestart: ({ pending }) => pending.includes('lb.check'),
+    needsRestart: ({ pending }) => pending.includes('lb.check') || awaitsSecret(host.config),
     finish: (api) => run({ folder, image, origin }, host, api),
   }
 }
@@ -102,7 +104,9 @@ async function run({ folder, image, origin }: Wanted, host: SetupHost, api: ApiC
       secret = await token.renew()
     })
   }
-  const text = folder.render({ origin, secret })
+  // Only a dry run finds none, because it has not restarted the agent.
+  const certificatesSecret = (await readSecret(host.config)) ?? ''
+  const text = folder.render({ origin, secret, certificatesSecret })
   const args = runArguments(folder, image === IMAGE ? null : image)
   const madeFrom = hash('sha256', JSON.stringify([args, text, folder.variables?.text]))
   const found = await findContainer()

@@ -1,12 +1,16 @@
-import { randomUUID } from 'node:crypto'
-import { readFileSync, statSync, writeFileSync } from 'node:fs'
+import { hash, randomUUID } from 'node:crypto'
+import { readFileSync, rmSync, statSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import t from 'tap'
 import { parse, parseAllDocuments } from 'yaml'
+import { Installation } from '../../../../agent/cluster/joining/host/installation.ts'
+import { awaitsSecret, readSecret } from '../../../../agent/features/traefik/setup/certificates-secret.ts'
+import { withoutSecrets } from '../../../../agent/features/traefik/setup/container.ts'
 import { TraefikFolder } from '../../../../agent/features/traefik/setup/folder.ts'
 import { inProcess } from '../../cli/run.ts'
+import { TABLES } from '../../tables.ts'
 
-const access = { origin: 'http://127.0.0.1:8500', secret: randomUUID() }
+const access = { origin: 'http://127.0.0.1:8500', secret: randomUUID(), certificatesSecret: 'c0'.repeat(32) }
 
 t.test('custom.yml is laid over our configuration', async (t) => {
   const custom = `
@@ -27,7 +31,7 @@ certificatesResolvers: { le: { acme: { storage: /data/acme.json } } }`
   t.strictSame(folder.warnings(), [])
 })
 
-t.test('a change by hand is not overwritten, unless it is the token', async (t) => {
+t.test('a change by hand is not overwritten, unless it is a secret', async (t) => {
   const path = t.testdir()
   const text = (await TraefikFolder.read(path)).render(access)
   const readAs = (changed: string) => {
@@ -36,8 +40,76 @@ t.test('a change by hand is not overwritten, unless it is the token', async (t) 
   }
   t.equal((await readAs(text)).secret, access.secret)
   t.equal((await readAs(text.replace(access.secret, 'wrong'))).secret, null)
+  await t.resolves(readAs(text.replace(access.certificatesSecret, 'wrong')))
   await t.rejects(readAs(`${text}api: {}\n`), /changed by hand.*custom.yml/)
   await t.rejects(readAs('api: {}\n'), /changed by hand/)
+})
+
+t.test('the file of a release without certificates is ours, and gets the header', async (t) => {
+  const body = 'providers:\n  http:\n    headers:\n      Authorization: Bearer x\n'
+  const header =
+    '# Written by `constellation setup --traefik`. Put your changes into custom.yml, and run that again.'
+  const digest = hash('sha256', 'providers:\n  http:\n    headers:\n\n')
+  const folder = await TraefikFolder.read(
+    t.testdir({ 'traefik.yml': `${header}\n# sha256 ${digest}\n${body}` }),
+  )
+  t.strictSame(parse(folder.render(access)).providers.http.headers, {
+    Authorization: `Bearer ${access.secret}`,
+    'X-Constellation-Certificates': access.certificatesSecret,
+  })
+})
+
+t.test('the example in custom.yml is a redirect that keeps our entry point', async (t) => {
+  const path = t.testdir()
+  const fresh = await TraefikFolder.read(path)
+  await fresh.write(fresh.render(access))
+  const custom = join(path, 'custom.yml')
+  writeFileSync(custom, readFileSync(custom, 'utf8').replace(/^# (?=entryPoints)/m, ''))
+  t.match(parse((await TraefikFolder.read(path)).render(access)).entryPoints.web, {
+    address: ':80',
+    http: { redirections: { entryPoint: { to: 'websecure' } } },
+  })
+})
+
+t.test('the secret for certificates is read from where the agent has it', async (t) => {
+  const dataDir = t.testdir({ own: ` ${'o'.repeat(20)}\n` })
+  const [own, usual] = [join(dataDir, 'own'), join(dataDir, 'certificates.secret')]
+  const configOf = (env: Record<string, string>) =>
+    new Installation({ dataDir, config: join(dataDir, 'none') }, { env, tables: TABLES }).config
+  const config = configOf({})
+  t.ok(awaitsSecret(config))
+  t.equal(await readSecret(config), null)
+  writeFileSync(usual, `${access.certificatesSecret}\n`)
+  t.notOk(awaitsSecret(config))
+  t.equal(await readSecret(config), access.certificatesSecret)
+  writeFileSync(usual, 'hunter2')
+  await t.rejects(readSecret(config), /^(?!.*hunter2).*20 to 512.*Delete it/)
+  rmSync(usual)
+  symlinkSync(own, usual)
+  await t.rejects(readSecret(config), /cannot be used/, 'a link in the folder of the agent is not followed')
+
+  t.equal(await readSecret(configOf({ CONSTELLATION_CERTIFICATES_SECRET_FILE: own })), 'o'.repeat(20))
+  const missing = configOf({ CONSTELLATION_CERTIFICATES_SECRET_FILE: `${own}2` })
+  t.notOk(awaitsSecret(missing))
+  await t.rejects(readSecret(missing), /own2 cannot be used.*certificates.secret_file/)
+})
+
+t.test('a complaint of Traefik is passed on without the secrets', async (t) => {
+  t.equal(
+    withoutSecrets('{"Authorization":"Bearer a","X-Constellation-Certificates":"b"}'),
+    '{"Authorization":"Bearer …',
+  )
+  t.equal(withoutSecrets('{"x-constellation-certificates":"b"}'), '{"x-constellation-certificates …')
+  t.equal(withoutSecrets('field not found, node: lefel'), 'field not found, node: lefel')
+})
+
+t.test('traefik config says where the secret is, and does not print it', async (t) => {
+  const folder = t.testdir({ 'certificates.secret': access.certificatesSecret })
+  writeFileSync(join(folder, 'c.yaml'), `data_dir: ${folder}`)
+  const { out } = await inProcess('traefik', 'config', 'traefik.yml', '--config', join(folder, 'c.yaml'))
+  t.equal(parse(out).providers.http.headers['X-Constellation-Certificates'], 'SECRET')
+  t.match(out, `sudo cat ${folder}/certificates.secret\n`)
+  t.notMatch(out, access.certificatesSecret)
 })
 
 t.test('mistakes in custom.yml are told, without its text', async (t) => {
