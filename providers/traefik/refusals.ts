@@ -9,7 +9,7 @@ export interface Refusal {
   /** The Traefik runs on this host. */
   readonly isLocal: boolean
   readonly status: number
-  readonly cause: 'no-token' | 'unknown-token' | 'weak-token' | 'host-name' | 'other'
+  readonly cause: 'no-token' | 'unknown-token' | 'weak-token' | 'host-name' | 'keys' | 'other'
   /** What the answer said. */
   readonly text: string
 }

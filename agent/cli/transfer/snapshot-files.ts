@@ -84,12 +84,12 @@ export async function restoreFile(
   path: string,
   flags: RestoreFlags,
 ): Promise<{ readonly checked: CheckedFile; readonly report: RestoreReport | null }> {
-  const { settings, access, tlsRoot, oldKeyFile } = flags
+  const { settings, access, tlsRoot, secrets, oldKeyFile } = flags
   const headers =
     oldKeyFile === undefined
       ? {}
       : { [OLD_KEY_HEADER]: Buffer.from(await readClusterKey(oldKeyFile)).toString('base64') }
-  const query = Object.entries({ settings, access, 'tls-root': tlsRoot })
+  const query = Object.entries({ settings, access, 'tls-root': tlsRoot, secrets })
     .flatMap(([name, choice]) => (choice === undefined ? [] : `${name}=${choice}`))
     .join('&')
   const file = await openToReadTwice(path).catch(failure('read', path))

@@ -5,6 +5,7 @@ import {
   REVOKED_PREFIX,
   recordBytes,
 } from '../../../consensus/client.ts'
+import { SECRETS_PREFIX } from '../../security/secrets/names.ts'
 
 /** The part of a snapshot that each of the agents' own keys belongs to; null for what belongs to the running cluster. */
 const PART_OF = {
@@ -23,7 +24,12 @@ const PART_OF = {
 } as const satisfies Record<(typeof CLUSTER_KEYS)[number], string | null>
 
 /** What a restore decides and reports as a whole. */
-export type Part = 'keys' | 'ttl-keys' | 'revoked' | NonNullable<(typeof PART_OF)[keyof typeof PART_OF]>
+export type Part =
+  | 'keys'
+  | 'ttl-keys'
+  | 'revoked'
+  | 'secrets'
+  | NonNullable<(typeof PART_OF)[keyof typeof PART_OF]>
 
 const STREAMED: readonly Part[] = ['keys', 'ttl-keys', 'declared', 'routes', 'features']
 
@@ -32,6 +38,7 @@ export function partOf({ key, ttlMs }: KeyRecord): Part | null {
   const place = clusterKeyOf(key)
   if (place === undefined) return ttlMs === undefined ? 'keys' : 'ttl-keys'
   if (ttlMs !== undefined) return null
+  if (key.startsWith(SECRETS_PREFIX)) return 'secrets'
   return key.startsWith(REVOKED_PREFIX) ? 'revoked' : PART_OF[place]
 }
 

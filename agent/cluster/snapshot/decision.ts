@@ -8,7 +8,8 @@ export interface Choices {
   readonly settings?: Choice | undefined
   readonly access?: Choice | undefined
   readonly tlsRoot?: Choice | undefined
-  /** The cluster key from the time of the snapshot. It only opens the TLS root, and is not kept. */
+  readonly secrets?: Choice | undefined
+  /** The cluster key from the time of the snapshot. It only opens the TLS root and the secrets, and is not kept. */
   readonly oldKey?: Uint8Array | undefined
 }
 

@@ -13,6 +13,8 @@ import {
 import type { RingStore } from '../../../discovery/keyring/ring-store.ts'
 import { counted } from '../../findings/words.ts'
 import { decideAccess } from '../../security/access/state/restores.ts'
+import { SECRETS_PREFIX } from '../../security/secrets/names.ts'
+import { decideSecrets } from '../../security/secrets/restore-map.ts'
 import { decideAuthority } from '../../security/tls/restore.ts'
 import { decodeRecord } from '../settings/record.ts'
 import { decideSettings } from '../settings/restore.ts'
@@ -27,6 +29,7 @@ const OVERFULL_SHARE = 1.25
 const ETCD_ROOM_SHARE = 3
 const BOUND = 'kv.store_bytes_max'
 const NOT_IN_OLD_ARCHIVES: readonly Part[] = ['ttl-keys', 'revoked', 'autopilot']
+const LISTED_IF_ANY: readonly Part[] = ['features', 'secrets']
 const NEVER_SAVED = [
   'sessions and locks',
   'leases',
@@ -101,7 +104,7 @@ export function planRestore(
   if (isFull) refusals.push(...olderNodes(around.nodes()))
   if (refusals.length > 0) throw new RestoreRefusal(refusals)
   const parts = verdicts
-    .filter(({ part, detail }) => part !== 'features' || detail !== '')
+    .filter(({ part, detail }) => !LISTED_IF_ANY.includes(part) || detail !== '')
     .map(({ part, outcome, detail }) => ({ part, outcome, detail }))
   return { records, isFull, report: { parts, neverSaved: NEVER_SAVED } }
 }
@@ -145,7 +148,8 @@ function decide(contents: Contents, target: Target, around: Surroundings): Recor
     return { outcome: 'restored', detail: counted(count, noun) + remark, records: contents.records(part) }
   }
   const replacing = (part: Part, noun: string, prefix: string): Verdict => {
-    const gone = contents.count(part) === 0 ? target.view.kvList(prefix).length : 0
+    const present = contents.count(part) === 0 ? target.view.kvList(prefix) : []
+    const gone = present.filter(({ key }) => !key.startsWith(SECRETS_PREFIX)).length
     return {
       ...whole(part, noun),
       ...(gone > 0 && { detail: `dropped: ${counted(gone, noun)} of this cluster` }),
@@ -163,6 +167,7 @@ function decide(contents: Contents, target: Target, around: Surroundings): Recor
     autopilot: decideAutopilot(whole('autopilot', 'configuration'), target),
     'public-dns': decideZones(replacing('public-dns', 'zone', DNS_PREFIX), target),
     features: replacing('features', 'key', FEATURE_PREFIX),
+    secrets: decideSecrets(contents.records('secrets'), target, around.ring),
   }
 }
 

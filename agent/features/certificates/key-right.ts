@@ -62,7 +62,7 @@ export class KeyRight {
       wrong: `the header ${SECRET_HEADER} does not hold the secret of this agent's certificates.secret_file`,
       exposed: 'private keys leave this host only over HTTPS',
     }[this.standing(request)]
-    return text === null ? null : new HttpError('HTTP_FORBIDDEN', 403, text)
+    return text === null ? null : new HttpError('HTTP_NO_KEYS', 403, text)
   }
 
   async #read(): Promise<void> {

@@ -10,6 +10,8 @@ const TOKEN_FAULTS = {
   'unknown-token': 'its token is unknown, revoked or expired',
   'weak-token': 'its token lacks the policy builtin/traefik',
 } as const
+const KEYS_REMEDY =
+  'Run `sudo constellation setup` on that host. For a Traefik of your own, `constellation traefik config` shows where the secret goes.'
 
 /** Traefiks that poll `node` and are refused. A stranger needs no token for this, so it is only a warning and is not quoted. */
 export function refusalFindings(node: string, refusals: readonly ListedRefusal[]): readonly Finding[] {
@@ -23,6 +25,12 @@ export function refusalFindings(node: string, refusals: readonly ListedRefusal[]
       ...(!isLocal && { subject: address }),
     } as const
     const refused = `its polls are refused with ${status}`
+    if (cause === 'keys')
+      return finding('traefik-refused', {
+        ...about,
+        ...explained(who, `${refused}: ${text}`),
+        remedy: KEYS_REMEDY,
+      })
     if (cause !== 'host-name' && cause !== 'other')
       return finding('traefik-refused', {
         ...about,

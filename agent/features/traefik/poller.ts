@@ -74,6 +74,7 @@ export function refusalFor(request: FastifyRequest, { status, code, text }: Erro
   const token = tokenStanding(request)
   const about = { address: clientAddress(request.raw.socket), isLocal: isLocal(request), status, text }
   if (code === 'HTTP_UNKNOWN_HOST') return { ...about, cause: 'host-name' }
+  if (code === 'HTTP_NO_KEYS') return { ...about, cause: 'keys' }
   // An unknown token also gets 429, for too many failed logins.
   const isDenied = code === 'HTTP_FORBIDDEN' || (token === 'unknown' && request.server.access.status === 'on')
   if (!isDenied || token === 'valid') return { ...about, cause: 'other' }

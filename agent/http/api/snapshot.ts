@@ -31,6 +31,7 @@ export const RESTORE_ROUTE = {
     settings: 'keep: the settings of the cluster stay; restore: those of the archive count',
     access: 'keep or restore, for tokens, policies and roles',
     'tls-root': 'keep or restore, for the certificate authority',
+    secrets: 'keep or restore, for certificates; without it the cluster gains only those that it lacks',
   }),
   bodyLimit: ARCHIVE_BYTES_MAX,
   streamsBody: true,
@@ -82,7 +83,12 @@ function choicesOf(request: FastifyRequest): Choices {
     if (text === undefined || text === 'keep' || text === 'restore') return text
     throw badRequest(`${name} must be keep or restore`)
   }
-  const choices = { settings: choice('settings'), access: choice('access'), tlsRoot: choice('tls-root') }
+  const choices = {
+    settings: choice('settings'),
+    access: choice('access'),
+    tlsRoot: choice('tls-root'),
+    secrets: choice('secrets'),
+  }
   const key = request.headers[OLD_KEY_HEADER]
   try {
     return key === undefined ? choices : { ...choices, oldKey: parseClusterKey(String(key)) }

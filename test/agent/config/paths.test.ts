@@ -17,10 +17,13 @@ function enterFolder(t: Test): void {
 
 /** These also take a word or an address, which a relative path could be mistaken for. */
 const ABSOLUTE_ONLY: readonly string[] = ['http.socket', 'providers.docker.socket']
+/** Their names only end like those of paths. */
+const NO_PATHS = ['certificates.directory', 'certificates.staging_directory', 'certificates.profile']
 const PATHS = SETTING_PATHS.filter(
   (key) =>
     (/(file|dir|directory|folder|socket)$/.test(key) || /\bpath\b/.test(SETTINGS[key].kind.allowed)) &&
-    !ABSOLUTE_ONLY.includes(key),
+    !ABSOLUTE_ONLY.includes(key) &&
+    !NO_PATHS.includes(key),
 )
 /** What the settings with paths need to take effect. */
 const OTHERS = {

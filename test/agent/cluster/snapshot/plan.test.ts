@@ -4,6 +4,8 @@ import { encodeRecord } from '../../../../agent/cluster/settings/record.ts'
 import { Contents } from '../../../../agent/cluster/snapshot/contents.ts'
 import type { Choices } from '../../../../agent/cluster/snapshot/decision.ts'
 import { type LogReader, planRestore } from '../../../../agent/cluster/snapshot/plan.ts'
+import { kindOf, nameOf } from '../../../../agent/security/secrets/names.ts'
+import { decodeSealed, encodeSealed, seal, unseal } from '../../../../agent/security/secrets/seal.ts'
 import { makeAuthority } from '../../../../agent/security/tls/issue.ts'
 import {
   AUTHORITY_KEY,
@@ -115,4 +117,40 @@ t.test('a TLS root is opened with the old key, or dropped by choice', async (t) 
     [],
     'the same root needs no key',
   )
+})
+
+t.test('a restore adds the secrets that the cluster lacks, and replaces none unless asked', async (t) => {
+  const oldKey = randomBytes(32)
+  const secret = (name: string, text: string, key: Uint8Array = KEY) => {
+    const kind = kindOf(name)
+    return record(
+      kind.key,
+      encodeSealed(kind, seal(kind, { label: text, text }, { ring: null, keys: () => [key] })),
+    )
+  }
+  const after = (saved: readonly KeyRecord[], given: Given) => {
+    const { records, report } = plan(saved, given)
+    const texts = records.map(({ key, value }) => {
+      const kind = kindOf(nameOf(key))
+      return unseal(kind, decodeSealed(kind, value), [KEY])?.text ?? 'locked'
+    })
+    const parts = report.parts.filter(({ part }) => ['secrets', 'features'].includes(part))
+    return [texts.join(', '), ...parts.map(({ outcome, detail }) => `${outcome}: ${detail}`)]
+  }
+  const saved = [secret('a', 'old a', oldKey), secret('b', 'old b', oldKey)]
+  const present = [secret('a', 'renewed a'), secret('c', 'later c')]
+  t.match(after(saved, { present, oldKey }), [
+    'renewed a, later c, old b',
+    /^restored: 1 private key .* own for 1 more/,
+  ])
+  t.match(after(saved, { present, oldKey, secrets: 'restore' }), ['old a, later c, old b', /^restored: 2 /])
+  t.match(after(saved, { present, secrets: 'keep' }), ['renewed a, later c', /^kept/])
+  t.match(after(saved, { present, isOwn: true }), [
+    'renewed a, later c',
+    /^kept.*1 more would need --old-key-file/,
+  ])
+  t.same(after([], { present }), ['renewed a, later c'], 'a snapshot from before the first certificate')
+  t.equal(after(saved, { present: saved, oldKey })[0], 'old a, old b', 'what no key opens here is replaced')
+  t.throws(() => plan(saved), /opens 2 private keys .*--old-key-file.*--secrets keep/)
+  t.throws(() => plan(saved, { isOwn: true, oldKey: randomBytes(32) }), /the given key does not open/)
 })

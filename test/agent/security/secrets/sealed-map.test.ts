@@ -1,0 +1,125 @@
+import { randomBytes } from 'node:crypto'
+import { readFileSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { pino } from 'pino'
+import t, { type Test } from 'tap'
+import { kindOf, SECRETS_PREFIX } from '../../../../agent/security/secrets/names.ts'
+import { decodeSealed, encodeSealed, seal, unseal } from '../../../../agent/security/secrets/seal.ts'
+import { SealedMap } from '../../../../agent/security/secrets/sealed-map.ts'
+import { firstRing } from '../../../../discovery/keyring/ring.ts'
+import { RingStore } from '../../../../discovery/keyring/ring-store.ts'
+import { tempDir } from '../../../discovery/temp-dir.ts'
+import { until } from '../../../until.ts'
+import { FakeConsensus } from '../../http/fake-consensus.ts'
+
+const log = pino({ level: 'silent' })
+const KEY = randomBytes(32)
+const secretOf = (name: string) => ({ label: `label of ${name}`, text: `correct horse ${name}` })
+
+async function node(t: Test, client: FakeConsensus, dataDir = tempDir(t), fileKey = KEY) {
+  const ring = await RingStore.open({ dataDir, fileKey }, { log })
+  const map = new SealedMap({ dataDir }, { client, ring, log })
+  const heard: string[] = []
+  map.onChange((names) => heard.push(...names))
+  await map.open()
+  await map.start()
+  t.teardown(() => map.stop())
+  const write = async (...operations) => {
+    await client.propose({ type: 'kv.txn', operations })
+    await map.refresh({})
+  }
+  const set = (...names: string[]) => write(...names.map((name) => map.storing(name, secretOf(name))))
+  const rotate = (key: Uint8Array) => {
+    const { entries, primary } = firstRing(key)
+    return ring.merge({ entries, primary: { ...primary, version: 2 } })
+  }
+  return { map, dataDir, heard, write, set, rotate, file: join(dataDir, 'secrets.json') }
+}
+
+const opened = (client: FakeConsensus, name: string, key: Uint8Array) =>
+  unseal(kindOf(name), decodeSealed(kindOf(name), client.state.kvGet(kindOf(name).key)?.value), [key])
+
+t.test('secrets reach every node, in clear text nowhere, and go when they are removed', async (t) => {
+  const client = new FakeConsensus()
+  const [a, b] = [await node(t, client), await node(t, client)]
+  await a.set('one', 'bücher')
+  await until(() => b.map.values.size === 2)
+  t.same(b.map.values.get('bücher'), secretOf('bücher'))
+  await a.write(a.map.removing('one'))
+  await until(() => b.map.values.size === 1)
+  t.same(b.heard, ['bücher', 'one', 'one'], 'what has not changed is not told again')
+  await b.map.stop()
+  const texts = [
+    readFileSync(b.file),
+    ...client.state.kvList(SECRETS_PREFIX).map(({ value }) => Buffer.from(value)),
+  ]
+  t.same(
+    texts.map((text) => [text.includes('label of'), text.includes('horse')]),
+    [
+      [true, false],
+      [true, false],
+    ],
+  )
+})
+
+t.test('a node knows its secrets without a leader, unless it has never had one', async (t) => {
+  const client = new FakeConsensus()
+  const [a, empty] = [await node(t, client), await node(t, new FakeConsensus())]
+  await a.set('one')
+  await until(() => empty.map.isKnown)
+  await Promise.all([a.map.stop(), empty.map.stop()])
+  client.leader = null
+  const again = await node(t, client, a.dataDir)
+  t.same([again.map.isKnown, [...again.map.values], again.heard], [true, [['one', secretOf('one')]], ['one']])
+  t.equal((await node(t, client, empty.dataDir)).map.isKnown, true, 'it also knows that there are none')
+  t.equal((await node(t, client)).map.isKnown, false)
+  writeFileSync(empty.file, '[["one"')
+  t.equal((await node(t, client, empty.dataDir)).map.isKnown, false, 'a damaged file says nothing')
+})
+
+t.test('a hundred secrets outlive their key, also if it goes before they are encrypted anew', async (t) => {
+  const client = new FakeConsensus()
+  const [a, b] = [await node(t, client), await node(t, client)]
+  const names = Array.from({ length: 100 }, (_, i) => `s${i}`)
+  await a.set(...names)
+  await until(() => b.map.values.size === 100)
+  const key = randomBytes(32)
+  await Promise.all([a.rotate(key), b.rotate(key)])
+  await until(() => names.every((name) => opened(client, name, key)?.text === secretOf(name).text))
+  t.equal(opened(client, 's7', KEY), null)
+  t.equal(b.heard.length, 100, 'a new key is no change')
+  await b.map.stop()
+  client.leader = null
+  t.equal((await node(t, client, b.dataDir)).map.values.size, 100)
+})
+
+t.test('a node that is behind in keys keeps what it has, and overwrites nothing', async (t) => {
+  const client = new FakeConsensus()
+  const [a, b] = [await node(t, client), await node(t, client)]
+  await a.set('old')
+  await until(() => b.map.values.has('old'))
+  const key = randomBytes(32)
+  await a.rotate(key)
+  await until(() => opened(client, 'old', key))
+  await a.set('new')
+  await b.map.refresh({})
+  t.same([[...b.map.values.keys()], [...b.map.locked]], [['old'], ['new']])
+  await b.map.stop()
+  t.same(opened(client, 'old', key), secretOf('old'))
+  const again = await node(t, client, b.dataDir)
+  t.same([...again.map.locked], ['new'])
+  await again.rotate(key)
+  await until(() => again.map.locked.size === 0)
+  t.same(again.map.values.get('new'), secretOf('new'))
+})
+
+t.test('a value does not open under another name', async (t) => {
+  const client = new FakeConsensus()
+  const a = await node(t, client)
+  const value = encodeSealed(
+    kindOf('one'),
+    seal(kindOf('one'), secretOf('one'), { ring: null, keys: () => [KEY] }),
+  )
+  await a.write(...['one', 'two'].map((name) => ({ verb: 'set', key: kindOf(name).key, value, flags: 0n })))
+  t.same([[...a.map.values.keys()], [...a.map.locked]], [['one'], ['two']])
+})
