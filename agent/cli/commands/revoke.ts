@@ -89,6 +89,7 @@ async function revoke(
     `- Copy ${newKey} over cluster.key_file on every host.`,
     ...leftOut.map((each) => `- On ${each}, also remove keyring.json from data_dir before its agent starts.`),
     '- With tls.auto, run "constellation tls rotate --force".',
+    '- Renew or replace what "constellation certificates list" shows, and revoke it at the CA.',
     `- Replace the tokens that were used on ${cell(name)}, and the secrets in its files and in the store.`,
   ])
 }
