@@ -38,3 +38,10 @@ function isHostName(text: string): boolean {
   if (name.length > NAME_CHARS_MAX || /^[0-9.]+$/.test(name)) return false
   return name.split('.').every((label) => LABEL.test(label))
 }
+
+/** True for an address that always means the local host, also in the form that an IPv6 socket gives to IPv4. */
+export function isLoopback(address: string): boolean {
+  if (address === 'localhost' || address === '::1') return true
+  const four = /^::ffff:/i.test(address) ? address.slice('::ffff:'.length) : address
+  return isIP(four) === 4 && four.startsWith('127.')
+}

@@ -3,6 +3,7 @@ import net, { type AddressInfo } from 'node:net'
 import type { Logger } from 'pino'
 import type { Registry } from 'prom-client'
 import type { Catalog } from '../catalog/types.ts'
+import { isLoopback } from '../host-port.ts'
 import { DnsView, type Zone } from './answer.ts'
 import { listenError, recursorIsSelf } from './errors.ts'
 import { LoopProbe } from './loop-probe.ts'
@@ -318,8 +319,4 @@ export class DnsServer {
     if (query.edns !== null && query.edns.version !== 0) return empty('BADVERS')
     return this.#view.answer({ name: query.name, type: typeName(query.type), class: query.class })
   }
-}
-
-function isLoopback(address: string): boolean {
-  return address.startsWith('127.') || address === '::1' || address.startsWith('::ffff:127.')
 }

@@ -1,6 +1,6 @@
-import { isIP } from 'node:net'
 import { LIMITS } from '../../discovery/catalog/limits.ts'
 import type { Endpoint } from '../../discovery/catalog/types.ts'
+import { isLoopback } from '../../discovery/host-port.ts'
 import { openPorts } from '../reach/tunnels/ports.ts'
 import { byPort, type Container, type ContainerPort, type PortBinding } from './container.ts'
 import type { Wishes } from './labels.ts'
@@ -221,13 +221,6 @@ function addressIn(owner: Container, network: string): string | null {
 /** Whether a port that is published on this address listens on all addresses of the host. */
 export function isEverywhere(address: string): boolean {
   return address === '' || address === '0.0.0.0' || address === '::'
-}
-
-/** True for an address that always means the local host. */
-export function isLoopback(address: string): boolean {
-  if (address === 'localhost' || address === '::1') return true
-  const four = /^::ffff:/i.test(address) ? address.slice('::ffff:'.length) : address
-  return isIP(four) === 4 && four.startsWith('127.')
 }
 
 function nameOf({ port, protocol }: ContainerPort): string {

@@ -1,11 +1,11 @@
 import { lookup } from 'node:dns/promises'
 import { BlockList, isIP } from 'node:net'
-import type { CatalogInstance, ServiceInstance, Tunnel } from '../../discovery/catalog/types.ts'
-import { hostOf } from '../../discovery/host-port.ts'
+import { mainPort } from '../../discovery/catalog/main-port.ts'
+import type { CatalogInstance, Tunnel } from '../../discovery/catalog/types.ts'
+import { hostOf, isLoopback } from '../../discovery/host-port.ts'
 import type { PeerId } from '../../discovery/mesh/types.ts'
 import type { Timers } from '../../runtime/clock.ts'
 import { abortable } from '../../runtime/wait.ts'
-import { isLoopback } from '../docker/endpoints.ts'
 import { isIn } from './addresses.ts'
 import type { Connector } from './connector.ts'
 import { ReachError } from './errors.ts'
@@ -44,11 +44,6 @@ NEVER.addAddress('::', 'ipv6')
 const LOOPBACK = new BlockList()
 LOOPBACK.addSubnet('127.0.0.0', 8)
 LOOPBACK.addAddress('::1', 'ipv6')
-
-/** The port on which the program of an instance listens; 0 if it has none. */
-export function mainPort(service: ServiceInstance): number {
-  return service.endpoints?.[0]?.containerPort ?? service.port
-}
 
 /** The way to a port of a copy, by default its main one. */
 export function wayTo({ node, service }: Copy, containerPort = mainPort(service)): Way {

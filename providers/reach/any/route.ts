@@ -1,6 +1,6 @@
 import type { CatalogInstance } from '../../../discovery/catalog/types.ts'
+import { isLoopback } from '../../../discovery/host-port.ts'
 import type { PeerId } from '../../../discovery/mesh/types.ts'
-import { isLoopback } from '../../docker/endpoints.ts'
 import { isHiddenByNat, wayTo } from '../dialer.ts'
 import { mayConnect } from '../wishes.ts'
 import { claims, isExclusive, livingClaims, PRIMARY } from './claims.ts'

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util'
 import type { NodeRecord, ServiceInstance, Tunnel } from '../../../discovery/catalog/types.ts'
-import { isLoopback } from '../../docker/endpoints.ts'
+import { isLoopback } from '../../../discovery/host-port.ts'
 import { addressFor, isIn } from '../addresses.ts'
 import type { ReachOptions } from '../options.ts'
 import { type Claims, tunnelKey } from './claims.ts'

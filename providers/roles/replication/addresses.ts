@@ -1,7 +1,6 @@
 import { networkInterfaces } from 'node:os'
 import type { ServiceInstance } from '../../../discovery/catalog/types.ts'
-import { formatHostPort } from '../../../discovery/host-port.ts'
-import { isLoopback } from '../../docker/endpoints.ts'
+import { formatHostPort, isLoopback } from '../../../discovery/host-port.ts'
 import { RoleError } from '../errors.ts'
 import type { Access } from '../places.ts'
 import type { Copy } from './types.ts'

@@ -1,7 +1,6 @@
 import type { CatalogInstance, Endpoint } from '../../../../discovery/catalog/types.ts'
-import { formatHostPort, hostOf } from '../../../../discovery/host-port.ts'
+import { formatHostPort, hostOf, isLoopback } from '../../../../discovery/host-port.ts'
 import type { PeerId } from '../../../../discovery/mesh/types.ts'
-import { isLoopback } from '../../../../providers/docker/endpoints.ts'
 import { isHiddenByNat, wayTo } from '../../../../providers/reach/dialer.ts'
 import type { PortReach } from '../../../../providers/reach/report.ts'
 import { openPorts } from '../../../../providers/reach/tunnels/ports.ts'
