@@ -6,10 +6,10 @@ import {
   sign,
   X509Certificate,
 } from 'node:crypto'
-import { isIP } from 'node:net'
-import { AsnConvert, OctetString } from '@peculiar/asn1-schema'
+import { AsnConvert } from '@peculiar/asn1-schema'
 import * as x509 from '@peculiar/asn1-x509'
 import { describeCertificate } from '../../../providers/certificates/certificate.ts'
+import { alternativeNames, extension } from '../../../runtime/x509.ts'
 
 export const DAY_MS = 86_400_000
 
@@ -19,6 +19,10 @@ interface Terms {
   notAfter?: number
   /** A private or public key. Default: a new one on P-256. */
   key?: KeyObject
+  /** As DER has it. Default: a random one. */
+  serial?: Buffer
+  /** Renewal information needs one. Default: none. */
+  issuerKeyId?: Buffer
 }
 
 /** A root and an intermediate. `issue` answers the PEM of the leaf, of leaf and intermediate, and of the key. */
@@ -28,13 +32,15 @@ export function makeCa(name = 'Test', terms: Terms = {}) {
   const root = certify(`${name} Root`, null, ca, long)
   const intermediate = certify(`${name} Intermediate`, root, ca, { ...long, ...terms })
   const issue = (names: readonly string[], terms: Terms = {}) => {
-    const general = names.map(
-      (each) => new x509.GeneralName(isIP(each) ? { iPAddress: each } : { dNSName: each }),
-    )
     const extensions = [
-      extension(x509.id_ce_subjectAltName, new x509.SubjectAlternativeName(general)),
+      alternativeNames(names),
       extension(x509.id_ce_extKeyUsage, new x509.ExtendedKeyUsage([x509.id_kp_serverAuth])),
     ]
+    if (terms.issuerKeyId !== undefined) {
+      const keyIdentifier = new x509.KeyIdentifier(Uint8Array.from(terms.issuerKeyId).buffer)
+      const identifier = new x509.AuthorityKeyIdentifier({ keyIdentifier })
+      extensions.push(extension(x509.id_ce_authorityKeyIdentifier, identifier))
+    }
     const leaf = certify(names[0] ?? '', intermediate, extensions, terms)
     const chain = leaf.pem + intermediate.pem
     const key = leaf.key.type === 'private' ? String(leaf.key.export({ type: 'pkcs8', format: 'pem' })) : ''
@@ -60,7 +66,7 @@ function certify(
   const spki = (key.type === 'public' ? key : createPublicKey(key)).export({ type: 'spki', format: 'der' })
   const tbsCertificate = new x509.TBSCertificate({
     version: x509.Version.v3,
-    serialNumber: Uint8Array.of(1, ...randomBytes(16)).buffer,
+    serialNumber: Uint8Array.from(terms.serial ?? [1, ...randomBytes(16)]).buffer,
     signature: algorithm,
     issuer: issuer?.subject ?? subject,
     validity: new x509.Validity({ notBefore: second(notBefore), notAfter: second(notAfter) }),
@@ -76,8 +82,4 @@ function certify(
   }
   const der = Buffer.from(AsnConvert.serialize(new x509.Certificate(signed)))
   return { pem: new X509Certificate(der).toString(), subject, key }
-}
-
-function extension(extnID: string, value: object, critical = false) {
-  return new x509.Extension({ extnID, critical, extnValue: new OctetString(AsnConvert.serialize(value)) })
 }
