@@ -12,8 +12,8 @@ import type { KeyRight } from './key-right.ts'
 interface AdditionsCollaborators {
   readonly store: CertificateStore
   readonly right: Pick<KeyRight, 'standing' | 'refusal'>
-  /** The routes to the open challenges, for a poller that has reached the agent at this address; null if there are none. */
-  readonly routesFor: (localAddress: string | undefined) => Additions['routes']
+  /** The routes to the open challenges, for this poller; null if there are none. */
+  readonly routesFor: (request: FastifyRequest) => Additions['routes']
   readonly wall: () => number
 }
 
@@ -46,7 +46,7 @@ export class CertificateAdditions implements TraefikAdditions {
 
   of(request: FastifyRequest): Additions {
     return {
-      routes: this.#with.routesFor(request.raw.socket.localAddress),
+      routes: this.#with.routesFor(request),
       certificates: this.keys(request) === 'valid' ? this.#list() : null,
     }
   }

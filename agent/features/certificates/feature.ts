@@ -1,10 +1,11 @@
 import type { Feature } from '../../contract/feature.ts'
+import { HTTP_01_CODES } from './http-01/codes.ts'
 import { CERTIFICATES_SETTINGS, type CertificatesOptions } from './settings.ts'
 
 /** Certificates that every Traefik of the cluster serves: imported, or ordered from an ACME CA. */
 export const CERTIFICATES: Feature<CertificatesOptions> = {
   name: 'certificates',
   settings: CERTIFICATES_SETTINGS,
-  codes: {},
+  codes: { ...HTTP_01_CODES },
   load: () => import('./part.ts'),
 }

@@ -1,6 +1,7 @@
 import { CertificateStore } from '../../../providers/certificates/store.ts'
 import type { Host } from '../../contract/host.ts'
 import { CertificateAdditions } from './additions.ts'
+import { setUpHttp01 } from './http-01/set-up.ts'
 import { KeyRight } from './key-right.ts'
 import type { CertificatesOptions } from './settings.ts'
 
@@ -10,10 +11,11 @@ export function setUp(host: Host<CertificatesOptions>): void {
   const right = new KeyRight(host)
   host.run('the secret for private keys', right, { startsEarly: true })
   host.onConfig(() => void right.start())
+  const http01 = setUpHttp01(host)
   host.views.traefikAdditions = new CertificateAdditions({
     store,
     right,
-    routesFor: () => null,
+    routesFor: http01.routesFor,
     wall: host.clock.wall,
   })
 }

@@ -1,6 +1,6 @@
 import type { FeatureSettings } from '../../config/feature-settings.ts'
 import { described, settingsOf, unset } from '../../config/setting.ts'
-import { domain, flag, list, name, oneOf, path, shaped, text } from '../../config/values.ts'
+import { baseUrl, domain, flag, integer, list, name, oneOf, path, shaped, text } from '../../config/values.ts'
 import { mailAddress } from '../notify/values.ts'
 
 /** The settings below `certificates`. */
@@ -20,6 +20,9 @@ export interface CertificatesOptions {
   readonly domains: readonly string[]
   readonly nodeHosts: boolean
   readonly secretFile: string | null
+  /** Null = ports 80 and 443 of this host. */
+  readonly entrance: readonly string[] | null
+  readonly challengePort: number
 }
 
 export const LETS_ENCRYPT = 'https://acme-v02.api.letsencrypt.org/directory'
@@ -108,6 +111,18 @@ const TABLE = {
     'false',
     'Whether the names `service.node.domain` are ordered too.',
     'nodeHosts',
+  ),
+  'certificates.entrance': ofNode(
+    list(baseUrl()),
+    unset('ports 80 and 443 of the host that polls'),
+    'Where this agent tries an HTTP-01 challenge at its Traefik: one `http://HOST:PORT` and one `https://HOST:PORT`. `[]` = nowhere.',
+    'entrance',
+  ),
+  'certificates.challenge_port': ofNode(
+    integer(0, 65_535),
+    '0',
+    'The port at which this agent serves open HTTP-01 challenges to its Traefik. 0 = any free one.',
+    'challengePort',
   ),
   'certificates.secret_file': ofNode(
     path(),

@@ -1,0 +1,115 @@
+import { isLike } from '../../../../consensus/records/json.ts'
+import type { Member } from '../../../../discovery/membership/types.ts'
+import { MeshError } from '../../../../discovery/mesh/errors.ts'
+import type { ChallengeListeners } from '../../../../providers/certificates/http-01/listeners.ts'
+import { lookAt, type Outcome } from '../../../../providers/certificates/http-01/look.ts'
+import { OPEN_MAX, type OpenChallenges } from '../../../../providers/certificates/http-01/open-challenges.ts'
+import type { Round, Sighting } from '../../../../providers/certificates/http-01/solver.ts'
+import type { Host } from '../../../contract/host.ts'
+import { isTraefik } from '../../traefik/poller.ts'
+import { RECENT_MS } from '../../traefik/pollers.ts'
+import type { CertificatesOptions } from '../settings.ts'
+import { HTTP_01_CODES } from './codes.ts'
+import { whereaboutsOf } from './whereabouts.ts'
+
+const REPORT = 'http-01'
+const ASK_MS = 6000
+const POLLERS_MAX = 16
+/** A proxy with a user agent of its own shows by polling again and again. */
+const POLLS_MIN = 3
+
+interface SightingsCollaborators {
+  readonly challenges: Pick<OpenChallenges, 'values'>
+  readonly listeners: Pick<ChallengeListeners, 'listeningAt' | 'failure'>
+}
+
+/** A Traefik that polls this agent. */
+interface Poller {
+  readonly address: string
+  readonly silentMs: number
+  /** Its last poll got a document. */
+  readonly isServed: boolean
+}
+
+/** Has each agent fetch tokens from the Traefiks that poll it. */
+export class Sightings {
+  readonly #host: Host<CertificatesOptions>
+  readonly #with: SightingsCollaborators
+
+  /** Also answers the other nodes. */
+  constructor(host: Host<CertificatesOptions>, collaborators: SightingsCollaborators) {
+    this.#host = host
+    this.#with = collaborators
+    host.reports.offer(REPORT, (tokens, _from, signal) =>
+      Array.isArray(tokens) ? this.#lookHere(tokens.slice(0, OPEN_MAX).map(String), signal) : [],
+    )
+  }
+
+  /** Asks the living nodes, this one too. Never rejects. */
+  async ask(tokens: readonly string[], signal: AbortSignal): Promise<Round> {
+    const { membership, reports } = this.#host
+    const { answers, missing } = await reports.askAll(
+      membership.members().filter(({ status }) => status === 'alive'),
+      { name: REPORT, question: () => tokens, read: sightingsIn, timeoutMs: ASK_MS, signal },
+    )
+    const isOlder = (error: Error) => error instanceof MeshError && error.code === 'MSH_REMOTE'
+    return {
+      sightings: [...answers.values()].flat(),
+      missing: [...missing].flatMap(([{ name }, error]) => (isOlder(error) ? [] : name)),
+    }
+  }
+
+  /** The question names only tokens. What is asked for comes from the replicated state. */
+  #lookHere(tokens: readonly string[], signal: AbortSignal): Promise<readonly Omit<Sighting, 'node'>[]> {
+    const { challenges, listeners } = this.#with
+    const open = tokens.flatMap((token) => challenges.values.get(token) ?? [])
+    const isKnown = open.length === tokens.length
+    const offeredMs =
+      this.#host.clock.now() - Math.max(listeners.listeningAt, ...open.map(({ seenAt }) => seenAt))
+    const { failure } = listeners
+    const lookAtOne = async ({ address, silentMs, isServed }: Poller) => {
+      const whereabouts = whereaboutsOf(address, this.#host.options().entrance)
+      let outcome: Outcome = isKnown ? await lookAt(whereabouts, open, signal) : 'unseen'
+      if (isKnown && outcome !== 'served' && failure !== null)
+        outcome = { code: 'challenge-listener-unreachable', seen: `the agent ${failure}` }
+      return { poller: address, silentMs, hasRoutes: isKnown && isServed && silentMs < offeredMs, outcome }
+    }
+    return Promise.all(this.#pollers().map(lookAtOne))
+  }
+
+  #pollers(): readonly Poller[] {
+    const { views, clock } = this.#host
+    const pollers = new Map<string, Poller>()
+    for (const { address: written, userAgent, count, status, time } of views.traefik?.polls.list() ?? []) {
+      const silentMs = clock.wall() - Date.parse(time)
+      const isProxy =
+        userAgent !== '' && !userAgent.startsWith('curl/') && count >= POLLS_MIN && status === 200
+      if (silentMs >= RECENT_MS || !(isTraefik(userAgent) || isProxy)) continue
+      const address = (written ?? '').replace(/^::ffff:/, '')
+      pollers.getOrInsert(address, { address, silentMs, isServed: status === 200 })
+    }
+    // After a restart of the agent, its Traefik serves visitors for a while before it polls again.
+    if (pollers.size === 0 && views.traefik?.own.routes()?.state === 'current')
+      return [{ address: '127.0.0.1', silentMs: 0, isServed: false }]
+    return [...pollers.values()].slice(0, POLLERS_MAX)
+  }
+}
+
+function sightingsIn(answer: unknown, { name }: Member): readonly Sighting[] {
+  if (!isLike([{ poller: '', silentMs: 0, hasRoutes: false }], answer))
+    throw new Error('the answer has another form')
+  return (answer as Sighting[]).slice(0, POLLERS_MAX).map(({ poller, silentMs, hasRoutes, outcome }) => ({
+    node: name,
+    poller,
+    silentMs,
+    hasRoutes,
+    outcome: outcomeIn(outcome),
+  }))
+}
+
+/** A later release may know more faults. */
+function outcomeIn(outcome: unknown): Outcome {
+  if (outcome === 'served' || outcome === 'unseen') return outcome
+  const { code, seen } = Object(outcome)
+  return { code: Object.hasOwn(HTTP_01_CODES, code) ? code : 'challenge-intercepted', seen: String(seen) }
+}

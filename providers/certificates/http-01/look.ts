@@ -1,0 +1,72 @@
+import { connect } from 'node:net'
+import type { HostPort } from '../../../discovery/host-port.ts'
+import type { Challenge } from '../ordering/solver.ts'
+import { type Entrance, type Fault, fetchToken } from './fetch-token.ts'
+
+const CONNECT_MS = 1000
+
+/** Where a Traefik may be. */
+export interface Whereabouts {
+  /** In the order of their likelihood. */
+  readonly entrances: readonly Entrance[]
+  /**
+   * `set`: a setting names the entrance. `local`: Traefik runs on this host. `remote`: its polls come from another address,
+   * which may be that of a router or a proxy.
+   */
+  readonly kind: 'set' | 'local' | 'remote'
+}
+
+/** `unseen`: Traefik was not found, so it listens on other ports or behind a firewall, or has stopped. */
+export type Outcome = 'served' | 'unseen' | Fault
+
+/** Fetches the tokens from one Traefik. It is enough that one of its possible entrances serves them. Never rejects. */
+export async function lookAt(
+  { entrances, kind }: Whereabouts,
+  challenges: readonly Challenge[],
+  signal: AbortSignal,
+): Promise<Outcome> {
+  const open = kind === 'set' ? entrances : await openOf(entrances)
+  const faults = await Promise.all(open.map((entrance) => firstFault(challenges, entrance, signal)))
+  if (faults.includes(null)) return 'served'
+  const [fault] = faults
+    .filter((each) => each !== null)
+    .toSorted((a, b) => Number(isVague(a)) - Number(isVague(b)))
+  return fault === undefined || (kind === 'remote' && isVague(fault)) ? 'unseen' : fault
+}
+
+/** What was seen need not have been a Traefik. */
+function isVague({ code }: Fault): boolean {
+  return code === 'challenge-port-closed' || code === 'challenge-intercepted'
+}
+
+async function firstFault(
+  challenges: readonly Challenge[],
+  entrance: Entrance,
+  signal: AbortSignal,
+): Promise<Fault | null> {
+  for (const challenge of challenges) {
+    const fault = await fetchToken(challenge, entrance, signal)
+    if (fault !== null) return fault
+  }
+  return null
+}
+
+/** Those with an open port for HTTP. If there are none, those with one for HTTPS: there a Traefik may lack port 80. */
+async function openOf(entrances: readonly Entrance[]): Promise<readonly Entrance[]> {
+  for (const scheme of ['http', 'https'] as const) {
+    const areOpen = await Promise.all(entrances.map((entrance) => isOpen(entrance[scheme])))
+    if (areOpen.includes(true)) return entrances.filter((_, at) => areOpen[at])
+  }
+  return []
+}
+
+function isOpen(place: HostPort): Promise<boolean> {
+  return new Promise((resolve) => {
+    const socket = connect({ ...place, timeout: CONNECT_MS })
+    for (const event of ['connect', 'timeout', 'error'])
+      socket.on(event, () => {
+        socket.destroy()
+        resolve(event === 'connect')
+      })
+  })
+}
