@@ -60,8 +60,8 @@ export async function conforms(t: Test, { client, root, publish }: Subject): Pro
     const onCurve = (namedCurve: string) =>
       generateKeyPairSync('ec', { namedCurve }).privateKey.export({ type: 'sec1', format: 'pem' })
     const keys = [await newKey('rsa'), onCurve('P-384'), onCurve('P-521')]
-    for (const key of keys) {
-      const names = ['c.example.com']
+    for (const [i, key] of keys.entries()) {
+      const names = [`c${i}.example.com`]
       t.ok(new X509Certificate(await customer.obtain({ names }, key)).checkPrivateKey(createPrivateKey(key)))
       t.same(
         describeCertificate(await (await Customer.register(client, publish, key)).obtain({ names })).names,
