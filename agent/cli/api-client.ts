@@ -34,7 +34,7 @@ interface ApiStream {
 
 /** Options of a request. Without any it is a plain GET. */
 export interface ApiRequest {
-  readonly method?: 'GET' | 'PUT' | 'DELETE'
+  readonly method?: 'GET' | 'PUT' | 'POST' | 'DELETE'
   /** Parameters for a path that has no query yet. `true` is a name without a value; `false` and `undefined` are left out. */
   readonly query?: Readonly<Record<string, string | boolean | undefined>>
   /** A value to send as the body, in place of `body`. */
@@ -76,6 +76,11 @@ export class ApiClient {
   /** Name or IP address of the agent's host. */
   get host(): string {
     return this.#base.hostname.replace(/^\[|\]$/g, '')
+  }
+
+  /** Whether it speaks HTTPS. */
+  get isEncrypted(): boolean {
+    return this.#base.protocol === 'https:'
   }
 
   /**

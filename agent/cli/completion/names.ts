@@ -29,6 +29,14 @@ const SOURCES: Readonly<Record<string, Source>> = {
   service: { path: () => '/v1/catalog/services?stale', names: fieldNames },
   'service-id': { path: () => '/v1/agent/services', names: fieldNames },
   setting: { path: () => '/api/v1/settings', names: (answer) => named(record(answer).settings) },
+  certificate: {
+    path: () => '/api/v1/certificates?stale',
+    names(answer) {
+      const { certificates, orders, locked } = record(answer)
+      const known = [...records(certificates), ...records(orders)].flatMap(({ id, names }) => [id, names])
+      return [...new Set([...known, locked ?? []].flat())]
+    },
+  },
   lease: { path: () => '/api/v1/leases', names: named },
 }
 

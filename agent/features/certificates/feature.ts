@@ -1,4 +1,5 @@
 import type { Feature } from '../../contract/feature.ts'
+import { certificatesCommand } from './cli/command.ts'
 import { HTTP_01_CODES } from './http-01/codes.ts'
 import { CERTIFICATES_SETTINGS, type CertificatesOptions } from './settings.ts'
 
@@ -7,5 +8,12 @@ export const CERTIFICATES: Feature<CertificatesOptions> = {
   name: 'certificates',
   settings: CERTIFICATES_SETTINGS,
   codes: { ...HTTP_01_CODES },
+  commands: [
+    {
+      group: 'Services',
+      summary: 'List, import, order and export certificates for Traefik',
+      build: certificatesCommand,
+    },
+  ],
   load: () => import('./part.ts'),
 }

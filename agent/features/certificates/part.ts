@@ -3,6 +3,7 @@ import type { Host } from '../../contract/host.ts'
 import { CertificateAdditions } from './additions.ts'
 import { setUpHttp01 } from './http-01/set-up.ts'
 import { KeyRight } from './key-right.ts'
+import { addManageRoutes } from './manage/routes.ts'
 import type { CertificatesOptions } from './settings.ts'
 
 /** Hands the certificates to the Traefik of this host, and orders them while this node holds the lease `certificates`. */
@@ -18,4 +19,7 @@ export function setUp(host: Host<CertificatesOptions>): void {
     routesFor: http01.routesFor,
     wall: host.clock.wall,
   })
+  const ordering = { orders: async () => [], forget: async () => [] }
+  const { node, client, options, clock } = host
+  addManageRoutes(host.routes, { node, client, options, wall: clock.wall, store, right, ordering })
 }

@@ -21,7 +21,9 @@ const RIGHTS = /^\/(v1\/(acl|agent\/token|operator\/keyring)|api\/v1\/(access|ke
 /** A renewal changes nothing that is stored. A transaction tells by itself whether it writes. */
 const NO_WRITE = /^\/v1\/(session\/renew\/|txn$)/
 const ACCESS = /^\/(v1\/acl|api\/v1\/access)\//
-const HANDS_OUT_SECRETS: readonly string[] = ['/v1/snapshot', '/v1/operator/keyring']
+/** It has a secret of its own, so it is guarded, and worth a line, also while access control is off. */
+const KEY_EXPORT = '/api/v1/certificates/export'
+const HANDS_OUT_SECRETS: readonly string[] = ['/v1/snapshot', '/v1/operator/keyring', KEY_EXPORT]
 
 /** Collects what the audit log says about one request, and adds the line when it is answered. */
 export class Trail {
@@ -38,7 +40,7 @@ export class Trail {
   /** The trail of a new request; null if the audit log does not cover it. */
   static of(request: FastifyRequest, auditLog: AuditLog): Trail | null {
     const caller = callerOf(request)
-    return auditLog.covers(caller, changesAccess(request)) ? new Trail(request, caller, auditLog) : null
+    return auditLog.covers(caller, isAlwaysCovered(request)) ? new Trail(request, caller, auditLog) : null
   }
 
   private constructor(request: FastifyRequest, caller: Caller, auditLog: AuditLog) {
@@ -113,7 +115,7 @@ export class Trail {
   #isStillCovered(): boolean {
     if (this.#caller.kind === 'unknown' || this.#caller.kind === 'undecided')
       this.#caller = callerOf(this.#request)
-    return this.#auditLog.covers(this.#caller, changesAccess(this.#request))
+    return this.#auditLog.covers(this.#caller, isAlwaysCovered(this.#request))
   }
 
   #kind(): Deed['kind'] {
@@ -129,6 +131,6 @@ function isWrite({ method, routeOptions: { url, config, schema } }: FastifyReque
   return url.startsWith('/v1/agent/') && config.permission?.endsWith(':write') === true
 }
 
-function changesAccess(request: FastifyRequest): boolean {
-  return request.method !== 'GET' && ACCESS.test(request.routeOptions.url ?? '')
+function isAlwaysCovered({ method, routeOptions: { url = '' } }: FastifyRequest): boolean {
+  return url === KEY_EXPORT || (method !== 'GET' && ACCESS.test(url))
 }

@@ -49,10 +49,10 @@ export class AuditLog {
         : new FileSink(options, { gapLine, onLost: () => lost.inc(), now, log })
   }
 
-  /** Whether a request of this caller is recorded. Changes of tokens and policies count before access control is on. */
-  covers(caller: Caller, changesAccess = false): boolean {
+  /** Whether a request of this caller is recorded. Changes of tokens and policies, and exports of private keys, count before access control is on. */
+  covers(caller: Caller, isAlwaysCovered = false): boolean {
     const { to } = this.#options
-    return to === 'auto' ? caller.kind !== 'open' || changesAccess : to !== 'off'
+    return to === 'auto' ? caller.kind !== 'open' || isAlwaysCovered : to !== 'off'
   }
 
   /** Why a caller that is covered may not write now; null if it may. */

@@ -11,6 +11,7 @@ import { ClusterSettings } from '../../../agent/cluster/settings/cluster-setting
 import { NodeSettings } from '../../../agent/cluster/settings/node-settings.ts'
 import { Backups } from '../../../agent/cluster/snapshot/backups.ts'
 import type { Config } from '../../../agent/config/types.ts'
+import { addManageRoutes } from '../../../agent/features/certificates/manage/routes.ts'
 import { addDockerRoutes } from '../../../agent/features/docker/routes.ts'
 import { addNotifyRoutes } from '../../../agent/features/notify/routes.ts'
 import { addDnsRoutes } from '../../../agent/features/public-dns/routes.ts'
@@ -39,6 +40,7 @@ import { AnyNames } from '../../../providers/reach/any/names.ts'
 import { HeldPolls } from '../../../providers/traefik/held-polls.ts'
 import { systemClock } from '../../../runtime/clock.ts'
 import { FakeNetwork } from '../../discovery/fake-mesh.ts'
+import { managedInMemory } from '../features/certificates/managed.ts'
 import { loadConfig } from '../tables.ts'
 import { FakeConsensus } from './fake-consensus.ts'
 import { FakeCatalog, FakeHealth, FakeMembership } from './fake-discovery.ts'
@@ -102,12 +104,13 @@ const DEFAULTS = loadConfig({ file: null, flags: {}, env: {}, hostname: 'n1' })
 /** What stands behind the routes of the features. */
 interface FeatureFakes {
   readonly traefik?: Omit<NonNullable<Parameters<typeof traefikStatus>[0]>, 'held' | 'own'>
+  readonly certificates?: Parameters<typeof addManageRoutes>[1]
   readonly docker?: Parameters<typeof addDockerRoutes>[1]
   readonly publicDns?: Parameters<typeof addDnsRoutes>[1]
 }
 
 function featuresOver(
-  { traefik: given, docker = null, publicDns }: FeatureFakes,
+  { traefik: given, docker = null, publicDns, certificates }: FeatureFakes,
   catalog: Catalog,
 ): FeatureInterfaces {
   const own = new OwnTraefik(
@@ -120,6 +123,7 @@ function featuresOver(
     : null
   const all: RouteSpec[] = []
   const routes = { add: (route: RouteSpec) => all.push(route) }
+  addManageRoutes(routes, certificates ?? managedInMemory().managed)
   addDockerRoutes(routes, docker)
   addTraefikRoutes(routes, 'n1', traefik)
   addReachRoute(routes, {

@@ -1,0 +1,142 @@
+import type { FastifyRequest } from 'fastify'
+import { Type } from 'typebox'
+import { coveringNames } from '../../../../providers/certificates/certificate.ts'
+import { badRequest, HttpError } from '../../../http/base/errors.ts'
+import { leaderCall } from '../../../http/base/leader-call.ts'
+import { firstParam, hasParam } from '../../../http/base/query.ts'
+import { nullable, query } from '../../../http/base/schemas.ts'
+import type { Routes } from '../../../http/route-table.ts'
+import { SECRET_HEADER } from '../secret-file.ts'
+import { addImportRoute } from './import-route.ts'
+import { type CertificateList, ListSchema, listOf } from './list.ts'
+import { idToRemove, noSuchCertificate, plainName, servedFor } from './lookup.ts'
+import { commit, type Managed, refreshed } from './managed.ts'
+
+/** The answer of `DELETE /api/v1/certificates`. */
+export interface RemoveAnswer {
+  readonly id: string | null
+  readonly forgotten: readonly string[]
+  readonly uncovered: readonly string[]
+  readonly wantedBy: readonly string[]
+}
+
+/** The answer of `GET /api/v1/certificates/export`. */
+export interface ExportAnswer {
+  readonly id: string
+  readonly notAfter: string
+  readonly isCurrent: boolean
+  readonly chain: string
+  readonly key: string
+}
+
+const texts = (description: string) => Type.Array(Type.String(), { description })
+const RemoveSchema = Type.Object({
+  id: nullable(Type.String({ description: 'Of the certificate; null if there was only an order' })),
+  forgotten: texts('Names that `certificates order` had asked for'),
+  uncovered: texts('Its names that no certificate covers now'),
+  wantedBy: texts('What makes the cluster order one of these again'),
+})
+const ExportSchema = Type.Object({
+  id: Type.String(),
+  notAfter: Type.String(),
+  isCurrent: ListSchema.properties.isCurrent,
+  chain: Type.String({ description: 'PEM, without the root' }),
+  key: Type.String({ description: 'PEM, PKCS #8' }),
+})
+const NAMED = { 400: 'The name is missing', 404: 'There is no such certificate' }
+const UNKNOWN = 'No leader has told this node yet which certificates there are'
+
+/** What operators do with certificates, but for ordering them. */
+export function addManageRoutes(routes: Routes, managed: Managed): void {
+  const { node, store, ordering, wall } = managed
+  const demandKnown = (): void => {
+    if (!store.isKnown) throw new HttpError('HTTP_UNAVAILABLE', 503, UNKNOWN)
+  }
+  addImportRoute(routes, managed)
+  routes.add({
+    method: 'GET',
+    url: '/api/v1/certificates',
+    permission: 'operator:read',
+    summary: 'The certificates and orders of the cluster, without keys. It needs no leader.',
+    query: query({ stale: "Answer from this node's copy, and ask no leader" }),
+    responses: { 200: { description: 'OK', json: ListSchema }, 503: UNKNOWN },
+    async answer(request, reply): Promise<CertificateList> {
+      const isCurrent = !hasParam(request.query, 'stale') && (await refreshed(managed, reply))
+      demandKnown()
+      const isOrdering = managed.options().email !== null
+      return { node, isCurrent, isOrdering, ...listOf(store, await ordering.orders(), wall()) }
+    },
+  })
+  routes.add({
+    method: 'DELETE',
+    url: '/api/v1/certificates',
+    permission: 'operator:write',
+    summary: 'Remove a certificate with its key, and take back an order by hand for its names.',
+    query: query({ name: 'Its id, or one of its names' }),
+    responses: {
+      200: { description: 'What was removed', json: RemoveSchema },
+      ...NAMED,
+      409: 'Several certificates have this name, or it is wanted and has none',
+    },
+    async answer(request, reply): Promise<RemoveAnswer> {
+      const name = nameIn(request)
+      await store.refresh(leaderCall(reply))
+      const id = idToRemove(store, name)
+      const names = store.certificates.get(id ?? '')?.names ?? [name]
+      // In this order, or the holder of the lease would order it again at once.
+      const forgotten = await ordering.forget(names, leaderCall(reply))
+      await commit(managed, id === null ? [] : [store.removing(id)], reply)
+      const uncovered = names.filter((each) => servedFor(store, each, wall()) === undefined)
+      const orders = (await ordering.orders()).filter(
+        (order) =>
+          order.state !== 'refused' &&
+          order.names.flatMap(coveringNames).some((each) => uncovered.includes(each)),
+      )
+      const wantedBy = [...new Set(orders.flatMap((order) => order.wantedBy))]
+      if (id !== null || forgotten.length > 0) return { id, forgotten, uncovered, wantedBy }
+      if (wantedBy.length === 0) throw noSuchCertificate(store, name)
+      const message = `"${name}" has no certificate yet; to end its order, take the name out of ${wantedBy.join(', ')}`
+      throw new HttpError<'CRT_WANTED'>('CRT_WANTED', 409, message)
+    },
+  })
+  routes.add({
+    method: 'GET',
+    url: '/api/v1/certificates/export',
+    permission: 'operator:read',
+    summary: `A certificate with its private key. It needs the header ${SECRET_HEADER}, and no leader.`,
+    query: query({ name: 'A host name, for the certificate that is served for it; or an id' }),
+    responses: {
+      200: { description: 'OK', json: ExportSchema },
+      ...NAMED,
+      409: 'This node cannot decrypt it',
+      503: UNKNOWN,
+    },
+    async answer(request, reply): Promise<ExportAnswer> {
+      managed.right.demand(request)
+      const name = nameIn(request)
+      const isCurrent = await refreshed(managed, reply)
+      demandKnown()
+      const certificate = servedFor(store, name, wall()) ?? store.certificates.get(name)
+      const key = store.keyOf(certificate?.id ?? '')
+      if (certificate === undefined || key === null) {
+        if (!store.locked.some((id) => coveringNames(name).includes(id) || id.startsWith(`${name}+`)))
+          throw noSuchCertificate(store, name)
+        throw new HttpError<'CRT_LOCKED'>(
+          'CRT_LOCKED',
+          409,
+          `no cluster key of this node decrypts "${name}"; ask another node`,
+        )
+      }
+      const { id, chain, notAfter } = certificate
+      request.trail?.transact([id], false)
+      reply.header('cache-control', 'no-store')
+      return { id, notAfter: new Date(notAfter).toISOString(), isCurrent, chain, key }
+    },
+  })
+}
+
+function nameIn(request: FastifyRequest): string {
+  const name = plainName(firstParam(request.query, 'name') ?? '')
+  if (name === '') throw badRequest('?name is missing')
+  return name
+}

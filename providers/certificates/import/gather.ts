@@ -1,0 +1,160 @@
+import { shellQuote } from '../../../runtime/shell-quote.ts'
+import type { Certificate } from '../certificate.ts'
+import { accountName, type ImportedAccount, vetAccount } from './account.ts'
+import { type Resolver, readAcmeJson } from './acme-json.ts'
+import type { ChainContext } from './chain.ts'
+import { keyFromDer } from './keys.ts'
+import { readMaterial, textOf } from './material.ts'
+import { type Outcome, refusedOutcome } from './outcome.ts'
+import { type Paired, pair, type Source } from './pairing.ts'
+import { attempt, Refusal } from './refusal.ts'
+import type { Vetted } from './vet.ts'
+import { timeText } from './x509.ts'
+
+export interface InputFile {
+  /** Its path, or what messages call it. */
+  readonly name: string
+  readonly bytes: Buffer
+  /** It was found in a folder, where other files may lie as well. */
+  readonly isInFolder: boolean
+}
+
+export interface GatherOptions extends Omit<ChainContext, 'given'> {
+  readonly passphrase?: string | undefined
+}
+
+/** An outcome, and the file that it is about. */
+export interface FileOutcome extends Outcome {
+  readonly source: string
+}
+
+export interface Gathered {
+  /** One for each set of names. */
+  readonly certificates: readonly (Vetted & { readonly source: string })[]
+  /** One for each CA. */
+  readonly accounts: readonly (ImportedAccount & { readonly source: string })[]
+  /** What is refused or skipped. */
+  readonly leftOut: readonly FileOutcome[]
+}
+
+/** Traefik never removes an entry, so an acme.json of some age has these beside the ones that count. */
+const LEFTOVERS: readonly string[] = ['expired', 'staging']
+const NOTHING = 'it holds no certificate and no private key; give PEM, DER or the acme.json of Traefik'
+
+/** Finds what can be imported from these files. Each certificate is judged by itself, so a bad one costs no other. */
+export function gather(files: readonly InputFile[], options: GatherOptions): Gathered {
+  const sources: Source[] = []
+  const paired: Paired[] = []
+  const accounts: Gathered['accounts'][number][] = []
+  const leftOut: FileOutcome[] = []
+  const leaveOut = (source: string, subject: string, refusal: Refusal, isSkipped: boolean): void =>
+    void leftOut.push({ source, ...refusedOutcome(subject, refusal, isSkipped) })
+
+  const addResolver = (file: string, { name, account, certificates }: Resolver): void => {
+    const source = name === '' ? file : `${file}, resolver "${name}"`
+    for (const entry of certificates) paired.push(...pairEntry(source, entry, options))
+    if (account === null) return
+    const vetted = attempt(() => vetAccount(account.url, keyFromDer(account.key) ?? undefined))
+    const result = vetted instanceof Refusal ? vetted : (needlessAccount(vetted, accounts) ?? vetted)
+    if (result instanceof Refusal) leaveOut(source, accountName(account.url), result, true)
+    else if (!accounts.some(({ url }) => url === result.url)) accounts.push({ ...result, source })
+  }
+
+  for (const { name, bytes, isInFolder } of files) {
+    const refusal = attempt(() => {
+      const text = textOf(bytes)
+      const resolvers = readAcmeJson(text)
+      for (const resolver of resolvers ?? []) addResolver(name, resolver)
+      if (resolvers !== null) return
+      const material = readMaterial(bytes, { file: shellQuote(name), passphrase: options.passphrase })
+      if (material.certificates.length + material.keys.length > 0) sources.push({ name, ...material })
+      else if (!isInFolder)
+        leaveOut(name, '', new Refusal('unreadable', isBlank(bytes, text) ? 'it is empty' : NOTHING), true)
+    })
+    if (refusal instanceof Refusal) leaveOut(name, '', refusal, false)
+  }
+  // A key that could not be read has its own line, and "add the file with the key" would mislead.
+  const unread = leftOut.find(({ outcome }) => outcome === 'refused')
+  for (const each of pair(sources, options)) {
+    const isKeyless = unread !== undefined && each.result instanceof Refusal && each.result.code === 'no-key'
+    paired.push(
+      isKeyless
+        ? {
+            ...each,
+            result: new Refusal('no-key', 'its private key is in none of the files that could be read'),
+          }
+        : each,
+    )
+  }
+
+  const newest = newestOf(paired)
+  for (const { source, subject, leaf, result, isIncidental } of paired) {
+    const winner = newest.get(leaf?.id ?? '')
+    if (winner !== undefined && leaf?.fingerprint === winner.certificate.fingerprint) continue
+    // The failure of the newest one must be heard, or a renewal with a wrong key would pass for a success.
+    if (
+      leaf !== null &&
+      winner !== undefined &&
+      (!(result instanceof Refusal) || leaf.notBefore < winner.certificate.notBefore)
+    ) {
+      const until = timeText(winner.certificate.notAfter)
+      leaveOut(
+        source,
+        subject,
+        new Refusal('older', `${winner.source} has another for these names, valid until ${until}`),
+        true,
+      )
+    } else if (result instanceof Refusal) leaveOut(source, subject, result, isIncidental)
+  }
+  return { certificates: [...newest.values()], accounts, leftOut }
+}
+
+function pairEntry(
+  source: string,
+  { domain, chain, key }: Resolver['certificates'][number],
+  options: GatherOptions,
+): readonly Paired[] {
+  const read = (bytes: Buffer) => readMaterial(bytes, { file: 'FILE' })
+  const material = attempt(() => ({ certificates: read(chain).certificates, keys: read(key).keys }))
+  if (material instanceof Refusal || material.certificates.length === 0 || material.keys.length === 0) {
+    const result = new Refusal(
+      'unreadable',
+      'its certificate or key is missing or damaged; take the acme.json of another host, or order it again',
+    )
+    return [{ source, subject: domain, leaf: null, result, isIncidental: false }]
+  }
+  // An ACME CA hands out the whole chain without its root (RFC 8555, section 9.1).
+  return pair([{ name: source, ...material }], { ...options, isPrivateCa: true }).map((each) => ({
+    ...each,
+    isIncidental: each.result instanceof Refusal && LEFTOVERS.includes(each.result.code),
+  }))
+}
+
+function needlessAccount({ url }: ImportedAccount, taken: Gathered['accounts']): Refusal | null {
+  const { origin, hostname } = new URL(url)
+  if (/^acme-staging/.test(hostname)) return new Refusal('staging', 'it is an account at a staging CA')
+  const first = taken.find((each) => new URL(each.url).origin === origin)
+  if (first === undefined || first.url === url) return null
+  return new Refusal(
+    'other-account',
+    `the cluster keeps one account for each CA, and ${first.source} comes first`,
+  )
+}
+
+/** For each set of names, the good certificate that lasts longest. */
+function newestOf(paired: readonly Paired[]): ReadonlyMap<string, Gathered['certificates'][number]> {
+  const newest = new Map<string, Gathered['certificates'][number]>()
+  const isBetter = (a: Certificate, b: Certificate): boolean =>
+    a.notAfter === b.notAfter ? a.fingerprint > b.fingerprint : a.notAfter > b.notAfter
+  for (const { source, result } of paired) {
+    if (result instanceof Refusal) continue
+    const other = newest.get(result.certificate.id)
+    if (other === undefined || isBetter(result.certificate, other.certificate))
+      newest.set(result.certificate.id, { ...result, source })
+  }
+  return newest
+}
+
+function isBlank({ length }: Buffer, text: string): boolean {
+  return length === 0 || /^\s*(\{\s*\}\s*)$|^\s+$/.test(text.slice(0, 100))
+}

@@ -1,0 +1,54 @@
+import { X509Certificate } from 'node:crypto'
+import { shorten } from '../../../runtime/text.ts'
+
+/** The object identifiers, in DER, of embedded proofs of Certificate Transparency and of the CA/Browser Forum's policies DV, OV, IV and EV. */
+const PUBLIC_MARKS = [
+  '060a2b06010401d679020402',
+  '060667810c010201',
+  '060667810c010202',
+  '060667810c010203',
+  '060567810c0101',
+].map((hex) => Buffer.from(hex, 'hex'))
+
+/** Null unless all that an import needs of it can be read. */
+export function certificateFromDer(der: Buffer): X509Certificate | null {
+  try {
+    const certificate = new X509Certificate(der)
+    const { publicKey, validFromDate, validToDate } = certificate
+    publicKey.export({ type: 'spki', format: 'der' })
+    return Number.isNaN(validFromDate.getTime() + validToDate.getTime()) ? null : certificate
+  } catch {
+    return null
+  }
+}
+
+/** Whether the key of `issuer` has signed it, under the name that it gives. */
+export function isIssuedBy(certificate: X509Certificate, issuer: X509Certificate): boolean {
+  return certificate.checkIssued(issuer) && certificate.verify(issuer.publicKey)
+}
+
+/** Unlike `isIssuedBy`, this does not ask whether it may sign certificates. */
+export function isSelfSigned(certificate: X509Certificate): boolean {
+  return certificate.subject === certificate.issuer && certificate.verify(certificate.publicKey)
+}
+
+/** Whether it bears the marks of a CA that browsers trust. Anybody can copy them, so this only guards against mistakes. */
+export function looksPublic({ raw }: X509Certificate): boolean {
+  return PUBLIC_MARKS.some((mark) => raw.includes(mark))
+}
+
+/** Why it is not valid at this time, as in "it expired on …"; null if it is. */
+export function lapse({ validFromDate, validToDate }: X509Certificate, nowMs: number): string | null {
+  if (validToDate.getTime() <= nowMs) return `expired on ${timeText(validToDate.getTime())}`
+  return validFromDate.getTime() > nowMs ? `is not valid before ${timeText(validFromDate.getTime())}` : null
+}
+
+/** "2027-03-01 12:00 UTC". */
+export function timeText(ms: number): string {
+  return `${new Date(ms).toISOString().slice(0, 16).replace('T', ' ')} UTC`
+}
+
+/** The common name of a subject or an issuer, or else all of it, in double quotes. */
+export function quotedName(name: string | undefined = ''): string {
+  return `"${shorten(/^CN=(.*)$/m.exec(name)?.[1] ?? name.replaceAll('\n', ', '), 80)}"`
+}
