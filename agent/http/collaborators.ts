@@ -18,6 +18,7 @@ import type { HostPort } from '../../discovery/host-port.ts'
 import type { Keys } from '../../discovery/keyring/types.ts'
 import type { Membership } from '../../discovery/membership/types.ts'
 import type { NodeReports } from '../../discovery/mesh/reports.ts'
+import type { ClusterZones } from '../../providers/dns/keeper/cluster-zones.ts'
 import type { DockerReport } from '../../providers/docker/report.ts'
 import type { ServiceFilesReport } from '../../providers/files/service-files.ts'
 import type { Additions } from '../../providers/traefik/additions.ts'
@@ -87,6 +88,10 @@ export interface TraefikAdditions {
 export interface FeatureViews {
   traefik?: TraefikView
   traefikAdditions?: TraefikAdditions
+  /** The zones that the cluster writes. */
+  dnsZones?: Pick<ClusterZones, 'list' | 'changeChallenges'>
+  /** The names, wildcards too, that the cluster wants to prove by DNS-01. */
+  dnsProvenNames?: () => Promise<readonly string[]>
   /** The containers of this host and what became of them. */
   docker?: () => DockerReport
   /** What DNS answers below `any`. */

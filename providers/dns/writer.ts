@@ -2,6 +2,7 @@
  * What the planner and the writers say to each other. A writer serves one zone of one DNS service: it reads what stands there and
  * applies changes. It decides nothing. Names are in lower case ASCII without a final dot, addresses in their canonical form.
  */
+import type { HostPort } from '../../discovery/host-port.ts'
 
 /** The addresses of one name and type. */
 export interface AddressSet {
@@ -36,9 +37,27 @@ export interface ZoneReading {
  * Replaces the values of `before` with those of `after`, and marks the result as the cluster's. Other values of that name and type
  * stay. Without `before` it creates, without `after` it deletes. With a `before` that the cluster does not own, it adopts.
  */
-export type Change =
+export type Change = (
   | { readonly before: AddressSet | null; readonly after: AddressSet }
   | { readonly before: AddressSet; readonly after: null }
+) & {
+  /** The changes of one unit go in one request, its deletions in a second. If one is refused, all of that request are. */
+  readonly unit?: string
+}
+
+/** Adds and removes single values of the TXT record at an `_acme-challenge` name. Its other values stay. */
+export interface TextEdit {
+  readonly name: string
+  readonly add: readonly string[]
+  readonly remove: readonly string[]
+}
+
+/** A server that an NS record names. */
+export interface NameServer {
+  readonly name: string
+  /** Empty if they have to be looked up. */
+  readonly addresses: readonly HostPort[]
+}
 
 /** The right to write. */
 export interface FencingContext {
@@ -66,7 +85,7 @@ export interface Refusal {
 
 /** One step of `dns check`. */
 export interface CheckStep {
-  readonly step: 'server' | 'credentials' | 'clock' | 'zone' | 'read' | 'write'
+  readonly step: 'server' | 'credentials' | 'clock' | 'zone' | 'read' | 'write' | 'challenge'
   readonly result: 'ok' | 'failed' | 'skipped'
   /** One sentence; after a failure it says what to do. */
   readonly detail: string
@@ -76,8 +95,13 @@ export interface CheckStep {
 export interface DnsWriter {
   readonly kind: 'rfc2136' | 'cloudflare' | 'webhook'
   readonly zone: string
-  /** The zone holds markers. Without them `owner` never names a cluster, and only the replicated state knows what is ours. */
+  /**
+   * The zone holds markers. Without them `owner` never names a cluster, and only the replicated state knows what is ours. Such a zone
+   * has no TXT records, so it takes no challenge either.
+   */
   readonly marks: boolean
+  /** Clients see all changes of one request at the same moment. */
+  readonly isAtomic: boolean
   /**
    * Reads the zone, or at least `names`. It never answers a part of what it asked for.
    * @throws DnsWriterError
@@ -105,6 +129,21 @@ export interface DnsWriter {
    * @throws DnsWriterError
    */
   restore?(lost: AddressSet, fencing: FencingContext, signal: AbortSignal): Promise<boolean>
+  /**
+   * Edits the values for DNS-01 challenges at a name that `reading` was asked for. It is fenced like `apply`, and may be repeated.
+   * Answers null, or why the service did not take the edit.
+   * @throws DnsWriterError after which the edit may have been applied
+   */
+  editChallenge(
+    edit: TextEdit,
+    reading: ZoneReading,
+    fencing: FencingContext,
+    signal: AbortSignal,
+  ): Promise<Omit<Refusal, 'change'> | null>
+  /** Tries the right to edit these TXT records, and writes nothing. Only where that right is one of its own. @throws DnsWriterError */
+  tryChallenges?(names: readonly string[], signal: AbortSignal): Promise<void>
+  /** The name servers of the zone, if the service is one itself and so can tell them. @throws DnsWriterError */
+  nameServers?(signal: AbortSignal): Promise<readonly NameServer[]>
   /** Tries each right by itself and leaves the zone as it was. `names` are those to be written. Never rejects. */
   check(signal: AbortSignal, names?: readonly string[]): Promise<readonly CheckStep[]>
 }

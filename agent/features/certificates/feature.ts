@@ -1,5 +1,6 @@
 import type { Feature } from '../../contract/feature.ts'
 import { certificatesCommand } from './cli/command.ts'
+import { DNS_01_CODES } from './dns-01/codes.ts'
 import { HTTP_01_CODES } from './http-01/codes.ts'
 import { CERTIFICATES_SETTINGS, type CertificatesOptions } from './settings.ts'
 
@@ -7,7 +8,7 @@ import { CERTIFICATES_SETTINGS, type CertificatesOptions } from './settings.ts'
 export const CERTIFICATES: Feature<CertificatesOptions> = {
   name: 'certificates',
   settings: CERTIFICATES_SETTINGS,
-  codes: { ...HTTP_01_CODES },
+  codes: { ...HTTP_01_CODES, ...DNS_01_CODES },
   commands: [
     {
       group: 'Services',

@@ -1,6 +1,18 @@
 import type { FeatureSettings } from '../../config/feature-settings.ts'
 import { described, settingsOf, unset } from '../../config/setting.ts'
-import { baseUrl, domain, flag, integer, list, name, oneOf, path, shaped, text } from '../../config/values.ts'
+import {
+  baseUrl,
+  domain,
+  duration,
+  flag,
+  integer,
+  list,
+  name,
+  oneOf,
+  path,
+  shaped,
+  text,
+} from '../../config/values.ts'
 import { mailAddress } from '../notify/values.ts'
 
 /** The settings below `certificates`. */
@@ -15,6 +27,7 @@ export interface CertificatesOptions {
   readonly profile: string | null
   readonly keyType: 'ec256' | 'ec384' | 'rsa2048' | 'rsa4096'
   readonly challenge: 'auto' | 'http' | 'dns'
+  readonly dnsWaitMs: number | null
   readonly names: readonly string[]
   readonly resolvers: readonly string[]
   readonly domains: readonly string[]
@@ -87,6 +100,12 @@ const TABLE = {
     'auto',
     'How the cluster proves its names. `auto`: DNS-01 in the zones that it writes, otherwise HTTP-01.',
     'challenge',
+  ),
+  'certificates.dns_wait': ofCluster(
+    duration('0s', '2m'),
+    unset('the name servers are asked'),
+    'For nodes that cannot reach the name servers: how long a TXT record needs until the CA can see it.',
+    'dnsWaitMs',
   ),
   'certificates.names': ofCluster(
     list(hostName),

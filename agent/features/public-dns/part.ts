@@ -2,8 +2,10 @@ import { isDeepStrictEqual } from 'node:util'
 import type { ConsensusClient } from '../../../consensus/client.ts'
 import { AGENT_SESSION_NAME } from '../../../consensus/leases/session-names.ts'
 import type { Membership } from '../../../discovery/membership/types.ts'
+import { ClusterZones } from '../../../providers/dns/keeper/cluster-zones.ts'
 import { PublicDns } from '../../../providers/dns/keeper/public-dns.ts'
 import { DnsRpc } from '../../../providers/dns/keeper/rpc.ts'
+import { challengeNameOf } from '../../../providers/dns/plan/challenge-names.ts'
 import type { Host } from '../../contract/host.ts'
 import { writerPolicy } from './eligibility.ts'
 import { zoneSource } from './findings.ts'
@@ -43,9 +45,22 @@ export function setUp(host: Host<PublicDnsConfig | null>): void {
     lease.name !== 'dns_writer' || hasZones() ? lease : { ...lease, idle: true },
   )
   const rpc = new DnsRpc({ dns: zones, mesh: host.mesh, membership })
+  host.views.dnsZones = new ClusterZones({
+    dns: zones,
+    rpc,
+    leases: host.leases,
+    membership,
+    now: host.clock.now,
+  })
+  const challengeNames = async (): Promise<readonly string[]> => {
+    const proven = await host.views.dnsProvenNames?.().catch(() => [])
+    return [...new Set(proven?.map(challengeNameOf))]
+  }
   addDnsRoutes(host.routes, {
     ask: async (request, to) => {
-      const answer = await rpc.ask(request, to)
+      const whole =
+        request.action === 'check' ? { ...request, challengeNames: await challengeNames() } : request
+      const answer = await rpc.ask(whole, to)
       return client.status().leader === null ? { ...answer, stale: true } : answer
     },
   })

@@ -1,4 +1,4 @@
-import type { Change, FencingContext } from '../writer.ts'
+import type { Change, FencingContext, TextEdit } from '../writer.ts'
 import { type Obstacle, subjectOf } from '../writing/obstacles.ts'
 import type { SetLookup } from '../writing/records.ts'
 import type { CloudflareRecord, Envelope } from './answers.ts'
@@ -8,6 +8,8 @@ import { QUOTA_EXCEEDED, ZONE_FULL } from './quota.ts'
 
 /** The limit of the free plan. */
 const BATCH_OPERATIONS_MAX = 200
+/** The least that Cloudflare allows. */
+const TEXT_TTL_SECONDS = 60
 /** The code for a record that does not exist. */
 export const NO_SUCH_RECORD = 81044
 /** The record is gone, or another one or a Worker stands in its way. */
@@ -15,7 +17,7 @@ const CONFLICT_CODES: readonly number[] = [NO_SUCH_RECORD, 81053, 81054, 81056, 
 
 interface Fields {
   readonly name: string
-  readonly type: 'A' | 'AAAA'
+  readonly type: 'A' | 'AAAA' | 'TXT'
   readonly content: string
   readonly ttl: number
   readonly proxied: boolean
@@ -52,6 +54,27 @@ export function operationsFor(
     operations.deletes.push(...spare.map(({ id }) => ({ id })))
   }
   return operations
+}
+
+/** The operations for an edit of these TXT records. Each value is a record of its own. */
+export function textOperationsFor(
+  { name, add, remove }: TextEdit,
+  standing: readonly CloudflareRecord[],
+  fencing: FencingContext,
+): Operations {
+  const fields = {
+    name,
+    type: 'TXT',
+    ttl: TEXT_TTL_SECONDS,
+    proxied: false,
+    comment: stamped('', fencing),
+  } as const
+  const missing = add.filter((value) => !standing.some((record) => record.value === value))
+  return {
+    posts: missing.map((value) => ({ ...fields, content: `"${value}"` })),
+    patches: [],
+    deletes: standing.filter(({ value }) => remove.includes(value)).map(({ id }) => ({ id })),
+  }
 }
 
 function differs(record: CloudflareRecord, { content, ttl, proxied, comment }: Fields): boolean {

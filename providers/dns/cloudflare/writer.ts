@@ -7,18 +7,20 @@ import type {
   FencingContext,
   Refusal,
   StandingRecord,
+  TextEdit,
   ZoneReading,
 } from '../writer.ts'
 import { applyInBatches } from '../writing/batches.ts'
 import { Denial, runCheck } from '../writing/check-steps.ts'
 import { assertNotOvertaken } from '../writing/fencing.ts'
 import { withOwners } from '../writing/markers.ts'
-import { EDITED, isWritableName, obstacleTo, wasEdited } from '../writing/obstacles.ts'
+import { EDITED, isWritableName, type Obstacle, obstacleTo, wasEdited } from '../writing/obstacles.ts'
 import { indexSets } from '../writing/records.ts'
+import { obstacleToEdit } from '../writing/text-edits.ts'
 import type { CloudflareRecord, Envelope } from './answers.ts'
 import { CloudflareApi, type CloudflareOptions, type Write } from './api.ts'
 import { stampIn } from './comment.ts'
-import { NO_SUCH_RECORD, operationsFor, sendBatch, sendSingly } from './operations.ts'
+import { NO_SUCH_RECORD, operationsFor, sendBatch, sendSingly, textOperationsFor } from './operations.ts'
 import { growthOf, ZONE_FULL } from './quota.ts'
 
 const TTL_SECONDS = { automatic: 1, min: 60, max: 86_400 }
@@ -31,6 +33,8 @@ const isPrivate = within(...PRIVATE_NETWORKS.split(' '))
 export class CloudflareWriter implements DnsWriter {
   readonly kind = 'cloudflare'
   readonly marks = true
+  /** A batch reaches the name servers record by record. */
+  readonly isAtomic = false
   readonly zone: string
   readonly #api: CloudflareApi
 
@@ -65,12 +69,7 @@ export class CloudflareWriter implements DnsWriter {
     signal: AbortSignal,
   ): Promise<readonly Refusal[]> {
     if (changes.length === 0) return []
-    // The API has no conditional write. A fresh listing comes closest to one.
-    const records = await this.#api.list(signal)
-    for (const { name, comment } of records) {
-      const stamp = stampIn(comment)
-      if (stamp !== null) assertNotOvertaken(fencing, stamp, name)
-    }
+    const records = await this.#listFor(fencing, signal)
     const standing = indexSets(records)
     const [planned, now] = [indexSets(reading.records), indexSets(this.#withOwners(records))]
     const send = (write: Write): Promise<Envelope> => this.#api.write(write, fencing, signal)
@@ -100,6 +99,20 @@ export class CloudflareWriter implements DnsWriter {
     )
   }
 
+  async editChallenge(
+    edit: TextEdit,
+    _reading: ZoneReading,
+    fencing: FencingContext,
+    signal: AbortSignal,
+  ): Promise<Obstacle | null> {
+    const obstacle = obstacleToEdit(edit, this.zone)
+    if (obstacle !== null) return obstacle
+    const standing = indexSets(await this.#listFor(fencing, signal))
+    if (edit.add.length > 0 && standing(edit.name, 'CNAME').length > 0) return EDITED
+    const operations = textOperationsFor(edit, standing(edit.name, 'TXT'), fencing)
+    return sendSingly(operations, (write) => this.#api.write(write, fencing, signal))
+  }
+
   check(signal: AbortSignal): Promise<readonly CheckStep[]> {
     let listing: Promise<readonly CloudflareRecord[]> | undefined
     const list = (): Promise<readonly CloudflareRecord[]> => (listing ??= this.#api.list(signal))
@@ -119,6 +132,16 @@ export class CloudflareWriter implements DnsWriter {
         )
       },
     })
+  }
+
+  /** The API has no conditional write. A fresh listing comes closest to one. */
+  async #listFor(fencing: FencingContext, signal: AbortSignal): Promise<readonly CloudflareRecord[]> {
+    const records = await this.#api.list(signal)
+    for (const { name, comment } of records) {
+      const stamp = stampIn(comment)
+      if (stamp !== null) assertNotOvertaken(fencing, stamp, name)
+    }
+    return records
   }
 
   #withOwners(records: readonly CloudflareRecord[]): readonly StandingRecord[] {

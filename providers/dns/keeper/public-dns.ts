@@ -78,9 +78,7 @@ export class PublicDns {
   /** Carries out a request on this node. The failure of one zone is part of the response. @throws DnsRequestError */
   async answer(request: DnsRequest): Promise<DnsResponse> {
     const signal = AbortSignal.any([this.#stopped.signal, AbortSignal.timeout(REQUEST_MS_MAX)])
-    const answers = this.#chosen(request).map((zone) =>
-      zone.answer({ ...request, names: request.names?.filter((name) => holds(zone, name)) }, signal),
-    )
+    const answers = this.#chosen(request).map((zone) => zone.answer(shareOf(zone, request), signal))
     return { node: this.#node, writer: this.writer, zones: await Promise.all(answers) }
   }
 
@@ -109,6 +107,17 @@ export class PublicDns {
     const able = this.#zones.filter(({ isAble }) => isAble).length
     if (able !== this.#able) this.#with.onAbility(able)
     this.#able = able
+  }
+}
+
+/** The request with only those names that the zone holds. */
+function shareOf(zone: ZoneKeeper, request: DnsRequest): DnsRequest {
+  const { names, challenges, challengeNames } = request
+  return {
+    ...request,
+    names: names?.filter((name) => holds(zone, name)),
+    challenges: challenges && { ...challenges, add: challenges.add.filter(({ name }) => holds(zone, name)) },
+    challengeNames: challengeNames?.filter((name) => holds(zone, name)),
   }
 }
 

@@ -9,7 +9,15 @@ import { hiddenNames } from '../plan/hidden-names.ts'
 import { planZone } from '../plan/planner.ts'
 import { raisedTtlNote, raisedTtls, withRaisedTtls } from '../plan/raised-ttls.ts'
 import { riskyWildcards, wildcardUse, withAllowedWildcards } from '../plan/wildcards.ts'
-import type { AddressSet, DnsWriter, FencingContext, Refusal, ZoneReading } from '../writer.ts'
+import type {
+  AddressSet,
+  DnsWriter,
+  FencingContext,
+  Refusal,
+  StandingRecord,
+  ZoneReading,
+} from '../writer.ts'
+import { Challenges } from './challenges.ts'
 import { Journal } from './journal.ts'
 import {
   type GuardedCall,
@@ -19,7 +27,7 @@ import {
   WRITER_LEASE,
   ZoneMemory,
 } from './memory.ts'
-import { type DnsRequest, DnsRequestError, type PlanReport } from './requests.ts'
+import { type ChallengeRequest, type DnsRequest, DnsRequestError, type PlanReport } from './requests.ts'
 import { type DeletionLimits, keyOf, SafetyLimits, type TimedStep } from './safety-limits.ts'
 
 /** How one zone is reconciled. */
@@ -68,6 +76,7 @@ export class Reconciler {
   readonly #memory: ZoneMemory
   #safetyLimits: SafetyLimits
   #journal: Journal
+  #challenges: Challenges
   /** The sets that the last round wrote. */
   #written: readonly AddressSet[] = []
   #note: string | null = null
@@ -80,6 +89,7 @@ export class Reconciler {
     this.#memory = new ZoneMemory(options.writer, collaborators)
     this.#safetyLimits = new SafetyLimits(options)
     this.#journal = new Journal(options.writer, collaborators)
+    this.#challenges = new Challenges(options, collaborators)
   }
 
   /** The lease, while this node may act on it. */
@@ -102,6 +112,17 @@ export class Reconciler {
     return this.#note
   }
 
+  /** What the last round did about challenges. */
+  get challenges(): Pick<Challenges, 'verdicts' | 'hasWritten'> {
+    return this.#challenges
+  }
+
+  /** Whether a round has anything to do for this request. @throws ConsensusError without a quorum */
+  async concerns({ add, remove }: ChallengeRequest, signal: AbortSignal): Promise<boolean> {
+    if (add.length > 0) return true
+    return this.#challenges.knows((await this.#memory.load('default', signal)).cluster, remove, signal)
+  }
+
   /** What the cluster wants now, as far as this node knows. @throws DnsRequestError while the catalog is incomplete */
   async desired(signal: AbortSignal): Promise<Desired> {
     const remembered = await this.#memory.load('stale', signal)
@@ -110,9 +131,14 @@ export class Reconciler {
 
   /**
    * One round. Without a request it applies what is due, if the zone is confirmed.
+   * @param challenges TXT values to add or remove beside that
    * @throws DnsWriterError, ConsensusError without a quorum, DnsRequestError
    */
-  async round(request: DnsRequest | null, signal: AbortSignal): Promise<Outcome> {
+  async round(
+    request: DnsRequest | null,
+    signal: AbortSignal,
+    challenges: ChallengeRequest | null = null,
+  ): Promise<Outcome> {
     const { dryRun } = this.#options
     // The lease is taken before the zone is read: a plan is never applied under a later token than it was made with.
     const { lease } = this
@@ -120,13 +146,14 @@ export class Reconciler {
     if (token !== this.#token) {
       this.#safetyLimits = new SafetyLimits(this.#options)
       this.#journal = new Journal(this.#options.writer, this.#with)
+      this.#challenges = new Challenges(this.#options, this.#with)
       this.#written = []
     }
     this.#token = token
-    let survey = await this.#survey(new Set(request?.names), signal)
+    let survey = await this.#survey(new Set(request?.names), challenges, signal)
     const mayRecover = dryRun !== true && request === null && this.#journal.names.size > 0
     if (mayRecover && (await this.#recover(survey, lease, signal)))
-      survey = await this.#survey(survey.adopt, signal)
+      survey = await this.#survey(survey.adopt, challenges, signal)
     const id = createHash('sha256').update(survey.steps.map(keyOf).join('\n')).digest('hex').slice(0, 12)
     const isLive = dryRun === false || survey.isConfirmed || request?.action === 'apply'
     const mode = dryRun === true ? 'dry-run' : isLive ? 'live' : 'unconfirmed'
@@ -148,18 +175,27 @@ export class Reconciler {
     return { id, mode, problems, changes: changesOf(steps, refusals) }
   }
 
-  async #survey(adopt: ReadonlySet<string>, signal: AbortSignal): Promise<Survey> {
+  async #survey(
+    adopt: ReadonlySet<string>,
+    challenges: ChallengeRequest | null,
+    signal: AbortSignal,
+  ): Promise<Survey> {
     const { writer, policy } = this.#options
     const remembered = await this.#memory.load('default', signal)
     await this.#journal.load(remembered.cluster, signal)
     const early = await this.#desired(remembered)
-    const asked = new Set([...early.wishes, ...remembered.names].map(({ name }) => name))
+    const asked = new Set([
+      ...[...early.wishes, ...remembered.names].map(({ name }) => name),
+      ...(await this.#challenges.load(remembered.cluster, challenges, signal)),
+    ])
     const reading = await writer.read([...asked], signal)
     // The read may have taken long. A quorum confirms that this node is not cut off, and the wishes are made anew.
     await this.#with.client.read('default', { signal })
     const all = await this.#desired(remembered)
-    const { records } = reading
-    const observed = this.#observe(remembered, all.wishes, reading)
+    const ownership = this.#memory.ownership(remembered)
+    const zone = { records: reading.records, wishes: all.wishes, ownership }
+    const records = this.#challenges.lasting(zone)
+    const observed = this.#observe(remembered, all.wishes, records)
     // A foreign wildcard counts while it stands: below it, OPNsense takes the name of a node only together with that node's wildcard.
     const desired = withAllowedWildcards(all, policy, wildcardUse(observed.wildcards, all.wishes, records))
     const known = desired.wishes.filter(({ name }) => reading.isWhole || asked.has(name))
@@ -174,7 +210,6 @@ export class Reconciler {
     const unfit = new Set(
       known.filter(({ name, sets }) => sets.length > 0 && !normal.has(name)).map(({ name }) => name),
     )
-    const ownership = this.#memory.ownership(remembered)
     const plan = planZone({
       zone: writer.zone,
       wishes,
@@ -193,8 +228,18 @@ export class Reconciler {
         : 'no node or service asks for this name'
       if (why !== undefined) throw new DnsRequestError('DNS_REFUSED', `${name} cannot be adopted: ${why}`)
     }
-    const { steps, problems } = this.#safetyLimits.judge(plan, this.#unheard(false), this.#with.now())
-    const hidden = reading.isWhole ? hiddenNames(wishes, reading.records) : []
+    // Stand-ins are no leftovers: they go without delay, and do not count against the limit of deletions.
+    const standIns = await this.#challenges.plan(zone, plan.steps, signal)
+    const { steps: judged, problems } = this.#safetyLimits.judge(
+      { ...plan, steps: [...plan.steps, ...standIns] },
+      this.#unheard(false),
+      this.#with.now(),
+    )
+    const pinned = new Set(
+      plan.leftovers.map(({ name }) => name).filter((name) => this.#challenges.pins(name)),
+    )
+    const steps = judged.filter(({ name }) => !pinned.has(name))
+    const hidden = reading.isWhole ? hiddenNames(wishes, records) : []
     // The restore of an old backup takes the confirmation out of the memory. Our markers still prove it.
     const isConfirmed =
       remembered.isConfirmed || reading.records.some((record) => ownership(record) !== 'foreign')
@@ -211,14 +256,15 @@ export class Reconciler {
         ...planned,
         ...hidden,
         ...desired.problems,
-        ...this.#journal.problems(records),
+        ...this.#journal.problems(reading.records),
+        ...this.#challenges.problems,
         ...riskyWildcards(wishes, records, policy),
         ...uncertifiedNames(wishes, policy),
       ],
     }
   }
 
-  #observe(remembered: Remembered, wishes: readonly Wish[], { records }: ZoneReading): Observed {
+  #observe(remembered: Remembered, wishes: readonly Wish[], records: readonly StandingRecord[]): Observed {
     const { writer, policy } = this.#options
     if (writer.kind !== 'webhook') return {}
     const ownership = this.#memory.ownership(remembered)
@@ -267,12 +313,19 @@ export class Reconciler {
     // A step that waits may have been applied already, if the service lists it late.
     await this.#memory.save(remembered, { wishes, records, steps: planned, observed }, call)
     await this.#journal.prune(records, planned, adopt, call)
+    await this.#challenges.save(call)
     this.#written = []
     // Without steps the writer still raises its fence.
-    const refusals = await this.#options.writer.apply(steps, reading, fencing, signal)
+    const answered = await this.#options.writer.apply(steps, reading, fencing, signal)
+    // A stand-in that fails says nothing against this node as the writer.
+    const refusals = answered.map(
+      (each): Refusal =>
+        each.change.unit !== undefined && each.kind === 'failed' ? { ...each, kind: 'denied' } : each,
+    )
     this.#safetyLimits.tried(steps, refusals, this.#with.now())
     const refused = new Set(refusals.map(({ change }) => keyOf(change)))
     this.#written = steps.filter((step) => !refused.has(keyOf(step))).flatMap(({ after }) => after ?? [])
+    await this.#challenges.write(reading, refusals, fencing, signal)
     return refusals
   }
 

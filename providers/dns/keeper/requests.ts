@@ -1,7 +1,8 @@
-/* What operators ask about the zones, and what they get. Both travel between nodes and over HTTP as JSON. */
+/* What operators and the holder of `certificates` ask about the zones, and what they get. Both travel between nodes and over HTTP as JSON. */
 
 import { type Static, Type } from 'typebox'
 import { CodedError } from '../../../runtime/errors.ts'
+import type { DnsWriter, NameServer } from '../writer.ts'
 
 /** A question or an instruction of an operator. */
 export interface DnsRequest {
@@ -12,6 +13,49 @@ export interface DnsRequest {
   readonly plan?: string | undefined
   /** For `adopt` and `plan`: the names to adopt. */
   readonly names?: readonly string[] | undefined
+  /** For `challenge`. */
+  readonly challenges?: ChallengeRequest | undefined
+  /** For `check`: the `_acme-challenge` names that the cluster needs. */
+  readonly challengeNames?: readonly string[] | undefined
+}
+
+/** One value of the TXT record at an `_acme-challenge` name. */
+export interface ChallengeValue {
+  readonly name: string
+  readonly value: string
+}
+
+/** What the holder of the lease `certificates` asks of the writer. It may be repeated. */
+export interface ChallengeRequest {
+  readonly add: readonly ChallengeValue[]
+  /** Values, at whichever name they stand. */
+  readonly remove: readonly string[]
+  /** The fencing token of that lease. */
+  readonly token: number
+}
+
+/**
+ * What became of the values that were to be added at one name.
+ * - `alias`: the name has a CNAME, whose target is the detail. `delegated`: it belongs to another zone.
+ * - `hides`: the record would take a name off the air.
+ * - `refused`: the service does not allow it. `unable`: nothing can be written to this zone as it is set up.
+ * - `unavailable`: a later attempt may succeed.
+ */
+export interface Verdict {
+  readonly name: string
+  readonly result: 'written' | 'alias' | 'delegated' | 'hides' | 'refused' | 'unable' | 'unavailable'
+  readonly detail: string
+}
+
+/** The answer of one zone to a `ChallengeRequest`. */
+export interface ChallengeReport {
+  readonly zone: string
+  readonly provider: DnsWriter['kind']
+  /** The verdict about the whole request, if the zone carried out none of it. */
+  readonly failure: Omit<Verdict, 'name'> | null
+  readonly verdicts: readonly Verdict[]
+  /** As `DnsWriter.nameServers`; empty if the service cannot tell them. */
+  readonly nameServers: readonly NameServer[]
 }
 
 /** What each request answers about one zone. */
@@ -22,6 +66,7 @@ export interface Answers {
   readonly adopt: PlanReport
   readonly export: Static<typeof ExportSchema>
   readonly check: Static<typeof CheckSchema>
+  readonly challenge: ChallengeReport
 }
 
 /** The answer to a request. */

@@ -20,6 +20,7 @@ const WORK_MS: Readonly<Record<DnsRequest['action'], number>> = {
   apply: REQUEST_MS_MAX,
   adopt: REQUEST_MS_MAX,
   check: REQUEST_MS_MAX,
+  challenge: REQUEST_MS_MAX,
 }
 
 /** Takes the requests of operators to the node that can carry them out, so that any node may be asked. */
@@ -36,15 +37,16 @@ export class DnsRpc {
   /**
    * @param node who is to answer. Default: the holder of the lease, and for `check` this node; if that one has no DNS
    *   settings, any that has
+   * @param signal ends the wait for another node
    * @throws DnsRequestError
    */
-  async ask(request: DnsRequest, node?: string): Promise<DnsResponse> {
+  async ask(request: DnsRequest, node?: string, signal?: AbortSignal): Promise<DnsResponse> {
     const { dns, mesh, membership } = this.#with
     const { id, name } = this.#addressee(request, node)
     if (id === membership.local().id) return dns.answer(request)
     const timeoutMs = WORK_MS[request.action] + WAY_MS
     const bytes = await mesh
-      .request(id, CHANNEL, Buffer.from(JSON.stringify(request)), { timeoutMs })
+      .request(id, CHANNEL, Buffer.from(JSON.stringify(request)), { timeoutMs, ...(signal && { signal }) })
       .catch((error: Error) => {
         throw new DnsRequestError(
           'DNS_NO_ANSWER',

@@ -4,6 +4,8 @@ import { SerialQueue } from '../../../runtime/serial-queue.ts'
 import { DnsWriterError } from '../errors.ts'
 import { readSecretFile } from '../writing/secret-file.ts'
 import { Breaker } from './breaker.ts'
+import { checkChallenges, NO_TEXTS } from './challenge-check.ts'
+import { type ChallengeOutcome, carryOut, NOTHING_TO_DO, notCarriedOut } from './challenge-rounds.ts'
 import { WRITER_LEASE } from './memory.ts'
 import type { DnsMetrics } from './metrics.ts'
 import {
@@ -13,7 +15,13 @@ import {
   type ReconcilerCollaborators,
   type ReconcilerOptions,
 } from './reconciler.ts'
-import { type Answers, type DnsRequest, DnsRequestError, type PlanReport } from './requests.ts'
+import {
+  type Answers,
+  type ChallengeRequest,
+  type DnsRequest,
+  DnsRequestError,
+  type PlanReport,
+} from './requests.ts'
 
 /** One zone at one DNS service. */
 export interface ZoneOptions extends ReconcilerOptions {
@@ -33,6 +41,8 @@ interface ZoneCollaborators extends ReconcilerCollaborators {
 const AGAIN_MS = 500
 /** Most requests that wait for their turn. */
 const WAITING_MAX = 8
+const NO_HOLDER = `no node with DNS settings holds the lease ${WRITER_LEASE}`
+const TOO_SLOW = 'the DNS service did not answer in time'
 
 /** Decides when a zone is reconciled, runs the requests of operators between the rounds, and tells how the zone is. */
 export class ZoneKeeper {
@@ -126,21 +136,20 @@ export class ZoneKeeper {
         records: wishes.flatMap(({ sets, source }) => sets.map((set) => ({ ...set, source }))),
       }
     }
+    if (request.action === 'challenge')
+      return { ...about, ...(await this.#challenge(request.challenges, signal)) }
     if (this.#waiting > WAITING_MAX)
       throw new DnsRequestError('DNS_NO_ANSWER', `too many requests wait for ${zone}; try again`)
     return this.#inTurn(async () =>
       request.action === 'check'
-        ? { ...about, steps: await this.#check(signal) }
+        ? { ...about, steps: await this.#check(request, signal) }
         : { ...about, ...(await this.#execute(request, signal)) },
     )
   }
 
   status(): Answers['status'] {
     const { name: zone, writer } = this.options
-    const last =
-      this.#reconciler.lease === null
-        ? `no node with DNS settings holds the lease ${WRITER_LEASE}`
-        : this.#last
+    const last = this.#reconciler.lease === null ? NO_HOLDER : this.#last
     const { changes = [], problems = [] } = typeof last === 'string' ? {} : last
     const is = (state: Answers['status']['state'], detail: string | null = null) => ({
       zone,
@@ -168,15 +177,41 @@ export class ZoneKeeper {
     )
   }
 
-  async #check(signal: AbortSignal): Promise<Answers['check']['steps']> {
+  async #check({ challengeNames = [] }: DnsRequest, signal: AbortSignal): Promise<Answers['check']['steps']> {
+    const { writer } = this.options
     // The rights can be tried before the cluster knows which names it wants.
     const desired = await this.#reconciler.desired(signal).catch(() => null)
-    return [
-      ...(await this.options.writer.check(
-        signal,
-        desired?.wishes.map(({ name }) => name),
-      )),
-    ]
+    const steps = await writer.check(
+      signal,
+      desired?.wishes.map(({ name }) => name),
+    )
+    return [...steps, await checkChallenges(writer, steps, challengeNames, signal)]
+  }
+
+  /** Never rejects: another zone may have the same name, and only the caller knows which of them the CA sees. */
+  async #challenge(request: ChallengeRequest | undefined, signal: AbortSignal): Promise<ChallengeOutcome> {
+    if (request === undefined || request.add.length + request.remove.length === 0) return NOTHING_TO_DO
+    const { writer, dryRun } = this.options
+    if (!writer.marks) return notCarriedOut('unable', NO_TEXTS)
+    if (dryRun === true) return notCarriedOut('unable', NOT_LIVE['dry-run'])
+    if (this.#secret.problem !== null) return notCarriedOut('unable', this.#secret.problem)
+    if (this.#waiting > WAITING_MAX) return notCarriedOut('unavailable', 'too many requests wait')
+    return this.#inTurn(async () => {
+      const reconciler = this.#reconciler
+      if (reconciler.lease === null) return notCarriedOut('unavailable', NO_HOLDER)
+      try {
+        if (!(await reconciler.concerns(request, signal))) return NOTHING_TO_DO
+        const { error, retryAt } = this.#breaker
+        // Repeated requests must not cut the pause short, or they would open the breaker.
+        if (error !== null && this.#with.now() < retryAt)
+          return notCarriedOut(error.code === 'DNS_DENIED' ? 'unable' : 'unavailable', error.message)
+        const round = async () =>
+          (await this.#round(null, signal, request)).mode === 'live' ? reconciler.challenges.verdicts : null
+        return await carryOut(request, { round, writer }, signal)
+      } catch (error) {
+        return notCarriedOut('unavailable', signal.aborted ? TOO_SLOW : this.#failed(error))
+      }
+    })
   }
 
   async #execute(request: DnsRequest, signal: AbortSignal): Promise<Omit<PlanReport, 'zone' | 'provider'>> {
@@ -194,16 +229,21 @@ export class ZoneKeeper {
     } catch (error) {
       return {
         ...nothing,
-        error: signal.aborted ? 'the DNS service did not answer in time' : this.#failed(error),
+        error: signal.aborted ? TOO_SLOW : this.#failed(error),
       }
     }
   }
 
-  async #round(request: DnsRequest | null, signal: AbortSignal): Promise<Outcome> {
+  async #round(
+    request: DnsRequest | null,
+    signal: AbortSignal,
+    challenges?: ChallengeRequest,
+  ): Promise<Outcome> {
     const { log, metrics, now } = this.#with
     const { name: zone, intervalMs } = this.options
     const fencingToken = this.#reconciler.lease?.fencingToken
-    const outcome = await this.#reconciler.round(request, signal)
+    const outcome = await this.#reconciler.round(request, signal, challenges)
+    if (this.#reconciler.challenges.hasWritten) this.#hurry()
     if (this.#breaker.error !== null) log.info({ zone }, 'the DNS service answers again')
     this.#breaker.close()
     const { writeFailure } = this.#reconciler

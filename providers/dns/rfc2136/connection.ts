@@ -48,6 +48,11 @@ export class Connection {
     this.#signal = signal
   }
 
+  /** What the server's policy calls the key. */
+  get keyName(): string {
+    return this.#options.key?.name ?? ''
+  }
+
   close(): void {
     this.#open?.socket.destroy()
     this.#open = null

@@ -1,3 +1,4 @@
+import { isChallengeName, namesAbove } from '../plan/challenge-names.ts'
 import { ancestry } from '../plan/names.ts'
 import { Denial } from '../writing/check-steps.ts'
 import { bookkeepingName, externalDnsNames, markersIn } from '../writing/markers.ts'
@@ -17,27 +18,42 @@ export async function findApex(connection: Connection): Promise<string> {
   throw new Denial('zone', `the server is no authority for ${zone}: name the primary server of the zone`)
 }
 
-/** Reads the addresses, aliases, delegations and markers of some names, for a key that may not transfer the zone. @throws DnsWriterError */
+/** Reads the addresses, aliases, delegations, markers and challenges of some names, for a key that may not transfer the zone. @throws DnsWriterError */
 export async function readByQueries(
   connection: Connection,
   names: readonly string[],
 ): Promise<readonly WireRecord[]> {
   const found = new Map<string, WireRecord>()
+  // A challenge can hide a wildcard, so every record above it counts.
+  const inFull = new Set(
+    names
+      .filter(isChallengeName)
+      .flatMap((name) => [name, ...namesAbove(name, connection.zone).flatMap((each) => [each, `*.${each}`])]),
+  )
   for (const name of new Set(names)) {
     if (!isWritableName(name, connection.zone)) continue
-    for (const record of await recordsAbout(connection, name))
+    for (const record of await recordsAbout(connection, name, inFull.has(name)))
       found.set(`${record.name} ${record.type} ${record.value}`, record)
   }
   return [...found.values()]
 }
 
-async function recordsAbout(connection: Connection, name: string): Promise<readonly WireRecord[]> {
+async function recordsAbout(
+  connection: Connection,
+  name: string,
+  isInFull: boolean,
+): Promise<readonly WireRecord[]> {
   const { zone } = connection
   const alias = await connection.query(name, 'CNAME')
   if (!alias.isAuthoritative) return alias.authority.filter(({ type }) => type === 'NS')
   const exists = alias.rcode === 'NOERROR' && (await isInUse(connection, name))
   const aliases = exists ? alias.records.filter((record) => record.name === name) : []
   const found = [...aliases]
+  if (isInFull && exists && aliases.length === 0) {
+    // A server may answer ANY with one type alone (RFC 8482).
+    for (const type of ['ANY', 'TXT', 'MX'] as const)
+      found.push(...(await connection.query(name, type)).records.filter((record) => record.name === name))
+  }
   for (const type of ['A', 'AAAA'] as const) {
     const addresses = exists && aliases.length === 0 ? await connection.lookUp(name, type) : []
     const markers = await textsAt(connection, bookkeepingName(zone, type, name))

@@ -48,6 +48,7 @@ export interface Answer {
   readonly isAuthoritative: boolean
   readonly records: readonly WireRecord[]
   readonly authority: readonly WireRecord[]
+  readonly additional: readonly WireRecord[]
   readonly signature: RawRecord | null
 }
 
@@ -144,15 +145,15 @@ export function decodeAnswer(bytes: Buffer): Answer {
   const answers = bytes.readUInt16BE(6)
   // The answer to an update may repeat the request, whose records need not have data.
   const isQuery = (flags & 0x7800) === 0
-  const records = raw
-    .slice(0, isQuery ? answers + bytes.readUInt16BE(8) : 0)
-    .map((each) => decodeRecord(bytes, each))
+  const records = isQuery ? raw.map((each) => decodeRecord(bytes, each)) : []
+  const authorityEnd = answers + bytes.readUInt16BE(8)
   return {
     bytes,
     rcode: RCODES[flags & 0xf] ?? `RCODE${flags & 0xf}`,
     isAuthoritative: (flags & 0x400) !== 0,
     records: records.slice(0, answers),
-    authority: records.slice(answers),
+    authority: records.slice(answers, authorityEnd),
+    additional: records.slice(authorityEnd),
     signature: last?.type === TYPES.TSIG && bytes.readUInt16BE(10) > 0 ? last : null,
   }
 }

@@ -5,15 +5,19 @@ import type {
   CheckStep,
   DnsWriter,
   FencingContext,
+  NameServer,
   Refusal,
+  TextEdit,
   ZoneReading,
 } from '../writer.ts'
 import { runCheck } from '../writing/check-steps.ts'
 import { bookkeepingName, markedBy, withOwners } from '../writing/markers.ts'
-import { isWritableName } from '../writing/obstacles.ts'
+import { isWritableName, type Obstacle } from '../writing/obstacles.ts'
 import { isWithin } from '../writing/records.ts'
 import { readSecretFile } from '../writing/secret-file.ts'
+import { obstacleToEdit } from '../writing/text-edits.ts'
 import { applyChanges } from './apply.ts'
+import { editTexts, listNameServers, tryTexts } from './challenges.ts'
 import { ChildZones } from './child-zones.ts'
 import { Connection } from './connection.ts'
 import { parseKeyFile } from './key-file.ts'
@@ -38,6 +42,7 @@ export interface Rfc2136Options {
 export class Rfc2136Writer implements DnsWriter {
   readonly kind = 'rfc2136'
   readonly marks = true
+  readonly isAtomic = true
   readonly zone: string
   readonly #options: Rfc2136Options
   /** The records behind each reading, with the markers. */
@@ -82,6 +87,28 @@ export class Rfc2136Writer implements DnsWriter {
     if (records === undefined && changes.length > 0)
       throw new TypeError('the reading is no answer of this writer')
     return this.#connected(signal, (connection) => applyChanges(connection, changes, records ?? [], fencing))
+  }
+
+  async editChallenge(
+    edit: TextEdit,
+    reading: ZoneReading,
+    fencing: FencingContext,
+    signal: AbortSignal,
+  ): Promise<Obstacle | null> {
+    const records = this.#readings.get(reading)
+    if (records === undefined) throw new TypeError('the reading is no answer of this writer')
+    return (
+      obstacleToEdit(edit, this.zone) ??
+      this.#connected(signal, (connection) => editTexts(connection, edit, records, fencing))
+    )
+  }
+
+  tryChallenges(names: readonly string[], signal: AbortSignal): Promise<void> {
+    return this.#connected(signal, (connection) => tryTexts(connection, names))
+  }
+
+  nameServers(signal: AbortSignal): Promise<readonly NameServer[]> {
+    return this.#connected(signal, (connection) => listNameServers(connection, this.#options.server))
   }
 
   check(signal: AbortSignal, names: readonly string[] = [this.zone]): Promise<readonly CheckStep[]> {

@@ -1,4 +1,12 @@
-import type { AddressSet, Change, FencingContext, Refusal, StandingRecord, ZoneReading } from '../writer.ts'
+import type {
+  AddressSet,
+  Change,
+  FencingContext,
+  Refusal,
+  StandingRecord,
+  TextEdit,
+  ZoneReading,
+} from '../writer.ts'
 import { applyInBatches } from '../writing/batches.ts'
 import { assertHolds } from '../writing/fencing.ts'
 import {
@@ -19,10 +27,12 @@ import {
   subjectOf,
   wasEdited,
 } from '../writing/obstacles.ts'
-import { indexSets, type SetLookup } from '../writing/records.ts'
+import { canonicalValue, indexSets, type SetLookup } from '../writing/records.ts'
 import { type Endpoint, PLUGIN, type PluginRecord } from './endpoints.ts'
 import type { Failures } from './failures.ts'
 import type { Edits, Plugin } from './plugin.ts'
+
+const TEXT_TTL_SECONDS = 60
 
 /** The records of a plugin with their owners. */
 export function ownedRecords(
@@ -106,6 +116,32 @@ export class Round {
   async restore({ name, type, values, ttlSeconds }: AddressSet): Promise<boolean> {
     await this.#list()
     return this.#putBack({ dnsName: name, recordType: type, targets: values, recordTTL: ttlSeconds })
+  }
+
+  /** As `DnsWriter.editChallenge`. The protocol replaces the whole set, so the other values are sent along. */
+  async editTexts({ name, add, remove }: TextEdit): Promise<Obstacle | null> {
+    await this.#list()
+    if (add.length > 0 && this.#standing(name, 'CNAME').length > 0) return EDITED
+    const standing = this.#standing(name, 'TXT')
+    const textOf = (target: string): string => canonicalValue('TXT', target)
+    const kept = [...new Set(standing.flatMap(({ endpoint }) => endpoint.targets))].filter(
+      (target) => !remove.includes(textOf(target)),
+    )
+    const missing = add.filter((value) => !standing.some((record) => record.value === value))
+    // The other values come first, because some plugins keep only the first.
+    const targets = [...kept, ...missing.map((value) => `"${value}"`)]
+    if (this.#has(name, 'TXT', targets.map(textOf))) return null
+    const endpoint = {
+      ...(standing[0]?.endpoint ?? { recordTTL: TEXT_TTL_SECONDS }),
+      dnsName: name,
+      recordType: 'TXT',
+    }
+    const objection = await this.#put([{ ...endpoint, targets }])
+    if (this.#has(name, 'TXT', targets.map(textOf))) return null
+    const listed = new Set(this.#standing(name, 'TXT').map(({ value }) => value))
+    if (kept.some((target) => !listed.has(textOf(target)))) await this.#put([{ ...endpoint, targets: kept }])
+    const why = `${PLUGIN} took the TXT record ${name} but does not list it as it was sent: see its log`
+    return objection ?? { kind: 'denied', why }
   }
 
   /** Each marker has a name of its own, because some plugins keep only one value for a name. */

@@ -5,12 +5,14 @@ import type {
   DnsWriter,
   FencingContext,
   Refusal,
+  TextEdit,
   ZoneReading,
 } from '../writer.ts'
 import { Denial, runCheck } from '../writing/check-steps.ts'
 import { leftOverMarkers } from '../writing/markers.ts'
-import { isWritableName } from '../writing/obstacles.ts'
+import { isWritableName, type Obstacle } from '../writing/obstacles.ts'
 import { indexSets } from '../writing/records.ts'
+import { obstacleToEdit } from '../writing/text-edits.ts'
 import { PLUGIN, type PluginRecord } from './endpoints.ts'
 import { Failures } from './failures.ts'
 import { Plugin } from './plugin.ts'
@@ -30,6 +32,7 @@ export interface WebhookOptions {
 export class WebhookWriter implements DnsWriter {
   readonly kind = 'webhook'
   readonly marks: boolean
+  readonly isAtomic = false
   readonly zone: string
   readonly #plugin: Plugin
   readonly #failures = new Failures()
@@ -84,6 +87,17 @@ export class WebhookWriter implements DnsWriter {
 
   restore(lost: AddressSet, fencing: FencingContext, signal: AbortSignal): Promise<boolean> {
     return new Round(this.#plugin, this.marks, fencing, signal).restore(lost)
+  }
+
+  async editChallenge(
+    edit: TextEdit,
+    _reading: ZoneReading,
+    fencing: FencingContext,
+    signal: AbortSignal,
+  ): Promise<Obstacle | null> {
+    return (
+      obstacleToEdit(edit, this.zone) ?? new Round(this.#plugin, this.marks, fencing, signal).editTexts(edit)
+    )
   }
 
   check(signal: AbortSignal): Promise<readonly CheckStep[]> {

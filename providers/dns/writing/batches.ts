@@ -11,7 +11,7 @@ interface Sender {
 }
 
 /**
- * Sends the changes as a batch, and halves a refused batch until the refused changes stand alone. Deletions follow in a batch of
+ * Sends the changes as a batch, and halves a refused batch until the refused changes or units stand alone. Deletions follow in a batch of
  * their own, unless another change of their name was refused: a name that moves from A to AAAA must never have neither.
  */
 export async function applyInBatches(
@@ -20,21 +20,23 @@ export async function applyInBatches(
 ): Promise<readonly Refusal[]> {
   const refusals: Refusal[] = []
   const unserved = new Set<string>()
-  const passes = (change: Change, obstacle: Obstacle | null): boolean => {
+  const passes = (unit: readonly Change[], obstacle: Obstacle | null): boolean => {
     if (obstacle === null) return true
-    refusals.push({ change, ...obstacle })
-    if (change.after !== null) unserved.add(change.after.name)
+    for (const change of unit) {
+      refusals.push({ change, ...obstacle })
+      if (change.after !== null) unserved.add(change.after.name)
+    }
     return false
   }
   const obstacleOf = (change: Change): Obstacle | null =>
     change.after === null && unserved.has(subjectOf(change).name)
       ? { kind: 'conflict', why: 'the record stays until the other change of its name is taken' }
       : sender.obstacle(change)
-  const attempt = async (part: readonly Change[]): Promise<void> => {
-    const batch = part.filter((change) => passes(change, obstacleOf(change)))
+  const attempt = async (units: readonly (readonly Change[])[]): Promise<void> => {
+    const batch = units.filter((unit) => passes(unit, unit.map(obstacleOf).find(Boolean) ?? null))
     const [first] = batch
     if (first === undefined) return
-    const obstacle = await sender.send(batch)
+    const obstacle = await sender.send(batch.flat())
     if (batch.length === 1) passes(first, obstacle)
     else if (obstacle !== null) {
       await attempt(batch.slice(0, batch.length >> 1))
@@ -43,7 +45,8 @@ export async function applyInBatches(
   }
   for (const deletes of [false, true]) {
     const part = changes.filter(({ after }) => (after === null) === deletes)
-    for (const group of Map.groupBy(part, (change) => sender.groupOf?.(change)).values()) await attempt(group)
+    for (const group of Map.groupBy(part, (change) => sender.groupOf?.(change)).values())
+      await attempt([...Map.groupBy(group, (change) => change.unit ?? change).values()])
   }
   return refusals
 }

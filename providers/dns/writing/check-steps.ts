@@ -4,7 +4,8 @@ import type { CheckStep } from '../writer.ts'
 
 type Step = CheckStep['step']
 
-const STEPS: readonly Step[] = ['server', 'credentials', 'clock', 'zone', 'read', 'write']
+const STEPS = ['server', 'credentials', 'clock', 'zone', 'read', 'write'] as const
+const placeOf = (step: Step): number => (STEPS as readonly Step[]).indexOf(step)
 
 /** A failure that a person has to mend, with the step of `dns check` that it belongs to. */
 export class Denial extends DnsWriterError {
@@ -23,7 +24,9 @@ type Trial = string | (() => Promise<string>)
  * Runs the steps of a check in order. One request often tries several steps, so a trial that is denied at a later step has passed
  * its own. A failure skips the remaining steps, except that the right to write does not depend on the right to read.
  */
-export async function runCheck(trials: Readonly<Record<Step, Trial>>): Promise<readonly CheckStep[]> {
+export async function runCheck(
+  trials: Readonly<Record<(typeof STEPS)[number], Trial>>,
+): Promise<readonly CheckStep[]> {
   const results: CheckStep[] = []
   for (const step of STEPS) {
     const trial = trials[step]
@@ -40,7 +43,7 @@ async function runTrial(step: Step, trial: () => Promise<string>): Promise<Check
   try {
     return { step, result: 'ok', detail: await trial() }
   } catch (error) {
-    if (error instanceof Denial && STEPS.indexOf(error.step) > STEPS.indexOf(step)) {
+    if (error instanceof Denial && placeOf(error.step) > placeOf(step)) {
       return { step, result: 'ok', detail: 'the service answers and does not object to this' }
     }
     return { step, result: 'failed', detail: messageOf(error) }

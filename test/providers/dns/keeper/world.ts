@@ -80,6 +80,7 @@ export class MemoryWriter implements DnsWriter {
   readonly kind = 'webhook'
   zone = ZONE
   marks = true
+  isAtomic = false
   isWhole = true
   records: StandingRecord[] = []
   reads = 0
@@ -121,6 +122,10 @@ export class MemoryWriter implements DnsWriter {
     }
     this.afterApply()
     return changes.filter(this.refuses).map((change) => ({ change, kind: 'denied', why: 'not allowed' }))
+  }
+
+  async editChallenge(): Promise<never> {
+    throw new Error('the tests of challenges use the real writers')
   }
 
   async check(): Promise<readonly CheckStep[]> {

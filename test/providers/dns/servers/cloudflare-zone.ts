@@ -136,7 +136,7 @@ export class CloudflareZone {
       id,
       name,
       type,
-      content: type === 'TXT' ? `"${content}"` : shown,
+      content: type === 'TXT' && !content.startsWith('"') ? `"${content}"` : shown,
       ttl: proxied ? 1 : ttl,
       proxied,
       comment,
