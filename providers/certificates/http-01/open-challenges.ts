@@ -1,3 +1,4 @@
+import { randomUUID } from 'node:crypto'
 import type { Logger } from 'pino'
 import type { ConsensusClient, HeldLease, KvEntry, KvOperation } from '../../../consensus/client.ts'
 import { parseLike } from '../../../consensus/records/json.ts'
@@ -82,7 +83,8 @@ export class OpenChallenges {
       .filter(({ token }) => !challenges.some((each) => each.token === token))
       .sort((a, b) => b.modifyIndex - a.modifyIndex)
     const writes = challenges.map(({ name, token, keyAuthorization }): KvOperation => {
-      const value = Buffer.from(JSON.stringify({ name, keyAuthorization }))
+      // The store ignores a write of the same bytes, and each write must begin the time anew.
+      const value = Buffer.from(JSON.stringify({ name, keyAuthorization, write: randomUUID() }))
       return { verb: 'set', key: this.#prefix + token, value, flags: 0n }
     })
     await this.#write(

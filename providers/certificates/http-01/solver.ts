@@ -41,7 +41,7 @@ const POLL_MS = 40_000
 const APPLY_MS = 4000
 /** The same, for faults that look just like a Traefik that has not applied the document yet. */
 const APPLY_SLOWLY_MS = 12_000
-/** A node that gives no answer for this long is passed over. So is a Traefik that neither polls nor listens. */
+/** A node that gives no answer for this long is passed over. A Traefik has as long to appear where none polls. */
 const ABSENT_MS = 12_000
 const PAUSE_MS = { min: 100, max: 1000 }
 
@@ -112,7 +112,7 @@ function judge(sighting: Sighting, waitedMs: number, hadMs: number | null): 'goo
   if (outcome === 'served') return 'good'
   if (outcome === 'unseen') {
     if (hadMs !== null) return hadMs >= APPLY_MS ? 'good' : 'wait'
-    return waitedMs >= POLL_MS || (silentMs >= ABSENT_MS && waitedMs >= ABSENT_MS) ? 'absent' : 'wait'
+    return Math.max(waitedMs, silentMs) >= POLL_MS ? 'absent' : 'wait'
   }
   if (hadMs !== null && hadMs >= patienceFor(outcome))
     throw new ChallengeError(outcome.code, `on ${node}, ${outcome.seen}`)

@@ -1,0 +1,27 @@
+import type { networkInterfaces } from 'node:os'
+import t from 'tap'
+import { whereaboutsOf } from '../../../../agent/features/certificates/http-01/whereabouts.ts'
+
+const INTERFACES = {
+  lo: [{ address: '127.0.0.1', family: 'IPv4', cidr: '127.0.0.1/8' }],
+  eth0: [{ address: 'fe80::1', family: 'IPv6', cidr: 'fe80::1/64', scopeid: 2 }],
+  docker0: [{ address: '172.17.0.1', family: 'IPv4', cidr: '172.17.0.1/16' }],
+} as unknown as ReturnType<typeof networkInterfaces>
+
+t.test('Traefik is looked for where it polls from, and on this host if it runs here', async (t) => {
+  const hostsOf = (poller: string) => {
+    const { kind, entrances } = whereaboutsOf(poller, null, INTERFACES)
+    return [kind, ...entrances.map(({ http }) => http.host)]
+  }
+  t.same(hostsOf('127.0.0.1'), ['local', '127.0.0.1', '172.17.0.1'])
+  t.same(hostsOf('unix'), ['local', '127.0.0.1', '172.17.0.1'])
+  t.same(hostsOf('172.17.0.5'), ['local', '172.17.0.5', '127.0.0.1', '172.17.0.1'])
+  t.same(hostsOf('192.0.2.9'), ['remote', '192.0.2.9'])
+})
+
+t.test('the setting replaces the guess', async (t) => {
+  t.same(whereaboutsOf('192.0.2.9', ['http://[::1]:8080'], INTERFACES), {
+    kind: 'set',
+    entrances: [{ http: { host: '::1', port: 8080 }, https: { host: '::1', port: 443 } }],
+  })
+})
