@@ -78,8 +78,10 @@ interface TraefikView {
 /** What a poller gets beside the routes of the catalog. */
 export interface TraefikAdditions {
   keys(request: FastifyRequest): Poll['keys']
-  /** Why it must get no document at all; null if it may have one. */
+  /** Why it may not have what it asks for; null if it may. */
   refusal(request: FastifyRequest): HttpError | null
+  /** Why `of` would lack something that it asks for; null if nothing is missing. */
+  lack(request: FastifyRequest): string | null
   /** Cheap while nothing changes. */
   of(request: FastifyRequest): Additions
 }

@@ -5,7 +5,7 @@ import type { CertificateStore } from '../../../providers/certificates/store.ts'
 import type { Addition, Additions } from '../../../providers/traefik/additions.ts'
 import type { Poll } from '../../../providers/traefik/polls.ts'
 import { counted } from '../../findings/words.ts'
-import { HttpError } from '../../http/base/errors.ts'
+import type { HttpError } from '../../http/base/errors.ts'
 import type { TraefikAdditions } from '../../http/collaborators.ts'
 import type { KeyRight } from './key-right.ts'
 
@@ -34,14 +34,18 @@ export class CertificateAdditions implements TraefikAdditions {
   refusal(request: FastifyRequest): HttpError | null {
     const { store, right } = this.#with
     if (this.keys(request) === 'none') return null
-    const { length: locked } = store.locked
-    if (store.isKnown && store.certificates.size + locked === 0) return null
-    const refusal = right.refusal(request)
-    if (refusal !== null || (store.isKnown && locked === 0)) return refusal
-    const why = store.isKnown
-      ? `no cluster key of this node opens ${counted(locked, 'certificate')}`
-      : 'no leader has told this node yet which certificates there are'
-    return new HttpError('HTTP_UNAVAILABLE', 503, why)
+    return store.isKnown && store.certificates.size + store.locked.length === 0
+      ? null
+      : right.refusal(request)
+  }
+
+  lack(request: FastifyRequest): string | null {
+    const { isKnown, locked } = this.#with.store
+    if (this.keys(request) !== 'valid') return null
+    if (!isKnown) return 'no leader has told this node yet which certificates there are'
+    return locked.length === 0
+      ? null
+      : `no cluster key of this node opens ${counted(locked.length, 'certificate')}`
   }
 
   of(request: FastifyRequest): Additions {

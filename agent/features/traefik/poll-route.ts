@@ -69,7 +69,7 @@ export class PollRoute {
     const bytes = body.length
     if (additions.certificates !== null) reply.header('cache-control', 'no-store')
     this.#note(request, { status: 200, bytes, etag: routes.etag })
-    if (isOwn) traefik.own.answered(keyOf(reply), { bytes, isComplete: traefik.reason() === null })
+    if (isOwn) traefik.own.answered(keyOf(reply), { bytes, isComplete: this.#lack(request) === null })
     // A Traefik that was never refused keeps its connection, so its polls do not speak for another one at its address.
     if (isFromTraefik && !this.#sent.has(socket)) traefik.own.refusals.end(clientAddress(socket))
     if (isPoll) this.#sent.set(socket, etag)
@@ -88,12 +88,18 @@ export class PollRoute {
     else own.polls.failed(keyOf(reply))
   }
 
-  /** Why this poller gets no document; null if it gets one. */
+  /** Why this poller gets no document; null if it gets one. After a boot, a part is better for the Traefik of this host than nothing. */
   #refusal(request: FastifyRequest): HttpError | null {
-    const reason = this.#traefik.reason()
-    if (reason !== null && !(this.#traefik.own.servesAlone && isLocal(request)))
-      return new HttpError('HTTP_UNAVAILABLE', 503, reason)
-    return this.#views.traefikAdditions?.refusal(request) ?? null
+    const refusal = this.#views.traefikAdditions?.refusal(request) ?? null
+    if (refusal !== null) return refusal
+    const lack = this.#lack(request)
+    if (lack === null || (this.#traefik.own.servesAlone && isLocal(request))) return null
+    return new HttpError('HTTP_UNAVAILABLE', 503, lack)
+  }
+
+  /** Why the document for this poller is not whole; null if it is. */
+  #lack(request: FastifyRequest): string | null {
+    return this.#traefik.reason() ?? this.#views.traefikAdditions?.lack(request) ?? null
   }
 
   #additions(request: FastifyRequest): Additions {

@@ -23,6 +23,7 @@ interface Polling {
   readonly at?: string
   /** The Host header of its polls. */
   readonly host?: string
+  readonly headers?: Readonly<Record<string, string>>
 }
 
 /** The real Traefik of one host. It ends with the test. */
@@ -38,7 +39,7 @@ export class Traefik {
   /** Ends the running one, starts another, and waits until its port answers. */
   async start(
     agent: AgentProcess,
-    { query = '?wait=4s', interval = '50ms', token, at, host }: Polling = {},
+    { query = '?wait=4s', interval = '50ms', token, at, host, headers = {} }: Polling = {},
   ): Promise<void> {
     await this.kill()
     this.#child = spawn(
@@ -51,6 +52,7 @@ export class Traefik {
         `--providers.http.pollInterval=${interval}`,
         '--providers.providersThrottleDuration=50ms',
         ...(host === undefined ? [] : [`--providers.http.headers.Host=${host}`]),
+        ...Object.entries(headers).map(([name, value]) => `--providers.http.headers.${name}=${value}`),
         ...(token === undefined ? [] : [`--providers.http.headers.Authorization=Bearer ${token}`]),
       ],
       { stdio: 'ignore', timeout: 300_000, killSignal: 'SIGKILL' },

@@ -1,8 +1,10 @@
 import { randomUUID } from 'node:crypto'
-import { readFileSync } from 'node:fs'
+import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Test } from 'tap'
 import type { Part } from '../../../agent/cluster/snapshot/contents.ts'
+import { SECRET_HEADER } from '../../../agent/features/certificates/secret-file.ts'
+import { makeCa } from '../../providers/certificates/test-ca.ts'
 import { ZONE } from '../../providers/dns/servers/test-zone.ts'
 import { startWebhook } from '../../providers/dns/servers/webhook.ts'
 import { fakeReceivers } from '../../providers/notify/fake-receivers.ts'
@@ -29,6 +31,7 @@ export interface Feature {
 }
 
 const APP_SECRET = randomUUID()
+const CA = makeCa()
 const STOLEN = `12D3KooW${'x'.repeat(44)}`
 
 /** Each part of a snapshot needs an entry. The other entries are features that keep nothing in one. */
@@ -94,6 +97,22 @@ export const FEATURES: Readonly<Record<Part, Feature> & Record<string, Feature>>
       return [status, readFileSync(root, 'utf8')]
     },
     shows: '[200,"-----BEGIN CERTIFICATE',
+  },
+  secrets: {
+    async use(host) {
+      const { chain, key } = CA.issue(['web.lan'])
+      const file = join(host.agent.dataDir, '..', 'web.pem')
+      writeFileSync(file, chain + CA.root + key)
+      await host.run(`certificates import ${file}`)
+    },
+    async look({ agent }) {
+      const secret = readFileSync(join(agent.dataDir, 'certificates.secret'), 'utf8').trim()
+      const { tls } = await agent.json<{ tls?: object }>('/api/v1/traefik', {
+        headers: { [SECRET_HEADER]: secret, 'x-consul-token': agent.secret ?? '' },
+      })
+      return tls
+    },
+    shows: 'BEGIN PRIVATE KEY',
   },
   revoked: {
     use: (host) => host.put(`/api/v1/revoked/${STOLEN}`),
