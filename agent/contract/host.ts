@@ -57,6 +57,8 @@ export interface Host<Options = unknown> {
   readonly health: CheckRunner
   readonly events: ClusterEventLog
   readonly readiness: AgentReadiness
+  /** Whether access control is known to be off. Otherwise a metric must not name what a policy could hide. */
+  isAccessOff(): boolean
 
   /** Has the agent start and stop a part. Parts start in the order of these calls, and stop in reverse. */
   run(name: string, part: Part, schedule?: Schedule): void

@@ -94,6 +94,8 @@ export interface FeatureViews {
   dnsZones?: Pick<ClusterZones, 'list' | 'changeChallenges'>
   /** The names, wildcards too, that the cluster wants to prove by DNS-01. */
   dnsProvenNames?: () => Promise<readonly string[]>
+  /** Whether visitors of the Traefik on this host get a warning for a name that the cluster has a valid certificate for. */
+  lacksCertificates?: () => boolean
   /** The containers of this host and what became of them. */
   docker?: () => DockerReport
   /** What DNS answers below `any`. */

@@ -26,6 +26,7 @@ export async function setUpFeatures(features: readonly Feature[], core: Core): P
     node: settings.running.node.name,
     config: () => settings.running,
     onConfig: (listener) => settings.onChange(listener),
+    isAccessOff: () => core.access.status === 'off',
     clock: systemClock,
     descriptors: core.descriptors,
     secrets: core.secrets,

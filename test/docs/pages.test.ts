@@ -105,7 +105,7 @@ t.test('commands and their flags exist', async (t) => {
     const [command = '', next = ''] = words
     const optional = ['services', 'maint'].includes(command) && /^[a-z]/.test(next)
     const path =
-      optional || ['kv', 'raft', 'snapshot', 'access', 'engine'].includes(command)
+      optional || ['kv', 'raft', 'snapshot', 'access', 'engine', 'certificates'].includes(command)
         ? [command, next]
         : [command]
     if (command === 'access' && ['token', 'policy', 'role'].includes(next)) path.push(words[2] ?? '')

@@ -7,6 +7,7 @@ import t, { type Test } from 'tap'
 import { parse } from 'yaml'
 import { type LocalNode, localCluster } from '../agent/local-cluster.ts'
 import { codeBlocks, page, ROOT } from '../docs/pages.ts'
+import { makeCa } from '../providers/certificates/test-ca.ts'
 import { missingPrograms } from '../real/dns-tools.ts'
 import { reservePorts } from '../real/ports.ts'
 import { until } from '../until.ts'
@@ -97,7 +98,10 @@ async function startPrometheus(t: Test, nodes: readonly LocalNode[]) {
 }
 
 /** Gives every panel something to show: one service is well, one is down, and one is in maintenance. */
-async function use(node: LocalNode): Promise<void> {
+async function use(node: LocalNode, folder: string): Promise<void> {
+  const { chain, key } = makeCa().issue(['shop.test'])
+  writeFileSync(join(folder, 'shop.pem'), chain + key, { mode: 0o600 })
+  await node.run('certificates', 'import', join(folder, 'shop.pem'))
   const register = (service: object) => node.put('/v1/agent/service/register', service)
   await register({ Name: 'web', Check: { TCP: node.address, Interval: '1s', Status: 'passing' } })
   await register({ Name: 'db', Check: { TTL: '1h' } })
@@ -111,12 +115,12 @@ async function use(node: LocalNode): Promise<void> {
 }
 
 t.test('a real Prometheus scrapes three agents', { skip, timeout: 120_000 }, async (t) => {
-  const { n1, n2, n3 } = await localCluster(t, ['n1', 'n2', 'n3'], {
+  const { n1, n2, n3, folder } = await localCluster(t, ['n1', 'n2', 'n3'], {
     providers: { traefik: {}, docker: { socket: join(import.meta.dirname, 'no-engine.sock') } },
     snapshots: { every: '1s' },
   })
   const ask = await startPrometheus(t, [n1, n2, n3])
-  await use(n1)
+  await use(n1, folder)
   const scrape = async (headers = {}) => (await fetch(`http://${n1.address}/metrics`, { headers })).text()
   const metrics = await scrape()
   // promtool takes a misspelt metric for one without data.
@@ -155,6 +159,7 @@ t.test('a real Prometheus scrapes three agents', { skip, timeout: 120_000 }, asy
   t.match(metrics, 'constellation_catalog_services_down{node="n1"} 1\n', 'maintenance does not count')
 
   t.match(metrics, 'service="db"')
+  t.match(metrics, 'certificate="shop.test"')
   const { secret } = Object(
     await (await fetch(`http://${n1.address}/api/v1/access/enable`, { method: 'PUT' })).json(),
   )
@@ -162,6 +167,10 @@ t.test('a real Prometheus scrapes three agents', { skip, timeout: 120_000 }, asy
   t.ok(
     guarded.includes('services_down') && !guarded.includes('service="db"'),
     'access control hides the names',
+  )
+  t.ok(
+    /certificate="[0-9a-f]{16}"/.test(guarded) && !guarded.includes('shop.test'),
+    'also those of certificates',
   )
   await until(async () => (await raised()) === 'NoMetrics AgentDown', { why: raised })
 })

@@ -212,3 +212,42 @@ tests:
       - expr: count(ALERTS{alertname="ConstellationNoMetrics",alertstate="firing"})
         eval_time: 20m
         exp_samples: [{ labels: '{}', value: 1 }]
+  # Of 90 days 30 or 14 are left, of 160 hours 80 or 24, of ten years 100 days or 10. One of two minutes is renewed every minute.
+  - interval: 1m
+    input_series:
+      - { series: 'constellation_certificates_not_before_timestamp_seconds{job="constellation-well",certificate="90d"}', values: '-5184000x60' }
+      - { series: 'constellation_certificates_not_after_timestamp_seconds{job="constellation-well",certificate="90d"}', values: '2592000x60' }
+      - { series: 'constellation_certificates_not_before_timestamp_seconds{job="constellation-well",certificate="160h"}', values: '-288000x60' }
+      - { series: 'constellation_certificates_not_after_timestamp_seconds{job="constellation-well",certificate="160h"}', values: '288000x60' }
+      - { series: 'constellation_certificates_not_before_timestamp_seconds{job="constellation-well",certificate="10y"}', values: '-306720000x60' }
+      - { series: 'constellation_certificates_not_after_timestamp_seconds{job="constellation-well",certificate="10y"}', values: '8640000x60' }
+      - { series: 'constellation_certificates_not_before_timestamp_seconds{job="constellation-well",certificate="2m"}', values: '-30+60x60' }
+      - { series: 'constellation_certificates_not_after_timestamp_seconds{job="constellation-well",certificate="2m"}', values: '90+60x60' }
+      - { series: 'constellation_certificates_not_before_timestamp_seconds{job="constellation-ill",certificate="90d"}', values: '-6566400x60' }
+      - { series: 'constellation_certificates_not_after_timestamp_seconds{job="constellation-ill",certificate="90d"}', values: '1209600x60' }
+      - { series: 'constellation_certificates_not_before_timestamp_seconds{job="constellation-ill",certificate="160h"}', values: '-489600x60' }
+      - { series: 'constellation_certificates_not_after_timestamp_seconds{job="constellation-ill",certificate="160h"}', values: '86400x60' }
+      - { series: 'constellation_certificates_not_before_timestamp_seconds{job="constellation-ill",certificate="10y"}', values: '-314496000x60' }
+      - { series: 'constellation_certificates_not_after_timestamp_seconds{job="constellation-ill",certificate="10y"}', values: '864000x60' }
+      - { series: 'constellation_certificates_not_before_timestamp_seconds{job="constellation-ill",certificate="2m"}', values: '0x60' }
+      - { series: 'constellation_certificates_not_after_timestamp_seconds{job="constellation-ill",certificate="2m"}', values: '120x60' }
+    promql_expr_test:
+      - expr: count by (job) (ALERTS{alertname="ConstellationSiteCertificateEnds",alertstate="firing"})
+        eval_time: 40m
+        exp_samples: [{ labels: '{job="constellation-ill"}', value: 4 }]
+      - expr: count by (job, certificate) (ALERTS{alertname="ConstellationSiteCertificateExpired",alertstate="firing"})
+        eval_time: 40m
+        exp_samples: [{ labels: '{job="constellation-ill",certificate="2m"}', value: 1 }]
+  - interval: 1m
+    input_series:
+      - { series: 'constellation_certificates_missing{job="constellation-well"}', values: 1x20 0x40 }
+      - { series: 'constellation_certificates_missing{job="constellation-ill"}', values: 1x60 }
+      - { series: 'constellation_certificates_unserved_names{job="constellation-well"}', values: 0x37 1x23 }
+      - { series: 'constellation_certificates_unserved_names{job="constellation-ill"}', values: 2x60 }
+    promql_expr_test:
+      - expr: count by (job) (ALERTS{alertname="ConstellationSiteCertificateMissing",alertstate="firing"})
+        eval_time: 40m
+        exp_samples: [{ labels: '{job="constellation-ill"}', value: 1 }]
+      - expr: count by (job) (ALERTS{alertname="ConstellationSiteCertificateNotServed",alertstate="firing"})
+        eval_time: 40m
+        exp_samples: [{ labels: '{job="constellation-ill"}', value: 1 }]

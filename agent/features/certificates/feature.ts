@@ -1,6 +1,7 @@
 import type { Feature } from '../../contract/feature.ts'
 import { certificatesCommand } from './cli/command.ts'
 import { DNS_01_CODES } from './dns-01/codes.ts'
+import { HEALTH_CODES } from './health/codes.ts'
 import { HTTP_01_CODES } from './http-01/codes.ts'
 import { CERTIFICATES_SETTINGS, type CertificatesOptions } from './settings.ts'
 
@@ -8,7 +9,7 @@ import { CERTIFICATES_SETTINGS, type CertificatesOptions } from './settings.ts'
 export const CERTIFICATES: Feature<CertificatesOptions> = {
   name: 'certificates',
   settings: CERTIFICATES_SETTINGS,
-  codes: { ...HTTP_01_CODES, ...DNS_01_CODES },
+  codes: { ...HTTP_01_CODES, ...DNS_01_CODES, ...HEALTH_CODES },
   commands: [
     {
       group: 'Services',

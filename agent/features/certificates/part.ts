@@ -1,6 +1,7 @@
 import { CertificateStore } from '../../../providers/certificates/store.ts'
 import type { Host } from '../../contract/host.ts'
 import { CertificateAdditions } from './additions.ts'
+import { setUpHealth } from './health/set-up.ts'
 import { setUpHttp01 } from './http-01/set-up.ts'
 import { KeyRight } from './key-right.ts'
 import { addManageRoutes } from './manage/routes.ts'
@@ -19,7 +20,8 @@ export function setUp(host: Host<CertificatesOptions>): void {
     routesFor: http01.routesFor,
     wall: host.clock.wall,
   })
-  const ordering = { orders: async () => [], forget: async () => [] }
+  const ordering = { orders: async () => [], forget: async () => [], trial: async () => [] }
   const { node, client, options, clock } = host
   addManageRoutes(host.routes, { node, client, options, wall: clock.wall, store, right, ordering })
+  setUpHealth(host, { store, right, ordering })
 }

@@ -49,7 +49,12 @@ export class LoadBalancer {
       DNS_PROVIDERS.some((provider) => publicDns?.[provider]?.lbAddresses.length === 0)
     const registered = () => catalog.local.record().checks
     this.#check = new IngressCheck(lb.checks, { probe: systemProbe(), registered, log })
-    this.#routes = new RoutesCheck({ routes: () => host.views.traefik?.own.routes() ?? null, now, log })
+    this.#routes = new RoutesCheck({
+      routes: () => host.views.traefik?.own.routes() ?? null,
+      lacksCertificates: () => host.views.lacksCertificates?.() ?? false,
+      now,
+      log,
+    })
     this.#loop = fixedRateLoop(CHECK_MS, {
       step: () => this.#look(),
       failed: (err) => this.#failed(err),

@@ -13,10 +13,11 @@ export type Fitness = (typeof FITNESS)[number]
 
 /**
  * How much better than `down` a node is that announces `routes`: its proxy answers, but has no current routes. Old routes serve most
- * visitors. A Traefik that seems to have none may still have some.
+ * visitors. A Traefik that seems to have none may still have some. One that lacks certificates serves only plain HTTP for their names.
  */
 const ROUTES_BONUS: ReadonlyMap<string | undefined, number> = new Map([
   ['old', 0.5],
+  ['certless', 0.375],
   ['none', 0.25],
 ])
 
@@ -170,6 +171,8 @@ function compare(a: Candidate, b: Candidate): number {
 function faultOf({ name, fitness, cordoned }: Candidate, best: Candidate): string | null {
   if (fitness === best.fitness) return cordoned && !best.cordoned ? `${name} is cordoned` : null
   if (canFloat(best.fitness) && !canFloat(fitness)) return `${name} cannot take the floating address`
+  if (Math.ceil(fitness) - fitness === ROUTES_BONUS.get('certless'))
+    return `the Traefik of ${name} lacks certificates`
   if (!Number.isInteger(fitness)) return `the Traefik of ${name} has no current routes`
   return fitness === FITNESS.length
     ? `${name} has no ingress health check`

@@ -5,21 +5,33 @@ import type { OwnRoutes } from '../../http/collaborators.ts'
 const CONFIRM_MS = 400
 /**
  * How long a holder keeps its address with old routes. When all Traefiks are refused, as after `access enable`, each finds out
- * with its next poll. The address must not run after those that have not yet.
+ * with its next poll. The address must not run after those that have not yet. The same holds for certificates after the
+ * first import.
  */
 const OLD_ROUTES_MS = 10_000
 
-type Problem = Exclude<OwnRoutes, { state: 'current' }>
+interface Problem {
+  /** `certless`: the routes are current, but Traefik does not serve the certificates of the cluster. */
+  readonly state: 'old' | 'none' | 'certless'
+  readonly why: string
+}
+
+const CERTLESS: Problem = { state: 'certless', why: 'its visitors get a warning' }
 
 interface RoutesCheckCollaborators {
   /** Null on a host whose proxy does not poll this agent, which passes. */
   readonly routes: () => OwnRoutes | null
+  /** Default: never. */
+  readonly lacksCertificates?: () => boolean
   /** Monotonic milliseconds. */
   readonly now: () => number
   readonly log: Logger
 }
 
-/** Whether the Traefik of this host has current routes. Its port is open without any, and then every visitor gets 404. */
+/**
+ * Whether the Traefik of this host has current routes, and the certificates of the cluster. Its port is open without them, and then
+ * every visitor gets 404 or a warning.
+ */
 export class RoutesCheck {
   readonly #with: RoutesCheckCollaborators
   #problem: Problem | null = null
@@ -39,8 +51,10 @@ export class RoutesCheck {
   /** `isHolder`: visitors arrive at this host now. `isDown`: its ingress health check fails. */
   check({ isHolder, isDown }: { readonly isHolder: boolean; readonly isDown: boolean }): void {
     const { now, log } = this.#with
-    const routes = this.#with.routes()
-    if (routes === null || routes.state === 'current') {
+    const own = this.#with.routes()
+    const isCurrent = own === null || own.state === 'current'
+    const routes = isCurrent ? (this.#with.lacksCertificates?.() ? CERTLESS : null) : own
+    if (routes === null) {
       if (this.#problem !== null) log.info('the routes of Traefik no longer keep visitors from this node')
       this.#problem = null
       this.#since = null
@@ -49,11 +63,13 @@ export class RoutesCheck {
     }
     this.#since ??= now()
     this.#wasDown ||= isDown
-    const state = this.#wasDown ? 'none' : routes.state
-    const patienceMs = isHolder && state === 'old' ? OLD_ROUTES_MS : CONFIRM_MS
+    const state = this.#wasDown && !isCurrent ? 'none' : routes.state
+    const patienceMs = isHolder && state !== 'none' ? OLD_ROUTES_MS : CONFIRM_MS
     if (this.#problem === null && now() - this.#since < patienceMs) return
-    if (this.#problem === null)
+    if (this.#problem === null && isCurrent) log.warn('the Traefik of this node lacks certificates')
+    else if (this.#problem === null)
       log.warn({ reason: routes.why }, 'the Traefik of this node has no current routes')
-    this.#problem = { state, why: `Traefik has no current routes: ${routes.why}` }
+    const fault = isCurrent ? 'lacks certificates of the cluster' : 'has no current routes'
+    this.#problem = { state, why: `Traefik ${fault}: ${routes.why}` }
   }
 }

@@ -18,6 +18,8 @@ export const CLUSTER_EVENT_TYPES = [
   'run-once-started',
   'run-once-stopped',
   'run-once-failed',
+  'certificate-stored',
+  'certificate-removed',
   'user-event',
 ] as const
 

@@ -36,7 +36,13 @@ const SENTENCES: Record<ClusterEventType, (data: ClusterEvent['data']) => string
   'run-once-started': ({ service, node }) => `${service} started on ${node}`,
   'run-once-stopped': ({ service, node }) => `${service} stopped on ${node}`,
   'run-once-failed': ({ service, node }) => `${service} failed on ${node}`,
+  'certificate-stored': (data) => `${certificatesIn(data)} ${data.source}`,
+  'certificate-removed': (data) => `${certificatesIn(data)} removed`,
   'user-event': ({ name }) => `the event ${name} was fired`,
+}
+
+function certificatesIn({ id, more }: ClusterEvent['data']): string {
+  return more ? `the certificate ${id} and ${more} more were` : `the certificate ${id} was`
 }
 
 /** Puts an event into words. The payload of a user event is left out. */
@@ -55,6 +61,7 @@ export function observationOf({ type, time, data }: Omit<ClusterEvent, 'sequence
 
 function keyOf(type: ClusterEventType, node: unknown, data: ClusterEvent['data']): string {
   if (type === 'user-event') return `#event ${data.id}`
+  if (type.startsWith('certificate-')) return `${type} ${data.fingerprint}`
   if (data.leader) return `#term ${data.term}`
   if (data.holder) return `#lease ${data.fencingToken} ${data.lease}`
   // An agent that starts after a crash notes that it joined, while the others see it recover.

@@ -4,7 +4,18 @@ import { url } from './data/api.ts'
 import { useApp } from './data/app.ts'
 import type { Place } from './place.ts'
 
-const TABS = ['Overview', 'Services', 'Hosts', 'Keys', 'Locks', 'DNS', 'Timeline', 'Settings', 'Tokens']
+const TABS = [
+  'Overview',
+  'Services',
+  'Hosts',
+  'Keys',
+  'Locks',
+  'DNS',
+  'Certificates',
+  'Timeline',
+  'Settings',
+  'Tokens',
+]
 
 export function Header({ place }: { readonly place: Place }): VNode {
   const cluster = useApp().live.cluster.value?.self.cluster

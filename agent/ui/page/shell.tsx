@@ -6,6 +6,7 @@ import { Dialog } from './parts/dialog.tsx'
 import { Head } from './parts/layout.tsx'
 import { Time } from './parts/text.tsx'
 import { type Place, usePlace } from './place.ts'
+import { CertificatesScreen } from './screens/certificates.tsx'
 import { DnsScreen } from './screens/dns.tsx'
 import { HostScreen, HostsScreen } from './screens/hosts.tsx'
 import { KeyScreen, KeysScreen } from './screens/keys.tsx'
@@ -91,6 +92,7 @@ function Screen({ screen, name, search }: Place): VNode {
   if (screen === 'key') return <KeyScreen name={name} />
   if (screen === 'locks') return <LocksScreen />
   if (screen === 'dns') return <DnsScreen />
+  if (screen === 'certificates') return <CertificatesScreen />
   if (screen === 'timeline') return <TimelineScreen about={name} />
   if (screen === 'settings') return <SettingsScreen />
   if (screen === 'tokens') return <TokensScreen />

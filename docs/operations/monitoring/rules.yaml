@@ -163,6 +163,42 @@ groups:
           summary: A certificate is about to expire.
           description: 'The certificate of {{ $labels.node }} is missing, or has not been renewed in time.'
           runbook: docs/operations/monitoring/alerts.md#constellationcertificateexpires
+      - alert: ConstellationSiteCertificateEnds
+        expr: |-
+          max by (job, certificate) (
+            constellation_certificates_not_after_timestamp_seconds - time()
+            < clamp_max((constellation_certificates_not_after_timestamp_seconds - constellation_certificates_not_before_timestamp_seconds) / 6, 20 * 86400)
+          )
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: A certificate for visitors is about to expire.
+          description: '{{ $labels.certificate }} has less than a sixth of its lifetime left.'
+          runbook: docs/operations/monitoring/alerts.md#constellationsitecertificateends
+      - alert: ConstellationSiteCertificateExpired
+        expr: max by (job, certificate) (constellation_certificates_not_after_timestamp_seconds) < time()
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: A certificate for visitors has expired.
+          description: '{{ $labels.certificate }} has expired, and no other has its names.'
+          runbook: docs/operations/monitoring/alerts.md#constellationsitecertificateexpired
+      - alert: ConstellationSiteCertificateMissing
+        expr: min by (job) (constellation_certificates_missing) > 0
+        for: 30m
+        labels: { severity: warning }
+        annotations:
+          summary: A wanted certificate is not there.
+          description: 'Certificates that {{ $labels.job }} wants and does not have: {{ $value }}.'
+          runbook: docs/operations/monitoring/alerts.md#constellationsitecertificatemissing
+      - alert: ConstellationSiteCertificateNotServed
+        expr: constellation_certificates_unserved_names > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: A Traefik does not serve the certificates of the cluster.
+          description: 'Names whose visitors get a warning on {{ $labels.node }}: {{ $value }}.'
+          runbook: docs/operations/monitoring/alerts.md#constellationsitecertificatenotserved
       - alert: ConstellationAuditStopped
         expr: constellation_audit_stopped == 1
         for: 1m

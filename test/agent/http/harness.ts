@@ -11,6 +11,7 @@ import { ClusterSettings } from '../../../agent/cluster/settings/cluster-setting
 import { NodeSettings } from '../../../agent/cluster/settings/node-settings.ts'
 import { Backups } from '../../../agent/cluster/snapshot/backups.ts'
 import type { Config } from '../../../agent/config/types.ts'
+import { addHealthRoutes } from '../../../agent/features/certificates/health/routes.ts'
 import { addManageRoutes } from '../../../agent/features/certificates/manage/routes.ts'
 import { addDockerRoutes } from '../../../agent/features/docker/routes.ts'
 import { addNotifyRoutes } from '../../../agent/features/notify/routes.ts'
@@ -124,6 +125,11 @@ function featuresOver(
   const all: RouteSpec[] = []
   const routes = { add: (route: RouteSpec) => all.push(route) }
   addManageRoutes(routes, certificates ?? managedInMemory().managed)
+  addHealthRoutes(routes, {
+    overview: async () => ({ hosts: [], certificates: [] }),
+    check: { run: async () => ({ hosts: [], names: [], triable: [] }) },
+    ordering: { trial: async () => [] },
+  })
   addDockerRoutes(routes, docker)
   addTraefikRoutes(routes, 'n1', traefik)
   addReachRoute(routes, {

@@ -2,6 +2,7 @@ import { type Command, Option } from 'commander'
 import { duration, nonEmpty, repeated } from '../../../cli/argument-values.ts'
 import { type ClientOptions, clientCommand, newCommand } from '../../../cli/client-command.ts'
 import type { CliIo } from '../../../cli/io.ts'
+import type { CheckOptions } from '../health/command.ts'
 import type { ExportOptions } from './export.ts'
 import type { ImportOptions } from './import.ts'
 import type { OrderOptions } from './order.ts'
@@ -34,6 +35,7 @@ export function certificatesCommand(io: CliIo): Command {
         'shop.example.com',
       ]),
     )
+    .addCommand(checkCommand(io))
     .addCommand(removeCommand(io))
     .addCommand(exportCommand(io))
 }
@@ -98,6 +100,25 @@ function orderCommand(
     .option(...JSON_OPTION)
     .action(async (names: readonly string[], options: OrderOptions) =>
       (await import('./order.ts')).runOrder(io, verb, names, options),
+    )
+}
+
+function checkCommand(io: CliIo): Command {
+  return clientCommand(
+    'check',
+    'Show what each host serves for each name and whether it verifies, then try the challenges without ordering. Exits with 1 if something fails.',
+    [
+      'constellation certificates check',
+      "constellation certificates check app.example.com '*.example.com'",
+      'constellation certificates check --roots our-ca.pem --no-trial --json',
+    ],
+  )
+    .argument('[certificate...]', 'host names or wildcards (default: all that have or want a certificate)')
+    .option('--roots <file>', 'also trust the root certificates in this PEM file')
+    .option('--no-trial', 'only look at what is served; this needs no quorum and no right to write')
+    .option(...JSON_OPTION)
+    .action(async (names: readonly string[], options: CheckOptions) =>
+      (await import('../health/command.ts')).check(io, names, options),
     )
 }
 

@@ -35,8 +35,8 @@ export function Section({ title, note, children }: HeadProps): VNode {
 }
 
 interface TableProps<T> {
-  /** `states`: name, state and sentence, aligned across tables. `named`: name and sentence. `pairs`: two cells that never stack. */
-  readonly kind: 'states' | 'named' | 'pairs'
+  /** `states`: name, state and sentence, aligned across tables; `long` has room for host names. `named`: name and sentence. `pairs`: two cells that never stack. */
+  readonly kind: 'states' | 'states long' | 'named' | 'pairs'
   /** Read out by screen readers. */
   readonly columns: readonly string[]
   readonly rows: readonly T[]

@@ -199,3 +199,28 @@ t.test('the holder of an address waits for the others to find out that they are 
   after(500, true)
   t.same(after(500), ['none', 'none'], 'a restart has cost it those too')
 })
+
+t.test('a Traefik without the certificates keeps visitors away, from a holder after a while', async (t) => {
+  const world = { now: 0, lacks: false }
+  const checks = [true, false].map((isHolder) => ({
+    isHolder,
+    check: new RoutesCheck({
+      routes: () => ({ state: 'current' }),
+      lacksCertificates: () => world.lacks,
+      now: () => world.now,
+      log: silent,
+    }),
+  }))
+  const after = (ms: number) => {
+    world.now += ms
+    for (const { check, isHolder } of checks) check.check({ isHolder, isDown: false })
+    return checks.map(({ check }) => check.problem?.state ?? 'fit')
+  }
+  after(0)
+  world.lacks = true
+  after(0)
+  t.same(after(500), ['fit', 'certless'])
+  t.same(after(9500), ['certless', 'certless'])
+  world.lacks = false
+  t.same(after(500), ['fit', 'fit'])
+})

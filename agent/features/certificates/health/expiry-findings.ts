@@ -1,0 +1,125 @@
+import { earlyIssuer, type Needed, nearness } from '../../../../providers/certificates/health/expiry.ts'
+import type { OrderStatus } from '../../../../providers/certificates/ordering/status.ts'
+import { explained, type Finding } from '../../../findings/finding.ts'
+import { counted, lasting, listed } from '../../../findings/words.ts'
+import { finding } from './codes.ts'
+
+/** Of one code. Certificates that were imported together end together, and hundreds of lines would bury everything else. */
+const FINDINGS_MAX = 5
+
+/** What the rules need beside a certificate. */
+export interface Circumstances {
+  readonly orders: readonly OrderStatus[]
+  /** Whether `certificates.email` is set. */
+  readonly isOrdering: boolean
+  readonly nowMs: number
+}
+
+/** Certificates and issuers that end soon or have ended. Texts name dates, so that they do not change from look to look. */
+export function expiryFindings(needed: readonly Needed[], circumstances: Circumstances): readonly Finding[] {
+  const found = needed.flatMap((each) => ownEnd(each, circumstances) ?? issuerEnd(each, circumstances) ?? [])
+  return [...Map.groupBy(found, ({ code }) => code).values()].flatMap((all) => {
+    const [next, ...others] = all.slice(FINDINGS_MAX)
+    if (next === undefined || others.length === 0) return all
+    const { summary: _, detail: __, ...rest } = next
+    return [
+      ...all.slice(0, FINDINGS_MAX),
+      {
+        ...rest,
+        id: `${next.code}::more`,
+        severity: [next, ...others].some(({ severity }) => severity === 'fail') ? 'fail' : 'warn',
+        seen: `${next.summary}, and ${counted(others.length, 'more certificate')} after it`,
+        remedy: '`constellation certificates list` shows all of them. The remedy is that of the others.',
+      },
+    ]
+  })
+}
+
+function ownEnd({ certificate, routed, isRenewed }: Needed, circumstances: Circumstances): Finding | null {
+  const { id, notBefore, notAfter } = certificate
+  const near = nearness(certificate, notAfter, circumstances.nowMs)
+  if (near === 'far') return null
+  const names = routed.length > 0 ? routed : certificate.names
+  const orders = circumstances.orders.filter(
+    (order) => order.coveredBy.includes(id) || order.names.some((name) => names.includes(name)),
+  )
+  const about = {
+    node: null,
+    subject: id,
+    severity: near === 'urgent' && routed.length > 0 ? 'fail' : 'warn',
+  } as const
+  const ends = `the certificate "${id}" ends on ${moment(notAfter)}`
+  if (near === 'over' && routed.length > 0)
+    return finding('certificate-expired', {
+      ...about,
+      severity: 'fail',
+      ...explained(
+        `the certificate "${id}" expired on ${moment(notAfter)}`,
+        `visitors of ${quoted(routed)} get a warning`,
+      ),
+      remedy: isRenewed
+        ? `\`constellation certificates list\` says why the cluster has not renewed it; \`constellation certificates renew ${word(names)}\` tries now.`
+        : successor(names, circumstances),
+    })
+  if (!isRenewed) {
+    const unused = ` If it is no longer used: \`constellation certificates remove ${word([id])}\`.`
+    const why = certificate.directory === null ? 'it was imported' : 'nothing asks for it any more'
+    return finding('certificate-ends', {
+      ...about,
+      ...explained(ends, `${why}, so the cluster does not renew it`),
+      remedy: successor(names, circumstances) + (routed.length === 0 ? unused : ''),
+    })
+  }
+  // An order with a problem has a finding of its own, which names the cause.
+  if (near === 'near' || near === 'over' || orders.some(({ problem }) => problem !== null)) return null
+  return finding('certificate-overdue', {
+    ...about,
+    ...explained(ends, `its renewal is overdue, for a lifetime of ${lasting(notAfter - notBefore)}`),
+    remedy: `See with \`constellation leases\` that a node holds \`certificates\`, and read the log of that node. \`constellation certificates renew ${word(names)}\` tries now.`,
+  })
+}
+
+function issuerEnd(
+  { certificate, routed, isRenewed }: Needed,
+  { orders, nowMs }: Circumstances,
+): Finding | null {
+  const issuer = earlyIssuer(certificate)
+  const near = issuer === null ? 'far' : nearness(certificate, issuer.notAfter, nowMs)
+  if (issuer === null || near === 'far') return null
+  const { id, names } = certificate
+  const renewals = orders.filter(({ coveredBy }) => coveredBy.includes(id)).map(({ renewAt }) => renewAt ?? 0)
+  if (near !== 'over' && isRenewed && renewals.every((at) => at < issuer.notAfter)) return null
+  return finding('certificate-issuer-ends', {
+    node: null,
+    subject: id,
+    severity: near === 'over' && routed.length > 0 ? 'fail' : 'warn',
+    ...explained(
+      `the chain of the certificate "${id}" ${near === 'over' ? 'expired' : 'ends'} on ${moment(issuer.notAfter)}`,
+      `its issuer "${issuer.name}" ends before the certificate does`,
+    ),
+    ...(isRenewed && {
+      remedy: `\`constellation certificates renew ${word(routed.length > 0 ? routed : names)}\` gets a new one with the current chain.`,
+    }),
+  })
+}
+
+function successor(names: readonly string[], { isOrdering }: Circumstances): string {
+  const order = `\`constellation certificates order ${names.length > 3 ? 'NAME...' : names.map((name) => word([name])).join(' ')}\``
+  return `Import its successor with \`constellation certificates import FILE\`, or ${isOrdering ? 'have the cluster order one with' : 'set `certificates.email` and run'} ${order}.`
+}
+
+/** The first of these names, as a word for a shell. A certificate may hold any text as a name. */
+function word([name = '']: readonly string[]): string {
+  if (/^\w[\w.+:-]*$/.test(name)) return name
+  return /^\*[\w.+-]+$/.test(name) ? `'${name}'` : 'NAME'
+}
+
+/** `"a", "b" and "c"`. `constellation debug` leaves out what stands in quotes. */
+export function quoted(names: readonly string[]): string {
+  return listed(names.map((name) => `"${name}"`))
+}
+
+/** "2027-03-01 14:05 UTC". */
+export function moment(ms: number): string {
+  return `${new Date(ms).toISOString().slice(0, 16).replace('T', ' ')} UTC`
+}

@@ -1,0 +1,153 @@
+import type { HostPort } from '../../../../discovery/host-port.ts'
+import { type Needed, neededOf } from '../../../../providers/certificates/health/expiry.ts'
+import { handshaker } from '../../../../providers/certificates/health/handshake.ts'
+import {
+  NO_ROUTES,
+  type RoutedNames,
+  routedNames,
+} from '../../../../providers/certificates/health/routed-names.ts'
+import { ServedWatch } from '../../../../providers/certificates/health/served-watch.ts'
+import { type Target, targetsOf } from '../../../../providers/certificates/health/targets.ts'
+import type { Ordering, OrderStatus } from '../../../../providers/certificates/ordering/status.ts'
+import { type Served, servedOf } from '../../../../providers/certificates/served.ts'
+import type { CertificateStore } from '../../../../providers/certificates/store.ts'
+import { Listeners } from '../../../../runtime/listeners.ts'
+import { Loop } from '../../../../runtime/loop.ts'
+import { optionsOf } from '../../../config/feature-settings.ts'
+import { isLoopback } from '../../../config/host-port.ts'
+import type { Host } from '../../../contract/host.ts'
+import { UNIX } from '../../../process/client-address.ts'
+import { LB_SETTINGS } from '../../load-balancer/settings.ts'
+import { isOnHost, isTraefik } from '../../traefik/poller.ts'
+import { RECENT_MS } from '../../traefik/pollers.ts'
+import type { CertificatesOptions } from '../settings.ts'
+import { placesOf } from './places.ts'
+import { type TraefikPoll, warnedNames } from './traefik-findings.ts'
+
+const LOOK_MS = 2000
+
+/** The certificates that Traefik should serve now, and the names that this concerns. */
+interface Expected {
+  readonly served: Served
+  readonly routed: RoutedNames
+  readonly targets: readonly Target[]
+}
+
+/** What this node knows about the state of the certificates. It watches the Traefik of its host while the cluster has any. */
+export class CertificateHealth {
+  readonly watch: ServedWatch
+  readonly #host: Host<CertificatesOptions>
+  readonly #store: CertificateStore
+  readonly #ordering: Pick<Ordering, 'orders'>
+  readonly #loop: Loop
+  readonly #listeners = new Listeners<[]>()
+  #last: (Expected & { readonly version: number; readonly document: unknown }) | null = null
+  #warned: readonly string[] = []
+  #isIdle = true
+
+  constructor(host: Host<CertificatesOptions>, store: CertificateStore, ordering: Pick<Ordering, 'orders'>) {
+    this.#host = host
+    this.#store = store
+    this.#ordering = ordering
+    this.watch = new ServedWatch({
+      shake: handshaker([]),
+      places: () => this.places(),
+      fetchedAgoMs: () =>
+        this.polls().find(({ isLocal, status }) => isLocal && status === 200)?.agoMs ??
+        Number.POSITIVE_INFINITY,
+      clock: host.clock,
+    })
+    this.#loop = new Loop(
+      { retryMs: LOOK_MS },
+      {
+        step: (signal) => this.#look(signal),
+        failed: (err) => host.log.error({ err }, 'looking at the certificates of Traefik failed'),
+        watch: (wake) => [store.onChange(() => this.#isIdle && wake())],
+        timers: host.clock,
+      },
+    )
+  }
+
+  async start(): Promise<void> {
+    this.#loop.start()
+  }
+
+  stop(): Promise<void> {
+    return this.#loop.stop()
+  }
+
+  /** Whether the cluster has or orders certificates. */
+  get isUsed(): boolean {
+    return (
+      this.#store.certificates.size + this.#store.locked.length > 0 || this.#host.options().email !== null
+    )
+  }
+
+  /** Whether this host has a Traefik that polls this agent. */
+  get hasTraefik(): boolean {
+    return (this.#host.views.traefik?.own.routes() ?? null) !== null
+  }
+
+  /** The names of routers whose visitors get a warning on this host, as of the last look. */
+  get warned(): readonly string[] {
+    return this.#warned
+  }
+
+  /** Calls `listener` when the number of those names changes. Returns the function that ends the subscription. */
+  onChange(listener: () => void): () => void {
+    return this.#listeners.add(listener)
+  }
+
+  /** The Traefiks that poll this agent, the latest first. */
+  polls(): readonly TraefikPoll[] {
+    const { views, clock } = this.#host
+    return (views.traefik?.polls.list() ?? []).flatMap(({ userAgent, time, keys, status, ...poll }) => {
+      const agoMs = clock.wall() - Date.parse(time)
+      if (!isTraefik(userAgent) || agoMs >= RECENT_MS) return []
+      const address = poll.address.replace(/^::ffff:/, '')
+      const isLocal = keys !== 'exposed' && (address === UNIX || isLoopback(address) || isOnHost(address))
+      return { address, isLocal, keys, status, agoMs }
+    })
+  }
+
+  /** Where the Traefik of this host may listen. */
+  places(): readonly HostPort[] {
+    const { config, options, catalog } = this.#host
+    const pollers = this.polls().flatMap(({ address, isLocal }) => (isLocal ? address : []))
+    const named = options().entrance ?? optionsOf(config(), LB_SETTINGS).checks
+    if (options().entrance?.length === 0) return []
+    return placesOf(named, [...pollers, catalog.local.record().address])
+  }
+
+  /** The same object while neither the certificates nor the routes change. */
+  async expected(): Promise<Expected> {
+    const document = (await this.#host.views.traefik?.latest())?.trace.document
+    const { version, certificates } = this.#store
+    const nowMs = this.#host.clock.wall()
+    const last = this.#last
+    const hasSameRoutes = last !== null && last.document === document
+    if (hasSameRoutes && last.version === version && nowMs < last.served.untilMs) return last
+    const routed = hasSameRoutes ? last.routed : document === undefined ? NO_ROUTES : routedNames(document)
+    const served = servedOf(certificates.values(), nowMs)
+    this.#last = { version, document, served, routed, targets: targetsOf(served.certificates, routed) }
+    return this.#last
+  }
+
+  /** The certificates whose end matters, and the orders. Without a use of certificates it costs nothing. */
+  async needs(): Promise<{ readonly needed: readonly Needed[]; readonly orders: readonly OrderStatus[] }> {
+    if (!this.isUsed) return { needed: [], orders: [] }
+    const [{ routed }, orders] = await Promise.all([this.expected(), this.#ordering.orders()])
+    const wanted = orders.flatMap(({ id, names }) => [id, ...names])
+    const all = [...this.#store.certificates.values()]
+    return { needed: neededOf(all, routed, new Set(wanted), this.#host.clock.wall()), orders }
+  }
+
+  async #look(signal: AbortSignal): Promise<number> {
+    this.#isIdle = this.#store.certificates.size === 0 || this.#host.views.traefik === undefined
+    await this.watch.look(this.#isIdle || !this.hasTraefik ? [] : (await this.expected()).targets, signal)
+    const before = this.#warned
+    this.#warned = warnedNames(this.watch.sightings(), this.#host.clock.wall())
+    if (before.length !== this.#warned.length) this.#listeners.notify()
+    return this.#isIdle ? Number.POSITIVE_INFINITY : LOOK_MS
+  }
+}
