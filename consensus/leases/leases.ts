@@ -111,11 +111,13 @@ export class LeaseKeeper {
 
   /**
    * Adds to `names`, and shortens the TTL of all leases to `ttlMs`. With `renewMs` they are renewed that often, and through other
-   * nodes if need be. Call it before the start.
+   * nodes if need be. Those two are only for a call before the start.
    */
   add(name: string, ttlMs = Number.POSITIVE_INFINITY, renewMs?: number): void {
     this.#names.push(name)
-    this.#leases = this.#names.sort().map(freeLease)
+    this.#names.sort()
+    if (!this.#leases.some((lease) => lease.name === name))
+      this.#leases = [...this.#leases, freeLease(name)].sort((a, b) => (a.name < b.name ? -1 : 1))
     this.#session.shorten(ttlMs)
     if (renewMs !== undefined) this.#session.renewUrgently(renewMs)
   }

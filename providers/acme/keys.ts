@@ -7,12 +7,15 @@ import type { ExternalAccount } from './types.ts'
 /** The size of the hash that goes with each curve (RFC 7518, section 3.4). */
 const HASH_BITS: Readonly<Record<string, number>> = { prime256v1: 256, secp384r1: 384, secp521r1: 512 }
 
-/** Makes a private key for an account or a certificate, in PEM (PKCS #8): on the curve P-256, or RSA with 2048 bits. */
-export async function newKey(type: 'ec' | 'rsa' = 'ec'): Promise<string> {
-  const { privateKey } =
-    type === 'ec'
-      ? generateKeyPairSync('ec', { namedCurve: 'P-256' })
-      : await promisify(generateKeyPair)('rsa', { modulusLength: 2048 })
+/** The algorithm of a key, and its size in bits. */
+export type KeyType = 'ec256' | 'ec384' | 'rsa2048' | 'rsa4096'
+
+/** Makes a private key for an account or a certificate, in PEM (PKCS #8). */
+export async function newKey(type: KeyType = 'ec256'): Promise<string> {
+  const bits = Number(type.replace(/\D+/, ''))
+  const { privateKey } = type.startsWith('ec')
+    ? generateKeyPairSync('ec', { namedCurve: `P-${bits}` })
+    : await promisify(generateKeyPair)('rsa', { modulusLength: bits })
   return privateKey.export({ type: 'pkcs8', format: 'pem' })
 }
 

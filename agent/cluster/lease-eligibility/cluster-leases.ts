@@ -65,7 +65,7 @@ export class ClusterLeases extends LeaseKeeper {
     this.#client = client
   }
 
-  /** Makes this node a candidate for a lease. Call it before the start. */
+  /** Makes this node a candidate for a lease. One that sets `ttlMs` or `renewMs` must be defined before the start. */
   define(name: string, policy: LeasePolicy = {}): void {
     this.#policies.set(name, policy)
     this.add(name, policy.ttlMs, policy.renewMs)

@@ -1,10 +1,12 @@
 import { CertificateStore } from '../../../providers/certificates/store.ts'
 import type { Host } from '../../contract/host.ts'
 import { CertificateAdditions } from './additions.ts'
+import { setUpDns01 } from './dns-01/set-up.ts'
 import { setUpHealth } from './health/set-up.ts'
 import { setUpHttp01 } from './http-01/set-up.ts'
 import { KeyRight } from './key-right.ts'
 import { addManageRoutes } from './manage/routes.ts'
+import { setUpOrdering } from './ordering/set-up.ts'
 import type { CertificatesOptions } from './settings.ts'
 
 /** Hands the certificates to the Traefik of this host, and orders them while this node holds the lease `certificates`. */
@@ -20,7 +22,9 @@ export function setUp(host: Host<CertificatesOptions>): void {
     routesFor: http01.routesFor,
     wall: host.clock.wall,
   })
-  const ordering = { orders: async () => [], forget: async () => [], trial: async () => [] }
+  const ordering = setUpOrdering(host, store, [http01.solver, setUpDns01(host)])
+  host.views.dnsProvenNames = async () =>
+    (await ordering.orders()).flatMap(({ id, challenge }) => (challenge === 'dns-01' ? [id] : []))
   const { node, client, options, clock } = host
   addManageRoutes(host.routes, { node, client, options, wall: clock.wall, store, right, ordering })
   setUpHealth(host, { store, right, ordering })

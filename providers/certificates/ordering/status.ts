@@ -5,6 +5,8 @@ import type { Solver } from './solver.ts'
 export interface Problem {
   readonly code: string
   readonly message: string
+  /** Why the other type of challenge did not work either. */
+  readonly also?: Problem
 }
 
 /**

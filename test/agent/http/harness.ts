@@ -13,6 +13,7 @@ import { Backups } from '../../../agent/cluster/snapshot/backups.ts'
 import type { Config } from '../../../agent/config/types.ts'
 import { addHealthRoutes } from '../../../agent/features/certificates/health/routes.ts'
 import { addManageRoutes } from '../../../agent/features/certificates/manage/routes.ts'
+import { addOrderingRoutes } from '../../../agent/features/certificates/ordering/routes.ts'
 import { addDockerRoutes } from '../../../agent/features/docker/routes.ts'
 import { addNotifyRoutes } from '../../../agent/features/notify/routes.ts'
 import { addDnsRoutes } from '../../../agent/features/public-dns/routes.ts'
@@ -130,6 +131,7 @@ function featuresOver(
     check: { run: async () => ({ hosts: [], names: [], triable: [] }) },
     ordering: { trial: async () => [] },
   })
+  addOrderingRoutes(routes, { order: async () => [], renew: async () => [] })
   addDockerRoutes(routes, docker)
   addTraefikRoutes(routes, 'n1', traefik)
   addReachRoute(routes, {

@@ -219,6 +219,8 @@ t.test('every route is described, with its permission', async (t) => {
     'GET /api/v1/certificates/health',
     'PUT /api/v1/certificates/check',
     'PUT /api/v1/certificates/trial',
+    'POST /api/v1/certificates/order',
+    'POST /api/v1/certificates/renew',
     'GET /api/v1/notify',
     'PUT /api/v1/notify/test',
     'PUT /api/v1/notify/retry',

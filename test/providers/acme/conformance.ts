@@ -59,7 +59,7 @@ export async function conforms(t: Test, { client, root, publish }: Subject): Pro
   await t.test('keys of each kind sign requests and get certificates', async (t) => {
     const onCurve = (namedCurve: string) =>
       generateKeyPairSync('ec', { namedCurve }).privateKey.export({ type: 'sec1', format: 'pem' })
-    const keys = [await newKey('rsa'), onCurve('P-384'), onCurve('P-521')]
+    const keys = [await newKey('rsa2048'), onCurve('P-384'), onCurve('P-521')]
     for (const [i, key] of keys.entries()) {
       const names = [`c${i}.example.com`]
       t.ok(new X509Certificate(await customer.obtain({ names }, key)).checkPrivateKey(createPrivateKey(key)))

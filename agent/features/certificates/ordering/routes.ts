@@ -1,4 +1,4 @@
-import { type Static, Type } from 'typebox'
+import { type Static, type TObject, Type } from 'typebox'
 import { OrderingError } from '../../../../providers/certificates/ordering/errors.ts'
 import {
   ORDER_STATES,
@@ -8,7 +8,7 @@ import {
 import { badRequest, HttpError } from '../../../http/base/errors.ts'
 import { leaderCall } from '../../../http/base/leader-call.ts'
 import { allParams } from '../../../http/base/query.ts'
-import { nullable, query } from '../../../http/base/schemas.ts'
+import { nullable } from '../../../http/base/schemas.ts'
 import type { Handler, Routes } from '../../../http/route-table.ts'
 
 const STATUS = { ORD_OFF: 409, ORD_BAD_NAME: 400, ORD_NOT_WANTED: 404, ORD_TOO_MANY: 400 } as const
@@ -66,7 +66,7 @@ export function addOrderingRoutes(routes: Routes, ordering: Pick<Ordering, 'orde
     url: '/api/v1/certificates/order',
     permission: 'operator:write',
     summary: 'Want certificates for these names from now on.',
-    query: query({ name: 'A host name or wildcard; repeatable' }),
+    query: namesQuery('A host name or wildcard; repeatable'),
     responses,
     answer: answering('order'),
   })
@@ -75,8 +75,13 @@ export function addOrderingRoutes(routes: Routes, ordering: Pick<Ordering, 'orde
     url: '/api/v1/certificates/renew',
     permission: 'operator:write',
     summary: 'Renew certificates now, or try again without waiting.',
-    query: query({ name: 'A wanted name, or the id of a certificate; repeatable' }),
+    query: namesQuery('A wanted name, or the id of a certificate; repeatable'),
     responses: { ...responses, 404: 'Nothing wants this name' },
     answer: answering('renew'),
   })
+}
+
+/** A repeated parameter is a list, which a schema for a string would refuse. */
+function namesQuery(description: string): TObject {
+  return Type.Object({ name: Type.Optional(Type.Unknown({ description })) })
 }

@@ -82,6 +82,12 @@ export function describeLease({ name, address, idle }: Lease): {
     }
   if (name === 'dns_writer')
     return { what: 'DNS writer', duty: idle ? 'holds it, unused: no zone is set' : 'writes DNS', moves: true }
+  if (name === 'certificates')
+    return {
+      what: 'certificate orders',
+      duty: idle ? 'holds it, unused: ordering is off' : 'orders certificates',
+      moves: true,
+    }
   if (name === 'notifier') return { what: 'notification sender', duty: 'sends notifications', moves: true }
   const what = name.replace(/^run-once\//, '')
   return { what, duty: `${what === name ? 'holds' : 'runs'} ${what}`, moves: what === name }

@@ -77,10 +77,15 @@ export class FakeCa {
   readonly #server: Server
   readonly #next: { readonly step: Step; readonly fault: Fault }[] = []
 
-  constructor({ clock = systemClock, ...behaviour }: Partial<Behaviour> & { clock?: Clock & Timers } = {}) {
+  constructor({
+    clock = systemClock,
+    origin,
+    ...behaviour
+  }: Partial<Behaviour> & { clock?: Clock & Timers; origin?: string } = {}) {
     this.behaviour = { ...LETS_ENCRYPT, ...behaviour }
     this.#clock = clock
     this.#server = new Server(this.behaviour, clock)
+    if (origin !== undefined) this.#server.resources.origin = origin
   }
 
   get directoryUrl(): string {

@@ -1,0 +1,77 @@
+import { statusOf } from '../../../../providers/certificates/ordering/schedule.ts'
+import type { OrderStatus, Problem } from '../../../../providers/certificates/ordering/status.ts'
+import type { Survey } from '../../../../providers/certificates/ordering/survey.ts'
+import { isUrgent } from '../../../../providers/certificates/ordering/timing.ts'
+import { abridged } from '../../../../runtime/text.ts'
+import type { Kind } from '../../../findings/catalog.ts'
+import { explained, type Finding, findingsOf } from '../../../findings/finding.ts'
+import { ORDERING_CODES } from './codes.ts'
+
+/** One fault is the cause for all names that have these, so they share a finding. */
+const OF_ALL_NAMES = /^(ca-(unreachable|untrusted|account-refused|rate-limit)|order-(needs|file)-.*)$/
+const SEPARATE_MAX = 5
+const NAMES_SHOWN = 3
+const FAILURES_OF_A_BLIP = 2
+
+interface Trouble {
+  readonly order: OrderStatus
+  readonly problem: Problem
+}
+
+/** Why wanted certificates are not there or not renewed. Pure. @param codes with those of the solvers */
+export function orderingFindings(survey: Survey, codes: Readonly<Record<string, Kind>>): readonly Finding[] {
+  const finding = findingsOf<string>({ ...codes, ...ORDERING_CODES })
+  const orders = survey.plan.map((wanted) => ({ wanted, order: statusOf(wanted, survey) }))
+  const troubles = orders.flatMap(({ order, wanted: { replaced } }): readonly Trouble[] => {
+    const { problem, failures } = order
+    if (problem === null) return []
+    const canWait = replaced !== null && !isUrgent(replaced, survey.nowMs)
+    if (problem.code === 'ca-unreachable' && canWait && failures <= FAILURES_OF_A_BLIP) return []
+    return [problem, ...(problem.also ? [problem.also] : [])].map((problem) => ({ order, problem }))
+  })
+  // A holder of a later release may know further codes.
+  const byCode = Map.groupBy(troubles, ({ problem: { code } }) =>
+    Object.hasOwn(codes, code) || Object.hasOwn(ORDERING_CODES, code) ? code : 'order-failed',
+  )
+  const failures = [...byCode].flatMap(([code, all]) => {
+    const separate = OF_ALL_NAMES.test(code) ? [] : all.slice(0, SEPARATE_MAX)
+    const rest = all.slice(separate.length)
+    return [
+      ...separate.map((trouble) => finding(code, { ...detailsOf([trouble]), subject: trouble.order.id })),
+      ...(rest.length > 0 ? [finding(code, detailsOf(rest))] : []),
+    ]
+  })
+  const pending = orders.flatMap(({ order }) =>
+    order.renewAt === null && order.problem === null ? [order] : [],
+  )
+  if (pending.length === 0) return failures
+  const seen = `the first certificate for ${namesOf(pending)} has not come yet`
+  return [...failures, finding('certificate-pending', { node: null, seen })]
+}
+
+function detailsOf(troubles: readonly Trouble[]) {
+  const orders = troubles.map(({ order }) => order)
+  const lacking = orders.filter(({ renewAt }) => renewAt === null)
+  const summary =
+    lacking.length > 0
+      ? `there is no certificate for ${namesOf([...new Set([...lacking, ...orders])])}`
+      : `the certificate for ${namesOf(orders)} is not renewed`
+  const { order, problem } = troubles.find((each) => each.order === lacking[0]) ?? (troubles[0] as Trouble)
+  const next = order.nextAttemptAt === null ? '' : new Date(order.nextAttemptAt).toISOString().slice(0, 16)
+  const more =
+    order.state === 'refused'
+      ? ` (wanted by ${abridged(
+          order.wantedBy.map((by) => by.replace(/^router (.*)/s, 'router "$1"')),
+          NAMES_SHOWN,
+        )})`
+      : next && `; the next attempt is at ${next.replace('T', ' ')} UTC`
+  const severity = lacking.length > 0 ? 'fail' : 'warn'
+  return { node: null, severity, ...explained(summary, problem.message + more) } as const
+}
+
+function namesOf(orders: readonly OrderStatus[]): string {
+  return abridged(
+    orders.map(({ id }) => `"${id}"`),
+    NAMES_SHOWN,
+  )
+}

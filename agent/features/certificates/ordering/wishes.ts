@@ -1,0 +1,21 @@
+import type { Wishes } from '../../../../providers/certificates/ordering/plan.ts'
+import { messageOf } from '../../../../runtime/errors.ts'
+import { optionsOf } from '../../../config/feature-settings.ts'
+import type { Host } from '../../../contract/host.ts'
+import { TRAEFIK_SETTINGS } from '../../traefik/settings.ts'
+import type { CertificatesOptions } from '../settings.ts'
+
+/** What the labels and the settings ask for, as this node sees them. */
+export async function wishesOf(host: Host<CertificatesOptions>, signal: AbortSignal): Promise<Wishes> {
+  const { readiness, views } = host
+  const { names, domains, nodeHosts } = host.options()
+  let gap = readiness.synced() && readiness.complete ? null : 'its catalog is not complete yet'
+  const routers = (await views.traefik?.latest())?.ordered ?? []
+  const zones =
+    (await views.dnsZones?.list(signal).catch((error) => {
+      gap ??= `it does not know the DNS zones: ${messageOf(error)}`
+    })) ?? []
+  const own = optionsOf(host.config(), TRAEFIK_SETTINGS)?.domain
+  const usual = [...new Set([...(own ? [own] : []), ...zones])]
+  return { routers, names, domains: domains.length > 0 ? domains : usual, nodeHosts, zones, gap }
+}

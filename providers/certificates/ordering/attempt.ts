@@ -1,0 +1,241 @@
+import type { KvOperation } from '../../../consensus/client.ts'
+import { newKey } from '../../acme/keys.ts'
+import { problemText } from '../../acme/problem.ts'
+import type { AcmeAccount, Order } from '../../acme/types.ts'
+import type { Certificate } from '../certificate.ts'
+import type { Attempts } from './book.ts'
+import { isRefusal, isUnanswered, type Request } from './ca.ts'
+import { failureOf, OrderFailure } from './failure.ts'
+import { badCertificate, readIssued } from './issued.ts'
+import { consequencesOf, renewalAfter } from './outcome.ts'
+import { Proof } from './proof.ts'
+import type { Turn } from './schedule.ts'
+import { digestOf } from './settings.ts'
+import type { Solver } from './solver.ts'
+import type { Planned, Survey } from './survey.ts'
+import { commit, passInterruption, type Tenure, wait } from './tenure.ts'
+import { MINUTE_MS, retryMs } from './timing.ts'
+import { type Cas, validateAtStaging } from './trial.ts'
+
+/** So many attempts in a row may be cut off before the next one waits as after a failure. */
+const INTERRUPTIONS_FREE = 3
+const RESUME_MS = 1000
+const FINALIZINGS_MAX = 3
+/** A certificate with less time left would be due again before Traefik has it. */
+const LEFT_MS_MIN = 10_000
+const PATIENCE_MS_MIN = 10_000
+
+/** An order at the CA with all that belongs to it. */
+interface Open {
+  readonly account: AcmeAccount
+  readonly order: Order
+  readonly solver: Solver
+  readonly key: string
+}
+
+/**
+ * One attempt to get one certificate. Before each step that cannot be repeated, the replicated state has what the next holder needs:
+ * the time of the attempt before the CA hears of it, and the key and the order's URL before the order is finalized.
+ */
+export class Attempt {
+  readonly #wanted: Planned
+  readonly #survey: Survey
+  readonly #cas: Cas
+  readonly #tenure: Tenure
+  readonly #proof: Proof
+  readonly #patienceMs: number
+  #record: Attempts
+  #index: number
+
+  constructor(wanted: Planned, turn: Turn, { survey, cas }: { survey: Survey; cas: Cas }, tenure: Tenure) {
+    this.#wanted = wanted
+    this.#survey = survey
+    this.#cas = cas
+    this.#tenure = tenure
+    const { id, replaced } = wanted
+    const { settings, book } = survey
+    const now = tenure.clock.wall()
+    // One request that hangs must not use up the time that a short-lived certificate has left.
+    this.#patienceMs = Math.max(((replaced?.notAfter ?? Number.POSITIVE_INFINITY) - now) / 6, PATIENCE_MS_MIN)
+    this.#proof = new Proof(
+      { name: id, owner: id, profile: settings.profile, patienceMs: this.#patienceMs },
+      tenure,
+    )
+    const { failures = 0, unfinished = 0, isStaged = false, order } = turn.attempts ?? {}
+    const excess = unfinished + 1 - INTERRUPTIONS_FREE
+    this.#index = book.attempts.get(id)?.index ?? 0
+    this.#record = {
+      ...{
+        directory: settings.directory,
+        settings: digestOf(settings),
+        request: book.requests.get(id)?.index ?? 0,
+      },
+      ...{
+        attemptAt: now,
+        nextAttemptAt: now + (excess > 0 ? retryMs(failures + excess, replaced, now) : RESUME_MS),
+      },
+      ...{ failures, unfinished: unfinished + 1, isStaged, order, problem: turn.problem ?? undefined },
+    }
+  }
+
+  /** Notes that the attempt begins. @throws Interrupted */
+  begin(beside: readonly KvOperation[]): Promise<void> {
+    return this.#note({}, beside)
+  }
+
+  /** Stores the certificate, or why there is none. Answers `issued` or the code of the problem. @throws Interrupted */
+  async run(): Promise<string> {
+    const { log, book, store, clock } = this.#tenure
+    const { id: name } = this.#wanted
+    try {
+      const { certificate, key } = await this.#obtain()
+      await commit(this.#tenure, [
+        book.expecting('attempts', name, this.#index),
+        store.storing({ certificate, key }),
+        store.storingPendingKey(name, null),
+        book.setting('renewals', certificate.id, renewalAfter(certificate, this.#survey, clock.wall())),
+        ...[book.removing('attempts', name), book.removing('requests', name), book.removing('outage', 'ca')],
+      ])
+      log.info({ name, notAfter: new Date(certificate.notAfter).toISOString() }, 'got a certificate')
+      return 'issued'
+    } catch (error) {
+      passInterruption(this.#tenure, error)
+      const failure = failureOf(error, name)
+      const { record, operations } = await consequencesOf(failure, this.#wanted, this.#record, this.#tenure)
+      await this.#note(record, operations)
+      const nextAttemptAt = new Date(record.nextAttemptAt).toISOString()
+      log.warn({ name, ...failure.problem, failures: record.failures, nextAttemptAt }, 'an order has failed')
+      return failure.problem.code
+    }
+  }
+
+  async #obtain(): Promise<{ certificate: Certificate; key: string }> {
+    const { problem } = this.#survey.settings
+    if (problem !== null) throw new OrderFailure(problem, { isOutage: true })
+    const resumed = await this.#resume()
+    if (resumed !== null) {
+      const certificate = await this.#complete(resumed)
+      // The cluster may have been down for longer than the certificate has lived.
+      if (this.#lasts(certificate)) return { certificate, key: resumed.key }
+    }
+    const opened = await this.#open()
+    const certificate = await this.#complete(opened)
+    if (this.#lasts(certificate)) return { certificate, key: opened.key }
+    throw badCertificate(
+      `ends at ${new Date(certificate.notAfter).toISOString()}; is the clock of this node right?`,
+    )
+  }
+
+  /** The order of an earlier attempt; null if there is none that can still give a certificate. */
+  async #resume(): Promise<Open | null> {
+    const { id, solvers } = this.#wanted
+    const { production: ca } = this.#cas
+    const noted = this.#record.order
+    const key = this.#tenure.store.pendingKey(id)
+    const solver = solvers.find(({ type }) => type === noted?.challenge) ?? solvers[0]
+    if (noted === undefined || key === null || solver === undefined) return null
+    const account = await ca.account()
+    if (account.url !== noted.account) return null
+    const order = await ca
+      .ask((client, signal) => client.order(account, noted.url, signal), this.#patienceMs)
+      .catch((error) => (isRefusal(error) ? null : Promise.reject(error)))
+    if (order === null) return null
+    // An order that has expired is no failure. One that failed while nobody looked is, and `#complete` finds out why.
+    const isOver = (order.expiresAt ?? Number.POSITIVE_INFINITY) <= this.#tenure.clock.wall()
+    if (isOver && order.status !== 'valid' && order.status !== 'processing') return null
+    this.#tenure.log.info({ name: id, status: order.status }, 'resuming an order')
+    return { account, order, solver, key }
+  }
+
+  async #open(): Promise<Open> {
+    const { store, book, log } = this.#tenure
+    const { id: name, solvers, replaced } = this.#wanted
+    const { production: ca, staging } = this.#cas
+    const [proof, survey] = [this.#proof, this.#survey]
+    const solver = await proof.dryRun(solvers)
+    await ca.check(this.#patienceMs)
+    if (this.#record.isStaged) await validateAtStaging(staging, { name, proof, solver, survey }, this.#tenure)
+    const key = await newKey(survey.settings.keyType)
+    const isSuccessor =
+      replaced?.names.includes(name) && (replaced.directory ?? ca.directory) === ca.directory
+    const { account, order } = await proof.open(ca, isSuccessor && replaced ? replaced.chain : null)
+    if (order.names.join() !== name)
+      throw new OrderFailure({
+        code: 'ca-refuses',
+        message: `the CA made an order for "${order.names.join(', ')}"`,
+      })
+    await this.#note({ order: { url: order.url, account: account.url, challenge: solver.type } }, [
+      store.storingPendingKey(name, key),
+      book.removing('outage', 'ca'),
+    ])
+    log.info({ name, challenge: solver.type }, 'ordered a certificate')
+    return { account, order, solver, key }
+  }
+
+  async #complete(open: Open): Promise<Certificate> {
+    const { account, solver, key } = open
+    const { production: ca } = this.#cas
+    let { order } = open
+    const read: Request<Order> = (client, signal) => client.order(account, open.order.url, signal)
+    if (order.status === 'pending' || order.status === 'invalid') {
+      await this.#proof.authorize(ca, account, order, solver)
+      order = await this.#proof.poll(ca, read, ({ status }) => status !== 'pending')
+    }
+    if (order.status === 'ready') order = await this.#finalize({ ...open, order }, read)
+    if (order.status === 'processing') {
+      await wait(this.#tenure, Math.min(order.retryAfterMs ?? 0, MINUTE_MS))
+      order = await this.#proof.poll(ca, read, ({ status }) => status !== 'processing')
+    }
+    const { certificateUrl: url, problem, status } = order
+    if (status !== 'valid' || url === null) {
+      const message = `the CA has ended the order as ${status}${problem ? ` with ${problemText(problem)}` : ''}`
+      throw new OrderFailure({ code: 'ca-refuses', message }, { endsOrder: true })
+    }
+    const chain = await ca.ask((client, signal) => client.chain(account, url, signal), this.#patienceMs)
+    const certificate = readIssued(chain, this.#wanted.id, key, ca.directory)
+    await this.#awaitStart(certificate)
+    return certificate
+  }
+
+  /** A CA issues one certificate for an order however often it is asked, so after any doubt the order says what has happened. */
+  async #finalize({ account, order, key }: Open, read: Request<Order>): Promise<Order> {
+    const { production: ca } = this.#cas
+    for (let finalizings = 1; ; finalizings++) {
+      try {
+        return await ca.send(
+          (client, signal) => client.finalize(account, order, key, signal),
+          this.#patienceMs,
+        )
+      } catch (error) {
+        if (!isRefusal(error) && !isUnanswered(error)) throw error
+        await wait(this.#tenure, 1000)
+        const now = await ca.ask(read, this.#patienceMs)
+        if (now.status === 'processing' || now.status === 'valid') return now
+        if (now.status !== 'ready' || isRefusal(error) || finalizings === FINALIZINGS_MAX) throw error
+      }
+    }
+  }
+
+  /** One that is not valid yet would replace one that is. The order stays open, so a later attempt fetches the same one. */
+  async #awaitStart({ notBefore }: Certificate): Promise<void> {
+    const earlyMs = notBefore - this.#tenure.clock.wall()
+    if (earlyMs > MINUTE_MS) {
+      const from = `is valid only from ${new Date(notBefore).toISOString()}; is the clock of this node right?`
+      throw new OrderFailure(badCertificate(from).problem)
+    }
+    if (earlyMs > 0) await wait(this.#tenure, earlyMs)
+  }
+
+  #lasts({ notAfter }: Certificate): boolean {
+    return notAfter - this.#tenure.clock.wall() >= LEFT_MS_MIN
+  }
+
+  /** A write that was in doubt may still arrive, so each one names the record that it follows. */
+  async #note(change: Partial<Attempts>, beside: readonly KvOperation[]): Promise<void> {
+    const { book } = this.#tenure
+    const { id } = this.#wanted
+    const record = { ...this.#record, ...change }
+    this.#index = await commit(this.#tenure, [book.replacing('attempts', id, record, this.#index), ...beside])
+    this.#record = record
+  }
+}

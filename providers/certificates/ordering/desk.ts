@@ -1,0 +1,203 @@
+import { randomUUID } from 'node:crypto'
+import { domainToASCII } from 'node:url'
+import type { CallOptions, KvOperation } from '../../../consensus/client.ts'
+import { abortable } from '../../../runtime/wait.ts'
+import { sortedNames } from '../certificate.ts'
+import type { Book } from './book.ts'
+import { OrderingError } from './errors.ts'
+import { whyUnorderable } from './names.ts'
+import { statusOf } from './schedule.ts'
+import type { OrderSettings } from './settings.ts'
+import type { Ordering, OrderStatus, Problem, TrialResult } from './status.ts'
+import {
+  needsDns,
+  type OrderingCollaborators,
+  type Planned,
+  readFresh,
+  type Survey,
+  solversFor,
+  surveyOf,
+} from './survey.ts'
+import { TRIAL_MS_MAX } from './tidy.ts'
+
+const ASKED_MAX = 1000
+const TRIALS_MAX = 500
+const STORE_LAG_MS = 10_000
+const REFRESH_MS = 500
+const NO_END = new AbortController().signal
+
+/** Answers and passes on what operators ask, on any node. The holder of the lease finds their requests in the replicated state. */
+export class OrderDesk implements Ordering {
+  readonly #with: OrderingCollaborators
+
+  constructor(collaborators: OrderingCollaborators) {
+    this.#with = collaborators
+  }
+
+  /** The plan as this node sees it; null while ordering is off. */
+  async survey(): Promise<Survey | null> {
+    const { book, store, clock } = this.#with
+    const settings = this.#with.settings()
+    if (settings === null) return null
+    const records = await book.read('stale')
+    // The store follows a moment later, and a certificate that has just come would seem neither there nor ordered.
+    const isBehind = [...records.renewals].some(
+      ([id, { fingerprint, issuedAt }]) =>
+        clock.wall() - issuedAt < STORE_LAG_MS && store.certificates.get(id)?.fingerprint !== fingerprint,
+    )
+    if (isBehind) await store.refresh({ timeoutMs: REFRESH_MS }).catch(() => {})
+    return surveyOf(records, settings, this.#with, NO_END)
+  }
+
+  async orders(): Promise<readonly OrderStatus[]> {
+    const survey = await this.survey()
+    return survey?.plan.map((wanted) => statusOf(wanted, survey)) ?? []
+  }
+
+  async order(given: readonly string[], call: CallOptions): Promise<readonly OrderStatus[]> {
+    const { book, clock, solvers } = this.#with
+    const settings = this.#settings()
+    const names = cleaned(given)
+    for (const name of names) {
+      const isServed = async () =>
+        (await solversFor(name, settings, solvers, call.signal ?? NO_END)).length > 0
+      const reason =
+        whyUnorderable(name, settings.directory) ?? ((await isServed()) ? null : needsDns(name).message)
+      if (reason !== null) throw new OrderingError('ORD_BAD_NAME', `"${name}" cannot be ordered: ${reason}`)
+    }
+    const before = await readFresh(this.#with, call)
+    const asked = new Map([
+      ...before.asked,
+      ...names.map((name) => [name, { at: clock.wall(), index: 0 }] as const),
+    ])
+    if (asked.size > ASKED_MAX)
+      throw new OrderingError(
+        'ORD_TOO_MANY',
+        `at most ${ASKED_MAX} names can be ordered by hand; remove some`,
+      )
+    const survey = await this.#survey({ ...before, asked }, call)
+    const concerned = survey.plan.filter((wanted) => wanted.names.some((name) => names.includes(name)))
+    const failing = concerned.filter((wanted) => statusOf(wanted, survey).state === 'failing')
+    const request = (id: string) => ({
+      at: clock.wall(),
+      isRenewal: before.requests.get(id)?.isRenewal ?? false,
+    })
+    const operations = [
+      ...names.map((name) => book.setting('asked', name, { at: clock.wall() })),
+      ...failing.map(({ id }) => book.setting('requests', id, request(id))),
+    ]
+    return this.#submit(operations, concerned, call)
+  }
+
+  async renew(given: readonly string[], call: CallOptions): Promise<readonly OrderStatus[]> {
+    const { book, clock } = this.#with
+    this.#settings()
+    const { plan } = await this.#survey(await readFresh(this.#with, call), call)
+    const concerned = new Set(cleaned(given).flatMap((name) => renewable(name, plan)))
+    const operations = [...concerned].map(({ id }) =>
+      book.setting('requests', id, { at: clock.wall(), isRenewal: true }),
+    )
+    return this.#submit(operations, [...concerned], call)
+  }
+
+  async forget(given: readonly string[], call: CallOptions): Promise<readonly string[]> {
+    const { book } = this.#with
+    const { asked } = await book.read('consistent', call)
+    const names = cleaned(given).filter((name) => asked.has(name))
+    if (names.length > 0)
+      await book.write(
+        names.map((name) => book.removing('asked', name)),
+        call,
+      )
+    return names
+  }
+
+  async trial(given: readonly string[], signal: AbortSignal): Promise<readonly TrialResult[]> {
+    const { book, clock } = this.#with
+    this.#settings()
+    const trials = cleaned(given).map((name) => ({ id: randomUUID(), name }))
+    if (trials.length === 0) return []
+    let known = (await book.read('consistent', { signal })).trials
+    if (known.size + trials.length > TRIALS_MAX)
+      throw new OrderingError('ORD_TOO_MANY', `at most ${TRIALS_MAX} names can be tried at once; name fewer`)
+    const late = new AbortController()
+    const ended = AbortSignal.any([signal, late.signal])
+    const timer = clock.after(TRIAL_MS_MAX, () => late.abort())
+    let change = Promise.withResolvers<void>()
+    const unwatch = book.onChange(() => change.resolve())
+    try {
+      await book.write(
+        trials.map(({ id, name }) => book.setting('trials', id, { name, at: clock.wall() })),
+        { signal },
+      )
+      while (!ended.aborted && !trials.every(({ id }) => known.get(id)?.result)) {
+        await abortable(change.promise, ended).catch(() => {})
+        change = Promise.withResolvers()
+        known = (await book.read('stale')).trials
+      }
+    } finally {
+      timer.cancel()
+      unwatch()
+      // What this leaves behind, the holder removes.
+      await book
+        .write(
+          trials.map(({ id }) => book.removing('trials', id)),
+          {},
+        )
+        .catch(() => {})
+    }
+    const problem: Problem = {
+      code: 'order-failed',
+      message: 'the holder of the lease has not ended the trial in time',
+    }
+    return trials.map(
+      ({ id, name }) => known.get(id)?.result ?? { name, challenge: null, isStaged: false, problem },
+    )
+  }
+
+  async #submit(
+    operations: readonly KvOperation[],
+    concerned: readonly Planned[],
+    call: CallOptions,
+  ): Promise<readonly OrderStatus[]> {
+    await this.#with.book.write(operations, call)
+    const survey = await this.#survey(await readFresh(this.#with, call), call)
+    const ids = new Set(concerned.map(({ id }) => id))
+    return survey.plan.filter(({ id }) => ids.has(id)).map((wanted) => statusOf(wanted, survey))
+  }
+
+  #survey(book: Book, call: CallOptions): Promise<Survey> {
+    return surveyOf(book, this.#settings(), this.#with, call.signal ?? NO_END)
+  }
+
+  #settings(): OrderSettings {
+    const settings = this.#with.settings()
+    if (settings !== null) return settings
+    throw new OrderingError(
+      'ORD_OFF',
+      'ordering is off; turn it on with `constellation settings set certificates.email ADDRESS`',
+    )
+  }
+}
+
+/** The orders that an operator may mean by a name or by the id of a certificate. @throws OrderingError if there is none */
+function renewable(name: string, plan: readonly Planned[]): readonly Planned[] {
+  const meant = plan.filter(({ id, names, covers }) =>
+    [id, ...names, ...covers.map((each) => each.id)].includes(name),
+  )
+  const allowed = meant.filter(({ refusal }) => refusal === null)
+  if (allowed.length > 0) return allowed
+  const reason = meant[0]?.refusal?.message
+  if (reason !== undefined) throw new OrderingError('ORD_BAD_NAME', `"${name}" cannot be ordered: ${reason}`)
+  throw new OrderingError(
+    'ORD_NOT_WANTED',
+    `no router and no setting wants "${name}"; \`constellation certificates order\` asks for it`,
+  )
+}
+
+/** Names as people write them: with capitals, a dot at the end, or in other scripts. */
+function cleaned(names: readonly string[]): readonly string[] {
+  return sortedNames(
+    names.map((name) => (/^[ -~]*$/.test(name) ? name : domainToASCII(name) || name).replace(/\.$/, '')),
+  )
+}

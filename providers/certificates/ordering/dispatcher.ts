@@ -1,0 +1,231 @@
+import { once } from 'node:events'
+import { isDeepStrictEqual } from 'node:util'
+import { isConsensusError } from '../../../consensus/errors.ts'
+import { Loop } from '../../../runtime/loop.ts'
+import { Attempt } from './attempt.ts'
+import type { Book } from './book.ts'
+import { Ca } from './ca.ts'
+import { obsoleteOf } from './plan.ts'
+import { withdraw } from './proof.ts'
+import { askRenewalInfo, questionsOf } from './renewal-info.ts'
+import { PACE_MS, type Turn, turnOf } from './schedule.ts'
+import { digestOf, type OrderSettings } from './settings.ts'
+import { type Planned, readFresh, type Survey, surveyOf } from './survey.ts'
+import { commit, Interrupted, type Tenure, wait } from './tenure.ts'
+import { staleRecordsOf } from './tidy.ts'
+import { HOUR_MS, MINUTE_MS } from './timing.ts'
+import { type Cas, runTrial } from './trial.ts'
+
+/** How many jobs of each kind run at once. Urgent renewals have room of their own. */
+const JOBS_MAX = { attempt: 4, urgent: 4, trial: 4, withdrawal: 2, question: 1 }
+const BATCH = 32
+const RETRY_MS = 1000
+/** The wall clock may jump, and records grow stale. */
+const PAUSE_MS_MAX = HOUR_MS
+const WITHDRAW_AGAIN_MS = MINUTE_MS
+const WITHDRAWING_MS_MAX = HOUR_MS
+/** How soon an interrupted attempt must be resumed for its challenge to stay published meanwhile. */
+const HANDOVER_MS = 10_000
+
+interface DispatcherCollaborators extends Tenure {
+  readonly count: (result: string) => void
+  readonly watch: (wake: () => void) => readonly (() => void)[]
+}
+
+/** What one step works from. */
+interface Round {
+  readonly survey: Survey
+  readonly cas: Cas
+}
+
+/** Starts the jobs that are due, during one tenure of the lease. Two jobs with the same owner never overlap. */
+export class Dispatcher {
+  readonly #tenure: DispatcherCollaborators
+  readonly #loop: Loop
+  readonly #jobs = new Map<string, { readonly kind: keyof typeof JOBS_MAX; readonly done: Promise<void> }>()
+  /** The owners whose jobs ran when this step began. It may have read their records before their last write. */
+  #busy = new Set<string>()
+  #withdrawnAt = new Map<string, number>()
+  #cas: (Cas & { readonly digest: string }) | null = null
+
+  constructor(tenure: DispatcherCollaborators) {
+    this.#tenure = tenure
+    const { clock, watch } = tenure
+    this.#loop = new Loop(
+      { retryMs: RETRY_MS },
+      { watch, timers: clock, step: () => this.#step(), failed: (error) => this.#failed(error) },
+    )
+  }
+
+  /** Resolves when the signal of the tenure has aborted and all jobs have stopped. */
+  async run(): Promise<void> {
+    const { signal } = this.#tenure
+    this.#loop.start()
+    if (!signal.aborted) await once(signal, 'abort')
+    await this.#loop.stop()
+    await Promise.all([...this.#jobs.values()].map(({ done }) => done))
+  }
+
+  async #step(): Promise<number> {
+    const { signal, clock } = this.#tenure
+    this.#busy = new Set(this.#jobs.keys())
+    const book = await readFresh(this.#tenure, { signal })
+    const settings = this.#tenure.settings()
+    const times: number[] = []
+    let resumed: readonly string[] = []
+    if (settings !== null) {
+      const round = {
+        survey: await surveyOf(book, settings, this.#tenure, signal),
+        cas: this.#casOf(settings),
+      }
+      // New wishes must not go to the CA of the old settings.
+      if (!isDeepStrictEqual(settings, this.#tenure.settings())) return 0
+      this.#startTrials(round)
+      if (round.survey.wishes.gap === null) {
+        const turns = round.survey.plan
+          .filter(({ refusal }) => refusal === null)
+          .map((wanted) => ({ wanted, turn: turnOf(wanted, round.survey, digestOf(settings)) }))
+        times.push(...turns.map(({ turn }) => turn.at), ...this.#startQuestions(round))
+        await this.#startAttempts(turns, round)
+        await this.#tidy(round.survey)
+        resumed = turns.flatMap(({ wanted, turn }) =>
+          turn.attempts?.order && turn.attempts.unfinished > 0 && turn.at < clock.wall() + HANDOVER_MS
+            ? [wanted.id]
+            : [],
+        )
+      }
+      // What is due and has not begun waits for a job to end, which wakes the loop.
+      times.splice(0, times.length, ...times.filter((at) => at > round.survey.nowMs))
+    }
+    times.push(...this.#startWithdrawals(book, new Set(resumed)))
+    return times.reduce((ms, at) => Math.min(ms, Math.max(at - clock.wall(), 0)), PAUSE_MS_MAX)
+  }
+
+  /** Names that keep failing come last, so that they cannot keep the others waiting. */
+  async #startAttempts(turns: readonly { wanted: Planned; turn: Turn }[], round: Round): Promise<void> {
+    const { book, count } = this.#tenure
+    const { nowMs } = round.survey
+    const [next] = turns
+      .filter(
+        ({ wanted, turn }) =>
+          turn.at <= nowMs && this.#hasRoom(turn.isUrgent ? 'urgent' : 'attempt', wanted.id),
+      )
+      .sort(
+        (a, b) =>
+          (a.turn.attempts?.failures ?? 0) - (b.turn.attempts?.failures ?? 0) ||
+          (b.turn.attempts?.unfinished ?? 0) - (a.turn.attempts?.unfinished ?? 0) ||
+          (a.wanted.replaced?.notAfter ?? 0) - (b.wanted.replaced?.notAfter ?? 0),
+      )
+    if (next === undefined) return
+    const { wanted, turn } = next
+    const attempt = new Attempt(wanted, turn, round, this.#tenure)
+    const at = Math.max(round.survey.book.pace.get('attempts')?.at ?? 0, nowMs) + PACE_MS
+    // This write wakes the loop, and the next step begins the next attempt with the new pace.
+    await attempt.begin(turn.isPaced ? [book.setting('pace', 'attempts', { at })] : [])
+    this.#start(turn.isUrgent ? 'urgent' : 'attempt', wanted.id, async () => {
+      let result = 'interrupted'
+      try {
+        result = await attempt.run()
+      } finally {
+        count(result)
+      }
+    })
+  }
+
+  #startTrials(round: Round): void {
+    const { book } = this.#tenure
+    for (const [id, trial] of round.survey.book.trials) {
+      const owner = `trial/${id}`
+      if (trial.result !== undefined || !this.#hasRoom('trial', owner)) continue
+      this.#start('trial', owner, async () => {
+        const result = await runTrial({ name: trial.name, owner }, round, this.#tenure)
+        await commit(this.#tenure, [book.replacing('trials', id, { ...trial, result }, trial.index)])
+      })
+    }
+  }
+
+  #startQuestions({ survey, cas }: Round): readonly number[] {
+    if (survey.settings.problem !== null) return []
+    const questions = questionsOf(survey).toSorted((a, b) => a.at - b.at)
+    const due = questions.filter(({ at }) => at <= survey.nowMs).map(({ certificate }) => certificate)
+    if (due.length > 0 && this.#hasRoom('question', 'renewal/info'))
+      this.#start('question', 'renewal/info', () =>
+        askRenewalInfo(due.slice(0, BATCH), { survey, ca: cas.production }, this.#tenure),
+      )
+    return questions.map(({ at }) => at)
+  }
+
+  /** Withdraws the challenges that no job looks after. Answers when to look again. */
+  #startWithdrawals({ challenges }: Book, resumed: ReadonlySet<string>): readonly number[] {
+    const { solvers, clock, book } = this.#tenure
+    const now = clock.wall()
+    this.#withdrawnAt = new Map([...this.#withdrawnAt].filter(([, at]) => now - at < WITHDRAW_AGAIN_MS))
+    for (const [token, challenge] of challenges) {
+      const { owner, type, at } = challenge
+      if (resumed.has(owner) || this.#withdrawnAt.has(token) || !this.#hasRoom('withdrawal', owner)) continue
+      this.#withdrawnAt.set(token, now)
+      this.#start('withdrawal', owner, async () => {
+        const solver = solvers.find((each) => each.type === type)
+        if (solver !== undefined) await withdraw(this.#tenure, solver, challenge)
+        if (now - at > WITHDRAWING_MS_MAX) await commit(this.#tenure, [book.removing('challenges', token)])
+      })
+    }
+    return [...this.#withdrawnAt.values()].map((at) => at + WITHDRAW_AGAIN_MS)
+  }
+
+  async #tidy(survey: Survey): Promise<void> {
+    const { store, log } = this.#tenure
+    const isIdle = (id: string): boolean => !this.#busy.has(id) && !this.#jobs.has(id)
+    const obsolete = obsoleteOf(survey.plan, survey).filter(isIdle).slice(0, BATCH)
+    const keys = store.pending.filter((id) => isIdle(id) && !survey.book.attempts.get(id)?.order)
+    const operations = [
+      ...obsolete.map((id) => store.removing(id)),
+      ...keys.slice(0, BATCH).map((id) => store.storingPendingKey(id, null)),
+      ...staleRecordsOf(survey, this.#tenure).slice(0, BATCH),
+    ]
+    if (operations.length > 0) await commit(this.#tenure, operations)
+    for (const name of obsolete) log.info({ name }, 'removed a certificate that has expired or is replaced')
+  }
+
+  #hasRoom(kind: keyof typeof JOBS_MAX, owner: string): boolean {
+    if (this.#busy.has(owner) || this.#jobs.has(owner)) return false
+    return [...this.#jobs.values()].filter((job) => job.kind === kind).length < JOBS_MAX[kind]
+  }
+
+  #start(kind: keyof typeof JOBS_MAX, owner: string, job: () => Promise<void>): void {
+    const done = job()
+      .catch((error) => {
+        this.#failed(error)
+        // Its records may be as they were, so the next step would start it again at once.
+        return wait(this.#tenure, RETRY_MS).catch(() => {})
+      })
+      .finally(() => {
+        this.#jobs.delete(owner)
+        this.#loop.wake()
+      })
+    this.#jobs.set(owner, { kind, done })
+  }
+
+  #casOf(settings: OrderSettings): Cas {
+    const { directory, stagingDirectory: staging } = settings
+    const digest = digestOf(settings)
+    // The store keeps one account for each origin.
+    const isApart = staging !== null && new URL(staging).origin !== new URL(directory).origin
+    if (this.#cas?.digest !== digest)
+      this.#cas = {
+        digest,
+        production: new Ca(directory, settings, this.#tenure),
+        staging: isApart ? new Ca(staging, settings, this.#tenure) : null,
+      }
+    return this.#cas
+  }
+
+  #failed(err: unknown): void {
+    const { signal, log } = this.#tenure
+    if (signal.aborted) return
+    log[err instanceof Interrupted || isConsensusError(err) ? 'debug' : 'warn'](
+      { err },
+      'ordering was interrupted',
+    )
+  }
+}

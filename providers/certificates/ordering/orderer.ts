@@ -1,0 +1,49 @@
+import type { Logger } from 'pino'
+import type { Registry } from 'prom-client'
+import type { HeldLease } from '../../../consensus/client.ts'
+import { Listeners } from '../../../runtime/listeners.ts'
+import { MetricGroup } from '../../../runtime/metrics.ts'
+import type { AcmeCollaborators } from '../../acme/exchange.ts'
+import { Dispatcher } from './dispatcher.ts'
+import type { OrderingCollaborators } from './survey.ts'
+
+/** The lease whose holder orders. */
+export const ORDERING_LEASE = 'certificates'
+
+interface OrdererCollaborators extends OrderingCollaborators, Partial<Pick<AcmeCollaborators, 'send'>> {
+  readonly log: Logger
+  readonly metrics?: Registry
+}
+
+/** Orders and renews the cluster's certificates while this node holds the lease. It keeps nothing that the next holder would miss. */
+export class Orderer {
+  readonly #with: OrdererCollaborators
+  readonly #wakers = new Listeners<[]>()
+  readonly #count: (result: string) => void
+
+  constructor(collaborators: OrdererCollaborators) {
+    this.#with = collaborators
+    const attempts = new MetricGroup(collaborators.metrics, 'constellation_certificates_').counter(
+      'attempts_total',
+      'Attempts of this node to get a certificate, by result: issued, interrupted, or the code of a finding',
+      ['result'],
+    )
+    this.#count = (result) => attempts.inc({ result })
+  }
+
+  /** Call it when the wishes or the settings have changed. */
+  wake(): void {
+    this.#wakers.notify()
+  }
+
+  /** The task for `whileHeld`. It resolves when the signal has aborted and all work has stopped. */
+  async run(lease: HeldLease, signal: AbortSignal): Promise<void> {
+    const { book, store } = this.#with
+    const dispatcher = new Dispatcher({
+      ...this.#with,
+      ...{ lease, signal, count: this.#count },
+      watch: (wake) => [book.onChange(wake), store.onChange(wake), this.#wakers.add(wake)],
+    })
+    await dispatcher.run()
+  }
+}

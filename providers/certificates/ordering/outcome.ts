@@ -1,0 +1,59 @@
+import type { KvOperation } from '../../../consensus/client.ts'
+import type { Certificate } from '../certificate.ts'
+import type { Attempts } from './book.ts'
+import type { OrderFailure } from './failure.ts'
+import { limitName, type Planned, type Survey } from './survey.ts'
+import { interrupt, type Tenure } from './tenure.ts'
+import { type Renewal, retryMs } from './timing.ts'
+
+/** So many failures give the longest pause. */
+const FAILURES_COSTLY = 10
+
+/** The record of a failed attempt, and what else to write with it. @throws Interrupted */
+export async function consequencesOf(
+  { problem, consequences }: OrderFailure,
+  { id, replaced }: Planned,
+  before: Attempts,
+  { book, store, clock, signal }: Tenure,
+): Promise<{ readonly record: Attempts; readonly operations: readonly KvOperation[] }> {
+  const { isOutage, limit, endsOrder, validation, isCostly } = consequences
+  const { directory, settings, attemptAt } = before
+  const known = await book.read('consistent', { signal }).catch(interrupt)
+  const now = clock.wall()
+  const failures = before.failures + 1
+  const operations: KvOperation[] = endsOrder ? [store.storingPendingKey(id, null)] : []
+  if (limit !== undefined) {
+    // The limit of a domain spares renewals, but not the one that the CA has just refused.
+    for (const scope of limit.scope.startsWith('domain/')
+      ? [limit.scope, `name/${id}` as const]
+      : [limit.scope]) {
+      const name = limitName(directory, scope)
+      const until = Math.max(now + limit.ms, known.limits.get(name)?.until ?? 0)
+      operations.push(book.setting('limits', name, { until, problem }))
+    }
+  }
+  if (isOutage) {
+    const last = known.outage.get('ca')
+    const isSame = last?.directory === directory && last.settings === settings
+    // Attempts that ran side by side have met the same failure.
+    const count = isSame ? last.failures + Number(last.at < attemptAt) : 1
+    operations.push(book.setting('outage', 'ca', { directory, settings, failures: count, at: now, problem }))
+  }
+  const record = {
+    ...before,
+    ...{ failures, unfinished: 0, problem, isStaged: before.isStaged || validation !== undefined },
+    nextAttemptAt: now + retryMs(isCostly ? failures + FAILURES_COSTLY : failures, replaced, now),
+    order: endsOrder ? undefined : before.order,
+  }
+  return { record, operations }
+}
+
+/** What to note about a certificate that has just come. */
+export function renewalAfter({ id, fingerprint }: Certificate, survey: Survey, nowMs: number): Renewal {
+  const { certificates, renewals, book, settings } = survey
+  const old = certificates.get(id)
+  const { issuedAt = 0, early = 0 } = renewals.get(id) ?? {}
+  const isAdvised = old?.directory === settings.directory && !book.requests.get(id)?.isRenewal
+  const isEarly = isAdvised && nowMs - issuedAt < (old.notAfter - issuedAt) / 3
+  return { fingerprint, issuedAt: nowMs, early: isEarly ? early + 1 : 0, askAt: nowMs }
+}

@@ -1,0 +1,179 @@
+import { randomBytes } from 'node:crypto'
+import { AcmeError } from '../../acme/errors.ts'
+import { keyAuthorization } from '../../acme/keys.ts'
+import { problemText } from '../../acme/problem.ts'
+import type { AcmeAccount, Authorization, Order } from '../../acme/types.ts'
+import { type Ca, isAboutAccount, isRefusal, isUnanswered, type Request } from './ca.ts'
+import { failureOf, OrderFailure } from './failure.ts'
+import { baseOf } from './names.ts'
+import type { Challenge, Solver } from './solver.ts'
+import type { Problem } from './status.ts'
+import { commit, passInterruption, type Tenure, wait } from './tenure.ts'
+import { MINUTE_MS } from './timing.ts'
+
+const POLL_MS_FIRST = 250
+const POLL_MS_MAX = 5000
+const POLLING_MS_MAX = 3 * MINUTE_MS
+const TELLINGS_MAX = 3
+
+interface ProofOptions {
+  /** The name or wildcard to prove. */
+  readonly name: string
+  /** What the records of its challenges belong to. */
+  readonly owner: string
+  readonly profile: string | null
+  /** How long each answer of the CA may take. */
+  readonly patienceMs?: number
+}
+
+/** Shows that the cluster controls one name: to itself, or to a CA. Each call throws what `failureOf` reads, or Interrupted. */
+export class Proof {
+  readonly #options: ProofOptions
+  readonly #tenure: Tenure
+
+  constructor(options: ProofOptions, tenure: Tenure) {
+    this.#options = options
+    this.#tenure = tenure
+  }
+
+  /** Answers the first of the solvers that can publish a made-up challenge. No CA is asked. */
+  async dryRun(solvers: readonly Solver[]): Promise<Solver> {
+    const { name } = this.#options
+    const problems: Problem[] = []
+    for (const solver of solvers) {
+      const [token = '', thumbprint] = [0, 1].map(() => randomBytes(32).toString('base64url'))
+      try {
+        await this.#presenting(solver, { token, keyAuthorization: `${token}.${thumbprint}` }, async () => {})
+        if (problems[0])
+          this.#tenure.log.warn({ name, ...problems[0] }, 'DNS-01 does not work; using HTTP-01')
+        return solver
+      } catch (error) {
+        passInterruption(this.#tenure, error)
+        problems.push(failureOf(error, name).problem)
+      }
+    }
+    const [first = { code: 'order-failed', message: 'no challenge can be answered' }, also] = problems
+    throw new OrderFailure({ ...first, ...(also && { also }) })
+  }
+
+  /** Opens an order, with a new account if the CA has forgotten the old one. @param replaces the chain that it renews */
+  async open(ca: Ca, replaces: string | null): Promise<{ account: AcmeAccount; order: Order }> {
+    const { name, profile, patienceMs } = this.#options
+    const open = async (account: AcmeAccount, replaces: string | null) => ({
+      account,
+      order: await ca.send(
+        (client, signal) => client.newOrder(account, { names: [name], profile, replaces }, signal),
+        patienceMs,
+      ),
+    })
+    const account = await ca.account()
+    try {
+      return await open(account, replaces)
+    } catch (error) {
+      const successor = isAboutAccount(error) ? await ca.successorOf(account) : null
+      // Some CAs answer a certificate that they do not know with a server error.
+      const isFault = isUnanswered(error) && error instanceof AcmeError && error.type === 'serverInternal'
+      if (successor === null && !(replaces !== null && (isRefusal(error) || isFault))) throw error
+      return open(successor ?? account, null)
+    }
+  }
+
+  /** Has the CA validate what the order still lacks. It goes on wherever an earlier holder has stopped. */
+  async authorize(ca: Ca, account: AcmeAccount, order: Order, solver: Solver): Promise<void> {
+    const { name, patienceMs } = this.#options
+    for (const url of order.authorizationUrls) {
+      const read: Request<Authorization> = (client, signal) => client.authorization(account, url, signal)
+      let authorization = await ca.ask(read, patienceMs)
+      if (authorization.name !== baseOf(name)) throw refusal(`the CA wants proof of "${authorization.name}"`)
+      if (authorization.status === 'pending') {
+        const challenge = authorization.challenges.find(({ type }) => type === solver.type)
+        if (challenge === undefined) throw refusal(`the CA does not offer ${solver.type} for it`)
+        const { token } = challenge
+        const answer = { token, keyAuthorization: keyAuthorization(token, account.key) }
+        authorization = await this.#presenting(solver, answer, async () => {
+          if (challenge.status === 'pending') await this.#tell(ca, account, challenge.url, read)
+          return this.poll(ca, read, ({ status }) => status !== 'pending')
+        })
+      }
+      const { status, problem } = authorization
+      if (status === 'valid') continue
+      const message = `the CA's check of ${solver.type} ${problem ? `failed with ${problemText(problem)}` : `is ${status}`}`
+      const consequences = {
+        endsOrder: true,
+        ...(status === 'invalid' && { validation: problem?.type ?? '' }),
+      }
+      throw new OrderFailure({ code: 'ca-validation-failed', message }, consequences)
+    }
+  }
+
+  /** Asks until the answer is final, as often as the CA wants, and for three minutes at most. */
+  async poll<T extends { readonly status: string; readonly retryAfterMs: number | null }>(
+    ca: Ca,
+    read: Request<T>,
+    isFinal: (answer: T) => boolean,
+  ): Promise<T> {
+    const { clock } = this.#tenure
+    const { name, patienceMs = Number.POSITIVE_INFINITY } = this.#options
+    const deadline = clock.now() + Math.min(POLLING_MS_MAX, 2 * patienceMs)
+    for (let ownMs = POLL_MS_FIRST; ; ownMs = Math.min(2 * ownMs, POLL_MS_MAX)) {
+      const answer = await ca.ask(read, patienceMs)
+      if (isFinal(answer)) return answer
+      const { status, retryAfterMs: ms } = answer
+      const pauseMs = Math.max(ms ?? 0, ownMs)
+      if (clock.now() + pauseMs > deadline)
+        throw new OrderFailure(
+          { code: 'ca-unreachable', message: `the CA takes long: the order is still ${status}` },
+          // A certificate may come of an order in any other state, and a new order would make a second one.
+          { endsOrder: status === 'pending' && !ms, ...(ms && { limit: { scope: `name/${name}`, ms } }) },
+        )
+      await wait(this.#tenure, pauseMs)
+    }
+  }
+
+  /** The CA may have been told already, by a dead holder or by a request whose answer was lost. Its authorization knows. */
+  async #tell(ca: Ca, account: AcmeAccount, url: string, read: Request<Authorization>): Promise<void> {
+    const { patienceMs } = this.#options
+    for (let tellings = 1; ; tellings++) {
+      try {
+        return await ca.send((client, signal) => client.validate(account, url, signal), patienceMs)
+      } catch (error) {
+        if (!isRefusal(error) && !isUnanswered(error)) throw error
+        await wait(this.#tenure, 1000)
+        const { status, challenges } = await ca.ask(read, patienceMs)
+        if (status !== 'pending' || challenges.some((each) => each.url === url && each.status !== 'pending'))
+          return
+        if (tellings === TELLINGS_MAX) throw error
+      }
+    }
+  }
+
+  /** The record comes first and goes last, so that the next holder withdraws what this one could not. */
+  async #presenting<T>(solver: Solver, answer: Omit<Challenge, 'name'>, work: () => Promise<T>): Promise<T> {
+    const { book, lease, signal, clock } = this.#tenure
+    const { name, owner } = this.#options
+    const challenge = { name: baseOf(name), ...answer }
+    const record = { ...challenge, type: solver.type, owner, at: clock.wall() }
+    await commit(this.#tenure, [book.setting('challenges', challenge.token, record)])
+    const outcome = solver.present([challenge], lease, signal).then(work)
+    // After an interruption the CA may still be looking, and the next attempt takes the challenge over.
+    await outcome.catch((error) => passInterruption(this.#tenure, error))
+    await withdraw(this.#tenure, solver, challenge)
+    return outcome
+  }
+}
+
+/** Removes an answer and its record. If the solver fails, the record stays for a later try. @throws Interrupted */
+export async function withdraw(tenure: Tenure, solver: Solver, challenge: Challenge): Promise<void> {
+  const { name, token, keyAuthorization } = challenge
+  try {
+    await solver.withdraw([{ name, token, keyAuthorization }], tenure.lease, tenure.signal)
+  } catch (err) {
+    passInterruption(tenure, err)
+    return tenure.log.warn({ err, name, challenge: solver.type }, 'cannot withdraw a challenge')
+  }
+  await commit(tenure, [tenure.book.removing('challenges', token)])
+}
+
+function refusal(message: string): OrderFailure {
+  return new OrderFailure({ code: 'ca-refuses', message }, { endsOrder: true })
+}

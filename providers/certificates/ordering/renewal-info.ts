@@ -1,0 +1,68 @@
+import type { KvOperation } from '../../../consensus/client.ts'
+import type { Certificate } from '../certificate.ts'
+import { type Ca, isRefusal } from './ca.ts'
+import { failureOf } from './failure.ts'
+import { limitName, type Survey } from './survey.ts'
+import { commit, passInterruption, type Tenure } from './tenure.ts'
+import { HOUR_MS, type Renewal } from './timing.ts'
+
+const ASK_AGAIN_MS = 12 * HOUR_MS
+const PAUSE_AFTER_FAILURE_MS = HOUR_MS
+
+/** When to ask the CA about each certificate that covers a wanted name and may be one of its own. Pure. */
+export function questionsOf(
+  survey: Survey,
+): readonly { readonly certificate: Certificate; readonly at: number }[] {
+  const { plan, settings, book } = survey
+  const pauses = (['renewal-info', 'account'] as const).map(
+    (scope) => book.limits.get(limitName(settings.directory, scope))?.until ?? 0,
+  )
+  return [...new Set(plan.flatMap(({ covers, refusal }) => (refusal === null ? covers : [])))]
+    .filter(({ directory }) => directory === null || directory === settings.directory)
+    .map((certificate) => ({ certificate, at: Math.max(renewalOf(certificate, survey).askAt, ...pauses) }))
+}
+
+/** Asks when to renew these certificates, and notes the answers. After a failure the last advice stays. @throws Interrupted */
+export async function askRenewalInfo(
+  certificates: readonly Certificate[],
+  { survey, ca }: { readonly survey: Survey; readonly ca: Ca },
+  tenure: Tenure,
+): Promise<void> {
+  const { book, clock, log } = tenure
+  const operations: KvOperation[] = []
+  for (const certificate of certificates) {
+    const { id, chain } = certificate
+    const before = renewalOf(certificate, survey)
+    try {
+      // The CA refuses to speak about a certificate of another one.
+      const info = await ca
+        .ask((client, signal) => client.renewalInfo(chain, signal))
+        .catch((error) => (isRefusal(error) ? null : Promise.reject(error)))
+      const askAt = clock.wall() + (info?.retryAfterMs ?? ASK_AGAIN_MS)
+      const advice = info && { window: { start: info.start, end: info.end } }
+      const index = survey.book.renewals.get(id)?.index ?? 0
+      operations.push(book.replacing('renewals', id, { ...before, askAt, ...advice }, index))
+      if (info?.explanationUrl && info.start !== before.window?.start)
+        log.warn(
+          { name: id, explanation: info.explanationUrl },
+          'the CA has moved the renewal of a certificate',
+        )
+    } catch (error) {
+      passInterruption(tenure, error)
+      const { problem, consequences } = failureOf(error, id)
+      const until = clock.wall() + (consequences.limit?.ms ?? PAUSE_AFTER_FAILURE_MS)
+      operations.push(book.setting('limits', limitName(ca.directory, 'renewal-info'), { until, problem }))
+      // The others come first next time, in case the CA fails only for this one.
+      const index = survey.book.renewals.get(id)?.index ?? 0
+      operations.push(book.replacing('renewals', id, { ...before, askAt: until + 1 }, index))
+      log.warn({ name: id, ...problem }, 'cannot get renewal information')
+      break
+    }
+  }
+  await commit(tenure, operations)
+}
+
+function renewalOf({ id, fingerprint }: Certificate, { renewals }: Survey): Renewal {
+  const renewal = renewals.get(id)
+  return renewal?.fingerprint === fingerprint ? renewal : { fingerprint, issuedAt: 0, early: 0, askAt: 0 }
+}

@@ -1,0 +1,89 @@
+import type { Book } from './book.ts'
+import { baseOf } from './names.ts'
+import type { OrderStatus, Problem } from './status.ts'
+import { limitName, type Planned, type Scope, type Survey } from './survey.ts'
+import { isUrgent, retryMs } from './timing.ts'
+
+/** Let's Encrypt allows an account 300 orders at once, and then one each 36 s. */
+export const PACE_MS = 36_000
+const PACE_BURST = 200
+
+/** When the next attempt for a certificate may begin. */
+export interface Turn {
+  /** It needs a new certificate now, or an operator has asked for one. */
+  readonly isDue: boolean
+  /** Milliseconds since the epoch; perhaps long past. */
+  readonly at: number
+  readonly isUrgent: boolean
+  /** It counts against the pace of new orders. */
+  readonly isPaced: boolean
+  /** What the attempt waits for, or what the last one met; null once an operator has asked for another. */
+  readonly problem: Problem | null
+  /** Those at the present CA. */
+  readonly attempts: ReturnType<Book['attempts']['get']>
+}
+
+/**
+ * Pure. A request of an operator and a change of the settings end the cluster's own backoff, and never a pause that the CA has asked for.
+ * @param digest of the settings; null on a node whose files may differ from the holder's
+ */
+export function turnOf(wanted: Planned, survey: Survey, digest: string | null): Turn {
+  const { book, settings, nowMs } = survey
+  const { id, replaced } = wanted
+  const ofThisCa = <T extends { readonly directory: string }>(record: T | undefined): T | undefined =>
+    record?.directory === settings.directory ? record : undefined
+  const attempts = ofThisCa(book.attempts.get(id))
+  const outage = ofThisCa(book.outage.get('ca'))
+  const request = book.requests.get(id)
+  const isAsked = request !== undefined && request.index !== attempts?.request
+  const counts = (record: { readonly settings: string }): boolean =>
+    !isAsked && (digest === null || digest === record.settings)
+
+  const waits: { readonly until: number; readonly problem?: Problem | undefined }[] = []
+  if (attempts && counts(attempts)) waits.push({ until: attempts.nextAttemptAt, problem: attempts.problem })
+  const own = waits[0]?.problem
+  if (outage && counts(outage))
+    waits.push({ until: outage.at + retryMs(outage.failures, replaced, outage.at), problem: outage.problem })
+  for (const scope of scopesOf(wanted, survey)) {
+    const limit = book.limits.get(limitName(settings.directory, scope))
+    if (limit !== undefined && limit.until > nowMs) waits.push(limit)
+  }
+  const urgent = replaced !== null && isUrgent(replaced, nowMs)
+  const dueAt = request?.isRenewal ? 0 : wanted.dueAt
+  const isPaced = !urgent && !isAsked && attempts?.order === undefined
+  const pacedAt = isPaced ? (book.pace.get('attempts')?.at ?? 0) - (PACE_BURST - 1) * PACE_MS : 0
+  const longest = waits.filter(({ problem }) => problem).sort((a, b) => b.until - a.until)[0]
+  const isOutage = longest?.problem === outage?.problem
+  return {
+    isDue: dueAt <= nowMs,
+    at: Math.max(dueAt, pacedAt, ...waits.map(({ until }) => until)),
+    isUrgent: urgent,
+    isPaced,
+    problem: (isOutage && (longest?.until ?? 0) <= nowMs ? own : undefined) ?? longest?.problem ?? null,
+    attempts,
+  }
+}
+
+/** What people see of a wanted certificate. Pure. */
+export function statusOf(wanted: Planned, survey: Survey): OrderStatus {
+  const { id, names, wantedBy, covers, replaced, dueAt, refusal, solvers } = wanted
+  const { isDue, at, problem, attempts } = turnOf(wanted, survey, null)
+  const status = {
+    ...{ id, names, wantedBy, coveredBy: covers.map((cover) => cover.id) },
+    challenge: attempts?.order?.challenge ?? solvers[0]?.type ?? null,
+    renewAt: replaced === null ? null : dueAt,
+    ...{ nextAttemptAt: null, failures: 0, problem: null },
+  }
+  if (!isDue) return { ...status, state: 'valid' }
+  if (refusal !== null) return { ...status, state: 'refused', problem: refusal }
+  const tried = { ...status, failures: attempts?.failures ?? 0, problem }
+  if ((attempts?.unfinished ?? 0) > 0) return { ...tried, state: 'ordering' }
+  return { ...tried, state: problem ? 'failing' : 'waiting', nextAttemptAt: Math.max(at, survey.nowMs) }
+}
+
+/** A limit for a domain counts new certificates, and leaves out renewals. */
+function scopesOf({ id }: Planned, { certificates, settings }: Survey): readonly Scope[] {
+  const isRenewal = certificates.get(id)?.directory === settings.directory
+  const labels = isRenewal ? [] : baseOf(id).split('.')
+  return ['account', `name/${id}`, ...labels.map((_, at): Scope => `domain/${labels.slice(at).join('.')}`)]
+}

@@ -1,0 +1,32 @@
+import type { KvOperation } from '../../../consensus/client.ts'
+import type { CertificateStore } from '../store.ts'
+import type { OrderBook, Records } from './book.ts'
+import type { Survey } from './survey.ts'
+import { DAY_MS, MINUTE_MS } from './timing.ts'
+
+/** A name that goes and comes back within this time finds its backoff and its open order. No CA keeps an order for longer. */
+const ATTEMPTS_KEPT_MS = 7 * DAY_MS
+/** A renewal by hand that keeps failing is given up after this time, and the certificate is renewed when it is due. */
+const REQUESTS_KEPT_MS = DAY_MS
+/** Nobody waits longer for a trial. */
+export const TRIAL_MS_MAX = 10 * MINUTE_MS
+
+/** The operations that remove the records that nothing needs any more. Pure. */
+export function staleRecordsOf(
+  { book: records, plan, certificates, nowMs }: Survey,
+  { book, store }: { readonly book: OrderBook; readonly store: CertificateStore },
+): readonly KvOperation[] {
+  const stale = <K extends keyof Records>(kind: K, isStale: (record: Records[K], name: string) => boolean) =>
+    [...records[kind]]
+      .filter(([name, record]) => isStale(record, name))
+      .map(([name, { index }]) => book.removing(kind, name, index))
+  const due = new Set(plan.flatMap(({ id, dueAt }) => (dueAt <= nowMs ? [id] : [])))
+  return [
+    ...stale('attempts', ({ attemptAt }, id) => !due.has(id) && nowMs - attemptAt > ATTEMPTS_KEPT_MS),
+    ...stale('requests', ({ at }) => nowMs - at > REQUESTS_KEPT_MS),
+    ...stale('renewals', (_, id) => !certificates.has(id) && !store.locked.includes(id)),
+    ...stale('limits', ({ until }) => until <= nowMs),
+    ...stale('outage', ({ at }) => nowMs - at > DAY_MS),
+    ...stale('trials', ({ at }) => nowMs - at > TRIAL_MS_MAX),
+  ]
+}
