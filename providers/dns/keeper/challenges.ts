@@ -8,18 +8,10 @@ import { isAddress, type Ownership, planZone, type Step } from '../plan/planner.
 import { type Shadow, shadowsIn, standInsFor } from '../plan/stand-ins.ts'
 import type { DnsWriter, FencingContext, Refusal, StandingRecord, TextEdit, ZoneReading } from '../writer.ts'
 import { EDITED, subjectOf } from '../writing/obstacles.ts'
-import { ChallengeMemory, type Entry, OPEN_MS_MAX } from './challenge-memory.ts'
+import { ChallengeMemory, type Entry } from './challenge-memory.ts'
+import { LateValues } from './late-values.ts'
 import type { GuardedCall } from './memory.ts'
 import type { ChallengeRequest, ChallengeValue, Verdict } from './requests.ts'
-
-/**
- * A write without an answer may take effect after its value was withdrawn. For so long the stand-ins wait for it, and for so long the
- * rounds look for it. An atomic writer makes the write depend on the stand-ins, and its server refuses earlier holders.
- */
-const LATE = {
-  atomic: { standInsMs: 0, watchMs: 30_000 },
-  other: { standInsMs: 60_000, watchMs: OPEN_MS_MAX },
-}
 
 interface ChallengesCollaborators {
   readonly client: ConsensusClient
@@ -43,14 +35,13 @@ export class Challenges {
   readonly #policy: ZonePolicy
   readonly #log: Logger
   readonly #memory: ChallengeMemory
+  readonly #late: LateValues
   /** The values that this round is asked to write. A round that nobody asked for only removes. */
   #asked: readonly ChallengeValue[] = []
   /** By the name of the challenge, as of this round. */
   readonly #shadows = new Map<string, Shadow>()
   readonly #verdicts = new Map<string, Omit<Verdict, 'name'>>()
   #stuck: readonly Problem[] = []
-  /** Before the fence is raised, an earlier holder may write a value that the reading lacks. */
-  #isFenced = false
   #hasWritten = false
 
   constructor(
@@ -61,6 +52,7 @@ export class Challenges {
     this.#policy = policy
     this.#log = collaborators.log
     this.#memory = new ChallengeMemory(writer, collaborators)
+    this.#late = new LateValues(writer.isAtomic)
   }
 
   /** What became of each name that the last round was asked for. A name that waits for its stand-ins is missing. */
@@ -93,6 +85,10 @@ export class Challenges {
     await this.#memory.load(cluster, signal)
     if (request !== null) this.#memory.take(request)
     this.#asked = request?.add ?? []
+    this.#late.keep(
+      this.#memory.entries,
+      this.#asked.filter((value) => !this.#memory.wasStored(value)),
+    )
     this.#shadows.clear()
     this.#verdicts.clear()
     this.#hasWritten = false
@@ -162,7 +158,6 @@ export class Challenges {
     fencing: FencingContext,
     signal: AbortSignal,
   ): Promise<void> {
-    this.#isFenced = true
     const stuck: Problem[] = []
     const stands = standsIn(reading.records)
     for (const [name, entries] of Map.groupBy(this.#memory.entries, nameOf)) {
@@ -182,18 +177,20 @@ export class Challenges {
   }
 
   #findShadows(records: readonly StandingRecord[], lasting: readonly StandingRecord[]): void {
-    const [memory, writer] = [this.#memory, this.#writer]
-    const { standInsMs, watchMs } = writer.isAtomic ? LATE.atomic : LATE.other
+    const [memory, late, writer] = [this.#memory, this.#late, this.#writer]
     const stands = standsIn(records)
-    const isGone = (entry: Entry): boolean => this.#isFenced && !entry.isOpen && !stands(entry)
+    const isGone = (entry: Entry): boolean => !entry.isOpen && !stands(entry)
+    memory.forget((entry) => isGone(entry) && !late.mayAppear(entry), 0)
+    memory.forget(isGone, late.watchMs)
     const shadowOf = shadowsIn(lasting, writer.zone)
-    memory.forget(isGone, watchMs)
-    for (const [name, entries] of Map.groupBy(memory.entries, nameOf)) {
-      const shadow = shadowOf(name)
-      const obstacle = obstacleToChallenge(name, shadow, { writer, policy: this.#policy, records })
+    for (const name of new Set(memory.entries.map(nameOf))) {
+      const obstacle = obstacleToChallenge(name, shadowOf(name), { writer, policy: this.#policy, records })
       if (obstacle !== null) this.#refuse(name, obstacle)
-      else if (shadow !== null && entries.some((entry) => !isGone(entry) || memory.ageOf(entry) < standInsMs))
-        this.#shadows.set(name, shadow)
+    }
+    for (const entry of memory.entries) {
+      const shadow = shadowOf(entry.name)
+      if (shadow !== null && (!isGone(entry) || memory.ageOf(entry) < late.standInsMs))
+        this.#shadows.set(entry.name, shadow)
     }
   }
 
@@ -230,7 +227,10 @@ export class Challenges {
     const { name, add, remove } = edit
     if (add.length + remove.length === 0) return { result: 'written', detail: '' }
     try {
+      const named = (value: string): ChallengeValue => ({ name, value })
+      const answered = this.#late.sending(add.map(named), remove.map(named))
       const obstacle = await this.#writer.editChallenge(edit, reading, fencing, signal)
+      answered(obstacle === null)
       if (obstacle !== null) return obstacle === EDITED ? null : { result: 'refused', detail: obstacle.why }
     } catch (error) {
       if (!(error instanceof DnsWriterError) || !['DNS_DENIED', 'DNS_UNAVAILABLE'].includes(error.code))

@@ -28,7 +28,7 @@ export async function readByQueries(
   const inFull = new Set(
     names
       .filter(isChallengeName)
-      .flatMap((name) => [name, ...namesAbove(name, connection.zone).flatMap((each) => [each, `*.${each}`])]),
+      .flatMap((name) => namesAbove(name, connection.zone).flatMap((each) => [each, `*.${each}`])),
   )
   for (const name of new Set(names)) {
     if (!isWritableName(name, connection.zone)) continue
@@ -49,6 +49,7 @@ async function recordsAbout(
   const exists = alias.rcode === 'NOERROR' && (await isInUse(connection, name))
   const aliases = exists ? alias.records.filter((record) => record.name === name) : []
   const found = [...aliases]
+  if (isChallengeName(name)) return exists && aliases.length === 0 ? connection.lookUp(name, 'TXT') : aliases
   if (isInFull && exists && aliases.length === 0) {
     // A server may answer ANY with one type alone (RFC 8482).
     for (const type of ['ANY', 'TXT', 'MX'] as const)

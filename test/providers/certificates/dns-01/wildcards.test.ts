@@ -1,8 +1,8 @@
 // @long
-import { Resolver } from 'node:dns/promises'
+
 import t, { type Test } from 'tap'
 import { host, POLICY, ZONE } from '../../dns/keeper/world.ts'
-import { BIND_MISSING, type Bind } from '../../dns/servers/bind.ts'
+import { BIND_MISSING } from '../../dns/servers/bind.ts'
 import {
   at,
   challenge,
@@ -14,6 +14,7 @@ import {
   txtName,
   WITHOUT_RESOLVER,
 } from './scene.ts'
+import { addressesOf, askAllTheWhile } from './visitor.ts'
 
 const needsBind = { skip: BIND_MISSING }
 const [N1, N2] = ['192.0.2.1', '192.0.2.2']
@@ -22,38 +23,11 @@ const HIDES = 'dns-challenge-hides-name'
 async function start(t: Test, options: Parameters<typeof startZone>[0] = {}, policy = POLICY) {
   const bind = await startZone(options)
   t.teardown(() => bind.stop())
-  const scene = new Scene(bind.writer(), WITHOUT_RESOLVER, { policy })
+  const scene = new Scene(bind.writer({ server: { host: '127.0.0.1', port: bind.port } }), WITHOUT_RESOLVER, {
+    policy,
+  })
   await scene.pass(2)
   return { bind, scene }
-}
-
-function addressesOf(bind: Bind, name: string, family: 4 | 6 = 4): Promise<string> {
-  const resolver = new Resolver({ timeout: 5000, tries: 2 })
-  resolver.setServers([`127.0.0.1:${bind.port}`])
-  return (family === 4 ? resolver.resolve4(name) : resolver.resolve6(name)).then(String, ({ code }) => code)
-}
-
-/** A client that asks for these names all the while. Its end answers the rounds that it made, and each answer without an address. */
-function askAllTheWhile(
-  bind: Bind,
-  names: readonly string[],
-): () => Promise<{ rounds: number; lost: string[] }> {
-  const seen = { rounds: 0, lost: new Set<string>() }
-  let goesOn = true
-  const asking = (async () => {
-    for (let isLast = false; !isLast; seen.rounds++) {
-      isLast = !goesOn
-      for (const [name, answer] of await Promise.all(
-        names.map(async (each) => [each, await addressesOf(bind, each)]),
-      ))
-        if (answer?.startsWith('E')) seen.lost.add(`${name} ${answer}`)
-    }
-  })()
-  return async () => {
-    goesOn = false
-    await asking
-    return { rounds: seen.rounds, lost: [...seen.lost].sort() }
-  }
 }
 
 t.test('the trap is real: a TXT record alone hides the wildcard', needsBind, async (t) => {
@@ -121,6 +95,8 @@ t.test('stand-ins follow a failover in the same update, also under the next writ
   for (const label of ['other', 'w', 'x.w']) t.equal(await addressesOf(bind, at(label)), N1)
   await scene.withdraw(challenge(at('w')))
   await scene.pass(1)
+  t.strictSame(await bind.addresses(at('w')), [N1], 'a write of the earlier holder may be on its way')
+  await scene.pass(65)
   t.strictSame(await bind.addresses(at('w')), [])
   t.strictSame((await end()).lost, [])
 })
@@ -181,6 +157,19 @@ t.test('a service takes over a stand-in, and its name outlasts an open challenge
   t.strictSame(await bind.addresses(at('w')), [])
   t.strictSame((await end()).lost, [])
 })
+
+t.test(
+  'a wildcard that gets an MX record ends the challenge, and the TXT record goes first',
+  needsBind,
+  async (t) => {
+    const { bind, scene } = await start(t)
+    await scene.present(challenge(at('w')))
+    await bind.add(at('*'), 'MX', `10 ${at('ns')}`)
+    await scene.pass(3)
+    const deleted = [...bind.log().matchAll(/deleting an RR at (\S*w\.z\.test)/g)].map(([, name]) => name)
+    t.strictSame(deleted, [txtName('w'), at('*.w'), at('w')])
+  },
+)
 
 t.test('a TXT record that arrives after its stand-ins have gone is refused', needsBind, async (t) => {
   const bind = await startZone()
