@@ -67,7 +67,10 @@ export function setUpHttp01(host: Host<CertificatesOptions>): Http01 {
 }
 
 /** The address at which this poller reaches the agent. Behind a proxy on this host it may be anywhere, so it gets that of the node. */
-function addressFor(request: FastifyRequest, { membership, node }: Host): string {
+export function addressFor(
+  request: FastifyRequest,
+  { membership, node }: Pick<Host, 'membership' | 'node'>,
+): string {
   // The unix socket has no address.
   const reached = (request.raw.socket.localAddress ?? '127.0.0.1').replace(/^::ffff:/, '')
   if (!isLoopback(reached) || isLocal(request)) return reached

@@ -1,5 +1,8 @@
 import type { networkInterfaces } from 'node:os'
+import type { FastifyRequest } from 'fastify'
 import t from 'tap'
+import type { Host } from '../../../../agent/contract/host.ts'
+import { addressFor } from '../../../../agent/features/certificates/http-01/set-up.ts'
 import { whereaboutsOf } from '../../../../agent/features/certificates/http-01/whereabouts.ts'
 
 const INTERFACES = {
@@ -25,3 +28,24 @@ t.test('the setting replaces the guess', async (t) => {
     entrances: [{ http: { host: '::1', port: 8080 }, https: { host: '::1', port: 443 } }],
   })
 })
+
+t.test(
+  'a Traefik is sent to the address at which it polls, and from behind a proxy to that of the node',
+  async (t) => {
+    const sentTo = (localAddress: string | undefined, headers = {}, address = '127.0.0.1:7946') => {
+      const socket = { localAddress, remoteAddress: localAddress === undefined ? 'unix' : '127.0.0.1' }
+      const host = { node: 'n1', membership: { members: () => [{ name: 'n1', address }] } }
+      return addressFor({ headers, raw: { socket } } as FastifyRequest, host as unknown as Host)
+    }
+    const proxied = { 'x-forwarded-for': '192.0.2.9' }
+    t.equal(sentTo('::ffff:127.0.0.5'), '127.0.0.5')
+    t.equal(sentTo(undefined), '127.0.0.1')
+    t.equal(sentTo('127.0.0.5', proxied), '127.0.0.1')
+    t.equal(sentTo('172.17.0.1', proxied), '172.17.0.1')
+    t.equal(
+      sentTo('127.0.0.5', proxied, '192.0.2.1:7946'),
+      '127.0.0.5',
+      "the address of a node behind NAT is not its host's",
+    )
+  },
+)
