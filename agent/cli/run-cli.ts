@@ -97,6 +97,8 @@ function configure(command: Command, io: CliIo, parents: readonly string[]): voi
         const line = text
           .trim()
           .replace(/^error: /, '')
+          // PEM in the place of a file's name looks like an option, and may be a private key.
+          .replace(/(-----BEGIN)[^']+/g, '$1 …')
           .replace(/\s*\n\s*/g, ' ')
         io.note([`constellation: ${line}`, `See: ${path.join(' ')} --help`])
       },

@@ -128,6 +128,17 @@ const ROWS: Readonly<Record<string, readonly number[]>> = {
   'Timeline of a node': source('agent/telemetry/timeline', 'KEPT_MS', 'services', 'events', 'cluster'),
   'Holders in the history': source('consensus/leases', 'HISTORY_MAX'),
   'Notifications that wait': source('providers/notify', 'WAITING_MAX'),
+  'Certificates in the cluster': source(
+    'providers/certificates/import',
+    'CERTIFICATES_MAX',
+    'CHAIN_BYTES_MAX',
+  ),
+  'Input of `certificates': source(
+    'providers/certificates/import',
+    'FILES_MAX',
+    'INPUT_BYTES_MAX',
+    'FILE_BYTES_MAX',
+  ),
   'Sent and failed': source('providers/notify', 'KEPT_MAX'),
   'Events that wait': source('providers/notify', 'BUFFERED_MAX'),
   'Spans that wait': source('agent/telemetry', 'QUEUED_MAX'),

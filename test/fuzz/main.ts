@@ -1,6 +1,7 @@
 import { parseArgs } from 'node:util'
 import { fc } from '../fast-check.ts'
 import { CATALOG_PROPERTIES, floodCatalog, hurtCatalog } from './decoders/catalog.ts'
+import { CERTIFICATE_PROPERTIES } from './decoders/certificates.ts'
 import { DNS_WRITER_PROPERTIES } from './decoders/dns-writers.ts'
 import { FILE_PROPERTIES } from './decoders/files.ts'
 import { JOINING_PROPERTIES } from './decoders/joining.ts'
@@ -50,6 +51,7 @@ const DECODER_PROPERTIES: readonly NamedProperty[] = [
   ...FACT_PROPERTIES,
   ...TEXT_PROPERTIES,
   ...FILE_PROPERTIES,
+  ...CERTIFICATE_PROPERTIES,
   ...MESH_PROPERTIES,
   ...JOINING_PROPERTIES,
   ...RULE_PROPERTIES,

@@ -47,9 +47,14 @@ export class Issuers {
   }
 }
 
-/** The roots that Node brings, those of this system, and those of NODE_EXTRA_CA_CERTS. Reading them takes a while, so keep them. */
-export function knownRoots(): Issuers {
-  const texts = new Set((['bundled', 'system', 'extra'] as const).flatMap((type) => getCACertificates(type)))
+/**
+ * The roots that Node brings, those of NODE_EXTRA_CA_CERTS, and those of this system. Reading them blocks the process, the
+ * system's longest, so keep them.
+ */
+export function knownRoots(
+  types: readonly ('bundled' | 'extra' | 'system')[] = ['bundled', 'extra', 'system'],
+): Issuers {
+  const texts = new Set(types.flatMap((type) => getCACertificates(type)))
   return new Issuers([...texts].flatMap((text) => certificateFromDer(Buffer.from(text)) ?? []))
 }
 
@@ -60,6 +65,8 @@ export interface ChainContext {
   readonly nowMs: number
   /** The operator says that the issuer at which the files end is a root that the clients have. */
   readonly isPrivateCa: boolean
+  /** The files hold a CA that has signed nothing in them. If the chain reaches no root, a link between the two is missing. */
+  readonly hasStrayCa?: boolean
 }
 
 export interface Chain {
@@ -92,8 +99,7 @@ export function buildChain(leaf: X509Certificate, context: ChainContext): Chain 
   const paths = pathsFrom({ certificates: [leaf], last: leaf, root: null, needed: 1 }, context, {
     left: PATHS_MAX,
   })
-  const best = paths.reduce((a, b) => (rank(b) > rank(a) ? b : a))
-  const { certificates, last, root, needed } = best
+  const { certificates, last, root, needed } = paths.reduce((a, b) => (rank(b) > rank(a) ? b : a))
   const lapsed = [...context.given.of(last), ...(root === null ? context.roots().of(last) : [])].find(
     (issuer) => lapse(issuer, context.nowMs) !== null,
   )
@@ -102,7 +108,7 @@ export function buildChain(leaf: X509Certificate, context: ChainContext): Chain 
   if (root === null) {
     if (lapsedText !== undefined)
       throw new Refusal('expired-chain', `its issuer ${lapsedText}; get the current chain from the CA`)
-    demandPrivateRoot(leaf, best, context.isPrivateCa)
+    demandPrivateRoot(leaf, last, context)
     notes.push(`its chain ends below ${quotedName(last.issuer)}, which clients must have as a root`)
   } else if (lapsed !== undefined && !isSelfSigned(lapsed)) {
     notes.push(`the chain is complete without a certificate that is left out: ${lapsedText}`)
@@ -121,7 +127,9 @@ function pathsFrom(below: Path, context: ChainContext, budget: { left: number })
   const { certificates, last } = below
   const isValid = (issuer: X509Certificate): boolean => lapse(issuer, context.nowMs) === null
   const issuers = context.given.of(last).filter(isValid)
-  const root = below.root ?? issuers.find(isSelfSigned) ?? context.roots().of(last).find(isValid) ?? null
+  // Visitors lack an intermediate that somebody has put among the roots of this host.
+  const isRoot = (issuer: X509Certificate): boolean => issuer.subject === issuer.issuer && isValid(issuer)
+  const root = below.root ?? issuers.find(isSelfSigned) ?? context.roots().of(last).find(isRoot) ?? null
   const path = { ...below, root, needed: below.root === null ? certificates.length : below.needed }
   const paths = [path]
   for (const issuer of certificates.length < CHAIN_LENGTH_MAX ? issuers : []) {
@@ -138,21 +146,20 @@ function rank({ certificates, root }: Path): number {
   return certificates.length + (root === null ? 0 : CHAIN_LENGTH_MAX)
 }
 
-function demandPrivateRoot(leaf: X509Certificate, { last }: Path, isPrivateCa: boolean): void {
+function demandPrivateRoot(
+  leaf: X509Certificate,
+  last: X509Certificate,
+  { isPrivateCa, hasStrayCa }: ChainContext,
+): void {
   const isPublic = looksPublic(leaf)
   // No public root signs the certificates of servers itself.
-  const isSurelyIncomplete = isPublic && last === leaf
-  if (!isSurelyIncomplete && (isPrivateCa || (!isPublic && last !== leaf))) return
-  throw incompleteChain(last, !isSurelyIncomplete)
-}
-
-/** The refusal of a chain that ends with `last`. */
-export function incompleteChain(last: X509Certificate, mayBePrivate: boolean): Refusal {
+  const mayBePrivate = !isPublic || last !== leaf
+  if (isPrivateCa ? mayBePrivate : !isPublic && last !== leaf && !hasStrayCa) return
   const url = /^CA Issuers - URI:(https?:\/\/[\w./%~:-]{1,200})$/m.exec(last.infoAccess ?? '')?.[1]
   const source =
     url === undefined ? 'fullchain.pem, or the bundle of the CA' : `fullchain.pem, or from ${url}`
   const orRoot = mayBePrivate ? '. If it is the root of a private CA, add that root or --private-ca' : ''
-  return new Refusal(
+  throw new Refusal(
     'incomplete-chain',
     `its chain is incomplete: the issuer ${quotedName(last.issuer)} is neither in the files nor a known root; add its certificate (${source})${orRoot}`,
   )

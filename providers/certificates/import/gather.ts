@@ -38,7 +38,7 @@ export interface Gathered {
 }
 
 /** Traefik never removes an entry, so an acme.json of some age has these beside the ones that count. */
-const LEFTOVERS: readonly string[] = ['expired', 'staging']
+export const LEFTOVERS: readonly string[] = ['expired', 'staging']
 const NOTHING = 'it holds no certificate and no private key; give PEM, DER or the acme.json of Traefik'
 
 /** Finds what can be imported from these files. Each certificate is judged by itself, so a bad one costs no other. */
@@ -60,23 +60,26 @@ export function gather(files: readonly InputFile[], options: GatherOptions): Gat
     else if (!accounts.some(({ url }) => url === result.url)) accounts.push({ ...result, source })
   }
 
+  let isAnyUnread = false
   for (const { name, bytes, isInFolder } of files) {
     const refusal = attempt(() => {
-      const text = textOf(bytes)
-      const resolvers = readAcmeJson(text)
+      const resolvers = readAcmeJson(textOf(bytes))
       for (const resolver of resolvers ?? []) addResolver(name, resolver)
       if (resolvers !== null) return
       const material = readMaterial(bytes, { file: shellQuote(name), passphrase: options.passphrase })
       if (material.certificates.length + material.keys.length > 0) sources.push({ name, ...material })
       else if (!isInFolder)
-        leaveOut(name, '', new Refusal('unreadable', isBlank(bytes, text) ? 'it is empty' : NOTHING), true)
+        leaveOut(name, '', new Refusal('unreadable', isBlank(bytes) ? 'it is empty' : NOTHING), true)
     })
-    if (refusal instanceof Refusal) leaveOut(name, '', refusal, false)
+    if (!(refusal instanceof Refusal)) continue
+    // CAs deliver one certificate in several formats. If this file is needed, a certificate will lack its key or issuer.
+    leaveOut(name, '', refusal, isInFolder && refusal.code !== 'unreadable')
+    isAnyUnread = true
   }
   // A key that could not be read has its own line, and "add the file with the key" would mislead.
-  const unread = leftOut.find(({ outcome }) => outcome === 'refused')
+
   for (const each of pair(sources, options)) {
-    const isKeyless = unread !== undefined && each.result instanceof Refusal && each.result.code === 'no-key'
+    const isKeyless = isAnyUnread && each.result instanceof Refusal && each.result.code === 'no-key'
     paired.push(
       isKeyless
         ? {
@@ -155,6 +158,7 @@ function newestOf(paired: readonly Paired[]): ReadonlyMap<string, Gathered['cert
   return newest
 }
 
-function isBlank({ length }: Buffer, text: string): boolean {
-  return length === 0 || /^\s*(\{\s*\}\s*)$|^\s+$/.test(text.slice(0, 100))
+/** Traefik makes its acme.json before it has anything to store. */
+function isBlank(bytes: Buffer): boolean {
+  return bytes.length < 100 && ['', '{}'].includes(bytes.toString().trim())
 }

@@ -59,15 +59,15 @@ function readBinary(bytes: Buffer, options: ReadOptions): Material | null {
   const { file } = options
   const head = bytes.subarray(0, 24).toString('hex')
   if (PKCS12.test(head))
-    throw unreadable(
+    throw foreign(
       `it is PKCS #12; convert it: openssl pkcs12 -in ${file} -nodes | ${IMPORT} - (an old file also needs -legacy)`,
     )
   if (PKCS7.test(head)) throw pkcs7(`-inform DER -in ${file}`)
   if (JAVA_KEYSTORE.test(head))
-    throw unreadable(
+    throw foreign(
       `it is a Java keystore; convert it: keytool -importkeystore -srckeystore ${file} -destkeystore site.p12 -deststoretype PKCS12, then openssl pkcs12 -in site.p12 -nodes | ${IMPORT} -`,
     )
-  if (ARCHIVE.test(head)) throw unreadable('it is an archive; unpack it, and import the folder')
+  if (ARCHIVE.test(head)) throw foreign('it is an archive; unpack it, and import the folder')
   // DER begins with a sequence. OpenSSL would also find PEM in a text that begins with "0", but only its first block.
   if (bytes[0] !== 0x30 || bytes.includes('-----BEGIN ')) return null
   const certificate = certificateFromDer(bytes)
@@ -89,7 +89,7 @@ function readBlocks(blocks: readonly PemBlock[], options: ReadOptions): Material
     if (label === 'PKCS7' || (der !== null && PKCS7.test(der.subarray(0, 24).toString('hex'))))
       throw pkcs7(`-in ${options.file}`)
     if (label === 'OPENSSH PRIVATE KEY')
-      throw unreadable(
+      throw foreign(
         `it is a key in the format of OpenSSH; convert a copy of it: ssh-keygen -p -m PKCS8 -f ${options.file}`,
       )
     if (CERTIFICATE.test(label))
@@ -129,9 +129,13 @@ function damaged(what: string, { line }: PemBlock): never {
 }
 
 function pkcs7(input: string): Refusal {
-  return unreadable(`it is PKCS #7; convert it: openssl pkcs7 -print_certs ${input} -out chain.pem`)
+  return foreign(`it is PKCS #7; convert it: openssl pkcs7 -print_certs ${input} -out chain.pem`)
 }
 
 function unreadable(message: string): Refusal {
   return new Refusal('unreadable', message)
+}
+
+function foreign(message: string): Refusal {
+  return new Refusal('format', message)
 }

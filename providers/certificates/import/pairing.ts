@@ -1,11 +1,11 @@
 import type { KeyObject, X509Certificate } from 'node:crypto'
 import { abridged } from '../../../runtime/text.ts'
 import { type Certificate, describeCertificate } from '../certificate.ts'
-import { type ChainContext, Issuers, incompleteChain } from './chain.ts'
+import { type ChainContext, Issuers } from './chain.ts'
 import { keyId } from './keys.ts'
 import type { Material } from './material.ts'
 import { attempt, Refusal } from './refusal.ts'
-import { isAuthority, type Vetted, vet, vetLeaf } from './vet.ts'
+import { type Vetted, vet, vetLeaf } from './vet.ts'
 import { isSelfSigned, quotedName } from './x509.ts'
 
 /** The content of a file, with the name that messages give it. */
@@ -40,31 +40,29 @@ export function pair(sources: readonly Source[], rest: Omit<ChainContext, 'given
   const keys = distinct(sources, (each) => each.keys, keyId)
   const all = [...certificates.values()]
   const context = { ...rest, given: new Issuers(all.map(({ item }) => item)) }
+  // A self-signed certificate that was made again for its key has not issued its predecessor.
   const signers = new Set(
-    all.flatMap(({ item }) => context.given.of(item).filter((issuer) => issuer !== item)),
+    all.flatMap(({ item }) =>
+      context.given.of(item).filter(({ publicKey }) => !publicKey.equals(item.publicKey)),
+    ),
   )
-  const isLeaf = ({ item }: Found<X509Certificate>): boolean =>
-    !signers.has(item) &&
-    !isAuthority(item) &&
-    !(isSelfSigned(item) && item.subjectAltName === undefined && !keys.has(keyId(item.publicKey)))
-  const leaves = all.filter(isLeaf)
+  const ends = all.filter(({ item }) => !signers.has(item))
+  const [strays, leaves] = [
+    ends.filter(({ item }) => isNamelessCa(item)),
+    ends.filter(({ item }) => !isNamelessCa(item)),
+  ]
+  // Where nothing else is given, a CA must be what the operator meant.
+  const meant = leaves.length > 0 ? leaves : strays
   const owned = new Set(all.map(({ item }) => keyId(item.publicKey)))
   const spareKeys = [...keys].filter(([id]) => !owned.has(id)).map(([, key]) => key)
-  // Where nothing else is given, a CA must be what the operator meant.
-  const meant = leaves.length > 0 ? leaves : all.filter(({ item }) => !signers.has(item))
-  const strays = all.filter((each) => !isLeaf(each) && !signers.has(each.item))
 
   const paired = meant.map(({ source, item: leaf }): Paired => {
     const result = attempt(() => {
       const key = keys.get(keyId(leaf.publicKey))
-      if (key === undefined) {
-        vetLeaf(leaf, rest.nowMs)
-        throw missingKey(spareKeys.length > 0 || meant.length > 1 ? spareKeys : [...keys.values()])
-      }
-      const vetted = vet(leaf, key.item, context)
-      const hasStrays = strays.some((stray) => meant.length === 1 || stray.source === source)
-      if (vetted.root === null && hasStrays && !rest.isPrivateCa) demandNoGap(leaf, context.given)
-      return vetted
+      const hasStrayCa = strays.some((stray) => meant.length === 1 || stray.source === source)
+      if (key !== undefined) return vet(leaf, key.item, { ...context, hasStrayCa })
+      vetLeaf(leaf, rest.nowMs)
+      throw missingKey(meant.length > 1 ? spareKeys : [...keys.values()])
     })
     return { ...described(source, leaf), result, isIncidental: false }
   })
@@ -125,18 +123,10 @@ function missingKey(others: readonly Found<KeyObject>[]): Refusal {
   )
 }
 
-/** The files hold a CA that has signed nothing in them, and the chain reaches no root. So a link between the two is missing. */
-function demandNoGap(leaf: X509Certificate, given: Issuers): void {
-  if (isSelfSigned(leaf)) return
-  const seen = new Set<X509Certificate>()
-  let last = leaf
-  for (
-    let next: X509Certificate | undefined = leaf;
-    next !== undefined && !seen.has(next);
-    [next] = given.of(last)
-  ) {
-    seen.add(next)
-    last = next
-  }
-  throw incompleteChain(last, true)
+/** Roots of version 1 do not say that they are CAs. */
+function isNamelessCa(certificate: X509Certificate): boolean {
+  return (
+    (certificate.ca || isSelfSigned(certificate)) &&
+    describeCertificate(certificate.toString()).names.length === 0
+  )
 }

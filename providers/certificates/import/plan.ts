@@ -11,7 +11,7 @@ import { type Outcome, refusedOutcome } from './outcome.ts'
 import { subjectOf } from './pairing.ts'
 import { attempt, Refusal } from './refusal.ts'
 import { type Vetted, vet } from './vet.ts'
-import { isSelfSigned, looksPublic, quotedName, timeText } from './x509.ts'
+import { isIssuedBy, isSelfSigned, looksPublic, quotedName, timeText } from './x509.ts'
 
 /** What a client sends. Nothing of it is trusted. */
 export interface ImportRequest {
@@ -71,6 +71,8 @@ export async function planImport(request: ImportRequest, context: PlanContext): 
           'limit',
           `the cluster has ${CERTIFICATES_MAX} certificates already; remove some, or use wildcards`,
         )
+      if (present !== undefined && !request.force && vetted.root === null)
+        demandKnownIssuer(present, vetted.certificate)
       if (present !== undefined && !request.force) demandNoLoss(present, vetted.certificate, context.nowMs)
       // Only the chain is new, so the certificate is still the one that the cluster ordered.
       const directory = present?.fingerprint === fingerprint ? present.directory : null
@@ -118,6 +120,20 @@ function read(text: string, bytesMax: number): Material {
 
 function isSame(a: string, b: string): boolean {
   return a.replace(/\s/g, '') === b.replace(/\s/g, '')
+}
+
+/** `privateCa` is a mistake where the present chain shows that the missing issuer is an intermediate. */
+function demandKnownIssuer(present: Certificate, offered: Certificate): void {
+  const chainOf = ({ chain }: Certificate) => readMaterial(Buffer.from(chain), { file: 'FILE' }).certificates
+  const last = chainOf(offered).at(-1)
+  const missing = chainOf(present).find(
+    (each) => last !== undefined && isIssuedBy(last, each) && !isSelfSigned(each),
+  )
+  if (missing !== undefined)
+    throw new Refusal(
+      'incomplete-chain',
+      `its chain is incomplete: it lacks ${quotedName(missing.subject)}, which the present one has; add that certificate`,
+    )
 }
 
 /** A renewal may end sooner than its predecessor, since lifetimes shrink. So only what also began earlier counts as older. */

@@ -3,6 +3,7 @@ import { CodedError } from '../../../runtime/errors.ts'
 /** Why a file, a certificate or an account is not imported. A code is never reused for another meaning. */
 export const REFUSAL_CODES = [
   'unreadable',
+  'format',
   'passphrase',
   'no-key',
   'wrong-key',

@@ -56,24 +56,25 @@ export function vet(leaf: X509Certificate, key: KeyObject, context: ChainContext
   }
 }
 
-/** Whether it is meant to sign certificates. `openssl req -x509` marks every certificate as a CA, also one with host names. */
-export function isAuthority(certificate: X509Certificate): boolean {
-  return certificate.ca && !(certificate.subjectAltName !== undefined && isSelfSigned(certificate))
-}
-
 /** The checks that need neither key nor chain. @throws Refusal */
 export function vetLeaf(leaf: X509Certificate, nowMs: number): void {
   const { names, notAfter } = describeCertificate(leaf.toString())
   const addNames = 'get one that lists its host names (openssl req -addext subjectAltName=DNS:example.com)'
-  if (isAuthority(leaf)) {
+  if (leaf.ca && names.length === 0) {
     const orNames = isSelfSigned(leaf)
       ? `. If it was meant for a server, it lacks a subject alternative name: ${addNames}`
       : ''
     throw new Refusal(
       'authority',
-      `it is the certificate of a CA; give one that this CA has issued, and keep the CA's key to yourself${orNames}`,
+      `it is the certificate of a CA; give the server's own, and keep the CA's key to yourself${orNames}`,
     )
   }
+  // `openssl req -x509` marks all as CAs. That is harmless only where no root vouches for it.
+  if (leaf.ca && !isSelfSigned(leaf))
+    throw new Refusal(
+      'authority',
+      'it has the rights of a CA, so Firefox refuses it and its key could sign for any name; have it issued with basicConstraints=CA:FALSE',
+    )
   if (names.length === 0)
     throw new Refusal(
       'no-names',

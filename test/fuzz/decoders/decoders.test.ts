@@ -1,6 +1,7 @@
 import t from 'tap'
 import { fc } from '../../fast-check.ts'
 import { CATALOG_PROPERTIES, floodCatalog, hurtCatalog } from './catalog.ts'
+import { CERTIFICATE_PROPERTIES } from './certificates.ts'
 import { DNS_WRITER_PROPERTIES } from './dns-writers.ts'
 import { FILE_PROPERTIES } from './files.ts'
 import { JOINING_PROPERTIES } from './joining.ts'
@@ -28,6 +29,7 @@ for (const { name, property } of [
   ...DNS_WRITER_PROPERTIES,
   ...FACT_PROPERTIES,
   ...FILE_PROPERTIES,
+  ...CERTIFICATE_PROPERTIES,
   ...TRAEFIK_PROPERTIES,
   ...REGISTRATOR_PROPERTIES,
   ...TUNNEL_PROPERTIES,

@@ -13,7 +13,7 @@ import { alternativeNames, extension } from '../../../runtime/x509.ts'
 
 export const DAY_MS = 86_400_000
 
-interface Terms {
+export interface Terms {
   /** Milliseconds since the epoch. Default: an hour ago, and in 90 days. */
   notBefore?: number
   notAfter?: number
@@ -49,7 +49,7 @@ export function makeCa(name = 'Test', terms: Terms = {}) {
   return { root: root.pem, intermediate: intermediate.pem, issue }
 }
 
-function certify(
+export function certify(
   name: string,
   issuer: { subject: x509.Name; key: KeyObject } | null,
   extensions: x509.Extension[],

@@ -1,9 +1,15 @@
 import { type Issuers, knownRoots } from '../../../../providers/certificates/import/chain.ts'
-import { type FileOutcome, type Gathered, gather } from '../../../../providers/certificates/import/gather.ts'
+import {
+  type FileOutcome,
+  type Gathered,
+  gather,
+  LEFTOVERS,
+} from '../../../../providers/certificates/import/gather.ts'
 import { REQUEST_BYTES_MAX, REQUEST_ITEMS_MAX } from '../../../../providers/certificates/import/limits.ts'
 import { OUTCOMES } from '../../../../providers/certificates/import/outcome.ts'
 import type { ImportRequest } from '../../../../providers/certificates/import/plan.ts'
 import { messageOf } from '../../../../runtime/errors.ts'
+import type { ApiClient } from '../../../cli/api-client.ts'
 import type { ClientOptions } from '../../../cli/client-command.ts'
 import { CliError } from '../../../cli/errors.ts'
 import { inputText, readInput } from '../../../cli/input.ts'
@@ -30,6 +36,8 @@ interface Item extends Partial<Pick<ImportRequest, 'certificates' | 'accounts'>>
   readonly notes: readonly string[]
 }
 
+/** The agent waits for a leader in each. */
+const ATTEMPTS_MAX = 3
 const OPEN =
   'note: access control is off, so every local user can get at the cluster key, and with it at these private keys; see `constellation access enable --help`'
 
@@ -56,10 +64,7 @@ export async function runImport(io: CliIo, paths: readonly string[], options: Im
       const certificates = batch.flatMap((item) => item.certificates ?? [])
       const accounts = batch.flatMap((item) => item.accounts ?? [])
       const json = { certificates, accounts, dryRun, force, replaceAccount }
-      const answer = (await api.expectJson('/api/v1/certificates/import', {
-        method: 'POST',
-        json,
-      })) as ImportAnswer
+      const answer = await send(api, json)
       isOpen = answer.isOpen
       for (const [at, outcome] of answer.outcomes.entries()) {
         const { source = '', notes = [], accounts: [account] = [] } = batch[at] ?? {}
@@ -77,7 +82,7 @@ export async function runImport(io: CliIo, paths: readonly string[], options: Im
   }
   const isUseless =
     gathered.certificates.length === 0 &&
-    (gathered.accounts.length === 0 || gathered.leftOut.some(({ code }) => code === 'expired'))
+    (gathered.accounts.length === 0 || gathered.leftOut.some(({ code }) => LEFTOVERS.includes(code ?? '')))
   results.push(...[...unread, ...gathered.leftOut].map((each) => ({ ...each, notes: [] })))
   if (options.json === true) io.writeJson({ dryRun, results })
   else report(io, results, dryRun)
@@ -86,6 +91,15 @@ export async function runImport(io: CliIo, paths: readonly string[], options: Im
     throw new CliError('CLI_FAILED', `${messageOf(failure)}; run the command again to import the rest`)
   if (results.some(({ outcome }) => outcome === 'refused')) io.exitCode = 1
   else if (isUseless) throw new CliError('CLI_FAILED', 'the files hold no certificate that can be imported')
+}
+
+/** Sending twice does no harm, so an election in the middle of a long import need not end it. */
+async function send(api: ApiClient, json: object): Promise<ImportAnswer> {
+  for (let attempt = 1; ; attempt++) {
+    const response = await api.send('/api/v1/certificates/import', { method: 'POST', json })
+    if (response.status === 200) return api.parse(response.body) as ImportAnswer
+    if (response.status !== 500 || attempt === ATTEMPTS_MAX) throw api.refusal(response)
+  }
 }
 
 /** The first line of the file, as OpenSSL reads it. */

@@ -69,7 +69,7 @@ export async function readInputFiles(
   }
 
   // `import "$KEY"` is an easy slip, and the message about a missing file would repeat it.
-  if (paths.some((path) => /-----BEGIN|\n.*\n/.test(path)))
+  if (paths.some((path) => /-----BEGIN|^LS0tLS1CRUdJTi|\n.*\n/.test(path)))
     throw new CliError(
       'CLI_USAGE',
       'an argument is the content of a file, not its name; pass content through standard input, with -',

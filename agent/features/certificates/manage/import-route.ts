@@ -68,7 +68,8 @@ const AnswerSchema = Type.Object({
 export function addImportRoute(routes: Routes, managed: Managed): void {
   const { store, wall } = managed
   let known: Issuers | undefined
-  const roots = (): Issuers => (known ??= knownRoots())
+  // The command line sends the root that it has found, so the agent need not stall to read those of the system.
+  const roots = (): Issuers => (known ??= knownRoots(['bundled']))
   routes.add({
     method: ['POST'],
     url: '/api/v1/certificates/import',

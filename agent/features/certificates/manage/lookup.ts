@@ -34,6 +34,13 @@ export function servedFor(store: CertificateStore, name: string, nowMs: number):
   return coveringNames(name).flatMap((each) => certificates.filter(({ names }) => names.includes(each)))[0]
 }
 
+/** Tells whether a certificate that has not expired covers a name. */
+export function coverageOf(store: CertificateStore, nowMs: number): (name: string) => boolean {
+  const valid = [...store.certificates.values()].filter(({ notAfter }) => notAfter >= nowMs)
+  const covered = new Set(valid.flatMap(({ names }) => names))
+  return (name) => coveringNames(name).some((each) => covered.has(each))
+}
+
 /** 404, with the name that was probably meant. */
 export function noSuchCertificate(store: CertificateStore, name: string): HttpError {
   const names = new Set([...store.certificates.values()].flatMap((each) => each.names))

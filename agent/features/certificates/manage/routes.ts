@@ -9,7 +9,7 @@ import type { Routes } from '../../../http/route-table.ts'
 import { SECRET_HEADER } from '../secret-file.ts'
 import { addImportRoute } from './import-route.ts'
 import { type CertificateList, ListSchema, listOf } from './list.ts'
-import { idToRemove, noSuchCertificate, plainName, servedFor } from './lookup.ts'
+import { coverageOf, idToRemove, noSuchCertificate, plainName, servedFor } from './lookup.ts'
 import { commit, type Managed, refreshed } from './managed.ts'
 
 /** The answer of `DELETE /api/v1/certificates`. */
@@ -71,7 +71,7 @@ export function addManageRoutes(routes: Routes, managed: Managed): void {
     method: 'DELETE',
     url: '/api/v1/certificates',
     permission: 'operator:write',
-    summary: 'Remove a certificate with its key, and take back an order by hand for its names.',
+    summary: 'Remove a certificate with its key, and take back an order by hand for this name.',
     query: query({ name: 'Its id, or one of its names' }),
     responses: {
       200: { description: 'What was removed', json: RemoveSchema },
@@ -83,14 +83,15 @@ export function addManageRoutes(routes: Routes, managed: Managed): void {
       await store.refresh(leaderCall(reply))
       const id = idToRemove(store, name)
       const names = store.certificates.get(id ?? '')?.names ?? [name]
-      // In this order, or the holder of the lease would order it again at once.
-      const forgotten = await ordering.forget(names, leaderCall(reply))
+      // First, or the holder of the lease would order it again at once. Its other names may have successors that must stay.
+      const forgotten = await ordering.forget([name], leaderCall(reply))
       await commit(managed, id === null ? [] : [store.removing(id)], reply)
-      const uncovered = names.filter((each) => servedFor(store, each, wall()) === undefined)
+      const isCovered = coverageOf(store, wall())
+      const uncovered = names.filter((each) => !isCovered(each))
+      const isLost = (each: string): boolean =>
+        !isCovered(each) && coveringNames(each).some((cover) => names.includes(cover))
       const orders = (await ordering.orders()).filter(
-        (order) =>
-          order.state !== 'refused' &&
-          order.names.flatMap(coveringNames).some((each) => uncovered.includes(each)),
+        (order) => order.state !== 'refused' && order.names.some(isLost),
       )
       const wantedBy = [...new Set(orders.flatMap((order) => order.wantedBy))]
       if (id !== null || forgotten.length > 0) return { id, forgotten, uncovered, wantedBy }
