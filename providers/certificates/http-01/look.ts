@@ -1,5 +1,4 @@
-import { connect } from 'node:net'
-import type { HostPort } from '../../../discovery/host-port.ts'
+import { takesConnections } from '../../../runtime/takes-connections.ts'
 import type { Challenge } from '../ordering/solver.ts'
 import { type Entrance, type Fault, fetchToken } from './fetch-token.ts'
 
@@ -35,7 +34,7 @@ export async function lookAt(
 }
 
 /** What was seen need not have been a Traefik. */
-function isVague({ code }: Fault): boolean {
+export function isVague({ code }: Fault): boolean {
   return code === 'challenge-port-closed' || code === 'challenge-intercepted'
 }
 
@@ -54,19 +53,10 @@ async function firstFault(
 /** Those with an open port for HTTP. If there are none, those with one for HTTPS: there a Traefik may lack port 80. */
 async function openOf(entrances: readonly Entrance[]): Promise<readonly Entrance[]> {
   for (const scheme of ['http', 'https'] as const) {
-    const areOpen = await Promise.all(entrances.map((entrance) => isOpen(entrance[scheme])))
+    const areOpen = await Promise.all(
+      entrances.map((entrance) => takesConnections(entrance[scheme], CONNECT_MS)),
+    )
     if (areOpen.includes(true)) return entrances.filter((_, at) => areOpen[at])
   }
   return []
-}
-
-function isOpen(place: HostPort): Promise<boolean> {
-  return new Promise((resolve) => {
-    const socket = connect({ ...place, timeout: CONNECT_MS })
-    for (const event of ['connect', 'timeout', 'error'])
-      socket.on(event, () => {
-        socket.destroy()
-        resolve(event === 'connect')
-      })
-  })
 }

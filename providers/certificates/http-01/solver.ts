@@ -2,7 +2,7 @@ import type { Logger } from 'pino'
 import type { HeldLease } from '../../../consensus/client.ts'
 import { type Challenge, ChallengeError, type Solver } from '../ordering/solver.ts'
 import type { Fault } from './fetch-token.ts'
-import type { Outcome } from './look.ts'
+import { isVague, type Outcome } from './look.ts'
 import type { OpenChallenges } from './open-challenges.ts'
 
 /** What an agent has seen of one Traefik that polls it. */
@@ -80,8 +80,11 @@ export class Http01Solver implements Solver {
         const hadMs = sighting.hasRoutes ? askedAt - fetchedAt.getOrInsert(key, now()) : null
         return judge(sighting, askedAt - began, hadMs)
       })
-      if (verdicts.includes('wait') && askedAt - began < 2 * POLL_MS) continue
+      const fault = verdicts.find((verdict) => typeof verdict === 'object')
+      // After a fault it is still worth a short wait to learn whether another Traefik serves the token.
+      if (verdicts.includes('wait') && askedAt - began < (fault ? ABSENT_MS : 2 * POLL_MS)) continue
       const hasEntrance = verdicts.includes('good')
+      if (fault) throw new ChallengeError(fault.code, fault.seen, hasEntrance || isVague(fault))
       if ((missing.length > 0 || !hasEntrance) && now() - began < ABSENT_MS) continue
       if (!hasEntrance)
         throw new ChallengeError(
@@ -104,10 +107,14 @@ export class Http01Solver implements Solver {
 }
 
 /**
+ * Answers a fault only if waiting will not mend it.
  * @param hadMs for how long that Traefik has had the routes; null if it has not fetched them
- * @throws ChallengeError if its fault will not pass
  */
-function judge(sighting: Sighting, waitedMs: number, hadMs: number | null): 'good' | 'wait' | 'absent' {
+function judge(
+  sighting: Sighting,
+  waitedMs: number,
+  hadMs: number | null,
+): 'good' | 'wait' | 'absent' | Fault {
   const { node, outcome, silentMs } = sighting
   if (outcome === 'served') return 'good'
   if (outcome === 'unseen') {
@@ -115,10 +122,10 @@ function judge(sighting: Sighting, waitedMs: number, hadMs: number | null): 'goo
     return Math.max(waitedMs, silentMs) >= POLL_MS ? 'absent' : 'wait'
   }
   if (hadMs !== null && hadMs >= patienceFor(outcome))
-    throw new ChallengeError(outcome.code, `on ${node}, ${outcome.seen}`)
+    return { code: outcome.code, seen: `on ${node}, ${outcome.seen}` }
   if (hadMs !== null || waitedMs < POLL_MS) return 'wait'
   const seen = `on ${node}, Traefik has not fetched the routes to the challenge within ${POLL_MS / 1000} s`
-  throw new ChallengeError('challenge-not-fetched', seen)
+  return { code: 'challenge-not-fetched', seen }
 }
 
 function patienceFor({ code }: Fault): number {

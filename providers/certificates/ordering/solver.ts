@@ -12,10 +12,13 @@ export interface Challenge {
 export class ChallengeError extends Error {
   /** The code of its finding. */
   readonly code: string
+  /** The CA may see the answer all the same, for example at another host. The answer stays published until `withdraw`. */
+  readonly mayPass: boolean
 
-  constructor(code: string, message: string) {
+  constructor(code: string, message: string, mayPass = false) {
     super(message)
     this.code = code
+    this.mayPass = mayPass
   }
 }
 

@@ -1,8 +1,9 @@
-import { connect, isIP } from 'node:net'
+import { isIP } from 'node:net'
 import type { ServiceInstance } from '../../../discovery/catalog/types.ts'
 import { splitHostPort } from '../../../discovery/health/probes/address.ts'
 import type { HostPort } from '../../../discovery/host-port.ts'
 import { messageOf } from '../../../runtime/errors.ts'
+import { takesConnections } from '../../../runtime/takes-connections.ts'
 import { RoleError } from '../errors.ts'
 import type { Access } from '../places.ts'
 import { memberAddress } from './addresses.ts'
@@ -29,7 +30,7 @@ export async function requireUnmoved(
   service: ServiceInstance,
   ports: readonly Named[],
   access: Access,
-  isOpen: (place: HostPort) => Promise<boolean> = takesConnections,
+  isOpen: (place: HostPort) => Promise<boolean> = (place) => takesConnections(place, CONNECT_MS),
 ): Promise<void> {
   for (const { port, name } of ports) {
     const place = splitHostPort(name)
@@ -49,16 +50,4 @@ export async function requireUnmoved(
     const isTunnel = service.tunnels?.some(({ address }) => address === place.host)
     if (isTunnel || !(await isOpen(place))) throw new RoleError('ROL_MOVED', movedText(name, now))
   }
-}
-
-/** It sends nothing, since a stranger may have the address by now. */
-function takesConnections(place: HostPort): Promise<boolean> {
-  return new Promise((resolve) => {
-    const socket = connect({ ...place, timeout: CONNECT_MS })
-    const end = (isOpen: boolean) => (): void => {
-      socket.destroy()
-      resolve(isOpen)
-    }
-    socket.on('connect', end(true)).on('error', end(false)).on('timeout', end(false))
-  })
 }

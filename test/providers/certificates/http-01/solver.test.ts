@@ -35,7 +35,10 @@ async function present(
   })
   const result = await solver.present(CHALLENGES, LEASE, signal).then(
     () => 'presented',
-    (error) => (error instanceof ChallengeError ? `${error.code}: ${error.message}` : error.message),
+    (error) =>
+      error instanceof ChallengeError
+        ? `${error.code}: ${error.message}${error.mayPass ? ' (may pass)' : ''}`
+        : error.message,
   )
   return [result, Math.floor(now / 1000)]
 }
@@ -48,12 +51,27 @@ t.test('it resolves when the last Traefik serves the token', async (t) => {
 
 t.test('a fault counts once its Traefik has had time to apply the routes, and names the node', async (t) => {
   const swallowed = (s: number) => [at('n1'), at('n2', failing('challenge-swallowed', s >= 5))]
-  t.same(await present(swallowed), ['challenge-swallowed: on n2, it fails', 9])
+  t.same(await present(swallowed), ['challenge-swallowed: on n2, it fails (may pass)', 9])
   t.same(await present(() => [at('n1', failing('challenge-not-routed'))]), [
     'challenge-not-routed: on n1, it fails',
     12,
   ])
 })
+
+t.test(
+  'a fault may pass if a slower Traefik serves the token, or if it may be that of another server',
+  async (t) => {
+    const slow = (s: number) => at('n2', s >= 7 ? {} : failing('challenge-not-routed', s >= 5))
+    t.same(await present((s) => [at('n1', failing('challenge-swallowed')), slow(s)]), [
+      'challenge-swallowed: on n1, it fails (may pass)',
+      7,
+    ])
+    t.same(await present(() => [at('n1', failing('challenge-port-closed'))]), [
+      'challenge-port-closed: on n1, it fails (may pass)',
+      4,
+    ])
+  },
+)
 
 t.test('a Traefik that answers visitors and fetches nothing is told as that', async (t) => {
   const frozen = at('n2', { ...failing('challenge-intercepted', false), silentMs: 60_000 })
