@@ -16,8 +16,16 @@ t.test('a certificate that is not valid now hides no valid one', async (t) => {
   t.same(served(all, 31).length, 3, 'where none is valid, all stay')
   t.same(
     [0, 10_000, 20_001, 30_001].map((ms) => servedOf(all, ms).untilMs),
-    [5001, 20_001, 30_001, Number.POSITIVE_INFINITY],
+    [5001, 19_000, 30_001, Number.POSITIVE_INFINITY],
   )
+})
+
+t.test('a certificate makes way before its end if each of its names has a later one', async (t) => {
+  const later = made('*.example.com', 0, 300)
+  const all = [made('a.example.com', 0, 100), made('b.example.com example.org', 0, 100), later]
+  t.equal(served(all, 89).length, 3)
+  t.equal(servedOf(all, 89_000).untilMs, 90_000)
+  t.same(served(all, 90), ['*.example.com', 'b.example.com example.org'])
 })
 
 t.test('names are those of the alternative names, and give the id', async (t) => {
