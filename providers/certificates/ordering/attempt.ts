@@ -72,7 +72,7 @@ export class Attempt {
       },
       ...{
         attemptAt: now,
-        nextAttemptAt: now + (excess > 0 ? retryMs(failures + excess, replaced, now) : RESUME_MS),
+        nextAttemptAt: now + (excess > 0 ? retryMs(failures + excess, wanted.previous, now) : RESUME_MS),
       },
       ...{ failures, unfinished: unfinished + 1, isStaged, order, problem: turn.problem ?? undefined },
     }

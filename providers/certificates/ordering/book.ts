@@ -113,10 +113,10 @@ export class OrderBook {
     }
   }
 
-  /** Calls `listener` after each change. Returns the function that ends the subscription. */
-  onChange(listener: () => void): () => void {
-    const stops = Object.values(this.#keys).map((prefix) =>
-      this.#client.watch({ kind: 'prefix', prefix: textToKey(prefix) }, listener),
+  /** Calls `listener` after each change of a record of these kinds. Returns the function that ends the subscription. */
+  onChange(kinds: readonly Kind[], listener: () => void): () => void {
+    const stops = kinds.map((kind) =>
+      this.#client.watch({ kind: 'prefix', prefix: this.#key(kind, '') }, listener),
     )
     return () => {
       for (const stop of stops) stop()

@@ -124,7 +124,7 @@ export class OrderDesk implements Ordering {
     const ended = AbortSignal.any([signal, late.signal])
     const timer = clock.after(TRIAL_MS_MAX, () => late.abort())
     let change = Promise.withResolvers<void>()
-    const unwatch = book.onChange(() => change.resolve())
+    const unwatch = book.onChange(['trials'], () => change.resolve())
     try {
       await book.write(
         trials.map(({ id, name }) => book.setting('trials', id, { name, at: clock.wall() })),

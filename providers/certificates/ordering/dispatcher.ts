@@ -66,43 +66,44 @@ export class Dispatcher {
     await Promise.all([...this.#jobs.values()].map(({ done }) => done))
   }
 
+  /** Answers when the next step is due. What is due and has found no room waits for a job to end, which wakes the loop. */
   async #step(): Promise<number> {
     const { signal, clock } = this.#tenure
     this.#busy = new Set(this.#jobs.keys())
     const book = await readFresh(this.#tenure, { signal })
     const settings = this.#tenure.settings()
-    const times: number[] = []
-    let resumed: readonly string[] = []
-    if (settings !== null) {
-      const round = {
-        survey: await surveyOf(book, settings, this.#tenure, signal),
-        cas: this.#casOf(settings),
-      }
-      // New wishes must not go to the CA of the old settings.
-      if (!isDeepStrictEqual(settings, this.#tenure.settings())) return 0
-      this.#startTrials(round)
-      if (round.survey.wishes.gap === null) {
-        const turns = round.survey.plan
-          .filter(({ refusal }) => refusal === null)
-          .map((wanted) => ({ wanted, turn: turnOf(wanted, round.survey, digestOf(settings)) }))
-        times.push(...turns.map(({ turn }) => turn.at), ...this.#startQuestions(round))
-        await this.#startAttempts(turns, round)
-        await this.#tidy(round.survey)
-        resumed = turns.flatMap(({ wanted, turn }) =>
-          turn.attempts?.order && turn.attempts.unfinished > 0 && turn.at < clock.wall() + HANDOVER_MS
-            ? [wanted.id]
-            : [],
-        )
-      }
-      // What is due and has not begun waits for a job to end, which wakes the loop.
-      times.splice(0, times.length, ...times.filter((at) => at > round.survey.nowMs))
-    }
-    times.push(...this.#startWithdrawals(book, new Set(resumed)))
-    return times.reduce((ms, at) => Math.min(ms, Math.max(at - clock.wall(), 0)), PAUSE_MS_MAX)
+    const survey = settings && (await surveyOf(book, settings, this.#tenure, signal))
+    // New wishes must not go to the CA of the old settings.
+    if (!isDeepStrictEqual(settings, this.#tenure.settings())) return 0
+    const { times = [], resumed = [] } = survey === null ? {} : await this.#startJobs(survey)
+    const now = clock.wall()
+    return [...times, ...this.#startWithdrawals(book, new Set(resumed))].reduce(
+      (ms, at) => Math.min(ms, Math.max(at - now, 0)),
+      PAUSE_MS_MAX,
+    )
+  }
+
+  /** Answers when further jobs fall due, and the ids of the orders whose challenges an attempt is about to take over. */
+  async #startJobs(survey: Survey): Promise<{ times?: readonly number[]; resumed?: readonly string[] }> {
+    const { settings, wishes, plan, nowMs } = survey
+    const cas = this.#casOf(settings)
+    const round = { survey, cas }
+    this.#startTrials(round)
+    if (wishes.gap !== null) return {}
+    const turns = plan
+      .filter(({ refusal }) => refusal === null)
+      .map((wanted) => ({ wanted, turn: turnOf(wanted, survey, cas.digest) }))
+    const times = [...turns.map(({ turn }) => turn.at), ...this.#startQuestions(round)]
+    await this.#startAttempt(turns, round)
+    await this.#tidy(survey)
+    const resumed = turns.filter(
+      ({ turn: { attempts, at } }) => attempts?.order && attempts.unfinished > 0 && at < nowMs + HANDOVER_MS,
+    )
+    return { times: times.filter((at) => at > nowMs), resumed: resumed.map(({ wanted }) => wanted.id) }
   }
 
   /** Names that keep failing come last, so that they cannot keep the others waiting. */
-  async #startAttempts(turns: readonly { wanted: Planned; turn: Turn }[], round: Round): Promise<void> {
+  async #startAttempt(turns: readonly { wanted: Planned; turn: Turn }[], round: Round): Promise<void> {
     const { book, count } = this.#tenure
     const { nowMs } = round.survey
     const [next] = turns
@@ -120,7 +121,6 @@ export class Dispatcher {
     const { wanted, turn } = next
     const attempt = new Attempt(wanted, turn, round, this.#tenure)
     const at = Math.max(round.survey.book.pace.get('attempts')?.at ?? 0, nowMs) + PACE_MS
-    // This write wakes the loop, and the next step begins the next attempt with the new pace.
     await attempt.begin(turn.isPaced ? [book.setting('pace', 'attempts', { at })] : [])
     this.#start(turn.isUrgent ? 'urgent' : 'attempt', wanted.id, async () => {
       let result = 'interrupted'
@@ -130,6 +130,8 @@ export class Dispatcher {
         count(result)
       }
     })
+    // The next step sees the new pace, and begins the next attempt.
+    this.#loop.wake()
   }
 
   #startTrials(round: Round): void {
@@ -206,7 +208,7 @@ export class Dispatcher {
     this.#jobs.set(owner, { kind, done })
   }
 
-  #casOf(settings: OrderSettings): Cas {
+  #casOf(settings: OrderSettings): Cas & { readonly digest: string } {
     const { directory, stagingDirectory: staging } = settings
     const digest = digestOf(settings)
     // The store keeps one account for each origin.

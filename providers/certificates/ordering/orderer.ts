@@ -42,7 +42,12 @@ export class Orderer {
     const dispatcher = new Dispatcher({
       ...this.#with,
       ...{ lease, signal, count: this.#count },
-      watch: (wake) => [book.onChange(wake), store.onChange(wake), this.#wakers.add(wake)],
+      // Only the holder's own jobs write the other records, and each wakes the dispatcher when it ends.
+      watch: (wake) => [
+        book.onChange(['asked', 'requests', 'trials'], wake),
+        store.onChange(wake),
+        this.#wakers.add(wake),
+      ],
     })
     await dispatcher.run()
   }

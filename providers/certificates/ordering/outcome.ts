@@ -12,7 +12,7 @@ const FAILURES_COSTLY = 10
 /** The record of a failed attempt, and what else to write with it. @throws Interrupted */
 export async function consequencesOf(
   { problem, consequences }: OrderFailure,
-  { id, replaced }: Planned,
+  { id, previous }: Planned,
   before: Attempts,
   { book, store, clock, signal }: Tenure,
 ): Promise<{ readonly record: Attempts; readonly operations: readonly KvOperation[] }> {
@@ -42,7 +42,7 @@ export async function consequencesOf(
   const record = {
     ...before,
     ...{ failures, unfinished: 0, problem, isStaged: before.isStaged || validation !== undefined },
-    nextAttemptAt: now + retryMs(isCostly ? failures + FAILURES_COSTLY : failures, replaced, now),
+    nextAttemptAt: now + retryMs(isCostly ? failures + FAILURES_COSTLY : failures, previous, now),
     order: endsOrder ? undefined : before.order,
   }
   return { record, operations }

@@ -45,6 +45,8 @@ export interface Wanted {
   readonly covers: readonly Certificate[]
   /** The cover that is due first; null if a name has none. */
   readonly replaced: Certificate | null
+  /** `replaced`, or else the expired certificate with this id. Its lifetime bounds the pause after a failure. */
+  readonly previous: Certificate | null
   /** When the first of `names` needs a new certificate; 0 if one has none. */
   readonly dueAt: number
   /** Why it must not be ordered. */
@@ -81,6 +83,7 @@ export function planOrders(inputs: PlanInputs): readonly Wanted[] {
         wantedBy: [...new Set(names.flatMap((name) => [...(wishes.get(name)?.by ?? [])]))].sort(compareText),
         covers: [...new Set(covers.flatMap(({ certificate }) => certificate ?? []))],
         replaced: first.certificate,
+        previous: first.certificate ?? inputs.certificates.get(id) ?? null,
         dueAt: first.dueAt,
         refusal: wildcards.has(id) ? null : (refusals.get(id) ?? null),
       }
@@ -90,23 +93,22 @@ export function planOrders(inputs: PlanInputs): readonly Wanted[] {
 
 /**
  * The ids of the certificates that the cluster has ordered and should remove: those that have expired and are not ordered again, and
- * those that are due while another one has taken their place. Traefik would prefer such a one to a newer wildcard.
+ * those whose place another one has taken. Traefik would prefer such a one to a newer wildcard.
  */
 export function obsoleteOf(plan: readonly Wanted[], inputs: PlanInputs): readonly string[] {
   const { certificates, nowMs } = inputs
   const ordered = new Set(plan.flatMap(({ id, refusal }) => (refusal === null ? [id] : [])))
   const coverOf = coverFinder(inputs)
-  const isReplaced = ({ names }: Certificate): boolean =>
-    names
-      .map(coverOf)
-      .every(({ certificate, dueAt }) => dueAt > nowMs && (certificate?.notBefore ?? 0) <= nowMs)
+  const isObsolete = (old: Certificate): boolean => {
+    const isDue = dueAtOf(old, inputs) <= nowMs
+    const isReplaced = old.names.map(coverOf).every(({ certificate: next, dueAt }) => {
+      if (next === null || next === old || dueAt <= nowMs || next.notBefore > nowMs) return false
+      return isDue || (next.directory !== null && !ordered.has(old.id))
+    })
+    return isReplaced || (old.notAfter < nowMs && !ordered.has(old.id))
+  }
   return [...certificates.values()]
-    .filter(({ directory }) => directory !== null)
-    .filter((each) =>
-      dueAtOf(each, inputs) <= nowMs && isReplaced(each)
-        ? true
-        : each.notAfter < nowMs && !ordered.has(each.id),
-    )
+    .filter((each) => each.directory !== null && isObsolete(each))
     .map(({ id }) => id)
 }
 

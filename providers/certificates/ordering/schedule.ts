@@ -1,7 +1,7 @@
-import type { Book } from './book.ts'
+import type { Book, Records } from './book.ts'
 import { baseOf } from './names.ts'
 import type { OrderStatus, Problem } from './status.ts'
-import { limitName, type Planned, type Scope, type Survey } from './survey.ts'
+import type { Planned, Survey } from './survey.ts'
 import { isUrgent, retryMs } from './timing.ts'
 
 /** Let's Encrypt allows an account 300 orders at once, and then one each 36 s. */
@@ -43,11 +43,11 @@ export function turnOf(wanted: Planned, survey: Survey, digest: string | null): 
   if (attempts && counts(attempts)) waits.push({ until: attempts.nextAttemptAt, problem: attempts.problem })
   const own = waits[0]?.problem
   if (outage && counts(outage))
-    waits.push({ until: outage.at + retryMs(outage.failures, replaced, outage.at), problem: outage.problem })
-  for (const scope of scopesOf(wanted, survey)) {
-    const limit = book.limits.get(limitName(settings.directory, scope))
-    if (limit !== undefined && limit.until > nowMs) waits.push(limit)
-  }
+    waits.push({
+      until: outage.at + retryMs(outage.failures, wanted.previous, outage.at),
+      problem: outage.problem,
+    })
+  waits.push(...limitsOf(wanted, survey).filter(({ until }) => until > nowMs))
   const urgent = replaced !== null && isUrgent(replaced, nowMs)
   const dueAt = request?.isRenewal ? 0 : wanted.dueAt
   const isPaced = !urgent && !isAsked && attempts?.order === undefined
@@ -82,8 +82,10 @@ export function statusOf(wanted: Planned, survey: Survey): OrderStatus {
 }
 
 /** A limit for a domain counts new certificates, and leaves out renewals. */
-function scopesOf({ id }: Planned, { certificates, settings }: Survey): readonly Scope[] {
+function limitsOf({ id }: Planned, { certificates, settings, limits }: Survey): readonly Records['limits'][] {
+  if (limits.size === 0) return []
   const isRenewal = certificates.get(id)?.directory === settings.directory
   const labels = isRenewal ? [] : baseOf(id).split('.')
-  return ['account', `name/${id}`, ...labels.map((_, at): Scope => `domain/${labels.slice(at).join('.')}`)]
+  const domains = labels.map((_, at) => `domain/${labels.slice(at).join('.')}`)
+  return ['account', `name/${id}`, ...domains].flatMap((scope) => limits.get(scope) ?? [])
 }

@@ -2,7 +2,7 @@ import { hash } from 'node:crypto'
 import type { CallOptions } from '../../../consensus/client.ts'
 import type { Clock, Timers } from '../../../runtime/clock.ts'
 import type { CertificateStore } from '../store.ts'
-import type { Book, OrderBook } from './book.ts'
+import type { Book, OrderBook, Records } from './book.ts'
 import { type PlanInputs, planOrders, type Wanted, type Wishes } from './plan.ts'
 import type { OrderSettings } from './settings.ts'
 import type { Solver } from './solver.ts'
@@ -29,6 +29,8 @@ export interface Survey extends PlanInputs {
   readonly settings: OrderSettings
   readonly book: Book
   readonly plan: readonly Planned[]
+  /** Those of the present CA, by scope. */
+  readonly limits: ReadonlyMap<string, Records['limits']>
 }
 
 const FAILURES_BEFORE_SINGLE_NAMES = 2
@@ -70,7 +72,14 @@ export async function surveyOf(
       return { ...wanted, solvers, refusal: solvers.length > 0 ? null : needsDns(wanted.id) }
     }),
   )
-  return { ...inputs, book, plan }
+  const prefix = limitPrefix(settings.directory)
+  const own = [...book.limits].filter(([name]) => name.startsWith(prefix))
+  return {
+    ...inputs,
+    book,
+    plan,
+    limits: new Map(own.map(([name, limit]) => [name.slice(prefix.length), limit])),
+  }
 }
 
 /** The solvers that may prove a name, DNS-01 first. One that cannot tell yet counts, and then says why in the attempt. */
@@ -100,7 +109,12 @@ export function needsDns(name: string): Problem {
 /** Whom a pause of the CA concerns. */
 export type Scope = 'account' | 'renewal-info' | `domain/${string}` | `name/${string}`
 
-/** The name of a record in `limits`. The URL of a directory may hold a secret, so it is hashed. */
+/** The name of a record in `limits`. */
 export function limitName(directory: string, scope: Scope): string {
-  return `${hash('sha256', directory).slice(0, 12)}/${scope}`
+  return limitPrefix(directory) + scope
+}
+
+/** The URL of a directory may hold a secret, so it is hashed. */
+function limitPrefix(directory: string): string {
+  return `${hash('sha256', directory).slice(0, 12)}/`
 }

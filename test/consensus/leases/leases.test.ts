@@ -302,3 +302,13 @@ for (const how of ['is cut off', 'gives the lease back'])
     await until(() => passes([...running.values()][0] ?? old), { why: 'the guard of the holder passes' })
     t.same(k.violations, [])
   })
+
+t.test('a lease that is added later is taken, and the others stay held meanwhile', async (t) => {
+  const keepers = new Keepers(t)
+  await keepers.start(1, 3000)
+  const keeper = keepers.keepers.get(await keepers.holder()) as LeaseKeeper
+  const [held] = keeper.list()
+  keeper.add('certificates')
+  t.match(keeper.list(), [{ name: 'certificates', holder: null }, held])
+  await until(() => keeper.holds('certificates'))
+})

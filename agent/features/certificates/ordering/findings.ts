@@ -23,7 +23,8 @@ export function orderingFindings(survey: Survey, codes: Readonly<Record<string, 
   const finding = findingsOf<string>({ ...codes, ...ORDERING_CODES })
   const orders = survey.plan.map((wanted) => ({ wanted, order: statusOf(wanted, survey) }))
   const troubles = orders.flatMap(({ order, wanted: { replaced } }): readonly Trouble[] => {
-    const { problem, failures } = order
+    const { problem } = order
+    const failures = Math.max(order.failures, survey.book.outage.get('ca')?.failures ?? 0)
     if (problem === null) return []
     const canWait = replaced !== null && !isUrgent(replaced, survey.nowMs)
     if (problem.code === 'ca-unreachable' && canWait && failures <= FAILURES_OF_A_BLIP) return []

@@ -162,3 +162,22 @@ t.test("another directory gives that CA's certificates, and none of the old one 
   ])
   t.notOk(world.other.asked('newOrder').some(({ payload }) => 'replaces' in payload))
 })
+
+t.test('a short-lived certificate that has lapsed comes back soon after the CA does', async (t) => {
+  const world = await withCertificate({ ...PEBBLE, lifetimeMs: 2 * MINUTE_MS })
+  world.ca.fault = down
+  await world.pass(10 * MINUTE_MS)
+  world.ca.fault = null
+  await world.pass(90_000)
+  t.ok(world.ca.issued.length > 1)
+})
+
+t.test('a new wildcard takes the place of the certificates below it at once', async (t) => {
+  const world = await withCertificate()
+  await world.pass(10 * DAY_MS)
+  world.dns.isServing = true
+  world.wish({ zones: ['example.com'] })
+  await world.desk.renew([WEB], {})
+  await world.pass(10_000)
+  t.same([...world.store.certificates.keys()], ['*.example.com'])
+})

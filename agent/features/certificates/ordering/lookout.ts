@@ -1,0 +1,107 @@
+import { isDeepStrictEqual } from 'node:util'
+import { heldLease } from '../../../../consensus/client.ts'
+import { ORDERING_LEASE } from '../../../../providers/certificates/ordering/orderer.ts'
+import type { Wishes } from '../../../../providers/certificates/ordering/plan.ts'
+import type { OrderSettings } from '../../../../providers/certificates/ordering/settings.ts'
+import type { CertificateStore } from '../../../../providers/certificates/store.ts'
+import { Loop } from '../../../../runtime/loop.ts'
+import type { Host } from '../../../contract/host.ts'
+import type { CertificatesOptions } from '../settings.ts'
+import { fitnessMeta, orderingPolicy } from './eligibility.ts'
+import { readOrderSettings } from './own-settings.ts'
+import { wishesOf } from './wishes.ts'
+
+const HOLDER_LOOK_MS = 1000
+const LOOK_MS = 5000
+
+/**
+ * Watches what ordering depends on and no event tells: the files of this node, and on the holder the wishes. It makes this node a
+ * candidate for the lease once `certificates.email` is set, and sleeps until then.
+ */
+export class Lookout {
+  readonly #host: Host<CertificatesOptions>
+  readonly #store: CertificateStore
+  readonly #onChange: () => void
+  readonly #loop: Loop
+  /** The settings with their files, and the options from which they were read. */
+  #own: { readonly options: CertificatesOptions; readonly settings: OrderSettings | null } | null = null
+  /** What the orderer got last. */
+  #given: Wishes | null = null
+  #isCandidate = false
+
+  constructor(host: Host<CertificatesOptions>, store: CertificateStore, onChange: () => void) {
+    this.#host = host
+    this.#store = store
+    this.#onChange = onChange
+    this.#loop = new Loop(
+      { retryMs: LOOK_MS },
+      {
+        step: (signal) => this.#look(signal),
+        watch: (wake) => [host.leases.onChange(() => this.#isCandidate && wake())],
+        failed: (err) => host.log.warn({ err }, 'cannot tell which certificates are wanted'),
+      },
+    )
+    host.onConfig(this.#loop.wake)
+  }
+
+  async start(): Promise<void> {
+    this.#loop.start()
+  }
+
+  stop(): Promise<void> {
+    return this.#loop.stop()
+  }
+
+  /** Null while ordering is off. */
+  settings(): OrderSettings | null {
+    return this.#host.options().email === null ? null : (this.#own?.settings ?? null)
+  }
+
+  /** Why this node orders nothing although it holds the lease; else null. */
+  get gap(): string | null {
+    return this.#isOrdering() ? (this.#given?.gap ?? null) : null
+  }
+
+  /** The wishes for the orderer. `onChange` is called once they are out of date. */
+  async wishes(signal: AbortSignal): Promise<Wishes> {
+    this.#given = await this.#wishes(signal)
+    return this.#given
+  }
+
+  async #look(signal: AbortSignal): Promise<number> {
+    const { node, options } = this.#host
+    const before = this.#own
+    const read = options()
+    const settings = await readOrderSettings(read, { node, store: this.#store })
+    this.#own = { options: read, settings }
+    if (!isDeepStrictEqual(before, this.#own)) this.#onChange()
+    if (settings === null) return Number.POSITIVE_INFINITY
+    this.#stand(settings)
+    if (!this.#isOrdering()) return LOOK_MS
+    if (!isDeepStrictEqual(await this.#wishes(signal), this.#given)) this.#onChange()
+    return HOLDER_LOOK_MS
+  }
+
+  #stand(settings: OrderSettings): void {
+    const { meta, leases, views, membership, client } = this.#host
+    const hasLocked = this.#store.locked.length > 0
+    meta.set(fitnessMeta({ settings, hasLocked, seesRouters: views.traefik !== undefined }))
+    if (!this.#isCandidate)
+      leases.define(ORDERING_LEASE, orderingPolicy({ membership, status: () => client.status() }))
+    this.#isCandidate = true
+  }
+
+  async #wishes(signal: AbortSignal): Promise<Wishes> {
+    const { leases, options } = this.#host
+    const wishes = await wishesOf(this.#host, signal)
+    if (!leases.mayHold(ORDERING_LEASE)) return { ...wishes, gap: 'it passes the lease on' }
+    // New names must not go to the CA of the old settings.
+    return isDeepStrictEqual(this.#own?.options, options())
+      ? wishes
+      : { ...wishes, gap: 'it reads its new settings' }
+  }
+
+  #isOrdering(): boolean {
+    return this.settings() !== null && heldLease(this.#host.leases, ORDERING_LEASE) !== null
+  }
+}

@@ -1,0 +1,88 @@
+import t from 'tap'
+import { ORDERING_CODES } from '../../../../../agent/features/certificates/ordering/codes.ts'
+import { orderingFindings } from '../../../../../agent/features/certificates/ordering/findings.ts'
+import { MINUTE_MS } from '../../../../../providers/certificates/ordering/timing.ts'
+import { down, refusal } from '../../../../providers/acme/fake-ca/fake-ca.ts'
+import { World } from '../../../../providers/certificates/ordering/world.ts'
+import { DAY_MS, makeCa } from '../../../../providers/certificates/test-ca.ts'
+
+const WEB = 'web.example.com'
+const SOLVER_CODES = { 'http-01-broken': { ...ORDERING_CODES['order-failed'], remedy: 'Mend Traefik.' } }
+
+async function found(world: World) {
+  const survey = await world.desk.survey()
+  return survey === null ? [] : orderingFindings(survey, SOLVER_CODES)
+}
+
+function names(count: number): string[] {
+  return Array.from({ length: count }, (_, at) => `n${at}.example.com`)
+}
+
+t.test('a name is told while it waits for its first certificate, and not afterwards', async (t) => {
+  const world = new World()
+  world.want(WEB)
+  t.match(await found(world), [{ code: 'certificate-pending', severity: 'warn' }])
+  await world.pass(10_000)
+  t.same(await found(world), [])
+})
+
+t.test(
+  "a solver's finding comes with the first failure, and that of the other solver beside it",
+  async (t) => {
+    const world = new World()
+    world.dns.isServing = true
+    world.dns.fails = world.http.fails = () => true
+    world.want(WEB)
+    await world.pass(1000)
+    t.match(await found(world), [
+      { code: 'order-failed' },
+      {
+        id: `http-01-broken::${WEB}`,
+        severity: 'fail',
+        seen: /^there is no certificate for "web.example.com": not seen; the next attempt is at .* UTC$/,
+        remedy: 'Mend Traefik.',
+      },
+    ])
+  },
+)
+
+t.test('what is not ordered says who wants it', async (t) => {
+  const world = new World()
+  world.wish({ domains: ['example.org'], names: ['*.example.org'] })
+  world.want(WEB)
+  t.match(await found(world), [
+    { code: 'name-needs-dns', seen: /a wildcard needs DNS-01.*wanted by certificates.names/ },
+    {
+      code: 'name-outside-domains',
+      seen: /only for names in "example.org" \(wanted by router "web.example.com"\)/,
+    },
+  ])
+  world.import(makeCa().issue([WEB, '*.example.org']))
+  t.same(await found(world), [], 'but not while an imported certificate serves')
+})
+
+t.test('many names make few findings', async (t) => {
+  const world = new World()
+  world.http.fails = () => true
+  world.want(...names(30))
+  await world.pass(1000)
+  t.match((await found(world)).slice(4), [{ seen: /"n12.example.com": / }, { seen: / and 22 more: / }])
+  world.http.fails = () => false
+  world.ca.fault = refusal(429, 'rateLimited', 3600)
+  await world.pass(2 * MINUTE_MS)
+  t.match(await found(world), [{ id: 'ca-rate-limit', seen: / and 27 more: / }])
+})
+
+t.test('renewals with time to spare pass over a short outage, and warn of a longer one', async (t) => {
+  const world = new World()
+  const now = world.clock.wall()
+  world.import(makeCa().issue(names(30), { notBefore: now - 61 * DAY_MS, notAfter: now + 29 * DAY_MS }))
+  world.ca.fault = down
+  world.want(...names(30))
+  await world.pass(2 * MINUTE_MS)
+  t.same(await found(world), [])
+  await world.pass(2 * MINUTE_MS)
+  t.match(await found(world), [
+    { code: 'ca-unreachable', severity: 'warn', seen: /is not renewed: .*cannot be reached/ },
+  ])
+})
