@@ -41,6 +41,14 @@ export interface CertificatesOptions {
 export const LETS_ENCRYPT = 'https://acme-v02.api.letsencrypt.org/directory'
 
 const httpsUrl = shaped('a URL that begins with https://', /^https:\/\/[^\s/@]+(\/\S*)?$/)
+const STAGING = /^https:\/\/[^/]*(staging[\w.-]*\.letsencrypt\.org|test-api\.pki\.goog)\b/i
+const directoryUrl = text(httpsUrl.allowed, (value) => {
+  if (STAGING.test(value))
+    throw new Error(
+      'is a staging CA, whose certificates would replace those that browsers trust; `constellation certificates check` tries it without that',
+    )
+  return httpsUrl.fromText(value)
+})
 const hostName = text('names such as example.com or *.example.com', (value) => {
   const wildcard = value.startsWith('*.') ? '*.' : ''
   return wildcard + domain().fromText(value.slice(wildcard.length))
@@ -58,7 +66,12 @@ const TABLE = {
     'Address of the account at the CA. Setting it turns ordering on, and agrees to the terms of that CA.',
     'email',
   ),
-  'certificates.directory': ofCluster(httpsUrl, LETS_ENCRYPT, 'The ACME directory of the CA.', 'directory'),
+  'certificates.directory': ofCluster(
+    directoryUrl,
+    LETS_ENCRYPT,
+    'The ACME directory of the CA.',
+    'directory',
+  ),
   'certificates.staging_directory': ofCluster(
     httpsUrl,
     unset("that of Let's Encrypt if it is the CA, else none"),

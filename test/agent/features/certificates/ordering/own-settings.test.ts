@@ -12,12 +12,17 @@ import {
 import type { Member } from '../../../../../discovery/membership/types.ts'
 import { memoryStore } from '../../../../providers/certificates/memory-store.ts'
 import { makeCa } from '../../../../providers/certificates/test-ca.ts'
+import { loadConfig } from '../../../tables.ts'
 
 const { root } = makeCa()
 const folder = t.testdir({ root, hmac: 'c2VjcmV0\n', words: 'a secret in words' })
 const OPTIONS = {
-  ...{ email: 'ops@example.com', directory: 'https://ca.test/directory', stagingDirectory: null },
-  ...{ caFile: null, eabKeyId: null, eabKeyFile: null },
+  email: 'ops@example.com',
+  directory: 'https://ca.test/directory',
+  stagingDirectory: null,
+  caFile: null,
+  eabKeyId: null,
+  eabKeyFile: null,
 } as CertificatesOptions
 
 function read(
@@ -80,4 +85,14 @@ t.test('the lease belongs among the fittest living nodes, and never to an earlie
   t.same(candidates(['fit', 'blind']), ['locked'])
   t.same(candidates(['fit', 'blind', 'locked']), ['unable'])
   t.same(candidates(['fit', 'blind', 'locked', 'unable']), [])
+})
+
+t.test('a public staging CA cannot be the directory', async (t) => {
+  const load = (name: string, url: string) =>
+    loadConfig({ file: null, flags: {}, env: { [`CONSTELLATION_CERTIFICATES_${name}`]: url }, hostname: 'h' })
+  const staging = 'https://acme-staging-v02.api.letsencrypt.org/directory'
+  for (const url of [staging, 'https://dv.acme-v02.test-api.pki.goog/directory'])
+    t.throws(() => load('DIRECTORY', url), { message: /is a staging CA.*certificates check/ })
+  t.doesNotThrow(() => load('DIRECTORY', 'https://ca.staging.example.com/directory'))
+  t.doesNotThrow(() => load('STAGING_DIRECTORY', staging))
 })
