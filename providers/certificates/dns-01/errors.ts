@@ -11,6 +11,6 @@ export type Dns01Code =
   | 'dns-challenge-no-answer'
 
 /** The error with one of these codes. */
-export function failure(code: Dns01Code, message: string): ChallengeError {
-  return new ChallengeError(code, message)
+export function failure(code: Dns01Code, message: string, mayPass = false): ChallengeError {
+  return new ChallengeError(code, message, mayPass)
 }

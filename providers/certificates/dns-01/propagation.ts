@@ -63,6 +63,8 @@ export async function awaitValues(
       throw failure(
         'dns-challenge-no-answer',
         `no name server of ${name} answers this host: ${listed(servers)}`,
+        // The value is written, and the servers may answer the CA.
+        true,
       )
     if (lagging.length > 0 && waitedMs >= SHOW_MS_MAX) {
       const others = showing.filter((server) => !lagging.includes(server))

@@ -54,8 +54,15 @@ export interface Records {
   readonly outage: Outage
   /** One, named `attempts`: when the attempts so far would have ended at the steady pace. */
   readonly pace: { readonly at: number }
-  /** By token: answers that may be published. `owner` is the id of an order, or `trial/` and that of a trial. */
+  /** By token: answers that may be published. `owner` is the id of an order, or else names the job. */
   readonly challenges: Challenge & { readonly type: string; readonly owner: string; readonly at: number }
+  /** By code: a fault that the solver of this type has met with this name, and in spite of which the CA was asked. */
+  readonly doubts: {
+    readonly name: string
+    readonly type: string
+    readonly message: string
+    readonly at: number
+  }
   /** By a random id. */
   readonly trials: { readonly name: string; readonly at: number; readonly result?: TrialResult }
 }
@@ -69,8 +76,14 @@ const problem = { code: '', message: '' }
 const EXAMPLES: Records = {
   asked: { at: 0 },
   attempts: {
-    ...{ directory: '', settings: '', request: 0, attemptAt: 0, nextAttemptAt: 0 },
-    ...{ failures: 0, unfinished: 0, isStaged: false },
+    directory: '',
+    settings: '',
+    request: 0,
+    attemptAt: 0,
+    nextAttemptAt: 0,
+    failures: 0,
+    unfinished: 0,
+    isStaged: false,
   },
   requests: { at: 0, isRenewal: false },
   renewals: { fingerprint: '', issuedAt: 0, early: 0, askAt: 0 },
@@ -78,6 +91,7 @@ const EXAMPLES: Records = {
   outage: { directory: '', settings: '', failures: 0, at: 0, problem },
   pace: { at: 0 },
   challenges: { name: '', token: '', keyAuthorization: '', type: '', owner: '', at: 0 },
+  doubts: { name: '', type: '', message: '', at: 0 },
   trials: { name: '', at: 0 },
 }
 
@@ -107,9 +121,16 @@ export class OrderBook {
       return records
     }
     return {
-      ...{ asked: all('asked'), attempts: all('attempts'), requests: all('requests') },
-      ...{ renewals: all('renewals'), limits: all('limits'), outage: all('outage') },
-      ...{ pace: all('pace'), challenges: all('challenges'), trials: all('trials') },
+      asked: all('asked'),
+      attempts: all('attempts'),
+      requests: all('requests'),
+      renewals: all('renewals'),
+      limits: all('limits'),
+      outage: all('outage'),
+      pace: all('pace'),
+      challenges: all('challenges'),
+      doubts: all('doubts'),
+      trials: all('trials'),
     }
   }
 

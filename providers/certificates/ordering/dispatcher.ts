@@ -5,6 +5,7 @@ import { Loop } from '../../../runtime/loop.ts'
 import { Attempt } from './attempt.ts'
 import type { Book } from './book.ts'
 import { Ca } from './ca.ts'
+import { RECHECK_MS, recheck, withSolversFor } from './doubts.ts'
 import { obsoleteOf } from './plan.ts'
 import { withdraw } from './proof.ts'
 import { askRenewalInfo, questionsOf } from './renewal-info.ts'
@@ -93,7 +94,11 @@ export class Dispatcher {
     const turns = plan
       .filter(({ refusal }) => refusal === null)
       .map((wanted) => ({ wanted, turn: turnOf(wanted, survey, cas.digest) }))
-    const times = [...turns.map(({ turn }) => turn.at), ...this.#startQuestions(round)]
+    const times = [
+      ...turns.map(({ turn }) => turn.at),
+      ...this.#startQuestions(round),
+      ...this.#startRechecks(survey),
+    ]
     await this.#startAttempt(turns, round)
     await this.#tidy(survey)
     const resumed = turns.filter(
@@ -119,7 +124,7 @@ export class Dispatcher {
       )
     if (next === undefined) return
     const { wanted, turn } = next
-    const attempt = new Attempt(wanted, turn, round, this.#tenure)
+    const attempt = new Attempt(withSolversFor(wanted, turn, this.#tenure), turn, round, this.#tenure)
     const at = Math.max(round.survey.book.pace.get('attempts')?.at ?? 0, nowMs) + PACE_MS
     await attempt.begin(turn.isPaced ? [book.setting('pace', 'attempts', { at })] : [])
     this.#start(turn.isUrgent ? 'urgent' : 'attempt', wanted.id, async () => {
@@ -144,6 +149,15 @@ export class Dispatcher {
         await commit(this.#tenure, [book.replacing('trials', id, { ...trial, result }, trial.index)])
       })
     }
+  }
+
+  #startRechecks({ book, nowMs }: Survey): readonly number[] {
+    for (const [code, doubt] of book.doubts) {
+      const owner = `doubt/${code}`
+      if (doubt.at + RECHECK_MS <= nowMs && this.#hasRoom('trial', owner))
+        this.#start('trial', owner, () => recheck(code, doubt, owner, this.#tenure))
+    }
+    return [...book.doubts.values()].map(({ at }) => at + RECHECK_MS)
   }
 
   #startQuestions({ survey, cas }: Round): readonly number[] {

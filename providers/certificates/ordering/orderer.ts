@@ -41,7 +41,9 @@ export class Orderer {
     const { book, store } = this.#with
     const dispatcher = new Dispatcher({
       ...this.#with,
-      ...{ lease, signal, count: this.#count },
+      lease,
+      signal,
+      count: this.#count,
       // Only the holder's own jobs write the other records, and each wakes the dispatcher when it ends.
       watch: (wake) => [
         book.onChange(['asked', 'requests', 'trials'], wake),

@@ -69,10 +69,15 @@ export function statusOf(wanted: Planned, survey: Survey): OrderStatus {
   const { id, names, wantedBy, covers, replaced, dueAt, refusal, solvers } = wanted
   const { isDue, at, problem, attempts } = turnOf(wanted, survey, null)
   const status = {
-    ...{ id, names, wantedBy, coveredBy: covers.map((cover) => cover.id) },
+    id,
+    names,
+    wantedBy,
+    coveredBy: covers.map((cover) => cover.id),
     challenge: attempts?.order?.challenge ?? solvers[0]?.type ?? null,
     renewAt: replaced === null ? null : dueAt,
-    ...{ nextAttemptAt: null, failures: 0, problem: null },
+    nextAttemptAt: null,
+    failures: 0,
+    problem: null,
   }
   if (!isDue) return { ...status, state: 'valid' }
   if (refusal !== null) return { ...status, state: 'refused', problem: refusal }

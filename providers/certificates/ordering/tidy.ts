@@ -27,6 +27,7 @@ export function staleRecordsOf(
     ...stale('renewals', (_, id) => !certificates.has(id) && !store.locked.includes(id)),
     ...stale('limits', ({ until }) => until <= nowMs),
     ...stale('outage', ({ at }) => nowMs - at > DAY_MS),
+    ...stale('doubts', ({ name }) => !plan.some(({ id }) => id === name)),
     ...stale('trials', ({ at }) => nowMs - at > TRIAL_MS_MAX),
   ]
 }

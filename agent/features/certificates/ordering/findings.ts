@@ -20,7 +20,8 @@ interface Trouble {
 
 /** Why wanted certificates are not there or not renewed. Pure. @param codes with those of the solvers */
 export function orderingFindings(survey: Survey, codes: Readonly<Record<string, Kind>>): readonly Finding[] {
-  const finding = findingsOf<string>({ ...codes, ...ORDERING_CODES })
+  const kinds = { ...codes, ...ORDERING_CODES }
+  const finding = findingsOf<string>(kinds)
   const orders = survey.plan.map((wanted) => ({ wanted, order: statusOf(wanted, survey) }))
   const troubles = orders.flatMap(({ order, wanted: { replaced } }): readonly Trouble[] => {
     const { problem } = order
@@ -31,9 +32,17 @@ export function orderingFindings(survey: Survey, codes: Readonly<Record<string, 
     return [problem, ...(problem.also ? [problem.also] : [])].map((problem) => ({ order, problem }))
   })
   // A holder of a later release may know further codes.
-  const byCode = Map.groupBy(troubles, ({ problem: { code } }) =>
-    Object.hasOwn(codes, code) || Object.hasOwn(ORDERING_CODES, code) ? code : 'order-failed',
-  )
+  const known = (code: string): string => (Object.hasOwn(kinds, code) ? code : 'order-failed')
+  const byCode = Map.groupBy(troubles, ({ problem }) => known(problem.code))
+  const doubts = [...survey.book.doubts]
+    .filter(([code]) => !byCode.has(known(code)))
+    .map(([code, { name, message }]) =>
+      finding(known(code), {
+        node: null,
+        severity: 'warn',
+        ...explained(`the renewal of "${name}" is at risk`, message),
+      }),
+    )
   const failures = [...byCode].flatMap(([code, all]) => {
     const separate = OF_ALL_NAMES.test(code) ? [] : all.slice(0, SEPARATE_MAX)
     const rest = all.slice(separate.length)
@@ -45,9 +54,9 @@ export function orderingFindings(survey: Survey, codes: Readonly<Record<string, 
   const pending = orders.flatMap(({ order }) =>
     order.renewAt === null && order.problem === null ? [order] : [],
   )
-  if (pending.length === 0) return failures
+  if (pending.length === 0) return [...failures, ...doubts]
   const seen = `the first certificate for ${namesOf(pending)} has not come yet`
-  return [...failures, finding('certificate-pending', { node: null, seen })]
+  return [...failures, ...doubts, finding('certificate-pending', { node: null, seen })]
 }
 
 function detailsOf(troubles: readonly Trouble[]) {

@@ -45,7 +45,13 @@ export async function readOrderSettings(
   if (eabKeyId !== null && eabKeyFile === null)
     unusable('eab_key_file', 'it is unset, and eab_key_id needs it')
   return {
-    ...{ email, directory, roots, profile, keyType, challenge, problem: problems[0] ?? null },
+    email,
+    directory,
+    roots,
+    profile,
+    keyType,
+    challenge,
+    problem: problems[0] ?? null,
     stagingDirectory: options.stagingDirectory ?? (directory === LETS_ENCRYPT ? LETS_ENCRYPT_STAGING : null),
     externalAccount: eabKeyId !== null && hmacKey !== null ? { keyId: eabKeyId, hmacKey } : null,
   }

@@ -48,7 +48,7 @@ export function setUpOrdering(
       const survey = store.isKnown ? await desk.survey() : null
       return survey?.wishes.gap === null ? orderingFindings(survey, CERTIFICATES.codes ?? {}) : []
     },
-    onChange: (listener) => book.onChange(['attempts'], listener),
+    onChange: (listener) => book.onChange(['attempts', 'doubts'], listener),
   })
   host.findings.add({ find: () => ownFindings(host.node, lookout) })
   return desk

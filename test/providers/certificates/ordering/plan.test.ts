@@ -33,7 +33,11 @@ function plan(wishes: Partial<Wishes>, inputs: Partial<PlanInputs> = {}): readon
   return planOrders({
     wishes: { routers: [], names: [], domains: [], nodeHosts: false, zones: [], gap: null, ...wishes },
     settings: { directory: DIRECTORY, challenge: 'auto' },
-    ...{ asked: [], certificates: new Map(), renewals: new Map(), keepsFailing: () => false, nowMs: NOW },
+    asked: [],
+    certificates: new Map(),
+    renewals: new Map(),
+    keepsFailing: () => false,
+    nowMs: NOW,
     ...inputs,
   }).map(({ id, refusal, dueAt }) => `${id} ${refusal?.code ?? (dueAt <= NOW ? 'due' : 'covered')}`)
 }

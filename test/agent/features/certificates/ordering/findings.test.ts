@@ -1,6 +1,7 @@
 import t from 'tap'
 import { ORDERING_CODES } from '../../../../../agent/features/certificates/ordering/codes.ts'
 import { orderingFindings } from '../../../../../agent/features/certificates/ordering/findings.ts'
+import { ChallengeError } from '../../../../../providers/certificates/ordering/solver.ts'
 import { MINUTE_MS } from '../../../../../providers/certificates/ordering/timing.ts'
 import { down, refusal } from '../../../../providers/acme/fake-ca/fake-ca.ts'
 import { World } from '../../../../providers/certificates/ordering/world.ts'
@@ -85,4 +86,43 @@ t.test('renewals with time to spare pass over a short outage, and warn of a long
   t.match(await found(world), [
     { code: 'ca-unreachable', severity: 'warn', seen: /is not renewed: .*cannot be reached/ },
   ])
+})
+
+/** As if one of several Traefiks swallowed challenges. */
+function withFaultyHost(world: World): { isFaulty: boolean } {
+  const host = { isFaulty: true }
+  const present = world.http.present.bind(world.http)
+  world.http.present = async (...args) => {
+    await present(...args)
+    if (host.isFaulty) throw new ChallengeError('http-01-broken', 'n3 answers 404', true)
+  }
+  return host
+}
+
+t.test(
+  'a fault that the CA may not meet delays a certificate by three attempts, and is told until it is gone',
+  async (t) => {
+    const world = new World()
+    const host = withFaultyHost(world)
+    world.want(WEB)
+    await world.pass(6 * MINUTE_MS)
+    t.same(world.ca.requests, [])
+    await world.pass(60 * MINUTE_MS)
+    t.equal(world.ca.issued.length, 1)
+    t.match(await found(world), [
+      { code: 'http-01-broken', severity: 'warn', seen: /is at risk: n3 answers 404/ },
+    ])
+    host.isFaulty = false
+    await world.pass(10 * MINUTE_MS)
+    t.same([await found(world), world.http.published.size], [[], 0])
+  },
+)
+
+t.test('such a fault does not delay a renewal that is urgent', async (t) => {
+  const world = new World({ lifetimeMs: 2 * MINUTE_MS, window: null, reusesAuthorizations: false })
+  world.want(WEB)
+  await world.pass(10_000)
+  withFaultyHost(world)
+  await world.pass(53_000)
+  t.equal(world.ca.issued.length, 2)
 })
