@@ -3,13 +3,13 @@ import { HEADER_BYTES } from '../../../discovery/dns/reader.ts'
 import { overTcp, overUdp } from '../../../discovery/dns/transport.ts'
 import { formatHostPort, type HostPort } from '../../../discovery/host-port.ts'
 import { abortable } from '../../../runtime/wait.ts'
-import { type Answer, decodeAnswer, encodeQuery } from '../../dns/rfc2136/wire.ts'
+import { type Answer, decodeAnswer, encodeQuery, type RecordType } from '../../dns/rfc2136/wire.ts'
 import { canonicalName } from '../../dns/writing/records.ts'
 
 /** The two ways to ask the DNS. */
 export interface Queries {
   /** Asks a name server itself, without recursion. @throws if it gives no usable answer */
-  ask(server: HostPort, name: string, type: 'TXT' | 'CNAME', signal: AbortSignal): Promise<Answer>
+  ask(server: HostPort, name: string, type: RecordType, signal: AbortSignal): Promise<Answer>
   /**
    * Asks a caching resolver; empty if there is no such record. It is never asked for a TXT record: it would remember that the record
    * is missing, and the CA may use the same one.

@@ -8,10 +8,11 @@ import type { NameServer } from '../../dns/writer.ts'
 import { isWritableName } from '../../dns/writing/obstacles.ts'
 import { type Challenge, ChallengeError, type Solver } from '../ordering/solver.ts'
 import { failure } from './errors.ts'
+import { HidingTest } from './hiding-test.ts'
 import { localAlias, localServers, publicAuthority, withAddresses } from './name-servers.ts'
-import { awaitValues, type Waiting } from './propagation.ts'
+import { awaitValues, type Expected, type Waiting } from './propagation.ts'
 import type { Queries } from './queries.ts'
-import { addValues, removeValues } from './writing.ts'
+import { addValues, removeValues, type Written } from './writing.ts'
 
 /** The settings of DNS-01. */
 export interface Dns01Options {
@@ -31,15 +32,17 @@ interface Dns01Collaborators {
 
 const ALIASES_MAX = 4
 
-/** Answers DNS-01 challenges in the zones of the cluster. It keeps no state: the DNS writer knows what it wrote. */
+/** Answers DNS-01 challenges in the zones of the cluster. Only the DNS writer remembers what was written. */
 export class Dns01Solver implements Solver {
   readonly type = 'dns-01'
   readonly #options: () => Dns01Options
   readonly #with: Dns01Collaborators
+  readonly #hidingTest: HidingTest
 
   constructor(options: () => Dns01Options, collaborators: Dns01Collaborators) {
     this.#options = options
     this.#with = collaborators
+    this.#hidingTest = new HidingTest(collaborators)
   }
 
   /** A name outside the zones may lead into one by a CNAME. That is worth a try only if nothing else can prove the name. */
@@ -98,14 +101,29 @@ export class Dns01Solver implements Solver {
         name = targetOf(name, written.alias, zones)
         continue
       }
-      if (waitMs !== null) return waiting.sleep(waitMs, signal)
+      if (waitMs !== null) {
+        // Nobody can be asked whether a doubt is founded.
+        if (written.doubt !== null) throw written.error
+        return waiting.sleep(waitMs, signal)
+      }
       const servers = outside?.servers ?? (await this.#localServers(zone, written.nameServers, signal))
-      return awaitValues({ name, values, servers }, this.#with, signal).catch((error) => {
-        const isUnseen = error instanceof ChallengeError && error.code === 'dns-challenge-unseen'
-        throw (isUnseen && written.elsewhere) || error
-      })
+      return this.#makeSeen({ name, values, servers }, written, token, signal)
     }
     throw failure('dns-challenge-no-zone', `more than ${ALIASES_MAX} CNAME records follow ${first}`)
+  }
+
+  /** Writes what was held back if that does no harm, and waits for the servers. */
+  async #makeSeen(expected: Expected, written: Written, token: number, signal: AbortSignal): Promise<void> {
+    const { name, values, servers } = expected
+    const { doubt } = written
+    if (doubt !== null) {
+      if (await this.#hidingTest.hides(doubt, servers, token, signal)) throw written.error
+      await addValues({ name, values, token, despiteWildcardAt: doubt.provider }, this.#with, signal)
+    }
+    await awaitValues(expected, this.#with, signal).catch((error) => {
+      const isUnseen = error instanceof ChallengeError && error.code === 'dns-challenge-unseen'
+      throw (isUnseen && doubt === null && written.error) || error
+    })
   }
 
   #localServers(

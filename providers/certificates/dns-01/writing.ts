@@ -5,23 +5,38 @@ import {
   DnsRequestError,
   type Verdict,
 } from '../../dns/keeper/requests.ts'
-import type { NameServer } from '../../dns/writer.ts'
+import type { DnsWriter, NameServer } from '../../dns/writer.ts'
 import type { ChallengeError } from '../ordering/solver.ts'
 import { type Dns01Code, failure } from './errors.ts'
 import type { Waiting } from './propagation.ts'
 
-/** What has become of the values at one name, over all zones that hold it. */
-export type Written =
-  | { readonly alias: string }
-  | {
-      readonly alias: null
-      /** Empty unless one service has the zone, and can tell them. */
-      readonly nameServers: readonly NameServer[]
-      /** Why another copy of the zone lacks the values. */
-      readonly elsewhere: ChallengeError | null
-    }
+/** The values for one name. */
+interface Addition extends Pick<ChallengeRequest, 'token' | 'despiteWildcardAt'> {
+  readonly name: string
+  readonly values: readonly string[]
+}
 
-interface Collaborators {
+/** What has become of the values at one name, over all zones that hold it. */
+export interface Written {
+  /** The target of the name's CNAME record, if it has one. */
+  readonly alias: string | null
+  /** Empty unless one service has the zone, and can tell them. */
+  readonly nameServers: readonly NameServer[]
+  /** Why a copy of the zone lacks the values. */
+  readonly error: ChallengeError | null
+  /** Set if the copy that the CA probably sees has held them back for the sake of a wildcard. */
+  readonly doubt: Doubt | null
+}
+
+/** A TXT record that a service has held back, because by the rules of DNS it would hide a wildcard. */
+export interface Doubt {
+  readonly provider: DnsWriter['kind']
+  /** The names that would begin to exist, the shortest first. */
+  readonly hidden: readonly string[]
+}
+
+/** What a request to the writer needs. */
+export interface WritingCollaborators {
   readonly zones: Pick<ClusterZones, 'changeChallenges'>
   readonly waiting: Waiting
 }
@@ -38,40 +53,45 @@ const CODES: readonly (readonly [Verdict['result'], Dns01Code])[] = [
   ['delegated', 'dns-challenge-no-zone'],
 ]
 
-/** Has the values written into every copy of the zone, because the CA may see any of them. @throws ChallengeError if none has them */
+/**
+ * Has the values written into every copy of the zone, because the CA may see any of them.
+ * @throws ChallengeError if none has them, and there is neither an alias nor a doubt
+ */
 export async function addValues(
-  {
-    name,
-    values,
-    token,
-  }: { readonly name: string; readonly values: readonly string[]; readonly token: number },
-  collaborators: Collaborators,
+  { name, values, ...rest }: Addition,
+  collaborators: WritingCollaborators,
   signal: AbortSignal,
 ): Promise<Written> {
-  const request = { add: values.map((value) => ({ name, value })), remove: [], token }
+  const request = { ...rest, add: values.map((value) => ({ name, value })), remove: [] }
   const reports = await send(request, collaborators, signal)
   const verdicts = reports.flatMap((report) => {
     const verdict = report.failure ?? report.verdicts.find((each) => each.name === name)
     return verdict === undefined ? [] : [{ ...report, ...verdict }]
   })
-  const alias = verdicts.find(({ result }) => result === 'alias')
-  if (alias !== undefined) return { alias: alias.detail }
+  const alias = verdicts.find(({ result }) => result === 'alias')?.detail ?? null
   const [error = null] = CODES.flatMap(([result, code]) =>
     verdicts
       .filter((each) => each.result === result)
       .map(({ zone, detail }) => failure(code, `zone ${zone}: ${detail}`)),
   )
-  const [written, ...more] = verdicts.filter(({ result }) => result === 'written')
-  if (written === undefined)
+  const written = verdicts.find(({ result }) => result === 'written')
+  // Beside a copy that has the values, a plugin most likely serves the LAN. Cloudflare never does.
+  const [doubt = null] = verdicts.flatMap(({ provider, hidden }) =>
+    hidden !== undefined && (written === undefined || provider === 'cloudflare')
+      ? [{ provider, hidden }]
+      : [],
+  )
+  if (written === undefined && alias === null && doubt === null)
     throw error ?? failure('dns-challenge-no-writer', `the holder of dns_writer has no zone for ${name}`)
-  return { alias: null, nameServers: more.length === 0 ? written.nameServers : [], elsewhere: error }
+  const nameServers = verdicts.length === 1 ? (written?.nameServers ?? []) : []
+  return { alias, nameServers, error, doubt }
 }
 
 /** Has the values removed, at whichever name they stand. @throws ChallengeError */
 export async function removeValues(
   values: readonly string[],
   token: number,
-  collaborators: Collaborators,
+  collaborators: WritingCollaborators,
   signal: AbortSignal,
 ): Promise<void> {
   const reports = await send({ add: [], remove: values, token }, collaborators, signal)
@@ -83,7 +103,7 @@ export async function removeValues(
 /** Repeats the request while time may help. */
 async function send(
   request: ChallengeRequest,
-  { zones, waiting }: Collaborators,
+  { zones, waiting }: WritingCollaborators,
   signal: AbortSignal,
 ): Promise<readonly ChallengeReport[]> {
   for (const endsAt = waiting.now() + WRITE_MS_MAX; ; await waiting.sleep(PAUSE_MS, signal)) {

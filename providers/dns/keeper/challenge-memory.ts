@@ -16,6 +16,8 @@ export interface Entry extends ChallengeValue {
   readonly token: number
   /** False once the value is to go. */
   readonly isOpen: boolean
+  /** It was asked for despite a wildcard. */
+  readonly mayHide: boolean
 }
 
 /** A value that nobody has asked for in this time belongs to a holder that died. */
@@ -65,13 +67,15 @@ export class ChallengeMemory {
   }
 
   /** Opens and closes values. An earlier holder of `certificates` changes none that a later one has asked for. */
-  take({ add, remove, token }: ChallengeRequest): void {
+  take({ add, remove, token, despiteWildcardAt }: ChallengeRequest): void {
     this.close((entry) => entry.token <= token && remove.includes(entry.value))
     for (const { name, value } of add) {
-      const entry = { name, value, token, isOpen: true }
-      const others = this.entries.filter((each) => !isSame(each, entry))
-      const isOvertaken = this.entries.some((each) => isSame(each, entry) && each.token > token)
-      if (isOvertaken || others.length >= ENTRIES_MAX) continue
+      const known = this.entries.find((each) => isSame(each, { name, value }))
+      const others = this.entries.filter((each) => each !== known)
+      if ((known?.token ?? token) > token || others.length >= ENTRIES_MAX) continue
+      // The next holder repeats the plain request first, while the CA may be looking.
+      const mayHide = despiteWildcardAt !== undefined || (known?.isOpen === true && known.mayHide)
+      const entry = { name, value, token, isOpen: true, mayHide }
       this.entries = [...others, entry]
       this.#since.set(keyOf(entry), this.#now())
     }

@@ -3,7 +3,7 @@ import type { ConsensusClient } from '../../../consensus/client.ts'
 import { DnsWriterError } from '../errors.ts'
 import { namesAbove } from '../plan/challenge-names.ts'
 import { type ChallengeObstacle, hiding, obstacleToChallenge } from '../plan/challenge-obstacles.ts'
-import type { Problem, Wish, ZonePolicy } from '../plan/desired.ts'
+import type { Problem, Wish } from '../plan/desired.ts'
 import { isAddress, type Ownership, planZone, type Step } from '../plan/planner.ts'
 import { type Shadow, shadowsIn, standInsFor } from '../plan/stand-ins.ts'
 import type { DnsWriter, FencingContext, Refusal, StandingRecord, TextEdit, ZoneReading } from '../writer.ts'
@@ -32,7 +32,6 @@ interface Zone {
  */
 export class Challenges {
   readonly #writer: DnsWriter
-  readonly #policy: ZonePolicy
   readonly #log: Logger
   readonly #memory: ChallengeMemory
   readonly #late: LateValues
@@ -44,12 +43,8 @@ export class Challenges {
   #stuck: readonly Problem[] = []
   #hasWritten = false
 
-  constructor(
-    { writer, policy }: { readonly writer: DnsWriter; readonly policy: ZonePolicy },
-    collaborators: ChallengesCollaborators,
-  ) {
+  constructor(writer: DnsWriter, collaborators: ChallengesCollaborators) {
     this.#writer = writer
-    this.#policy = policy
     this.#log = collaborators.log
     this.#memory = new ChallengeMemory(writer, collaborators)
     this.#late = new LateValues(writer.isAtomic)
@@ -112,28 +107,24 @@ export class Challenges {
     )
   }
 
-  /** The steps that make, move and delete stand-ins. @param steps those of the lasting records @throws DnsWriterError */
-  async plan(zone: Zone, steps: readonly Step[], signal: AbortSignal): Promise<readonly Step[]> {
+  /** The steps that make, move and delete stand-ins. @param steps those of the lasting records */
+  plan(zone: Zone, steps: readonly Step[]): readonly Step[] {
     if (this.#memory.entries.length + this.#memory.standIns.length === 0) return []
     const lasting = new Set(this.lasting(zone))
     this.#findShadows(zone.records, [...lasting])
     const served = servedBy(zone.wishes)
     const copies = [...this.#shadows.values()].flatMap((shadow) => standInsFor(shadow, steps))
     const wanted = new Map(copies.filter(({ name }) => !served.has(name)).map((wish) => [wish.name, wish]))
-    const sets = [...wanted.values()].flatMap((wish) => wish.sets)
-    const normal = Map.groupBy(sets.length === 0 ? [] : await this.#writer.normalise(sets, signal), nameOf)
     const records = zone.records.filter((record) => isAddress(record) && !lasting.has(record))
     const plan = planZone({
       zone: this.#writer.zone,
-      wishes: [...wanted.values()].map((wish) => ({ ...wish, sets: normal.get(wish.name) ?? [] })),
+      wishes: [...wanted.values()],
       records,
       ownership: zone.ownership,
       adopt: new Set(),
     })
     this.#memory.standIns = [...new Set([...wanted.keys(), ...records.map(nameOf)])].sort()
-    // Where a service deletes record by record, a name goes after its wildcard.
-    const deletions = plan.leftovers.toSorted((a, b) => b.name.length - a.name.length)
-    return [...plan.steps, ...deletions].map((step) => ({ ...step, unit: this.#branchOf(step.name) }))
+    return [...plan.steps, ...plan.leftovers].map((step) => ({ ...step, unit: this.#branchOf(step.name) }))
   }
 
   /** Whether a name has to stay for now. Without it, a TXT value above or below it might hide a wildcard. */
@@ -169,7 +160,7 @@ export class Challenges {
         remove: entries.filter((entry) => !entry.isOpen && stands(entry)).map(textOf),
       }
       const verdict = await this.#send(edit, reading, fencing, signal)
-      if (isDue && verdict !== null) this.#verdicts.set(name, verdict)
+      if (isDue && verdict !== null && !this.#verdicts.has(name)) this.#verdicts.set(name, verdict)
       if (edit.remove.length > 0 && verdict !== null && verdict.result !== 'written')
         stuck.push({ name, message: `the TXT value of a finished challenge stays: ${verdict.detail}` })
     }
@@ -183,22 +174,20 @@ export class Challenges {
     memory.forget((entry) => isGone(entry) && !late.mayAppear(entry), 0)
     memory.forget(isGone, late.watchMs)
     const shadowOf = shadowsIn(lasting, writer.zone)
-    for (const name of new Set(memory.entries.map(nameOf))) {
-      const obstacle = obstacleToChallenge(name, shadowOf(name), { writer, policy: this.#policy, records })
-      if (obstacle !== null) this.#refuse(name, obstacle)
-    }
     for (const entry of memory.entries) {
-      const shadow = shadowOf(entry.name)
-      if (shadow !== null && (!isGone(entry) || memory.ageOf(entry) < late.standInsMs))
+      const shadow = entry.mayHide ? null : shadowOf(entry.name)
+      const obstacle = obstacleToChallenge(entry.name, shadow, { writer, records })
+      if (obstacle !== null) this.#refuse(entry, obstacle)
+      if (shadow !== null && writer.isAtomic && (obstacle === null || memory.wasStored(entry)))
         this.#shadows.set(entry.name, shadow)
     }
   }
 
-  #refuse(name: string, obstacle: ChallengeObstacle): void {
+  #refuse(entry: Entry, obstacle: ChallengeObstacle): void {
     const memory = this.#memory
-    if (this.#asked.some((each) => each.name === name)) this.#verdicts.set(name, obstacle)
-    memory.entries = memory.entries.filter((entry) => entry.name !== name || memory.wasStored(entry))
-    memory.close((entry) => entry.name === name)
+    if (this.#asks(entry.name, entry.value)) this.#verdicts.set(entry.name, obstacle)
+    if (memory.wasStored(entry)) memory.close((each) => each === entry)
+    else memory.entries = memory.entries.filter((each) => each !== entry)
   }
 
   /** Whether the reading shows all stand-ins that a TXT record at `name` needs. */

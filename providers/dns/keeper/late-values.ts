@@ -3,14 +3,9 @@ import type { ChallengeValue } from './requests.ts'
 
 const keyOf = ({ name, value }: ChallengeValue): string => `${name} ${value}`
 
-/**
- * Tells which TXT values may still appear although a reading lacks them: those of an earlier holder, and those of a write without an
- * answer. Where changes reach the name servers one by one, a removed value may also outlast its removal.
- */
+/** Tells which TXT values may still appear although a reading lacks them: those of an earlier holder, and those of a write without an answer. */
 export class LateValues {
-  /** For so long after its withdrawal such a value keeps its stand-ins. */
-  readonly standInsMs: number
-  /** For so long the rounds look for it. */
+  /** For so long after its withdrawal the rounds look for such a value, and it keeps its stand-ins. */
   readonly watchMs: number
   readonly #isAtomic: boolean
   /** Only the values of which this holder has sent every write, and has heard every answer. */
@@ -18,8 +13,8 @@ export class LateValues {
 
   constructor(isAtomic: boolean) {
     this.#isAtomic = isAtomic
-    this.standInsMs = isAtomic ? 30_000 : 60_000
-    this.watchMs = isAtomic ? this.standInsMs : OPEN_MS_MAX
+    // The server of an atomic writer refuses earlier holders. The others take a write however late it comes, and may list it late.
+    this.watchMs = isAtomic ? 30_000 : OPEN_MS_MAX
   }
 
   /** Forgets all values but these. @param unsent those of them that no holder has sent yet */

@@ -89,7 +89,7 @@ export class Reconciler {
     this.#memory = new ZoneMemory(options.writer, collaborators)
     this.#safetyLimits = new SafetyLimits(options)
     this.#journal = new Journal(options.writer, collaborators)
-    this.#challenges = new Challenges(options, collaborators)
+    this.#challenges = new Challenges(options.writer, collaborators)
   }
 
   /** The lease, while this node may act on it. */
@@ -146,7 +146,7 @@ export class Reconciler {
     if (token !== this.#token) {
       this.#safetyLimits = new SafetyLimits(this.#options)
       this.#journal = new Journal(this.#options.writer, this.#with)
-      this.#challenges = new Challenges(this.#options, this.#with)
+      this.#challenges = new Challenges(this.#options.writer, this.#with)
       this.#written = []
     }
     this.#token = token
@@ -229,7 +229,7 @@ export class Reconciler {
       if (why !== undefined) throw new DnsRequestError('DNS_REFUSED', `${name} cannot be adopted: ${why}`)
     }
     // Stand-ins are no leftovers: they go without delay, and do not count against the limit of deletions.
-    const standIns = await this.#challenges.plan(zone, plan.steps, signal)
+    const standIns = this.#challenges.plan(zone, plan.steps)
     const { steps: judged, problems } = this.#safetyLimits.judge(
       { ...plan, steps: [...plan.steps, ...standIns] },
       this.#unheard(false),
@@ -316,12 +316,7 @@ export class Reconciler {
     await this.#challenges.save(call)
     this.#written = []
     // Without steps the writer still raises its fence.
-    const answered = await this.#options.writer.apply(steps, reading, fencing, signal)
-    // A stand-in that fails says nothing against this node as the writer.
-    const refusals = answered.map(
-      (each): Refusal =>
-        each.change.unit !== undefined && each.kind === 'failed' ? { ...each, kind: 'denied' } : each,
-    )
+    const refusals = await this.#options.writer.apply(steps, reading, fencing, signal)
     this.#safetyLimits.tried(steps, refusals, this.#with.now())
     const refused = new Set(refusals.map(({ change }) => keyOf(change)))
     this.#written = steps.filter((step) => !refused.has(keyOf(step))).flatMap(({ after }) => after ?? [])

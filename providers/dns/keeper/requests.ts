@@ -32,6 +32,8 @@ export interface ChallengeRequest {
   readonly remove: readonly string[]
   /** The fencing token of that lease. */
   readonly token: number
+  /** Only this service gets the values, and also where they would hide a wildcard by the rules of DNS. */
+  readonly despiteWildcardAt?: DnsWriter['kind']
 }
 
 /**
@@ -45,6 +47,8 @@ export interface Verdict {
   readonly name: string
   readonly result: 'written' | 'alias' | 'delegated' | 'hides' | 'refused' | 'unable' | 'unavailable'
   readonly detail: string
+  /** With `hides`, from a service that may not follow the rules of DNS: the names that would begin to exist, the shortest first. */
+  readonly hidden?: readonly string[]
 }
 
 /** The answer of one zone to a `ChallengeRequest`. */

@@ -192,6 +192,7 @@ export class ZoneKeeper {
   async #challenge(request: ChallengeRequest | undefined, signal: AbortSignal): Promise<ChallengeOutcome> {
     if (request === undefined || request.add.length + request.remove.length === 0) return NOTHING_TO_DO
     const { writer, dryRun } = this.options
+    if ((request.despiteWildcardAt ?? writer.kind) !== writer.kind) return NOTHING_TO_DO
     if (!writer.marks) return notCarriedOut('unable', NO_TEXTS)
     if (dryRun === true) return notCarriedOut('unable', NOT_LIVE['dry-run'])
     if (this.#secret.problem !== null) return notCarriedOut('unable', this.#secret.problem)

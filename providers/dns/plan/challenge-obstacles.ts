@@ -1,17 +1,17 @@
 import type { DnsWriter, StandingRecord } from '../writer.ts'
 import { namesAbove } from './challenge-names.ts'
-import type { ZonePolicy } from './desired.ts'
 import { type Shadow, uncopiedTypes } from './stand-ins.ts'
 
 /** Why a TXT value is not written. For `alias`, the detail is the target of the CNAME. */
 export interface ChallengeObstacle {
   readonly result: 'alias' | 'delegated' | 'hides'
   readonly detail: string
+  /** As in `Verdict`. */
+  readonly hidden?: readonly string[]
 }
 
 interface Zone {
-  readonly writer: Pick<DnsWriter, 'zone' | 'kind' | 'isAtomic'>
-  readonly policy: Pick<ZonePolicy, 'wildcards'>
+  readonly writer: Pick<DnsWriter, 'zone' | 'isAtomic'>
   readonly records: readonly StandingRecord[]
 }
 
@@ -32,26 +32,22 @@ export function obstacleToChallenge(
     return { result: 'delegated', detail: `the zone hands ${cut.name} on to another zone` }
   const alias = records.find((record) => record.name === name && record.type === 'CNAME')
   if (alias !== undefined) return { result: 'alias', detail: alias.value }
-  const why = shadow && whyNoStandIns(shadow, zone)
-  return why === null ? null : hiding(name, shadow, why)
+  if (shadow === null) return null
+  // Whichever of a name and its wildcard came first, it would hide the other one until that came too.
+  if (!writer.isAtomic)
+    return {
+      ...hiding(name, shadow, 'the DNS service cannot copy the wildcard in one step'),
+      hidden: shadow.names,
+    }
+  const types = uncopiedTypes(shadow)
+  if (types.length === 0) return null
+  return hiding(name, shadow, `the cluster copies only addresses, and the wildcard has ${types.join(', ')}`)
 }
 
 /** The obstacle of a value whose shadow gets no stand-ins. */
-export function hiding(name: string, shadow: Shadow | null, why: string): ChallengeObstacle {
-  const hidden = shadow?.names.at(-1)
+export function hiding(name: string, { names, wildcard }: Shadow, why: string): ChallengeObstacle {
   return {
     result: 'hides',
-    detail: `${hidden} exists only through ${shadow?.wildcard}, so a TXT record at ${name} would take it off the air; ${why}`,
+    detail: `${names.at(-1)} exists only through ${wildcard}, so a TXT record at ${name} could take it off the air; ${why}`,
   }
-}
-
-function whyNoStandIns(shadow: Shadow, { writer, policy }: Zone): string | null {
-  const types = uncopiedTypes(shadow)
-  if (types.length > 0) return `the cluster copies only addresses, and the wildcard has ${types.join(', ')}`
-  if (writer.kind === 'webhook' && policy.wildcards !== undefined)
-    return 'the cluster copies the wildcard only if providers.dns_webhook.wildcards is true'
-  // Whichever record of the shorter name came first, it would hide that name or the longer one until the second came.
-  if (!writer.isAtomic && shadow.names.length > 1)
-    return `the DNS service cannot give addresses to ${shadow.names.join(' and ')} in one step`
-  return null
 }

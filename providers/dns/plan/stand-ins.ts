@@ -2,6 +2,7 @@
  * A wildcard answers only for names that do not exist (RFC 4592 §2.2). A TXT record at `_acme-challenge.a.b.example.com` makes
  * `a.b.example.com` and `b.example.com` exist, so `*.example.com` stops answering for them and for all names below them. While the
  * record stands, each such name and its own wildcard get the addresses of the wildcard. These copies are the stand-ins.
+ * They need an atomic writer.
  */
 import type { AddressSet, StandingRecord } from '../writer.ts'
 import { namesAbove } from './challenge-names.ts'
@@ -38,7 +39,7 @@ export function shadowsIn(records: readonly StandingRecord[], zone: string): (na
   }
 }
 
-/** The stand-ins for a shadow, each name before its wildcard. They have the addresses that the wildcard has after `steps`. */
+/** The stand-ins for a shadow. They have the addresses that the wildcard has after `steps`. */
 export function standInsFor({ wildcard, names, records }: Shadow, steps: readonly Step[]): readonly Wish[] {
   const sets = (['A', 'AAAA'] as const).flatMap((type): AddressSet[] => {
     const standing = records.filter((record) => record.type === type)

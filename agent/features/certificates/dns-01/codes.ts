@@ -28,7 +28,7 @@ export const DNS_01_CODES = {
   'dns-challenge-hides-name': {
     ...about,
     meaning:
-      'A name exists only through a wildcard that the cluster cannot copy. The TXT record would take the name off the air, so it is not written.',
+      'A name exists only through a wildcard that the cluster cannot copy. The TXT record could take the name off the air, so it is not written.',
     remedy:
       'Add the wildcard to `certificates.names`, so that the name needs no certificate of its own. Or give the name a record of its own, for example with the label `constellation.dns`.',
   },

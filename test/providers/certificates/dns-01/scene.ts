@@ -5,9 +5,10 @@ import { type Dns01Options, Dns01Solver } from '../../../../providers/certificat
 import type { Challenge } from '../../../../providers/certificates/ordering/solver.ts'
 import type { ChallengeReport } from '../../../../providers/dns/keeper/requests.ts'
 import type { ZoneOptions } from '../../../../providers/dns/keeper/zone-keeper.ts'
-import { zoneOf } from '../../../../providers/dns/plan/names.ts'
+import { ancestry, zoneOf } from '../../../../providers/dns/plan/names.ts'
 import type { Answer, WireRecord } from '../../../../providers/dns/rfc2136/wire.ts'
 import type { DnsWriter } from '../../../../providers/dns/writer.ts'
+import { isWithin } from '../../../../providers/dns/writing/records.ts'
 import { World, ZONE } from '../../dns/keeper/world.ts'
 import { type Bind, startBind } from '../../dns/servers/bind.ts'
 import type { TestZone } from '../../dns/servers/test-zone.ts'
@@ -58,10 +59,26 @@ export const WITHOUT_RESOLVER: Queries = {
   resolve: (name) => Promise.reject(new Error(`a resolver was asked for ${name}`)),
 }
 
+/** When a wildcard answers: for names that do not exist, also for those that exist without records, or for all without records. */
+export type Wildcards = 'by the rules' | 'only for empty names' | 'never hidden'
+
 /** One name server, which answers from the records of a fake. */
-export function servedFrom(zone: TestZone): Queries {
+export function servedFrom(zone: TestZone, wildcards: Wildcards): Queries {
   return {
-    ask: async (_server, name) => answerOf((await zone.records()).filter((record) => record.name === name)),
+    async ask(_server, name, type) {
+      const records = await zone.records()
+      const at = (owner: string) => records.filter((record) => record.name === owner)
+      const exists = (owner: string) => records.some((record) => isWithin(record.name, owner))
+      const passesEmpty =
+        wildcards === 'never hidden' || (wildcards === 'only for empty names' && exists(name))
+      const closest = ancestry(name).find((each) => (passesEmpty ? at(`*.${each}`).length > 0 : exists(each)))
+      const found = at(name).length > 0 || closest === name ? at(name) : at(`*.${closest}`)
+      return answerOf(
+        found
+          .filter((record) => [type, 'CNAME'].includes(record.type))
+          .map((record) => ({ ...record, name })),
+      )
+    },
     resolve: async (_name, type) => ({ NS: ['ns.test'], A: ['203.0.113.53'], AAAA: [], CNAME: [] })[type],
   }
 }

@@ -1,6 +1,7 @@
 // @long
 
 import t, { type Test } from 'tap'
+import { until } from '../../../until.ts'
 import { host, POLICY, ZONE } from '../../dns/keeper/world.ts'
 import { BIND_MISSING } from '../../dns/servers/bind.ts'
 import {
@@ -166,8 +167,10 @@ t.test(
     await scene.present(challenge(at('w')))
     await bind.add(at('*'), 'MX', `10 ${at('ns')}`)
     await scene.pass(3)
-    const deleted = [...bind.log().matchAll(/deleting an RR at (\S*w\.z\.test)/g)].map(([, name]) => name)
-    t.strictSame(deleted, [txtName('w'), at('*.w'), at('w')])
+    const deleted = () =>
+      [...bind.log().matchAll(/deleting an RR at (\S*w\.z\.test)/g)].map(([, name]) => name)
+    await until(() => deleted().length >= 3, { why: bind.log })
+    t.strictSame(deleted(), [txtName('w'), at('*.w'), at('w')])
   },
 )
 

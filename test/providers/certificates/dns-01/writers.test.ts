@@ -20,17 +20,24 @@ import {
   startZone,
   textsAt,
   txtName,
+  type Wildcards,
 } from './scene.ts'
 
 const APEX = `_acme-challenge.${ZONE}`
 const [PLAIN, WILD, SHOP] = [challenge(ZONE, 'plain'), challenge(ZONE, 'wild'), challenge(at('shop'))]
 const THEIRS = digestOf(challenge('of another client'))
 const NO_WRITER = 'dns-challenge-no-writer'
+const HIDES = 'dns-challenge-hides-name'
 const needsBind = { skip: BIND_MISSING }
 
-async function sceneOf(t: Test, server: TestZone, options: Partial<ZoneOptions> = {}): Promise<Scene> {
+async function sceneOf(
+  t: Test,
+  server: TestZone,
+  options: Partial<ZoneOptions> = {},
+  wildcards: Wildcards = 'never hidden',
+): Promise<Scene> {
   t.teardown(() => server.stop())
-  const scene = new Scene(server.writer(), servedFrom(server), { intervalMs: 300_000, ...options })
+  const scene = new Scene(server.writer(), servedFrom(server, wildcards), { intervalMs: 300_000, ...options })
   await scene.pass(1)
   return scene
 }
@@ -72,7 +79,6 @@ for (const [service, start, options] of SERVICES) {
     server.faults.next('write', 'lose-answer')
     await scene.present(SHOP)
     t.strictSame(await textsAt(server, APEX), [digestOf(PLAIN)])
-    t.strictSame(await server.addresses(at('shop')), ['192.0.2.2'])
     scene.world.handOver()
     await scene.pass(OPEN_MS_MAX / 1000 - 5)
     t.strictSame(await textsAt(server, txtName('shop')), [digestOf(SHOP)])
@@ -105,75 +111,79 @@ for (const [service, start, options] of SERVICES) {
 }
 
 for (const [service, start] of SERVICES.slice(2)) {
-  t.test(`${service}: a value that lands after its withdrawal finds its stand-ins, and goes`, async (t) => {
+  t.test(`${service}: a value that lands after its withdrawal goes too`, async (t) => {
     const server = await start()
-    t.teardown(() => server.stop())
-    const scene = new Scene(server.writer(), servedFrom(server))
-    await scene.pass(1)
-    const before = await contentsOf(server)
-    await scene.present(SHOP)
-    await scene.withdraw(SHOP)
-    await scene.pass(20)
-    await server.add(txtName('shop'), 'TXT', digestOf(SHOP))
-    for (const label of ['shop', '*.shop']) t.strictSame(await server.addresses(at(label)), ['192.0.2.2'])
-    await scene.pass(80)
-    t.strictSame(await contentsOf(server), before)
+    const scene = await sceneOf(t, server, { intervalMs: 30_000 })
+    await scene.present(PLAIN)
+    await scene.withdraw(PLAIN)
+    await scene.pass(180)
+    await server.add(APEX, 'TXT', digestOf(PLAIN))
+    await scene.pass(40)
+    t.strictSame(await textsAt(server, APEX), [])
   })
 
-  t.test(`${service}: two missing levels cannot be written in one step, so nothing is`, async (t) => {
-    const server = await start()
-    const scene = await sceneOf(t, server)
-    const { write } = server.faults.requests
-    await t.rejects(scene.present(challenge(at('a.b'))), {
-      code: 'dns-challenge-hides-name',
-      message: /in one step/,
-    })
-    await scene.pass(5)
-    t.equal(server.faults.requests.write, write)
-  })
+  for (const wildcards of ['by the rules', 'only for empty names'] as const) {
+    t.test(
+      `${service}, with wildcards ${wildcards}: a name that needs its wildcard gets no TXT record`,
+      async (t) => {
+        const server = await start()
+        const scene = await sceneOf(t, server, {}, wildcards)
+        const before = await contentsOf(server)
+        const { writer } = scene.world.options
+        const edits = t.capture(writer, 'editChallenge', writer.editChallenge)
+        await t.rejects(scene.present(SHOP), { code: HIDES, message: /shop\.z\.test exists only through/ })
+        await t.rejects(scene.present(challenge(at('wiki'))), { code: HIDES })
+        const tried = /^_acme-challenge\.test-\w{12}\.z\.test$/
+        t.match(
+          edits().map(({ args }) => args[0].name),
+          [tried, tried],
+          'one test, written and removed',
+        )
+        t.strictSame(await contentsOf(server), before)
+      },
+    )
+  }
+
+  t.test(
+    `${service}: where a TXT record is seen to hide nothing, it is written without copies`,
+    async (t) => {
+      const server = await start()
+      const scene = await sceneOf(t, server)
+      await server.add(at('*.alias'), 'CNAME', ZONE)
+      const before = await contentsOf(server)
+      const challenges = [SHOP, challenge(at('a.b')), challenge(at('w.alias'))]
+      await scene.present(...challenges)
+      const added = (await contentsOf(server)).filter((line) => !before.includes(line))
+      t.strictSame(
+        added,
+        challenges.map((each) => `_acme-challenge.${each.name} 60 TXT ${digestOf(each)}`).sort(),
+      )
+      scene.world.handOver()
+      const { write } = server.faults.requests
+      await scene.solver.present(challenges, lease(6), signal)
+      await scene.pass(5)
+      t.equal(server.faults.requests.write, write, 'the next holders leave it standing')
+      await scene.solver.withdraw(challenges, lease(6), signal)
+      t.strictSame(await contentsOf(server), before)
+      scene.options = { ...scene.options, waitMs: 1000 }
+      await t.rejects(
+        scene.solver.present([SHOP], lease(6), signal),
+        { code: HIDES },
+        'with dns_wait nobody can be asked',
+      )
+    },
+  )
 }
 
-t.test('Cloudflare gets a name before its wildcard and its value, and loses them in reverse', async (t) => {
-  const fake = await startCloudflare({ zone: ZONE })
-  const scene = await sceneOf(t, fake, { policy: { ...POLICY, proxied: true }, intervalMs: 30_000 })
-  const from = fake.store.history.length
+t.test('beside Cloudflare, BIND gets its stand-ins and no part in the test', needsBind, async (t) => {
+  const [fake, bind] = [await startCloudflare({ zone: ZONE }), await startZone()]
+  t.teardown(() => Promise.all([fake.stop(), bind.stop()]))
+  const scene = new Scene([fake.writer(), bind.writer()], servedFrom(fake, 'never hidden'))
+  await scene.pass(1)
   await scene.present(SHOP)
-  await scene.withdraw(SHOP)
-  await scene.pass(100)
-  const names = [at('shop'), at('*.shop'), txtName('shop')]
-  const steps = fake.store.history.slice(from)
-  t.strictSame(
-    steps.map(({ before, after }) => (after ? `+${after.name}` : `-${before?.name}`)),
-    [...names.map((name) => `+${name}`), ...names.toReversed().map((name) => `-${name}`)],
-  )
-  t.equal(steps[0]?.after?.proxied, true, 'a copy of a proxied wildcard does not reveal the address')
-  t.match(fake.oracles, { idleWrites: [], foreignChanges: [], duplicates: [], staleWrites: [] })
-  t.strictSame(
-    scene.world.warnings.filter((line) => line.includes('shop')),
-    [],
-  )
-})
-
-t.test('a stand-in that a plugin took without its wildcard goes at once', async (t) => {
-  const fake = await startWebhook({ zone: ZONE })
-  const scene = await sceneOf(t, fake)
-  const before = await contentsOf(fake)
-  fake.quirks.refuses = /^\*\.shop/
-  await t.rejects(scene.present(SHOP), { code: 'dns-challenge-hides-name' })
-  await scene.withdraw(SHOP)
-  await scene.pass(2)
-  t.strictSame(await contentsOf(fake), before)
-  t.ok(scene.world.keeper.isAble)
-})
-
-t.test('a plugin gets no name below a wildcard unless the settings allow it', async (t) => {
-  const fake = await startWebhook({ zone: ZONE })
-  const scene = await sceneOf(t, fake, { policy: { ...POLICY, wildcards: 'asked' } })
-  await t.rejects(scene.present(SHOP), {
-    code: 'dns-challenge-hides-name',
-    message: /dns_webhook\.wildcards is true/,
-  })
-  await t.resolves(scene.present(WILD))
+  for (const server of [fake, bind]) t.strictSame(await textsAt(server, txtName('shop')), [digestOf(SHOP)])
+  t.strictSame(await bind.addresses(at('shop')), ['192.0.2.2'])
+  t.notMatch(bind.log(), /test-\w{12}/)
 })
 
 t.test('a plugin that deletes first and then fails does not cost another client its value', async (t) => {
@@ -241,7 +251,7 @@ t.test('the solver waits for the next writer, but not for ever', async (t) => {
   t.strictSame(await textsAt(fake, APEX), [digestOf(PLAIN)])
 })
 
-t.test('a value that cannot be removed is reported, keeps its stand-ins, and goes later', async (t) => {
+t.test('a value that cannot be removed is reported, and goes later', async (t) => {
   const fake = await startCloudflare({ zone: ZONE })
   const scene = await sceneOf(t, fake, { intervalMs: 30_000 })
   const before = await contentsOf(fake)
@@ -252,7 +262,6 @@ t.test('a value that cannot be removed is reported, keeps its stand-ins, and goe
   t.match(scene.world.keeper.status().problems, [
     { name: txtName('shop'), message: /finished challenge stays/ },
   ])
-  t.strictSame(await fake.addresses(at('shop')), ['192.0.2.2'])
   fake.switches.rights = ['zone', 'read', 'write']
   await scene.pass(40)
   t.strictSame(await contentsOf(fake), before)
