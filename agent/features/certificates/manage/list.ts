@@ -1,5 +1,6 @@
 import { Type } from 'typebox'
-import { type Certificate, shareLeft } from '../../../../providers/certificates/certificate.ts'
+import type { Certificate } from '../../../../providers/certificates/certificate.ts'
+import { nearness } from '../../../../providers/certificates/health/expiry.ts'
 import type { OrderStatus } from '../../../../providers/certificates/ordering/status.ts'
 import { servedOf } from '../../../../providers/certificates/served.ts'
 import type { CertificateStore } from '../../../../providers/certificates/store.ts'
@@ -81,5 +82,5 @@ export function listOf(
 function stateOf(certificate: Certificate, nowMs: number): CertificateJson['state'] {
   if (nowMs > certificate.notAfter) return 'expired'
   if (nowMs < certificate.notBefore) return 'not-yet-valid'
-  return shareLeft(certificate, nowMs) < 1 / 4 ? 'expiring' : 'valid'
+  return nearness(certificate, certificate.notAfter, nowMs) === 'far' ? 'valid' : 'expiring'
 }

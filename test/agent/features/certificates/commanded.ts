@@ -26,7 +26,16 @@ export async function commanded(t: Test, overrides: Partial<Managed> = {}) {
 /** An order for one name that a router wants. */
 export function orderFor(id: string, fields: Partial<OrderStatus> = {}): OrderStatus {
   return {
-    ...{ id, names: [id], wantedBy: ['router web'], state: 'waiting', coveredBy: [], challenge: null },
-    ...{ renewAt: null, nextAttemptAt: null, failures: 0, problem: null, ...fields },
+    id,
+    names: [id],
+    wantedBy: ['router web'],
+    state: 'waiting',
+    coveredBy: [],
+    challenge: null,
+    renewAt: null,
+    nextAttemptAt: null,
+    failures: 0,
+    problem: null,
+    ...fields,
   }
 }
