@@ -59,7 +59,7 @@ export function shareLeft({ notBefore, notAfter }: Certificate, nowMs: number): 
 }
 
 /** Clients ignore the common name. Node quotes a value with odd characters, and such a value is no host name. */
-function namesOf({ subjectAltName = '' }: X509Certificate): readonly string[] {
+export function namesOf({ subjectAltName = '' }: X509Certificate): readonly string[] {
   const plain = subjectAltName.replace(/"(?:[^"\\]|\\.)*"/g, '""')
   return sortedNames(
     [...plain.matchAll(/(?:^|, )(?:DNS|IP Address):([^", ]+)(?=,|$)/g)].map(([, name = '']) => name),

@@ -1,4 +1,5 @@
 import { shellQuote } from '../../../runtime/shell-quote.ts'
+import { compareText } from '../../../runtime/text.ts'
 import type { Certificate } from '../certificate.ts'
 import { accountName, type ImportedAccount, vetAccount } from './account.ts'
 import { type Resolver, readAcmeJson } from './acme-json.ts'
@@ -8,6 +9,7 @@ import { readMaterial, textOf } from './material.ts'
 import { type Outcome, refusedOutcome } from './outcome.ts'
 import { type Paired, pair, type Source } from './pairing.ts'
 import { attempt, Refusal } from './refusal.ts'
+import { trustIn } from './rivals.ts'
 import type { Vetted } from './vet.ts'
 import { timeText } from './x509.ts'
 
@@ -90,26 +92,17 @@ export function gather(files: readonly InputFile[], options: GatherOptions): Gat
     )
   }
 
-  const newest = newestOf(paired)
+  const best = bestOf(paired)
   for (const { source, subject, leaf, result, isIncidental } of paired) {
-    const winner = newest.get(leaf?.id ?? '')
+    const winner = best.get(leaf?.id ?? '')
     if (winner !== undefined && leaf?.fingerprint === winner.certificate.fingerprint) continue
-    // The failure of the newest one must be heard, or a renewal with a wrong key would pass for a success.
-    if (
-      leaf !== null &&
-      winner !== undefined &&
-      (!(result instanceof Refusal) || leaf.notBefore < winner.certificate.notBefore)
-    ) {
-      const until = timeText(winner.certificate.notAfter)
-      leaveOut(
-        source,
-        subject,
-        new Refusal('older', `${winner.source} has another for these names, valid until ${until}`),
-        true,
-      )
-    } else if (result instanceof Refusal) leaveOut(source, subject, result, isIncidental)
+    const needless = leaf && winner && needlessBeside(winner, leaf, result instanceof Refusal)
+    if (needless) leaveOut(source, subject, needless, true)
+    else if (result instanceof Refusal) leaveOut(source, subject, result, isIncidental)
   }
-  return { certificates: [...newest.values()], accounts, leftOut }
+  // The agent must know the trusted ones when it judges the others.
+  const certificates = [...best.values()].sort((a, b) => trustIn(b.certificate) - trustIn(a.certificate))
+  return { certificates, accounts, leftOut }
 }
 
 function pairEntry(
@@ -144,18 +137,34 @@ function needlessAccount({ url }: ImportedAccount, taken: Gathered['accounts']):
   )
 }
 
-/** For each set of names, the good certificate that lasts longest. */
-function newestOf(paired: readonly Paired[]): ReadonlyMap<string, Gathered['certificates'][number]> {
-  const newest = new Map<string, Gathered['certificates'][number]>()
+/** Null if a refusal must be heard all the same. Otherwise a renewal with a wrong key would pass for a success. */
+function needlessBeside(
+  { source, certificate }: Gathered['certificates'][number],
+  other: Certificate,
+  isRefused: boolean,
+): Refusal | null {
+  if (trustIn(other) < trustIn(certificate))
+    return new Refusal('less-trusted', `${source} has a more widely trusted one for these names`)
+  if (isRefused && (other.notBefore >= certificate.notBefore || trustIn(other) > trustIn(certificate)))
+    return null
+  return new Refusal(
+    'older',
+    `${source} has another for these names, valid until ${timeText(certificate.notAfter)}`,
+  )
+}
+
+/** For each set of names the good certificate that is trusted most widely, and of those the one that lasts longest. */
+function bestOf(paired: readonly Paired[]): ReadonlyMap<string, Gathered['certificates'][number]> {
+  const best = new Map<string, Gathered['certificates'][number]>()
   const isBetter = (a: Certificate, b: Certificate): boolean =>
-    a.notAfter === b.notAfter ? a.fingerprint > b.fingerprint : a.notAfter > b.notAfter
+    (trustIn(a) - trustIn(b) || a.notAfter - b.notAfter || compareText(a.fingerprint, b.fingerprint)) > 0
   for (const { source, result } of paired) {
     if (result instanceof Refusal) continue
-    const other = newest.get(result.certificate.id)
+    const other = best.get(result.certificate.id)
     if (other === undefined || isBetter(result.certificate, other.certificate))
-      newest.set(result.certificate.id, { ...result, source })
+      best.set(result.certificate.id, { ...result, source })
   }
-  return newest
+  return best
 }
 
 /** Traefik makes its acme.json before it has anything to store. */

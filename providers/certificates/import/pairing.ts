@@ -1,12 +1,12 @@
 import type { KeyObject, X509Certificate } from 'node:crypto'
 import { abridged } from '../../../runtime/text.ts'
-import { type Certificate, describeCertificate } from '../certificate.ts'
+import { type Certificate, describeCertificate, namesOf } from '../certificate.ts'
 import { type ChainContext, Issuers } from './chain.ts'
 import { keyId } from './keys.ts'
 import type { Material } from './material.ts'
 import { attempt, Refusal } from './refusal.ts'
 import { type Vetted, vet, vetLeaf } from './vet.ts'
-import { isSelfSigned, quotedName } from './x509.ts'
+import { isSelfSigned, nameOf } from './x509.ts'
 
 /** The content of a file, with the name that messages give it. */
 export interface Source extends Material {
@@ -85,17 +85,11 @@ export function pair(sources: readonly Source[], rest: Omit<ChainContext, 'given
   ]
 }
 
-/** "a.example.com, b.example.com and 3 more". */
-export function subjectOf({ names }: Pick<Certificate, 'names'>): string {
-  return abridged(names, 3)
-}
-
 function described(
   source: string,
   certificate: X509Certificate,
 ): Pick<Paired, 'source' | 'subject' | 'leaf'> {
-  const leaf = describeCertificate(certificate.toString())
-  return { source, leaf, subject: subjectOf(leaf) || quotedName(certificate.subject) }
+  return { source, leaf: describeCertificate(certificate.toString()), subject: nameOf(certificate) }
 }
 
 function distinct<T>(
@@ -125,8 +119,5 @@ function missingKey(others: readonly Found<KeyObject>[]): Refusal {
 
 /** Roots of version 1 do not say that they are CAs. */
 function isNamelessCa(certificate: X509Certificate): boolean {
-  return (
-    (certificate.ca || isSelfSigned(certificate)) &&
-    describeCertificate(certificate.toString()).names.length === 0
-  )
+  return (certificate.ca || isSelfSigned(certificate)) && namesOf(certificate).length === 0
 }

@@ -1,17 +1,17 @@
-import { X509Certificate } from 'node:crypto'
+import type { X509Certificate } from 'node:crypto'
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import type { KvOperation } from '../../../consensus/client.ts'
-import { type Certificate, describeCertificate } from '../certificate.ts'
+import type { Certificate } from '../certificate.ts'
 import type { CertificateStore } from '../store.ts'
 import { accountName, type ImportedAccount, vetAccount } from './account.ts'
 import { Issuers } from './chain.ts'
 import { CERTIFICATES_MAX, CHAIN_BYTES_MAX, CHAIN_LENGTH_MAX, KEY_BYTES_MAX } from './limits.ts'
 import { type Material, readMaterial } from './material.ts'
 import { type Outcome, refusedOutcome } from './outcome.ts'
-import { subjectOf } from './pairing.ts'
 import { attempt, Refusal } from './refusal.ts'
-import { type Vetted, vet } from './vet.ts'
-import { isIssuedBy, isSelfSigned, looksPublic, quotedName, timeText } from './x509.ts'
+import { demandNoLoss, demandNoLostIssuer, hiderOf } from './rivals.ts'
+import { vet } from './vet.ts'
+import { nameOf, timeText } from './x509.ts'
 
 /** What a client sends. Nothing of it is trusted. */
 export interface ImportRequest {
@@ -42,75 +42,115 @@ interface PlanContext {
 
 /** Vets what a client has sent, and compares it with the store. Other work of the process runs between two certificates. */
 export async function planImport(request: ImportRequest, context: PlanContext): Promise<ImportPlan> {
-  const { store } = context
+  const planner = new Planner(request, context)
   const outcomes: Outcome[] = []
-  const certificates = new Map<string, Vetted>()
-  const accounts = new Map<string, ImportedAccount>()
-  for (const [at, { chain, key, privateCa = false }] of request.certificates.entries()) {
+  for (const [at, offer] of request.certificates.entries()) {
     await nextTurn()
-    let subject = `certificate ${at + 1}`
-    const outcome = attempt((): Outcome => {
-      const given = read(chain, 2 * CHAIN_BYTES_MAX).certificates
-      const [leaf] = given
-      if (leaf === undefined) throw new Refusal('no-certificate', 'its chain holds no certificate in PEM')
-      subject = subjectOf(describeCertificate(leaf.toString())) || quotedName(leaf.subject)
-      if (given.length > 2 * CHAIN_LENGTH_MAX)
-        throw new Refusal('limit', `its chain has more than ${2 * CHAIN_LENGTH_MAX} certificates`)
-      const [privateKey] = read(key, KEY_BYTES_MAX).keys
-      if (privateKey === undefined) throw new Refusal('no-key', 'its key is no private key in PEM')
-      const vetted = vet(leaf, privateKey, { ...context, given: new Issuers(given), isPrivateCa: privateCa })
-      const { id, notAfter, fingerprint } = vetted.certificate
-      const present = certificates.get(id)?.certificate ?? store.certificates.get(id)
-      const done = { subject, id, code: null, message: `valid until ${timeText(notAfter)}` }
-      if (present !== undefined && isSame(present.chain, vetted.certificate.chain))
-        return { ...done, outcome: 'unchanged' }
-      const isNew = present === undefined && !store.locked.includes(id)
-      const added = [...certificates.keys()].filter((each) => !store.certificates.has(each)).length
-      if (isNew && store.certificates.size + added >= CERTIFICATES_MAX)
-        throw new Refusal(
-          'limit',
-          `the cluster has ${CERTIFICATES_MAX} certificates already; remove some, or use wildcards`,
-        )
-      if (present !== undefined && !request.force && vetted.root === null)
-        demandKnownIssuer(present, vetted.certificate)
-      if (present !== undefined && !request.force) demandNoLoss(present, vetted.certificate, context.nowMs)
-      // Only the chain is new, so the certificate is still the one that the cluster ordered.
-      const directory = present?.fingerprint === fingerprint ? present.directory : null
-      certificates.set(id, { ...vetted, certificate: { ...vetted.certificate, directory } })
-      return { ...done, outcome: isNew ? 'added' : 'replaced' }
-    })
+    const given = attempt(() => chainIn(offer.chain))
+    const subject = given instanceof Refusal ? `certificate ${at + 1}` : nameOf(given[0])
     outcomes.push(
-      outcome instanceof Refusal ? refusedOutcome(subject, outcome, outcome.code === 'older') : outcome,
+      outcomeOf(subject, given instanceof Refusal ? given : attempt(() => planner.certificate(given, offer))),
     )
   }
-  for (const { url, key } of request.accounts) {
+  for (const account of request.accounts) {
     await nextTurn()
-    const subject = accountName(url)
-    const outcome = attempt((): Outcome => {
-      const account = vetAccount(url, read(key, KEY_BYTES_MAX).keys[0])
-      const { origin } = new URL(url)
-      const present = accounts.get(origin) ?? store.account(url)
-      const done = { subject, id: null, code: null, message: url }
-      if (present?.url === url && present.key === account.key) return { ...done, outcome: 'unchanged' }
-      if (present !== null && present.url !== null && !request.replaceAccount)
-        throw new Refusal(
-          'other-account',
-          `the cluster keeps its account ${present.url}; --replace-account replaces it`,
-        )
-      accounts.set(origin, account)
-      return { ...done, outcome: present === null ? 'added' : 'replaced' }
-    })
     outcomes.push(
-      outcome instanceof Refusal
-        ? refusedOutcome(subject, outcome, outcome.code === 'other-account')
-        : outcome,
+      outcomeOf(
+        accountName(account.url),
+        attempt(() => planner.account(account)),
+      ),
     )
   }
-  const changes = [
-    ...[...certificates.values()].map((each) => () => store.storing(each)),
-    ...[...accounts.values()].map((each) => () => store.storingAccount(each.url, each)),
-  ]
-  return { outcomes, changes }
+  return { outcomes, changes: [...planner.changes.values()] }
+}
+
+type Taken = Pick<Outcome, 'outcome' | 'id' | 'message'>
+type GivenChain = readonly [X509Certificate, ...X509Certificate[]]
+
+/** Decides about one thing after the other. Each sees the store as those before it would leave it. */
+class Planner {
+  /** By the id of a certificate, or the origin of a CA. */
+  readonly changes = new Map<string, () => KvOperation>()
+  readonly #request: ImportRequest
+  readonly #context: PlanContext
+  readonly #certificates: Map<string, Certificate>
+  readonly #accounts = new Map<string, ImportedAccount>()
+
+  constructor(request: ImportRequest, context: PlanContext) {
+    this.#request = request
+    this.#context = context
+    this.#certificates = new Map(context.store.certificates)
+  }
+
+  /** @throws Refusal */
+  certificate(given: GivenChain, offer: ImportRequest['certificates'][number]): Taken {
+    const { store, roots, nowMs } = this.#context
+    const [privateKey] = read(offer.key, KEY_BYTES_MAX).keys
+    if (privateKey === undefined) throw new Refusal('no-key', 'its key is no private key in PEM')
+    const isPrivateCa = offer.privateCa === true
+    const { certificate, key, root } = vet(given[0], privateKey, {
+      given: new Issuers(given),
+      roots,
+      nowMs,
+      isPrivateCa,
+    })
+    const { id } = certificate
+    const valid = [...this.#certificates.values()].filter(({ notAfter }) => notAfter > nowMs)
+    const hider = hiderOf(certificate, valid)
+    const hidden =
+      hider === undefined ? '' : `, but Traefik prefers the less trusted "${hider.id}"; remove that`
+    const message = `valid until ${timeText(certificate.notAfter)}${hidden}`
+    const present = this.#certificates.get(id)
+    if (present !== undefined && isSame(present.chain, certificate.chain))
+      return { outcome: 'unchanged', id, message }
+
+    const isNew = present === undefined && !store.locked.includes(id)
+    if (isNew && this.#certificates.size >= CERTIFICATES_MAX)
+      throw new Refusal(
+        'limit',
+        `the cluster has ${CERTIFICATES_MAX} certificates already; remove some, or use wildcards`,
+      )
+    if (!this.#request.force) {
+      if (present !== undefined && root === null) demandNoLostIssuer(certificate, present)
+      demandNoLoss(certificate, valid)
+    }
+    // If only the chain is new, the certificate is still the one that the cluster ordered.
+    const directory = present?.fingerprint === certificate.fingerprint ? present.directory : null
+    this.#certificates.set(id, certificate)
+    this.changes.set(id, () => store.storing({ certificate: { ...certificate, directory }, key }))
+    return { outcome: isNew ? 'added' : 'replaced', id, message }
+  }
+
+  /** @throws Refusal */
+  account({ url, key }: ImportedAccount): Taken {
+    const { store } = this.#context
+    const account = vetAccount(url, read(key, KEY_BYTES_MAX).keys[0])
+    const { origin } = new URL(url)
+    const present = this.#accounts.get(origin) ?? store.account(url)
+    if (present?.url === url && present.key === account.key)
+      return { outcome: 'unchanged', id: null, message: url }
+    if (present !== null && present.url !== null && !this.#request.replaceAccount)
+      throw new Refusal(
+        'other-account',
+        `the cluster keeps its account ${present.url}; --replace-account replaces it`,
+      )
+    this.#accounts.set(origin, account)
+    this.changes.set(origin, () => store.storingAccount(url, account))
+    return { outcome: present === null ? 'added' : 'replaced', id: null, message: url }
+  }
+}
+
+function outcomeOf(subject: string, result: Taken | Refusal): Outcome {
+  if (!(result instanceof Refusal)) return { ...result, subject, code: null }
+  return refusedOutcome(subject, result, result.code === 'older' || result.code === 'other-account')
+}
+
+function chainIn(text: string): GivenChain {
+  const [leaf, ...issuers] = read(text, 2 * CHAIN_BYTES_MAX).certificates
+  if (leaf === undefined) throw new Refusal('no-certificate', 'its chain holds no certificate in PEM')
+  if (issuers.length >= 2 * CHAIN_LENGTH_MAX)
+    throw new Refusal('limit', `its chain has more than ${2 * CHAIN_LENGTH_MAX} certificates`)
+  return [leaf, ...issuers]
 }
 
 function read(text: string, bytesMax: number): Material {
@@ -120,44 +160,4 @@ function read(text: string, bytesMax: number): Material {
 
 function isSame(a: string, b: string): boolean {
   return a.replace(/\s/g, '') === b.replace(/\s/g, '')
-}
-
-/** `privateCa` is a mistake where the present chain shows that the missing issuer is an intermediate. */
-function demandKnownIssuer(present: Certificate, offered: Certificate): void {
-  const chainOf = ({ chain }: Certificate) => readMaterial(Buffer.from(chain), { file: 'FILE' }).certificates
-  const last = chainOf(offered).at(-1)
-  const missing = chainOf(present).find(
-    (each) => last !== undefined && isIssuedBy(last, each) && !isSelfSigned(each),
-  )
-  if (missing !== undefined)
-    throw new Refusal(
-      'incomplete-chain',
-      `its chain is incomplete: it lacks ${quotedName(missing.subject)}, which the present one has; add that certificate`,
-    )
-}
-
-/** A renewal may end sooner than its predecessor, since lifetimes shrink. So only what also began earlier counts as older. */
-function demandNoLoss(present: Certificate, offered: Certificate, nowMs: number): void {
-  if (present.notAfter <= nowMs) return
-  const kept = `from "${present.issuer}", valid until ${timeText(present.notAfter)}; --force replaces it`
-  if (
-    offered.notBefore <= present.notBefore &&
-    offered.notAfter < present.notAfter &&
-    trustIn(offered) <= trustIn(present)
-  )
-    throw new Refusal('older', `the cluster keeps a newer one ${kept}`)
-  if (trustIn(offered) < trustIn(present)) {
-    const kind = trustIn(offered) === 0 ? 'is self-signed' : 'comes from a private CA'
-    throw new Refusal(
-      'less-trusted',
-      `it ${kind}, so visitors may get a warning that they do not get with the present one ${kept}`,
-    )
-  }
-}
-
-/** 0: self-signed, 1: from a private CA, 2: from a public one. */
-function trustIn({ chain }: Certificate): number {
-  const leaf = new X509Certificate(chain)
-  if (isSelfSigned(leaf)) return 0
-  return looksPublic(leaf) ? 2 : 1
 }

@@ -1,5 +1,5 @@
 import type { KeyObject, X509Certificate } from 'node:crypto'
-import { describeCertificate } from '../certificate.ts'
+import { describeCertificate, namesOf } from '../certificate.ts'
 import type { KeyedCertificate } from '../store.ts'
 import { buildChain, type ChainContext } from './chain.ts'
 import { keyId, keyWarning, publicDer, writeKey } from './keys.ts'
@@ -58,7 +58,7 @@ export function vet(leaf: X509Certificate, key: KeyObject, context: ChainContext
 
 /** The checks that need neither key nor chain. @throws Refusal */
 export function vetLeaf(leaf: X509Certificate, nowMs: number): void {
-  const { names, notAfter } = describeCertificate(leaf.toString())
+  const names = namesOf(leaf)
   const addNames = 'get one that lists its host names (openssl req -addext subjectAltName=DNS:example.com)'
   if (leaf.ca && names.length === 0) {
     const orNames = isSelfSigned(leaf)
@@ -85,7 +85,7 @@ export function vetLeaf(leaf: X509Certificate, nowMs: number): void {
       'staging',
       `it comes from the staging CA ${quotedName(leaf.issuer)}, which no browser trusts; order it from the production CA`,
     )
-  if (notAfter <= nowMs) throw new Refusal('expired', `it ${lapse(leaf, nowMs)}; renew it`)
+  if (leaf.validToDate.getTime() <= nowMs) throw new Refusal('expired', `it ${lapse(leaf, nowMs)}; renew it`)
   if (lapse(leaf, nowMs) !== null)
     throw new Refusal(
       'not-yet-valid',

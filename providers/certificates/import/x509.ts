@@ -1,5 +1,6 @@
 import { X509Certificate } from 'node:crypto'
-import { shorten } from '../../../runtime/text.ts'
+import { abridged, shorten } from '../../../runtime/text.ts'
+import { namesOf } from '../certificate.ts'
 
 /** The object identifiers, in DER, of embedded proofs of Certificate Transparency and of the CA/Browser Forum's policies DV, OV, IV and EV. */
 const PUBLIC_MARKS = [
@@ -46,6 +47,11 @@ export function lapse({ validFromDate, validToDate }: X509Certificate, nowMs: nu
 /** "2027-03-01 12:00 UTC". */
 export function timeText(ms: number): string {
   return `${new Date(ms).toISOString().slice(0, 16).replace('T', ' ')} UTC`
+}
+
+/** What a message calls it: "a.example.com, b.example.com and 3 more", or its common name if it has no others. */
+export function nameOf(certificate: X509Certificate): string {
+  return abridged(namesOf(certificate), 3) || quotedName(certificate.subject)
 }
 
 /** The common name of a subject or an issuer, or else all of it, in double quotes. */

@@ -111,6 +111,25 @@ t.test('what replaces what', async (t) => {
   )
 })
 
+t.test('a less trusted one does not hide a certificate for other names unasked', async (t) => {
+  const { run, store } = await commanded(t)
+  const wildcard = server('*.example.com', ca)
+  const own = (days: number) => server(['a.example.com', 'a.lan'], null, { notAfter: inDays(days) })
+  const imported = (made: readonly (typeof a)[], ...flags: string[]) =>
+    run(['import', '-', ...flags], { input: made.map(whole).join('') })
+  t.match(await imported([own(100), wildcard]), {
+    code: 1,
+    err: /self-signed.* "\*.example.com" from "Issuing".*--force/,
+  })
+  t.same([...store.certificates.keys()], ['*.example.com'])
+  t.equal((await imported([own(100)], '--force')).code, 0)
+  t.equal((await imported([own(200)])).code, 0, 'its renewal needs no flag')
+  t.match(
+    (await imported([wildcard])).out,
+    /^unchanged.*Traefik prefers the less trusted "a.lan\+\w+"; remove that/,
+  )
+})
+
 t.test('an account does not replace a working one unasked', async (t) => {
   const { run, store, apply } = await commanded(t)
   const file = (n: number, { key }: typeof a, Certificates: unknown = null) => {
@@ -161,7 +180,8 @@ t.test('many go in several transactions, and a second run takes what is left', a
   t.same([store.certificates.size, proposed.length], [120, 3])
 
   const certificates = store.certificates as Map<string, unknown>
-  for (let n = certificates.size; n < CERTIFICATES_MAX - 1; n++) certificates.set(`filler-${n}`, {})
+  for (let n = certificates.size; n < CERTIFICATES_MAX - 1; n++)
+    certificates.set(`filler-${n}`, { names: [] })
   const renewed = server('h1.example.com', ca, { notAfter: inDays(100) })
   const { out } = await run(['import', '-', '--json'], { input: whole(a) + whole(b) + whole(renewed) })
   t.match(JSON.parse(out).results, [{ outcome: 'added' }, { code: 'limit' }, { outcome: 'replaced' }])

@@ -139,6 +139,14 @@ t.test('of several for the same names the one that lasts longest is taken', asyn
   )
 })
 
+t.test('a forgotten self-signed one does not win by its ten years', async (t) => {
+  const snakeoil = server('a.example.com', null, { notAfter: inDays(3650) })
+  t.match(gatherFrom({ snakeoil: snakeoil.pem + snakeoil.keyPem, a: whole(a) }), {
+    pairs: [pairOf(a)],
+    lines: ['skipped less-trusted: a.example.com in snakeoil'],
+  })
+})
+
 t.test('acme.json', async (t) => {
   const PrivateKey = rsa.export({ type: 'pkcs1', format: 'der' }).toString('base64')
   const account = (uri: string) => ({
