@@ -6,7 +6,7 @@ import {
   sign,
   X509Certificate,
 } from 'node:crypto'
-import { AsnConvert } from '@peculiar/asn1-schema'
+import { AsnConvert, OctetString } from '@peculiar/asn1-schema'
 import * as x509 from '@peculiar/asn1-x509'
 import { describeCertificate } from '../../../providers/certificates/certificate.ts'
 import { alternativeNames, extension } from '../../../runtime/x509.ts'
@@ -23,6 +23,8 @@ export interface Terms {
   serial?: Buffer
   /** Renewal information needs one. Default: none. */
   issuerKeyId?: Buffer
+  /** Bytes of an extension that nobody reads, for the size of a public CA's certificates. */
+  paddingBytes?: number
 }
 
 /** A root and an intermediate. `issue` answers the PEM of the leaf, of leaf and intermediate, and of the key. */
@@ -64,6 +66,9 @@ export function certify(
   const algorithm = new x509.AlgorithmIdentifier({ algorithm: '1.2.840.10045.4.3.2' })
   const second = (ms: number) => new Date(ms - (ms % 1000))
   const spki = (key.type === 'public' ? key : createPublicKey(key)).export({ type: 'spki', format: 'der' })
+  const padding = terms.paddingBytes
+    ? [extension('2.999.1', new OctetString(randomBytes(terms.paddingBytes)))]
+    : []
   const tbsCertificate = new x509.TBSCertificate({
     version: x509.Version.v3,
     serialNumber: Uint8Array.from(terms.serial ?? [1, ...randomBytes(16)]).buffer,
@@ -72,7 +77,7 @@ export function certify(
     validity: new x509.Validity({ notBefore: second(notBefore), notAfter: second(notAfter) }),
     subject,
     subjectPublicKeyInfo: AsnConvert.parse(spki, x509.SubjectPublicKeyInfo),
-    extensions: new x509.Extensions(extensions),
+    extensions: new x509.Extensions([...extensions, ...padding]),
   })
   const signature = sign('sha256', Buffer.from(AsnConvert.serialize(tbsCertificate)), issuer?.key ?? key)
   const signed = {
