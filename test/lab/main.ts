@@ -6,14 +6,17 @@ import { Argument, Command, InvalidArgumentError, Option } from 'commander'
 import { ROOT, run } from '../../scripts/package/files.ts'
 import { ARCHITECTURE } from '../packages/built.ts'
 import { keepUp } from './by-hand.ts'
+import { outsideUnavailable } from './certificates/outside.ts'
+import { CERTIFICATES, playCertificates } from './certificates/play.ts'
 import type { Contender } from './contender.ts'
 import { CONTENDERS } from './contenders/all.ts'
 import { Lab } from './lab.ts'
 import { dockerHosts, dockerHostsUnavailable } from './machines/docker-hosts.ts'
 import { messageOf, play } from './play.ts'
-import { playRented, RENTED, rentedText } from './rented/play.ts'
+import { playRented, RENTED } from './rented/play.ts'
 import { ROWS } from './rows/all.ts'
-import { plays, runAll } from './run.ts'
+import { installed, plays, runAll } from './run.ts'
+import { type Outcome, scenesText } from './scenes.ts'
 import { figuresText, tableText } from './table.ts'
 
 interface Options {
@@ -30,7 +33,7 @@ const listed = (lines: readonly (readonly [string, string])[]): string =>
   lines.map(([name, text]) => `  ${name.padEnd(15)} ${text}`).join('\n')
 const MORE_HELP = `
 Rows:
-${listed([...ROWS, RENTED].map(({ name, what }) => [name, what]))}
+${listed([...ROWS, CERTIFICATES, RENTED].map(({ name, what }) => [name, what]))}
 
 Contenders:
 ${listed(CONTENDERS.map(({ name, summary }) => [name, summary]))}
@@ -38,6 +41,7 @@ ${listed(CONTENDERS.map(({ name, summary }) => [name, summary]))}
 Examples:
   npm run lab
   npm run lab -- stop cable --contender constellation --rounds 1
+  npm run lab -- certificates --rounds 1
   npm run -s lab -- --json >lab.json
   npm run lab -- --keep /tmp/lab     # then, in another terminal: /tmp/lab/lab n1 constellation status
 
@@ -60,10 +64,13 @@ async function main(names: readonly string[], options: Options): Promise<void> {
     (each) =>
       (options.contender?.includes(each.name) ?? true) && rows.some((row) => plays(each, row, isShort)),
   )
-  const hasRented =
+  const has = ({ name }: { name: string }): boolean =>
     options.keep === undefined &&
-    (names.length === 0 ? options.contender === undefined : names.includes(RENTED.name))
-  if (contenders.length === 0 && !hasRented)
+    (names.length === 0 ? options.contender === undefined : names.includes(name))
+  const lack = has(CERTIFICATES) ? outsideUnavailable() : null
+  if (lack !== null && !isShort) throw new Error(lack)
+  if (lack !== null) tell(`${CERTIFICATES.name}: skipped: ${lack}`)
+  if (contenders.length === 0 && !has(RENTED) && !has(CERTIFICATES))
     throw new Error('none of these contenders plays one of these rows')
   const shared = mkdtempSync(join(tmpdir(), 'cst-lab-'))
   process.once('exit', () => rmSync(shared, { recursive: true, force: true }))
@@ -74,19 +81,21 @@ async function main(names: readonly string[], options: Options): Promise<void> {
 
   const rounds = isShort ? 1 : options.rounds
   const judged = await runAll({ contenders, rows, rounds, isShort, shared, labs, tell })
+  const certificates = has(CERTIFICATES) && lack === null ? await secure(shared, rounds, isShort) : []
   await closeLabs()
-  const rented = hasRented ? await playRented({ shared, isShort, open: labs, tell }) : []
+  const rented = has(RENTED) ? await playRented({ shared, isShort, open: labs, tell }) : []
   const verdicts = [
     ...judged.flatMap(({ problems }) => Object.values(problems)),
-    ...rented.map(({ error }) => (error === null ? [] : [error])),
+    ...[...certificates, ...rented].map(({ error }) => (error === null ? [] : [error])),
   ]
   const failed = verdicts.filter((problems) => problems.length > 0).length
   const machine = { cores: availableParallelism(), load: loadavg()[2], seconds: Math.round(process.uptime()) }
-  if (options.json) print(JSON.stringify({ rounds, ...machine, rows: judged, rented }, null, 2))
+  if (options.json) print(JSON.stringify({ rounds, ...machine, rows: judged, certificates, rented }, null, 2))
   else {
     const tables = [
       judged.length > 0 && tableText(judged, contenders, isShort),
-      hasRented && rentedText(rented),
+      certificates.length > 0 && scenesText('certificates', certificates),
+      rented.length > 0 && scenesText('a rented server', rented),
     ]
     print(tables.filter(Boolean).join('\n\n'))
     print(
@@ -95,6 +104,15 @@ async function main(names: readonly string[], options: Options): Promise<void> {
     print(`${verdicts.length - failed} passed, ${failed} failed`)
   }
   process.exitCode = failed === 0 ? 0 : 1
+}
+
+/** Plays the scenes about certificates. Where the rows have left hosts with access control, it takes those. */
+async function secure(shared: string, rounds: number, isShort: boolean): Promise<Outcome[]> {
+  const contender = CONTENDERS.find(({ name }) => name === 'access') as Contender
+  const left = [...labs].find((lab): lab is Lab => lab instanceof Lab && lab.contender === contender)
+  await closeLabs(left)
+  const lab = left ?? (await installed(contender, { shared, labs, tell }))
+  return playCertificates(lab, { renewals: 2 * rounds, isShort, open: labs, tell })
 }
 
 async function providePackage(folder: string, deb: string | undefined): Promise<void> {
@@ -132,9 +150,9 @@ function count(text: string): number {
   return Number(text)
 }
 
-async function closeLabs(): Promise<void> {
-  const open = [...labs]
-  labs.clear()
+async function closeLabs(spared?: Lab): Promise<void> {
+  const open = [...labs].filter((lab) => lab !== spared)
+  for (const lab of open) labs.delete(lab)
   await Promise.all(open.map((lab) => lab.close()))
 }
 
@@ -148,7 +166,7 @@ try {
     .description('Put a site on three hosts, break things, and count what a visitor loses. Needs root.')
     .addArgument(
       new Argument('[rows...]', 'what to play; all by default').choices(
-        [...ROWS, RENTED].map(({ name }) => name),
+        [...ROWS, CERTIFICATES, RENTED].map(({ name }) => name),
       ),
     )
     .addOption(

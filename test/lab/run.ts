@@ -85,7 +85,12 @@ export async function runAll(plan: Plan): Promise<Judged[]> {
     .map(([row, played]) => judge(row, played, contenders, isShort))
 }
 
-async function installed(contender: Contender, { shared, labs, tell }: Plan): Promise<Lab> {
+/** Opens a lab, adds it to `plan.labs`, and sets the contender up. @throws Error if that fails */
+export async function installed(
+  contender: Contender,
+  plan: Pick<Plan, 'shared' | 'labs' | 'tell'>,
+): Promise<Lab> {
+  const { shared, labs, tell } = plan
   const lab = await Lab.open(contender, shared)
   labs.add(lab)
   tell(`${contender.name}: three hosts have booted`)

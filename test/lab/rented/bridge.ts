@@ -3,7 +3,8 @@ import assert from 'node:assert/strict'
 import { runCommand } from '../../real/command.ts'
 import type { Host } from '../../real/hosts/host.ts'
 import type { Found } from '../contender.ts'
-import { eventually, INTERNET, type RentedSite, reboot, type Scene } from './site.ts'
+import { eventually, type Scene } from '../scenes.ts'
+import { INTERNET, type RentedSite, reboot } from './site.ts'
 import { answers } from './standard.ts'
 
 const RANGE = '198.18.0.0/15'
@@ -20,7 +21,7 @@ const DNS_FOR_CONTAINERS = `sed -i s/127.0.0.1:8600/172.17.0.1:53/ ${CONFIG}
 const CLIENT = `docker run --rm --network clients --dns 172.17.0.1 -v /usr:/usr:ro -v /lib:/lib:ro nginx \
   curl -sSf -m 2 http://db.any.constellation:8513/`
 
-export const BRIDGE: readonly Scene[] = [
+export const BRIDGE: readonly Scene<RentedSite>[] = [
   {
     what: 'a Traefik in a bridge network cannot reach 127.0.0.0/8: `status` says so',
     async play({ server }) {

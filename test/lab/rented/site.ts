@@ -1,10 +1,9 @@
-import { setTimeout as sleep } from 'node:timers/promises'
 import type { Host } from '../../real/hosts/host.ts'
 import type { Hosts } from '../../real/hosts/hosts.ts'
-import { until } from '../../until.ts'
 import { ask } from '../contenders/constellation.ts'
 import { SITE } from '../lab.ts'
 import { type Guide, stepsOf, typeSteps } from '../quick-start.ts'
+import { eventually } from '../scenes.ts'
 
 const HOMES = ['home1', 'home2']
 export const TUNNELS_GUIDE: Guide = {
@@ -18,15 +17,6 @@ export const TUNNELS_GUIDE: Guide = {
 }
 /** The switch of the lab stands for the internet. Nothing answers at the gateway. */
 export const INTERNET = { server: '203.0.113.10', neighbour: '203.0.113.11', gateway: '203.0.113.254' }
-
-/** One thing that must hold for the site. Each builds on those before it. */
-export interface Scene {
-  readonly what: string
-  /** Whether `--short` plays it. */
-  readonly isShort?: true
-  /** @throws Error if it does not hold */
-  play(site: RentedSite): Promise<unknown>
-}
 
 /** A server with a public address, and hosts that are each behind a router of their own. */
 export class RentedSite {
@@ -86,20 +76,6 @@ export class RentedSite {
         if (!out.includes('all well')) throw new Error(`${host.name}:\n${out}${err}`)
       })
   }
-}
-
-/** Repeats `act` until it no longer throws, for at most a minute. It pauses, because the hosts need the processors. */
-export async function eventually<T>(why: string, act: () => Promise<T>): Promise<T> {
-  let last = ''
-  const attempt = () =>
-    act().then(
-      (value) => ({ value }),
-      (error: Error) => {
-        last = error.message
-        return sleep(300, null)
-      },
-    )
-  return (await until(attempt, { within: 60_000, why: () => `${why}; ${last}` })).value
 }
 
 /** Reboots a host in order, and waits for its services. */

@@ -1,12 +1,13 @@
 /* The guide's case: the visitors come to a rented server, and the containers run behind routers that forward no port. */
 import type { Host } from '../../real/hosts/host.ts'
 import { asAdmin, SITE } from '../lab.ts'
-import { eventually, type RentedSite, reboot, type Scene } from './site.ts'
+import { eventually, type Scene } from '../scenes.ts'
+import { type RentedSite, reboot } from './site.ts'
 
 const PUBLISHED = `docker run -d --name published -p 8080:80 -l traefik.enable=true \
   -l 'traefik.http.routers.published.rule=Host(\`published.example.com\`)' nginx`
 
-export const STANDARD: readonly Scene[] = [
+export const STANDARD: readonly Scene<RentedSite>[] = [
   {
     what: 'one host at home follows the guide: both Traefiks answer, with one document and a clean `status`',
     isShort: true,
@@ -60,7 +61,7 @@ export function answers(host: Host, name = SITE): Promise<string> {
 }
 
 /** After `act`, the site comes back by itself, with the document that it had. */
-function keepsBytes(act: (site: RentedSite) => Promise<unknown>): Scene['play'] {
+function keepsBytes(act: (site: RentedSite) => Promise<unknown>): Scene<RentedSite>['play'] {
   return async (site) => {
     const before = await site.served()
     await act(site)
