@@ -62,9 +62,9 @@ export class AcmeClient {
     this.#exchange = new Exchange(roots, { clock, send })
   }
 
-  /** What the CA offers, as of an hour ago at most. */
-  async directory(signal: AbortSignal): Promise<Directory> {
-    if (this.#directory === null || this.#clock.now() - this.#directory.at >= DIRECTORY_AGE_MS_MAX) {
+  /** What the CA offers, as of `ageMsMax` ago at most; by default an hour. */
+  async directory(signal: AbortSignal, ageMsMax = DIRECTORY_AGE_MS_MAX): Promise<Directory> {
+    if (this.#directory === null || this.#clock.now() - this.#directory.at >= ageMsMax) {
       const call = { what: 'its directory', url: this.#directoryUrl, read: readDirectory, signal }
       this.#directory = { value: await this.#exchange.request('GET', call), at: this.#clock.now() }
     }

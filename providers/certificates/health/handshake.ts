@@ -33,7 +33,7 @@ export type Handshake =
 export type Shake = (at: HostPort, name: string, signal: AbortSignal) => Promise<Handshake>
 
 /** Makes handshakes that send no request, and verifies the chains against `roots` (PEM). */
-export function handshaker(roots: readonly string[]): Shake {
+export function handshaker(roots: readonly string[], timeoutMs = TIMEOUT_MS): Shake {
   // Reading the roots costs more than many handshakes.
   let context: SecureContext | null = null
   return ({ host, port }, name, signal) =>
@@ -57,7 +57,7 @@ export function handshaker(roots: readonly string[]): Shake {
         resolve(outcome)
       }
       const abort = (): void => end({ kind: 'failed', why: 'out of time' })
-      const timer = setTimeout(end, TIMEOUT_MS, { kind: 'failed', why: 'no answer' })
+      const timer = setTimeout(end, timeoutMs, { kind: 'failed', why: 'no answer' })
       signal.addEventListener('abort', abort)
       socket.on('error', ({ code = 'error' }: NodeJS.ErrnoException) =>
         end(code.endsWith('UNRECOGNIZED_NAME') ? { kind: 'unknown-name' } : { kind: 'failed', why: code }),

@@ -59,6 +59,11 @@ export class Ca {
     return this.send(request, patienceMs)
   }
 
+  /** Asks the CA now, since `check` may answer from memory. @throws OrderFailure, Interrupted */
+  async reach(): Promise<void> {
+    await this.#ofAllNames(() => this.ask((client, signal) => client.directory(signal, 0)))
+  }
+
   /** Checks that the CA offers what the settings ask for, and makes nothing. @throws OrderFailure, Interrupted */
   async check(patienceMs?: number): Promise<void> {
     const { profile, externalAccount } = this.#settings

@@ -73,6 +73,7 @@ export async function runTrial(
     challenge = solver.type
     const limit = survey.book.limits.get(limitName(settings.directory, 'account'))
     if (limit !== undefined && limit.until > tenure.clock.wall()) throw new OrderFailure(limit.problem)
+    await cas.production.reach()
     await cas.production.check()
     const isStaged = await validateAtStaging(cas.staging, { name, proof, solver, survey }, tenure)
     return { name, challenge, isStaged, problem: null }

@@ -11,6 +11,7 @@ import { ClusterSettings } from '../../../agent/cluster/settings/cluster-setting
 import { NodeSettings } from '../../../agent/cluster/settings/node-settings.ts'
 import { Backups } from '../../../agent/cluster/snapshot/backups.ts'
 import type { Config } from '../../../agent/config/types.ts'
+import type { HealthAnswer } from '../../../agent/features/certificates/health/model.ts'
 import { addHealthRoutes } from '../../../agent/features/certificates/health/routes.ts'
 import { addManageRoutes } from '../../../agent/features/certificates/manage/routes.ts'
 import { addOrderingRoutes } from '../../../agent/features/certificates/ordering/routes.ts'
@@ -107,12 +108,14 @@ const DEFAULTS = loadConfig({ file: null, flags: {}, env: {}, hostname: 'n1' })
 interface FeatureFakes {
   readonly traefik?: Omit<NonNullable<Parameters<typeof traefikStatus>[0]>, 'held' | 'own'>
   readonly certificates?: Parameters<typeof addManageRoutes>[1]
+  readonly certificateHealth?: HealthAnswer
+  readonly ordering?: Parameters<typeof addOrderingRoutes>[1]
   readonly docker?: Parameters<typeof addDockerRoutes>[1]
   readonly publicDns?: Parameters<typeof addDnsRoutes>[1]
 }
 
 function featuresOver(
-  { traefik: given, docker = null, publicDns, certificates }: FeatureFakes,
+  { traefik: given, docker = null, publicDns, certificates, certificateHealth, ordering }: FeatureFakes,
   catalog: Catalog,
 ): FeatureInterfaces {
   const own = new OwnTraefik(
@@ -127,11 +130,11 @@ function featuresOver(
   const routes = { add: (route: RouteSpec) => all.push(route) }
   addManageRoutes(routes, certificates ?? managedInMemory().managed)
   addHealthRoutes(routes, {
-    overview: async () => ({ hosts: [], certificates: [] }),
+    overview: async () => certificateHealth ?? { hosts: [], certificates: [] },
     check: { run: async () => ({ hosts: [], names: [], triable: [] }) },
     ordering: { trial: async () => [] },
   })
-  addOrderingRoutes(routes, { order: async () => [], renew: async () => [] })
+  addOrderingRoutes(routes, ordering ?? { order: async () => [], renew: async () => [] })
   addDockerRoutes(routes, docker)
   addTraefikRoutes(routes, 'n1', traefik)
   addReachRoute(routes, {

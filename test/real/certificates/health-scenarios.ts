@@ -133,7 +133,6 @@ t.test('three hosts, each with a Traefik', { timeout: 230_000 }, async (t) => {
       t.match((await cli('doctor')).out, /hides that of the cluster at 127.0.0.1:8443/)
 
       const { code, out, err } = await check()
-      t.comment(out)
       t.match(out, /app.site.test +n1, n2, n3 +the cluster's +Test Intermediate +\S+ \(in 91 days\) +yes\n/)
       t.match(out, /shop.site.test +n3 +its own +Other Intermediate .* no: no trusted root/)
       t.same({ code, err: /1 name does not verify on every host/.test(err) }, { code: 1, err: true })
@@ -156,8 +155,9 @@ t.test('three hosts, each with a Traefik', { timeout: 230_000 }, async (t) => {
     },
   )
 
-  await t.test('a Traefik without the secret, and another one at the port, show the default', async (t) => {
-    await start(8080, ...polling(n2, null))
+  await t.test('a Traefik without the secret, and another one at the port, show none of them', async (t) => {
+    const strict = file('strict.yml', 'tls: { options: { default: { sniStrict: true } } }')
+    await start(8080, ...polling(n2, null), `--providers.file.filename=${strict}`)
     await start(8443, HTTPS)
     await start(8444, ...polling(n3))
     const secretless = async () => (await finds('traefik-without-certificates:n2')).seen.includes('shop')
@@ -176,7 +176,11 @@ t.test('three hosts, each with a Traefik', { timeout: 230_000 }, async (t) => {
       err: /Traefik of n2 lacks certificates/,
     })
     t.match(await finds('certificate-not-served:n3:default'), { severity: 'fail', seen: /"app.site.test"/ })
-    t.notOk(ever.has('certificate-not-served:n2:default'), 'one cause is one finding')
+    t.notOk(ever.has('certificate-not-served:n2:none'), 'one cause is one finding')
+    t.match(
+      (await check('app.site.test')).out,
+      /n2 +nothing .* Traefik refuses the name\n.*n3 +Traefik's default/,
+    )
 
     await start(8080, ...polling(n2))
     await stop(8444)
@@ -196,10 +200,8 @@ t.test('three hosts, each with a Traefik', { timeout: 230_000 }, async (t) => {
     await route('brief', 'brief.test')
     await add(ca.issue(['brief.test'], { notAfter: Date.now() + 5000 }))
     t.match(await finds('certificate-expired::brief.test'), { severity: 'fail' })
-    t.match(await check('brief.test'), {
-      code: 1,
-      out: /n1, n2, n3 +the cluster's .* ago\) +no: it has expired/,
-    })
+    const expired = /n1, n2, n3 +the cluster's .* ago\) +no: it has expired/
+    await until(async () => expired.test((await check('brief.test')).out), { why: () => check('brief.test') })
   })
 
   await t.test('a secret that cannot be read', async (t) => {

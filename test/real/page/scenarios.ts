@@ -2,6 +2,7 @@ import t from 'tap'
 import { clusterTest } from '../cluster.ts'
 import { signingIn } from './access.ts'
 import { hostActions, keyActions, oddNames, settingActions } from './actions.ts'
+import { firstCertificate, manyCertificates } from './certificates.ts'
 import { brokenServices, lostHosts } from './faults.ts'
 import { largeCluster } from './large.ts'
 import { reachedServices } from './reach.ts'
@@ -21,6 +22,7 @@ clusterTest('the page of a real cluster', { nodes: 3, timeoutMs: TIMEOUT_MS }, a
     'what users wrote stays text': oddNames,
     'hosts and copies are taken out, and a lease moves': hostActions,
     'keys are edited, exported and imported': keyActions,
+    'a first certificate appears': firstCertificate,
     'a setting is changed': settingActions,
     'it tells of a killed host, a lost quorum and its own old data': lostHosts,
     'with access control it needs a token': signingIn,
@@ -34,3 +36,4 @@ clusterTest('the page of a real cluster', { nodes: 3, timeoutMs: TIMEOUT_MS }, a
 })
 
 t.test('60 hosts and 1,000 services', { timeout: TIMEOUT_MS }, (t) => largeCluster(t, browser))
+t.test('500 certificates', { timeout: TIMEOUT_MS }, (t) => manyCertificates(t, browser))

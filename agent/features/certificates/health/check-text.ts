@@ -20,21 +20,26 @@ const SERVES: Readonly<Record<string, string>> = {
 export function checkText({ hosts, names }: CheckAnswer, nowMs = Date.now()): readonly string[] {
   if (names.length === 0)
     return ['No name has or wants a certificate. Name one to see what the hosts serve for it.']
-  const rows = names.flatMap(({ name, results }) =>
-    [...Map.groupBy(results, (result) => JSON.stringify(cellsOf(result, nowMs)))].map(([cells, same]) => [
-      name,
-      abridged(
-        same.map(({ node }) => node),
-        HOSTS_MAX,
-      ),
-      ...JSON.parse(cells),
-    ]),
-  )
+  const fails = (results: readonly Result[]): number =>
+    Number(results.some(({ problem }) => problem !== null))
+  // Of hundreds of rows, a terminal shows the last.
+  const rows = names
+    .toSorted((a, b) => fails(a.results) - fails(b.results))
+    .flatMap(({ name, results }) =>
+      [...Map.groupBy(results, (result) => JSON.stringify(cellsOf(result, nowMs)))].map(([cells, same]) => [
+        name,
+        abridged(
+          same.map(({ node }) => node),
+          HOSTS_MAX,
+        ),
+        ...JSON.parse(cells),
+      ]),
+    )
   const results = names.flatMap((each) => each.results.map((result) => ({ ...result, id: each.certificate })))
   const hints = [
     results.some(({ problem }) => problem === UNTRUSTED) &&
       'If the CA is your own, give its root with --roots FILE.',
-    results.some(({ id, serves }) => id !== null && !['cluster', 'passed'].includes(serves)) &&
+    results.some(({ id, serves }) => id !== null && !['cluster', 'passed', 'failed'].includes(serves)) &&
       "`constellation doctor` says why a host does not serve the cluster's certificate.",
     results.some(({ id, problem }) => id === null && problem !== null) &&
       `The cluster has no certificate for ${listed(names.flatMap(({ name, certificate }) => (certificate === null ? name : [])))}.`,
@@ -76,8 +81,8 @@ export function trialText(trials: TrialAnswer['trials']): readonly string[] {
     name,
     challenge ?? '-',
     problem !== null
-      ? `failed (${problem.code}): ${problem.message}`
-      : `ok: ${isStaged ? 'the staging CA has validated it' : 'the cluster sees its own answer'}`,
+      ? `failed: ${[problem, ...(problem.also ? [problem.also] : [])].map(({ code, message }) => `${message} (${code})`).join('; ')}`
+      : `ok: ${isStaged ? 'the staging CA has validated it' : 'the cluster sees its own answer, and the CA answers'}`,
   ])
   return renderTable(['NAME', 'CHALLENGE', 'TRIAL'], rows, '')
 }

@@ -4,7 +4,11 @@ import { formatHostPort } from '../../../../discovery/host-port.ts'
 import type { Member } from '../../../../discovery/membership/types.ts'
 import { askEach } from '../../../../discovery/mesh/reports.ts'
 import { findEntryPoint } from '../../../../providers/certificates/health/entry-point.ts'
-import { type Handshake, handshaker } from '../../../../providers/certificates/health/handshake.ts'
+import {
+  type Handshake,
+  handshaker,
+  type Shake,
+} from '../../../../providers/certificates/health/handshake.ts'
 import { isPassed } from '../../../../providers/certificates/health/routed-names.ts'
 import {
   coverage,
@@ -25,9 +29,10 @@ const REPORT = 'certificates-check'
 /** Names in one question to a node. */
 const BATCH = 200
 const CONCURRENCY = 8
-/** A node ends its handshakes after this time, so that its answer still arrives. */
-const SHAKE_MS = 7000
-const ASK_MS = 9000
+/** After this time a node begins no further handshake. It answers for the first names, and is asked again for the others. */
+const BATCH_MS = 3000
+const HANDSHAKE_MS = 4000
+const ASK_MS = 15_000
 
 const CHAIN_ERRORS: Readonly<Record<string, string>> = {
   CERT_HAS_EXPIRED: 'an issuer has expired',
@@ -45,6 +50,7 @@ const NOTHING = { fingerprint: null, issuer: null, notAfter: null }
 export class ClusterCheck {
   readonly #host: Host<CertificatesOptions>
   readonly #health: CertificateHealth
+  #shaker: { readonly roots: string; readonly shake: Shake } | null = null
 
   /** Also answers the other nodes. */
   constructor(host: Host<CertificatesOptions>, health: CertificateHealth) {
@@ -52,8 +58,7 @@ export class ClusterCheck {
     this.#health = health
     host.reports.offer(REPORT, (question, _from, signal) => {
       const { names, roots } = Object(question)
-      const limit = AbortSignal.any([signal, AbortSignal.timeout(SHAKE_MS)])
-      return this.#shake([names].flat().slice(0, BATCH).map(String), String(roots ?? ''), limit)
+      return this.#shake([names].flat().slice(0, BATCH).map(String), String(roots ?? ''), signal)
     })
   }
 
@@ -100,7 +105,9 @@ export class ClusterCheck {
       )
       host = stateOf(member, answer)
       if (host.state !== 'seen') return { host, results: [] }
-      results.push(...batch.map((_, i) => resultIn(member.name, Object(answer).results[i])))
+      const seen: unknown[] = Object(answer).results.slice(0, batch.length)
+      if (seen.length === 0 && batch.length > 0) throw new Error('the answer has no result')
+      results.push(...seen.map((each) => resultIn(member.name, each)))
     } while (results.length < names.length)
     return { host, results }
   }
@@ -109,16 +116,14 @@ export class ClusterCheck {
     const health = this.#health
     if (!health.hasTraefik) return { state: 'no-traefik', places: [] }
     const { served, routed, targets } = await health.expected()
-    const shake = handshaker([
-      ...getCACertificates('default'),
-      ...getCACertificates('system'),
-      ...(roots ? [roots] : []),
-    ])
+    const shake = this.#shakeWith(roots)
     const places = health.places()
     const place = await findEntryPoint(places, targets, { shake, signal })
     if (place === null) return { state: 'not-found', places: places.map(formatHostPort) }
     const covering = coverage(served.certificates)
+    const endsAt = this.#host.clock.now() + BATCH_MS
     const { answers } = await askEach([...names.keys()], CONCURRENCY, async (i): Promise<Seen> => {
+      if (this.#host.clock.now() > endsAt) throw new Error('it is left to the next question')
       const name = names[i] ?? ''
       if (routed.passed.has(name)) return { serves: 'passed', ...NOTHING, problem: null }
       const handshake = await shake(place, serverName(name), signal)
@@ -132,7 +137,16 @@ export class ClusterCheck {
       const { fingerprint, issuer, notAfter } = handshake
       return { serves, fingerprint, issuer, notAfter: new Date(notAfter).toISOString(), problem }
     })
-    return { state: 'seen', places: [formatHostPort(place)], results: names.map((_, i) => answers.get(i)) }
+    return { state: 'seen', places: [formatHostPort(place)], results: [...answers.values()] }
+  }
+
+  /** Reading the public roots costs more than a batch of handshakes. */
+  #shakeWith(roots: string): Shake {
+    if (this.#shaker?.roots !== roots) {
+      const all = [...getCACertificates('default'), ...getCACertificates('system'), ...(roots ? [roots] : [])]
+      this.#shaker = { roots, shake: handshaker([...new Set(all)], HANDSHAKE_MS) }
+    }
+    return this.#shaker.shake
   }
 }
 

@@ -13,9 +13,10 @@ export const HEALTH_CODES = {
   'certificate-overdue': {
     check: 'certificates',
     severity: 'warn',
+    afterMs: 30_000,
     dependsOn: ['no-quorum', 'no-leader'],
     meaning:
-      'A certificate that the cluster renews has less than a sixth of its lifetime and 20 days left, although no attempt has failed. It becomes a failure as `certificate-ends` does.',
+      'A certificate that the cluster renews has less than a sixth of its lifetime and 20 days left, although no attempt has failed. Below a twentieth and 3 days this is a failure if a router has its name, also after failed attempts.',
     remedy:
       'See with `constellation leases` that a node holds `certificates`, and read the log of that node. `constellation certificates renew NAME` tries now.',
   },

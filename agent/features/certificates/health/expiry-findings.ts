@@ -1,11 +1,12 @@
 import { earlyIssuer, type Needed, nearness } from '../../../../providers/certificates/health/expiry.ts'
 import type { OrderStatus } from '../../../../providers/certificates/ordering/status.ts'
 import { explained, type Finding } from '../../../findings/finding.ts'
-import { counted, lasting, listed } from '../../../findings/words.ts'
+import { counted, listed } from '../../../findings/words.ts'
 import { finding } from './codes.ts'
 
 /** Of one code. Certificates that were imported together end together, and hundreds of lines would bury everything else. */
 const FINDINGS_MAX = 5
+const IMPORT = 'Import its successor with `constellation certificates import FILE`'
 
 /** What the rules need beside a certificate. */
 export interface Circumstances {
@@ -36,7 +37,7 @@ export function expiryFindings(needed: readonly Needed[], circumstances: Circums
 }
 
 function ownEnd({ certificate, routed, isRenewed }: Needed, circumstances: Circumstances): Finding | null {
-  const { id, notBefore, notAfter } = certificate
+  const { id, notAfter } = certificate
   const near = nearness(certificate, notAfter, circumstances.nowMs)
   if (near === 'far') return null
   const names = routed.length > 0 ? routed : certificate.names
@@ -63,19 +64,30 @@ function ownEnd({ certificate, routed, isRenewed }: Needed, circumstances: Circu
     })
   if (!isRenewed) {
     const unused = ` If it is no longer used: \`constellation certificates remove ${word([id])}\`.`
-    const why = certificate.directory === null ? 'it was imported' : 'nothing asks for it any more'
+    const isRefused = orders.some(({ state }) => state === 'refused')
+    const unwanted = certificate.directory === null ? 'it was imported' : 'nothing asks for it any more'
+    const why = isRefused ? 'its name cannot be ordered' : unwanted
     return finding('certificate-ends', {
       ...about,
       ...explained(ends, `${why}, so the cluster does not renew it`),
-      remedy: successor(names, circumstances) + (routed.length === 0 ? unused : ''),
+      remedy: isRefused
+        ? `${IMPORT}, or correct what \`constellation certificates list\` says about its order.`
+        : successor(names, circumstances) + (routed.length === 0 ? unused : ''),
     })
   }
-  // An order with a problem has a finding of its own, which names the cause.
-  if (near === 'near' || near === 'over' || orders.some(({ problem }) => problem !== null)) return null
+  // An order with a problem has a finding of its own, which names the cause. That stays a warning, so this one follows near the end.
+  const isFailing = orders.some(({ problem }) => problem !== null)
+  if (near === 'near' || near === 'over' || (isFailing && about.severity === 'warn')) return null
+  const renew = `\`constellation certificates renew ${word(names)}\` tries now.`
   return finding('certificate-overdue', {
     ...about,
-    ...explained(ends, `its renewal is overdue, for a lifetime of ${lasting(notAfter - notBefore)}`),
-    remedy: `See with \`constellation leases\` that a node holds \`certificates\`, and read the log of that node. \`constellation certificates renew ${word(names)}\` tries now.`,
+    ...explained(
+      ends,
+      isFailing ? 'its renewal still fails' : 'its renewal is overdue, although no attempt has failed',
+    ),
+    remedy: isFailing
+      ? `\`constellation certificates list\` says why. Correct that, or import a successor; ${renew}`
+      : `See with \`constellation leases\` that a node holds \`certificates\`, and read the log of that node. ${renew}`,
   })
 }
 
@@ -105,7 +117,7 @@ function issuerEnd(
 
 function successor(names: readonly string[], { isOrdering }: Circumstances): string {
   const order = `\`constellation certificates order ${names.length > 3 ? 'NAME...' : names.map((name) => word([name])).join(' ')}\``
-  return `Import its successor with \`constellation certificates import FILE\`, or ${isOrdering ? 'have the cluster order one with' : 'set `certificates.email` and run'} ${order}.`
+  return `${IMPORT}, or ${isOrdering ? 'have the cluster order one with' : 'set `certificates.email` and run'} ${order}.`
 }
 
 /** The first of these names, as a word for a shell. A certificate may hold any text as a name. */

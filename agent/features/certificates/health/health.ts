@@ -13,6 +13,7 @@ import { type Served, servedOf } from '../../../../providers/certificates/served
 import type { CertificateStore } from '../../../../providers/certificates/store.ts'
 import { Listeners } from '../../../../runtime/listeners.ts'
 import { Loop } from '../../../../runtime/loop.ts'
+import { within } from '../../../../runtime/wait.ts'
 import { optionsOf } from '../../../config/feature-settings.ts'
 import { isLoopback } from '../../../config/host-port.ts'
 import type { Host } from '../../../contract/host.ts'
@@ -25,6 +26,7 @@ import { placesOf } from './places.ts'
 import { type TraefikPoll, warnedNames } from './traefik-findings.ts'
 
 const LOOK_MS = 2000
+const ORDERS_MS = 1500
 
 /** The certificates that Traefik should serve now, and the names that this concerns. */
 interface Expected {
@@ -43,6 +45,7 @@ export class CertificateHealth {
   readonly #listeners = new Listeners<[]>()
   #last: (Expected & { readonly version: number; readonly document: unknown }) | null = null
   #warned: readonly string[] = []
+  #lastOrders: readonly OrderStatus[] = []
   #isIdle = true
 
   constructor(host: Host<CertificatesOptions>, store: CertificateStore, ordering: Pick<Ordering, 'orders'>) {
@@ -136,10 +139,25 @@ export class CertificateHealth {
   /** The certificates whose end matters, and the orders. Without a use of certificates it costs nothing. */
   async needs(): Promise<{ readonly needed: readonly Needed[]; readonly orders: readonly OrderStatus[] }> {
     if (!this.isUsed) return { needed: [], orders: [] }
-    const [{ routed }, orders] = await Promise.all([this.expected(), this.#ordering.orders()])
-    const wanted = orders.flatMap(({ id, names }) => [id, ...names])
+    const [{ routed }, orders] = await Promise.all([this.expected(), this.#orders()])
+    const wanted = orders.flatMap(({ id, names, state }) => (state === 'refused' ? [] : [id, ...names]))
     const all = [...this.#store.certificates.values()]
     return { needed: neededOf(all, routed, new Set(wanted), this.#host.clock.wall()), orders }
+  }
+
+  /** The last ones if they are late or fail: they may wait for another node, and a scrape must not. */
+  #orders(): Promise<readonly OrderStatus[]> {
+    const reading = this.#ordering.orders().then(
+      (orders) => {
+        this.#lastOrders = orders
+        return orders
+      },
+      (err: unknown) => {
+        this.#host.log.debug({ err }, 'the orders could not be read')
+        return this.#lastOrders
+      },
+    )
+    return within(this.#host.clock, ORDERS_MS, reading, () => this.#lastOrders)
   }
 
   async #look(signal: AbortSignal): Promise<number> {

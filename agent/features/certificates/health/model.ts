@@ -52,13 +52,22 @@ export const CheckSchema = Type.Object({
   }),
 })
 
+const PROBLEM = { code: Type.String(), message: Type.String() }
+
 export const TrialSchema = Type.Object({
   trials: Type.Array(
     Type.Object({
       name: Type.String(),
       challenge: nullable(Type.String({ description: 'http-01, dns-01' })),
       isStaged: Type.Boolean({ description: 'A staging CA has validated the name too' }),
-      problem: nullable(Type.Object({ code: Type.String(), message: Type.String() })),
+      problem: nullable(
+        Type.Object({
+          ...PROBLEM,
+          also: Type.Optional(
+            Type.Object(PROBLEM, { description: 'Why the other type of challenge did not work either' }),
+          ),
+        }),
+      ),
     }),
   ),
 })

@@ -111,6 +111,7 @@ t.test('a renewal is overdue only if no order says why', async (t) => {
   t.equal(at(14), 'warn certificate-overdue')
   t.equal(at(2), 'fail certificate-overdue')
   t.equal(at(14, failing), '')
+  t.equal(at(2, failing), 'fail certificate-overdue', 'the finding of the order stays a warning')
   t.equal(at(-1, failing), 'fail certificate-expired')
   const wildcard = order('*.test', { names: ['a.test'], coveredBy: ['a.test'] })
   t.equal(
