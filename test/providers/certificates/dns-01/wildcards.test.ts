@@ -116,6 +116,25 @@ t.test('a foreign wildcard is copied with both families, and stays as it is', ne
   t.strictSame((await end()).lost, [])
 })
 
+t.test('the signatures of a zone do not stand in the way', needsBind, async (t) => {
+  const { bind, scene } = await start(t, { settings: 'dnssec-policy default; inline-signing yes;' })
+  const isSigned = async () =>
+    (await bind.records()).some(({ name, type }) => name === at('*') && type === 'NSEC')
+  await until(isSigned, { why: bind.log })
+  const end = askAllTheWhile(bind, ['w', 'x.w'].map(at))
+  await scene.present(challenge(at('w')))
+  t.strictSame(await textsAt(bind, txtName('w')), [digestOf(challenge(at('w')))])
+  await scene.withdraw(challenge(at('w')))
+  await until(
+    async () => {
+      await scene.pass(1)
+      return (await bind.records()).every(({ name }) => !name.endsWith(at('w')))
+    },
+    { why: bind.log },
+  )
+  t.strictSame((await end()).lost, [])
+})
+
 t.test('a name that no wildcard answers gets no address', needsBind, async (t) => {
   const { bind, scene } = await start(t, { lines: ['deep.empty A 192.0.2.9', 'mx MX 10 ns'] })
   const before = await contentsOf(bind)

@@ -32,6 +32,8 @@ interface BindOptions {
   readonly algorithm?: string
   /** More zones of the server, each with more of its options. No NS record leads to them. */
   readonly others?: Readonly<Record<string, string>>
+  /** More options of the zone. */
+  readonly settings?: string
   /** More lines of the zone file. */
   readonly lines?: readonly string[]
 }
@@ -116,7 +118,7 @@ async function configure(folder: string, port: number, options: BindOptions): Pr
     include "${folder}/agent.key";
     include "${folder}/person.key";
     zone "${zone}" {
-      type primary; file "zone";
+      type primary; file "zone"; ${options.settings ?? ''}
       allow-transfer { ${options.transfer === false ? '!' : ''}key agent; 127.0.0.1; };
       update-policy { ${grants} grant person zonesub ANY; };
     };`,
