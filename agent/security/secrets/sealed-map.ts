@@ -26,12 +26,12 @@ interface SealedMapCollaborators {
 interface Stored {
   readonly entry: KvEntry
   readonly sealed: Sealed | null
-  /** A key of this node has opened it. */
-  readonly isOpen: boolean
+  /** The cluster key that has opened it, which may be gone by now; null if none has. */
+  readonly openedBy: Uint8Array | null
 }
 
 const RESEAL_BATCH = 32
-/** After a change of keys the other nodes leave the work to the leader for one to two times this long. */
+/** After a change of keys the other nodes leave the work to the leader, until it gets nothing done for one to two times this long. */
 const PATIENCE_MS = 1000
 
 /**
@@ -49,7 +49,8 @@ export class SealedMap {
   readonly #locked = new Set<string>()
   #stored = new Map<string, Stored>()
   #isKnown = false
-  #hasWaited = false
+  /** How many secrets were outdated when this node last began to wait for another one; null while it does not wait. */
+  #awaited: number | null = null
   #stopSaving = (): void => {}
 
   constructor({ dataDir }: { readonly dataDir: string }, collaborators: SealedMapCollaborators) {
@@ -156,7 +157,7 @@ export class SealedMap {
     for (const name of locked) this.#locked.add(name)
     this.#isKnown = true
     if (isNews) this.#save()
-    if (!this.#hasWaited) this.#resealing.wake()
+    if (this.#awaited === null) this.#resealing.wake()
     if (changed.size > 0) this.#listeners.notify(changed)
   }
 
@@ -164,48 +165,56 @@ export class SealedMap {
   #read(entry: KvEntry, changed: Set<string>): Stored {
     const name = nameOf(entry.key)
     const before = this.#stored.get(name)
-    if (before?.isOpen && Buffer.compare(before.entry.value, entry.value) === 0) return { ...before, entry }
+    if (before?.openedBy && Buffer.compare(before.entry.value, entry.value) === 0) return { ...before, entry }
     const kind = kindOf(name)
     const sealed = decodeSealed(kind, entry.value)
-    const secret = unseal(kind, sealed, this.#with.ring.keys())
-    if (secret !== null && !isDeepStrictEqual(secret, this.#values.get(name))) {
-      this.#values.set(name, secret)
-      changed.add(name)
+    for (const clusterKey of this.#with.ring.keys()) {
+      const secret = unseal(kind, sealed, [clusterKey])
+      if (secret === null) continue
+      if (!isDeepStrictEqual(secret, this.#values.get(name))) {
+        this.#values.set(name, secret)
+        changed.add(name)
+      }
+      return { entry, sealed, openedBy: clusterKey }
     }
-    return { entry, sealed, isOpen: secret !== null }
+    return { entry, sealed, openedBy: null }
   }
 
   /** Stores some of the secrets that the primary key has not encrypted. Answers when to go on, in milliseconds. */
   async #reseal(call: CallOptions): Promise<number> {
     const { client } = this.#with
-    const due = this.#outdated().slice(0, RESEAL_BATCH)
+    const due = this.#outdated()
     if (due.length === 0) {
-      this.#hasWaited = false
+      this.#awaited = null
       return Number.POSITIVE_INFINITY
     }
-    if (!this.#hasWaited && client.status().role !== 'leader') {
-      this.#hasWaited = true
+    // A batch that loses the race still goes through the log to every node.
+    if (due.length < (this.#awaited ?? Number.POSITIVE_INFINITY) && client.status().role !== 'leader') {
+      this.#awaited = due.length
       return PATIENCE_MS * (1 + Math.random())
     }
-    const operations = due.map(
-      ({ name, secret, index }): KvOperation => ({ ...this.storing(name, secret), verb: 'cas', index }),
-    )
+    const operations = due
+      .slice(0, RESEAL_BATCH)
+      .map(({ name, secret, index }): KvOperation => ({ ...this.storing(name, secret), verb: 'cas', index }))
     const { ok } = await client.propose({ type: 'kv.txn', operations }, call)
-    // Another node is at work.
-    if (!ok) this.#hasWaited = false
+    // Whoever has won a batch goes on, and the others wait again.
+    this.#awaited = ok ? 0 : null
     await this.refresh(call)
     return 0
   }
 
   #outdated(): readonly { readonly name: string; readonly secret: Secret; readonly index: number }[] {
     const version = keyVersionOf(this.#with.ring)
-    return [...this.#stored].flatMap(([name, { entry, sealed, isOpen }]) => {
+    const keys = this.#with.ring.keys()
+    return [...this.#stored].flatMap(([name, { entry, sealed, openedBy }]) => {
       const secret = this.#values.get(name)
       if (secret === undefined || secret.label !== sealed?.label) return []
-      // A later version comes from a node whose keyring is ahead of this one.
-      return sealed.keyVersion < version + (isOpen ? 0 : 1)
-        ? [{ name, secret, index: entry.modifyIndex }]
-        : []
+      // A later version comes from a node whose keyring is ahead of this one, or from a keyring that has begun again.
+      const isOutdated =
+        openedBy === null
+          ? sealed.keyVersion <= version
+          : sealed.keyVersion < version || keys.every((key) => Buffer.compare(key, openedBy) !== 0)
+      return isOutdated ? [{ name, secret, index: entry.modifyIndex }] : []
     })
   }
 

@@ -1,6 +1,7 @@
 import { randomBytes } from 'node:crypto'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { pino } from 'pino'
 import t, { type Test } from 'tap'
 import { kindOf, SECRETS_PREFIX } from '../../../../agent/security/secrets/names.ts'
@@ -33,7 +34,9 @@ async function node(t: Test, client: FakeConsensus, dataDir = tempDir(t), fileKe
     const { entries, primary } = firstRing(key)
     return ring.merge({ entries, primary: { ...primary, version: 2 } })
   }
-  return { map, dataDir, heard, write, set, rotate, file: join(dataDir, 'secrets.json') }
+  const retire = (key: Uint8Array) =>
+    ring.merge({ ...ring.ring, entries: [{ ...firstRing(key).entries[0], version: 3, key: null }] })
+  return { map, dataDir, heard, write, set, rotate, retire, file: join(dataDir, 'secrets.json') }
 }
 
 const opened = (client: FakeConsensus, name: string, key: Uint8Array) =>
@@ -91,6 +94,61 @@ t.test('a hundred secrets outlive their key, also if it goes before they are enc
   await b.map.stop()
   client.leader = null
   t.equal((await node(t, client, b.dataDir)).map.values.size, 100)
+})
+
+t.test('a secret leaves a removed key also if an earlier keyring gave it a high version', async (t) => {
+  const client = new FakeConsensus()
+  const a = await node(t, client)
+  // The versions begin again when keyring.json is removed.
+  const names = ['2', '7']
+  await a.write(
+    ...names.map((name) => {
+      const sealed = seal(kindOf(name), secretOf(name), { ring: null, keys: () => [KEY] })
+      const value = encodeSealed(kindOf(name), { ...sealed, keyVersion: Number(name) })
+      return { verb: 'set', key: kindOf(name).key, value, flags: 0n }
+    }),
+  )
+  const key = randomBytes(32)
+  await a.rotate(key)
+  await a.retire(KEY)
+  await until(() => names.every((name) => opened(client, name, key)))
+  t.same([...(await node(t, client, tempDir(t), key)).map.locked], [])
+})
+
+t.test('the other nodes leave a new key to the leader for as long as it gets on', async (t) => {
+  const client = new FakeConsensus()
+  const proposals = { leader: 0, follower: 0 }
+  const slow = (role: keyof typeof proposals) => ({
+    read: client.read.bind(client),
+    watch: client.watch.bind(client),
+    status: () => ({ ...client.status(), role }),
+    propose: async (command) => {
+      proposals[role] += 1
+      await sleep(250)
+      return client.propose(command)
+    },
+  })
+  const [a, b] = [await node(t, slow('leader')), await node(t, slow('follower'))]
+  const names = Array.from({ length: 320 }, (_, i) => `s${i}`)
+  await a.set(...names)
+  await until(() => b.map.values.size === 320)
+  const key = randomBytes(32)
+  await Promise.all([a.rotate(key), b.rotate(key)])
+  await until(() => names.every((name) => opened(client, name, key)))
+  t.same(proposals, { leader: 11, follower: 0 })
+})
+
+t.test('another node takes the work over if the leader does none', async (t) => {
+  const client = new FakeConsensus()
+  const status = client.status()
+  client.status = () => ({ ...status, role: 'follower' })
+  const a = await node(t, client)
+  const names = Array.from({ length: 100 }, (_, i) => `s${i}`)
+  await a.set(...names)
+  const key = randomBytes(32)
+  await a.rotate(key)
+  await until(() => names.every((name) => opened(client, name, key)))
+  t.equal(opened(client, 's7', KEY), null)
 })
 
 t.test('a node that is behind in keys keeps what it has, and overwrites nothing', async (t) => {
