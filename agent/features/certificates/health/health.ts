@@ -116,10 +116,14 @@ export class CertificateHealth {
   /** Where the Traefik of this host may listen. */
   places(): readonly HostPort[] {
     const { config, options, catalog } = this.#host
-    const pollers = this.polls().flatMap(({ address, isLocal }) => (isLocal ? address : []))
+    // Any container can poll, and what it shows must not be held against the host. Only the secret proves who polls.
+    const served = this.polls().filter(({ isLocal, status }) => isLocal && status === 200)
+    const proven = this.polls().filter(({ isLocal, keys }) => isLocal && keys === 'valid')
+    const node = catalog.local.record()
+    const hosts = (proven.length > 0 ? [...proven, node] : [node, ...served]).map(({ address }) => address)
     const named = options().entrance ?? optionsOf(config(), LB_SETTINGS).checks
     if (options().entrance?.length === 0) return []
-    return placesOf(named, [...pollers, catalog.local.record().address])
+    return placesOf(named, hosts)
   }
 
   /** The same object while neither the certificates nor the routes change. */
