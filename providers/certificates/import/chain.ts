@@ -1,17 +1,9 @@
-import type { X509Certificate } from 'node:crypto'
+import { X509Certificate } from 'node:crypto'
 import { getCACertificates } from 'node:tls'
 import { compareText } from '../../../runtime/text.ts'
 import { CHAIN_LENGTH_MAX } from './limits.ts'
 import { Refusal } from './refusal.ts'
-import {
-  certificateFromDer,
-  isIssuedBy,
-  isSelfSigned,
-  lapse,
-  looksPublic,
-  quotedName,
-  timeText,
-} from './x509.ts'
+import { isIssuedBy, isSelfSigned, lapse, looksPublic, quotedName, timeText } from './x509.ts'
 
 /** CAs that have signed each other make more paths than anybody wants to walk. */
 const PATHS_MAX = 32
@@ -55,7 +47,7 @@ export function knownRoots(
   types: readonly ('bundled' | 'extra' | 'system')[] = ['bundled', 'extra', 'system'],
 ): Issuers {
   const texts = new Set(types.flatMap((type) => getCACertificates(type)))
-  return new Issuers([...texts].flatMap((text) => certificateFromDer(Buffer.from(text)) ?? []))
+  return new Issuers([...texts].map((text) => new X509Certificate(text)))
 }
 
 /** What a chain is made from and judged by. */

@@ -19,6 +19,8 @@ export interface InputFile {
   readonly bytes: Buffer
   /** It was found in a folder, where other files may lie as well. */
   readonly isInFolder: boolean
+  /** It has no path that a command could name. */
+  readonly isPiped?: boolean
 }
 
 export interface GatherOptions extends Omit<ChainContext, 'given'> {
@@ -63,12 +65,15 @@ export function gather(files: readonly InputFile[], options: GatherOptions): Gat
   }
 
   let isAnyUnread = false
-  for (const { name, bytes, isInFolder } of files) {
+  for (const { name, bytes, isInFolder, isPiped } of files) {
     const refusal = attempt(() => {
       const resolvers = readAcmeJson(textOf(bytes))
       for (const resolver of resolvers ?? []) addResolver(name, resolver)
       if (resolvers !== null) return
-      const material = readMaterial(bytes, { file: shellQuote(name), passphrase: options.passphrase })
+      const material = readMaterial(bytes, {
+        file: isPiped ? 'FILE' : shellQuote(name),
+        passphrase: options.passphrase,
+      })
       if (material.certificates.length + material.keys.length > 0) sources.push({ name, ...material })
       else if (!isInFolder)
         leaveOut(name, '', new Refusal('unreadable', isBlank(bytes) ? 'it is empty' : NOTHING), true)

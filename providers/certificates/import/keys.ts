@@ -7,6 +7,9 @@ const RSA_BITS = { min: 2048, max: 8192 }
 const RSA_EXPONENT_MAX = 2n ** 31n - 1n
 const OTHER_KEY = 'get a certificate for an ECDSA key (P-256 or P-384) or an RSA key of 2048 to 8192 bits'
 
+/** Encoding a key takes OpenSSL longer than checking a signature. */
+const publicDers = new WeakMap<KeyObject, Buffer>()
+
 /** A private key in DER, as PKCS #8, PKCS #1 or SEC 1; null for anything else. */
 export function keyFromDer(der: Buffer): KeyObject | null {
   for (const type of ['pkcs8', 'pkcs1', 'sec1'] as const) {
@@ -26,11 +29,15 @@ export function keyId(key: KeyObject): string {
 
 /** The SubjectPublicKeyInfo of a key. That of an EC key names its curve and has the whole point. */
 export function publicDer(key: KeyObject): Buffer {
+  const known = publicDers.get(key)
+  if (known !== undefined) return known
   const publicKey = key.type === 'private' ? createPublicKey(key) : key
   const plain = hasKnownCurve(key)
     ? createPublicKey({ key: publicKey.export({ format: 'jwk' }), format: 'jwk' })
     : publicKey
-  return plain.export({ type: 'spki', format: 'der' })
+  const der = plain.export({ type: 'spki', format: 'der' })
+  publicDers.set(key, der)
+  return der
 }
 
 /**

@@ -1,6 +1,7 @@
 import { X509Certificate } from 'node:crypto'
 import { abridged, shorten } from '../../../runtime/text.ts'
 import { namesOf } from '../certificate.ts'
+import { publicDer } from './keys.ts'
 
 /** The object identifiers, in DER, of embedded proofs of Certificate Transparency and of the CA/Browser Forum's policies DV, OV, IV and EV. */
 const PUBLIC_MARKS = [
@@ -16,7 +17,7 @@ export function certificateFromDer(der: Buffer): X509Certificate | null {
   try {
     const certificate = new X509Certificate(der)
     const { publicKey, validFromDate, validToDate } = certificate
-    publicKey.export({ type: 'spki', format: 'der' })
+    publicDer(publicKey)
     return Number.isNaN(validFromDate.getTime() + validToDate.getTime()) ? null : certificate
   } catch {
     return null
@@ -25,7 +26,12 @@ export function certificateFromDer(der: Buffer): X509Certificate | null {
 
 /** Whether the key of `issuer` has signed it, under the name that it gives. */
 export function isIssuedBy(certificate: X509Certificate, issuer: X509Certificate): boolean {
-  return certificate.checkIssued(issuer) && certificate.verify(issuer.publicKey)
+  try {
+    return certificate.checkIssued(issuer) && certificate.verify(issuer.publicKey)
+  } catch {
+    // A root of this system may have a key that OpenSSL cannot read.
+    return false
+  }
 }
 
 /** Unlike `isIssuedBy`, this does not ask whether it may sign certificates. */

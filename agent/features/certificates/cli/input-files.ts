@@ -50,7 +50,7 @@ export async function readInputFiles(
           tooLarge,
         )
         bytesRead += bytes.length
-        files.push({ name, bytes, isInFolder: depth > 0 })
+        files.push({ name, bytes, isInFolder: depth > 0, isPiped: stats === null })
       }
     } catch (error) {
       if (error instanceof CliError) throw error

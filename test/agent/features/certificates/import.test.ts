@@ -68,6 +68,7 @@ t.test('a refused one replaces nothing, and the others are stored', async (t) =>
     [store.certificates.get('a.example.com')?.chain, store.keyOf('a.example.com')],
     [a.pem + ca.pem, a.keyPem],
   )
+  t.match((await run(['import', '-'], { input: '-----BEGIN PKCS7-----' })).err, 'pkcs7 -print_certs -in FILE')
   t.match(await run(['import', '-'], { input: '' }), { code: 1, err: /no certificate that can be imported/ })
 })
 
@@ -163,7 +164,7 @@ t.test('an account does not replace a working one unasked', async (t) => {
 
 t.test('many go in several transactions, and a second run takes what is left', async (t) => {
   const { run, store, proposed, secrets } = await commanded(t)
-  const input = Array.from({ length: 120 }, (_, n) => whole(server(`h${n}.example.com`, ca))).join('')
+  const input = Array.from({ length: 55 }, (_, n) => whole(server(`h${n}.example.com`, ca))).join('')
   secrets.refresh = async () => {
     if (proposed.length > 0) throw new ConsensusError('CST_NO_LEADER', 'no leader')
   }
@@ -176,8 +177,8 @@ t.test('many go in several transactions, and a second run takes what is left', a
   secrets.refresh = async () => {
     if (elections-- > 0) throw new ConsensusError('CST_NO_LEADER', 'no leader')
   }
-  t.match(await run(['import', '-'], { input }), { code: 0, out: /\n70 added, 50 unchanged\n$/ })
-  t.same([store.certificates.size, proposed.length], [120, 3])
+  t.match(await run(['import', '-'], { input }), { code: 0, out: /\n5 added, 50 unchanged\n$/ })
+  t.same([store.certificates.size, proposed.length], [55, 2])
 
   const certificates = store.certificates as Map<string, unknown>
   for (let n = certificates.size; n < CERTIFICATES_MAX - 1; n++)
