@@ -21,7 +21,15 @@ const NAMES = [`ca A ${OUTSIDE}`, `www A ${FLOATING_ADDRESS}`, 'old A 10.0.0.1',
 
 /** Why this machine cannot play the world outside the hosts; null if it can. */
 export function outsideUnavailable(): string | null {
-  return missingPrograms({ pebble: 'pebble', named: 'bind9', openssl: 'openssl', curl: 'curl' }) || null
+  return (
+    missingPrograms({
+      pebble: 'pebble',
+      named: 'bind9',
+      nsupdate: 'bind9-dnsutils',
+      openssl: 'openssl',
+      curl: 'curl',
+    }) || null
+  )
 }
 
 /** A line of a server's log, and when it came by {@link nowMs}. */
@@ -83,7 +91,7 @@ export class Outside {
       };
       controls { };
       ${this.tsigKey}
-      zone "example.com" { type primary; file "com.zone"; };
+      zone "example.com" { type primary; file "com.zone"; allow-update { ${OUTSIDE}; }; };
       zone "${WRITTEN_ZONE}" {
         type primary; file "org.zone"; allow-transfer { key agent; };
         update-policy { grant agent zonesub A AAAA TXT; };
@@ -119,6 +127,18 @@ export class Outside {
       { within: 60_000, why: () => ['pebble answers', ca.lines] },
     )
     return ca
+  }
+
+  /** Gives a name in example.com another address. */
+  async point(name: string, address: string): Promise<void> {
+    const update = [
+      `server ${OUTSIDE}`,
+      `update delete ${name} A`,
+      `update add ${name} 5 A ${address}`,
+      'send',
+      '',
+    ]
+    await this.#run(`nsupdate ${this.#write('update', update.join('\n'))}`)
   }
 
   close(): void {

@@ -1,6 +1,6 @@
 /* What docs/guides/certificates.md promises, with certificates that outlast the run. */
 import { until } from '../../until.ts'
-import { SITE } from '../lab.ts'
+import { FLOATING_ADDRESS, SITE } from '../lab.ts'
 import { nowMs } from '../machines/visitor.ts'
 import { typeSteps } from '../quick-start.ts'
 import { eventually, type Scene } from '../scenes.ts'
@@ -122,6 +122,8 @@ export const STANDARD: readonly Scene<SecureSite>[] = [
 
       await typeSteps(lab.hosts, guideSteps("Change over from Traefik's resolver"))
       await site.expect(OLD_SITE)
+      // Until now only n1 had the certificate, so the name led there.
+      await site.outside.point(OLD_SITE, FLOATING_ADDRESS)
       await setUp(`sed -i /^certificatesResolvers/d ${TRAEFIK}/custom.yml`)
       await site.well()
       demandOrders(site, 0, before)
