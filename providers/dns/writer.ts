@@ -2,7 +2,6 @@
  * What the planner and the writers say to each other. A writer serves one zone of one DNS service: it reads what stands there and
  * applies changes. It decides nothing. Names are in lower case ASCII without a final dot, addresses in their canonical form.
  */
-import type { HostPort } from '../../discovery/host-port.ts'
 
 /** The addresses of one name and type. */
 export interface AddressSet {
@@ -56,7 +55,7 @@ export interface TextEdit {
 export interface NameServer {
   readonly name: string
   /** Empty if they have to be looked up. */
-  readonly addresses: readonly HostPort[]
+  readonly addresses: readonly { readonly host: string; readonly port: number }[]
 }
 
 /** The right to write. */
