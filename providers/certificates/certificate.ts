@@ -23,7 +23,6 @@ export interface Certificate {
 export function describeCertificate(chain: string, directory: string | null = null): Certificate {
   const leaf = new X509Certificate(chain)
   const names = namesOf(leaf)
-  const issuer = [...(leaf.issuer ?? '').matchAll(/^(?:O|CN)=(.*)$/gm)].map(([, value]) => value)
   return {
     id: idOf(names),
     names,
@@ -31,9 +30,15 @@ export function describeCertificate(chain: string, directory: string | null = nu
     notBefore: leaf.validFromDate.getTime(),
     notAfter: leaf.validToDate.getTime(),
     fingerprint: hash('sha256', leaf.raw),
-    issuer: issuer.join(', '),
+    issuer: displayName(leaf.issuer),
     directory,
   }
+}
+
+/** The organisation and common name of a subject or issuer. Node escapes commas and the like, as in `DigiCert\, Inc.` */
+export function displayName(distinguished = ''): string {
+  const values = [...distinguished.matchAll(/^(?:O|CN)=(.*)$/gm)].map(([, value]) => value)
+  return values.join(', ').replace(/\\([,+"\\<>;# ])/g, '$1')
 }
 
 /** The id of the certificate for these names, in any order: its shortest name, and a hash if there are more. */

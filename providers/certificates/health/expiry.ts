@@ -1,6 +1,6 @@
 import { X509Certificate } from 'node:crypto'
 import { compareText } from '../../../runtime/text.ts'
-import type { Certificate } from '../certificate.ts'
+import { type Certificate, displayName } from '../certificate.ts'
 import type { RoutedNames } from './routed-names.ts'
 import { coverage } from './targets.ts'
 
@@ -91,7 +91,6 @@ export function earlyIssuer(certificate: Certificate): Issuer | null {
 }
 
 function issuerIn(pem: string): Issuer {
-  const { subject = '', validToDate } = new X509Certificate(pem)
-  const name = /^CN=(.*)$/m.exec(subject)?.[1] ?? subject.replaceAll('\n', ', ')
-  return { name, notAfter: validToDate.getTime() }
+  const { subject, validToDate } = new X509Certificate(pem)
+  return { name: displayName(subject), notAfter: validToDate.getTime() }
 }

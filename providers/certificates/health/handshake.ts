@@ -2,6 +2,7 @@ import { hash, type X509Certificate } from 'node:crypto'
 import { connect, createSecureContext, type SecureContext } from 'node:tls'
 import type { HostPort } from '../../../discovery/host-port.ts'
 import { shorten } from '../../../runtime/text.ts'
+import { displayName } from '../certificate.ts'
 
 const TIMEOUT_MS = 2000
 const ISSUER_CHARS_MAX = 120
@@ -71,11 +72,10 @@ export function handshaker(roots: readonly string[], timeoutMs = TIMEOUT_MS): Sh
 }
 
 function shown(leaf: X509Certificate, name: string, chainError: string | null): Shown {
-  const issuer = [...(leaf.issuer ?? '').matchAll(/^(?:O|CN)=(.*)$/gm)].map(([, value]) => value)
   return {
     kind: 'shown',
     fingerprint: hash('sha256', leaf.raw),
-    issuer: shorten(issuer.join(', '), ISSUER_CHARS_MAX),
+    issuer: shorten(displayName(leaf.issuer), ISSUER_CHARS_MAX),
     notBefore: leaf.validFromDate.getTime(),
     notAfter: leaf.validToDate.getTime(),
     isTraefikDefault: leaf.subject === TRAEFIK_DEFAULT,

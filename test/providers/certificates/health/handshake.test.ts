@@ -6,7 +6,7 @@ import { handshaker } from '../../../../providers/certificates/health/handshake.
 import { makeCa } from '../test-ca.ts'
 
 const signal = new AbortController().signal
-const ca = makeCa()
+const ca = makeCa('Trust, Inc.')
 
 async function listen(t: Test, server: Server) {
   server.on('connection', (socket) => t.teardown(() => void socket.destroy()))
@@ -19,6 +19,7 @@ t.test('name and chain are judged apart', async (t) => {
   const { chain, key, certificate } = ca.issue(['*.site.test'])
   const at = await listen(t, createServer({ cert: chain, key }))
   const { fingerprint, issuer, notAfter } = certificate
+  t.equal(issuer, 'Trust, Inc. Intermediate')
   const shake = handshaker([ca.root])
   t.has(await shake(at, 'app.site.test', signal), {
     fingerprint,
