@@ -1,7 +1,9 @@
 import type { Logger } from 'pino'
+import { messageOf } from '../../runtime/errors.ts'
 import { Listeners } from '../../runtime/listeners.ts'
 import { SerialQueue } from '../../runtime/serial-queue.ts'
 import { keyFingerprint } from '../mesh/handshake/cluster-key.ts'
+import { KeyringError } from './errors.ts'
 import { firstRing, installed, mergeRings, type Ring, ringDigest, withFirmChoice } from './ring.ts'
 import { RingFile } from './ring-file.ts'
 
@@ -19,6 +21,7 @@ export class RingStore {
   readonly #file: RingFile
   readonly #log: Logger
   readonly #listeners = new Listeners<[Ring]>()
+  readonly #beforeRemoval = new Set<() => Promise<void>>()
   #ring: Ring | null
   readonly #merges = new SerialQueue()
 
@@ -80,6 +83,9 @@ export class RingStore {
     const before = this.#ring
     const after = before === null ? other : mergeRings(before, other)
     if (before !== null && ringDigest(before) === ringDigest(after)) return before
+    const kept = new Set(installed(after).map(({ fingerprint }) => fingerprint))
+    if (before !== null && installed(before).some(({ fingerprint }) => !kept.has(fingerprint)))
+      await this.#prepareRemoval()
     // Save before use: a key that others believe to be here must survive a crash.
     await this.#file.save(after)
     this.#ring = after
@@ -87,6 +93,21 @@ export class RingStore {
     this.#log.info({ primary, others }, 'the cluster keys have changed')
     this.#listeners.notify(after)
     return after
+  }
+
+  async #prepareRemoval(): Promise<void> {
+    try {
+      for (const prepare of this.#beforeRemoval) await prepare()
+    } catch (cause) {
+      const why = `what it has encrypted cannot be saved with the primary key: ${messageOf(cause)}`
+      throw new KeyringError('KRG_FILE', `this node keeps the old cluster key, because ${why}`, { cause })
+    }
+  }
+
+  /** Awaits `prepare` before a key leaves the ring. If that rejects, the ring stays as it is. Returns a function that stops it. */
+  beforeRemoval(prepare: () => Promise<void>): () => void {
+    this.#beforeRemoval.add(prepare)
+    return () => this.#beforeRemoval.delete(prepare)
   }
 
   /** Calls `listener` after each change. Returns a function that stops it. */

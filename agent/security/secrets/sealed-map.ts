@@ -18,7 +18,7 @@ import { decodeSealed, encodeSealed, keyVersionOf, type Sealed, type Secret, sea
 
 interface SealedMapCollaborators {
   readonly client: Pick<ConsensusClient, 'read' | 'propose' | 'watch' | 'status'>
-  readonly ring: Pick<RingStore, 'ring' | 'keys' | 'onChange'>
+  readonly ring: Pick<RingStore, 'ring' | 'keys' | 'onChange' | 'beforeRemoval'>
   readonly log: Logger
 }
 
@@ -51,7 +51,7 @@ export class SealedMap {
   #isKnown = false
   /** How many secrets were outdated when this node last began to wait for another one; null while it does not wait. */
   #awaited: number | null = null
-  #stopSaving = (): void => {}
+  #stops: readonly (() => void)[] = []
 
   constructor({ dataDir }: { readonly dataDir: string }, collaborators: SealedMapCollaborators) {
     this.#with = collaborators
@@ -124,7 +124,13 @@ export class SealedMap {
       this.#isKnown = true
     }, 'the copies of the secrets are damaged; this node gets them again from a leader')
     this.#listeners.notify(new Set(this.#values.keys()))
-    this.#stopSaving = ring.onChange(() => this.#save())
+    this.#stops = [
+      ring.onChange(() => this.#save()),
+      // The store takes longer to leave the old key, and needs a quorum for it. Until then only the copies survive a crash.
+      ring.beforeRemoval(async () => {
+        if (this.#values.size > 0) await this.#file.flush()
+      }),
+    ]
   }
 
   /** Begins to follow the store, and waits for no leader. Consensus must be running. */
@@ -134,7 +140,7 @@ export class SealedMap {
   }
 
   async stop(): Promise<void> {
-    this.#stopSaving()
+    for (const stop of this.#stops) stop()
     await Promise.all([this.#follower.stop(), this.#resealing.stop()])
     await this.#file.flush().catch(() => {
       // The file has logged why.

@@ -1,5 +1,7 @@
+// @long: run by `npm run test:long`
+
 import { randomBytes } from 'node:crypto'
-import { readFileSync, writeFileSync } from 'node:fs'
+import { cpSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { pino } from 'pino'
@@ -94,6 +96,24 @@ t.test('a hundred secrets outlive their key, also if it goes before they are enc
   await b.map.stop()
   client.leader = null
   t.equal((await node(t, client, b.dataDir)).map.values.size, 100)
+})
+
+t.test('a key is removed only when the copies on the disk no longer need it', async (t) => {
+  const client = new FakeConsensus()
+  const a = await node(t, client)
+  await a.set('one')
+  await until(() => readFileSync(a.file).includes('one'))
+  client.leader = null
+  // While a folder has its name, the file cannot be written.
+  rmSync(a.file)
+  mkdirSync(a.file)
+  await a.rotate(randomBytes(32))
+  await t.rejects(a.retire(KEY), { code: 'KRG_FILE', message: /secrets\.json/ })
+  rmSync(a.file, { recursive: true })
+  await a.retire(KEY)
+  const afterCrash = tempDir(t)
+  cpSync(a.dataDir, afterCrash, { recursive: true })
+  t.same([...(await node(t, client, afterCrash)).map.values], [['one', secretOf('one')]])
 })
 
 t.test('a secret leaves a removed key also if an earlier keyring gave it a high version', async (t) => {
