@@ -1,7 +1,7 @@
 import { type ByteKey, FEATURE_PREFIX, keyToText, textToKey } from '../../../consensus/client.ts'
 import type { SecretKind } from './seal.ts'
 
-/** Where the secrets of `SealedMap` lie. Earlier releases protect and back up this prefix too. */
+/** Where the secrets of `SealedMap` lie. Release 0.1.0 takes these keys for those of users, who can delete them through its agents. */
 export const SECRETS_PREFIX = `${FEATURE_PREFIX}secrets/`
 
 /** Each name has a purpose of its own, so a value that is copied to another key does not open there. */
