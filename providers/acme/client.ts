@@ -52,6 +52,7 @@ export class AcmeClient {
   readonly #clock: AcmeCollaborators['clock']
   readonly #exchange: Exchange
   #directory: { readonly value: Directory; readonly at: number } | null = null
+  #signer: { readonly pem: string; readonly key: SigningKey } | null = null
 
   constructor(
     { directoryUrl, roots = null }: AcmeOptions,
@@ -205,7 +206,10 @@ export class AcmeClient {
     payload: object | null,
     call: Call<Result>,
   ): Promise<Result> {
-    const key = new SigningKey(account.key)
+    // Reading a key takes longer than signing with it.
+    if (this.#signer?.pem !== account.key)
+      this.#signer = { pem: account.key, key: new SigningKey(account.key) }
+    const { key } = this.#signer
     const signer = account.url === undefined ? { jwk: key.jwk } : { kid: account.url }
     for (let attempt = 1; ; attempt++) {
       const nonce = this.#exchange.takeNonce() ?? (await this.#newNonce(call.signal))

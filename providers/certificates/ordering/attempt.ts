@@ -3,9 +3,10 @@ import { newKey } from '../../acme/keys.ts'
 import { problemText } from '../../acme/problem.ts'
 import type { AcmeAccount, Order } from '../../acme/types.ts'
 import type { Certificate } from '../certificate.ts'
-import type { Attempts } from './book.ts'
-import { isRefusal, isUnanswered, type Request } from './ca.ts'
-import { failureOf, OrderFailure } from './failure.ts'
+import type { KeyedCertificate } from '../store.ts'
+import type { Attempts, NotedOrder } from './book.ts'
+import { isAboutAccount, isRefusal, isUnanswered, type Request } from './ca.ts'
+import { failureOf, isStuck, OrderFailure } from './failure.ts'
 import { badCertificate, readIssued } from './issued.ts'
 import { consequencesOf, renewalAfter } from './outcome.ts'
 import { Proof } from './proof.ts'
@@ -14,7 +15,7 @@ import { digestOf } from './settings.ts'
 import type { Solver } from './solver.ts'
 import type { Planned, Survey } from './survey.ts'
 import { commit, passInterruption, type Tenure, wait } from './tenure.ts'
-import { MINUTE_MS, retryMs } from './timing.ts'
+import { closeToExpiryAt, DAY_MS, HOUR_MS, MINUTE_MS, retryMs } from './timing.ts'
 import { type Cas, validateAtStaging } from './trial.ts'
 
 /** So many attempts in a row may be cut off before the next one waits as after a failure. */
@@ -24,6 +25,8 @@ const FINALIZINGS_MAX = 3
 /** A certificate with less time left would be due again before Traefik has it. */
 const LEFT_MS_MIN = 10_000
 const PATIENCE_MS_MIN = 10_000
+/** Only another key can mend these. */
+const KEY_REFUSALS: ReadonlySet<string | null> = new Set(['badCSR', 'badPublicKey'])
 
 /** An order at the CA with all that belongs to it. */
 interface Open {
@@ -44,6 +47,8 @@ export class Attempt {
   readonly #tenure: Tenure
   readonly #proof: Proof
   readonly #patienceMs: number
+  /** An operator has asked again after a failure. */
+  readonly #isInsisted: boolean
   #record: Attempts
   #index: number
 
@@ -62,19 +67,21 @@ export class Attempt {
       tenure,
     )
     const { failures = 0, unfinished = 0, isStaged = false, order } = turn.attempts ?? {}
+    const request = book.requests.get(id)?.index ?? 0
+    this.#isInsisted = failures > 0 && request > (turn.attempts?.request ?? 0)
     const excess = unfinished + 1 - INTERRUPTIONS_FREE
     this.#index = book.attempts.get(id)?.index ?? 0
     this.#record = {
-      ...{
-        directory: settings.directory,
-        settings: digestOf(settings),
-        request: book.requests.get(id)?.index ?? 0,
-      },
-      ...{
-        attemptAt: now,
-        nextAttemptAt: now + (excess > 0 ? retryMs(failures + excess, wanted.previous, now) : RESUME_MS),
-      },
-      ...{ failures, unfinished: unfinished + 1, isStaged, order, problem: turn.problem ?? undefined },
+      directory: settings.directory,
+      settings: digestOf(settings),
+      request,
+      attemptAt: now,
+      nextAttemptAt: now + (excess > 0 ? retryMs(failures + excess, wanted.previous, now) : RESUME_MS),
+      failures,
+      unfinished: unfinished + 1,
+      isStaged,
+      order,
+      problem: turn.problem ?? undefined,
     }
   }
 
@@ -109,15 +116,12 @@ export class Attempt {
     }
   }
 
-  async #obtain(): Promise<{ certificate: Certificate; key: string }> {
+  async #obtain(): Promise<KeyedCertificate> {
     const { problem } = this.#survey.settings
     if (problem !== null) throw new OrderFailure(problem, { isOutage: true })
     const resumed = await this.#resume()
-    if (resumed !== null) {
-      const certificate = await this.#complete(resumed)
-      // The cluster may have been down for longer than the certificate has lived.
-      if (this.#lasts(certificate)) return { certificate, key: resumed.key }
-    }
+    // The cluster may have been down for longer than the certificate has lived.
+    if (resumed !== null && this.#lasts(resumed.certificate)) return resumed
     const opened = await this.#open()
     const certificate = await this.#complete(opened)
     if (this.#lasts(certificate)) return { certificate, key: opened.key }
@@ -126,36 +130,58 @@ export class Attempt {
     )
   }
 
-  /** The order of an earlier attempt; null if there is none that can still give a certificate. */
-  async #resume(): Promise<Open | null> {
+  /** Completes the order of an earlier attempt; null if a new one is needed. The old one stays noted until the CA has opened that. */
+  async #resume(): Promise<KeyedCertificate | null> {
     const { id, solvers } = this.#wanted
+    const { store, clock, log } = this.#tenure
     const { production: ca } = this.#cas
     const noted = this.#record.order
-    const key = this.#tenure.store.pendingKey(id)
+    const key = store.pendingKey(id)
     const solver = solvers.find(({ type }) => type === noted?.challenge) ?? solvers[0]
     if (noted === undefined || key === null || solver === undefined) return null
     const account = await ca.account()
     if (account.url !== noted.account) return null
-    const order = await ca
-      .ask((client, signal) => client.order(account, noted.url, signal), this.#patienceMs)
-      .catch((error) => (isRefusal(error) ? null : Promise.reject(error)))
-    if (order === null) return null
-    // An order that has expired is no failure. One that failed while nobody looked is, and `#complete` finds out why.
-    const isOver = (order.expiresAt ?? Number.POSITIVE_INFINITY) <= this.#tenure.clock.wall()
-    if (isOver && order.status !== 'valid' && order.status !== 'processing') return null
-    this.#tenure.log.info({ name: id, status: order.status }, 'resuming an order')
-    return { account, order, solver, key }
+    let mayHaveIssued = true
+    try {
+      const order = await ca.ask(
+        (client, signal) => client.order(account, noted.url, signal),
+        this.#patienceMs,
+      )
+      mayHaveIssued = order.status === 'valid' || order.status === 'processing'
+      // An order that has expired is no failure. One that failed while nobody looked is, and `#complete` finds out why.
+      if (!mayHaveIssued && (order.expiresAt ?? Number.POSITIVE_INFINITY) <= clock.wall()) return null
+      log.info({ name: id, status: order.status }, 'resuming an order')
+      return { certificate: await this.#complete({ account, order, solver, key }), key }
+    } catch (error) {
+      passInterruption(this.#tenure, error)
+      if (isAboutAccount(error) && (await ca.successorOf(account)) !== null) return null
+      const failure = failureOf(error, id)
+      if (!isStuck(failure) || !this.#isOverdue(noted, mayHaveIssued, failure)) throw error
+      log.warn({ name: id, ...failure.problem }, 'an order is stuck; trying a new one')
+      return null
+    }
+  }
+
+  /** A new order costs little in place of one that was never finalized, and else perhaps a second certificate. */
+  #isOverdue({ openedAt }: NotedOrder, mayHaveIssued: boolean, { consequences }: OrderFailure): boolean {
+    const { replaced } = this.#wanted
+    const now = this.#tenure.clock.wall()
+    if (this.#isInsisted) return true
+    // What looks like an outage may concern only this order. That is worth a try only close to the end.
+    if (consequences.isOutage && (replaced === null || now < closeToExpiryAt(replaced))) return false
+    const leftMs = (replaced?.notAfter ?? Number.POSITIVE_INFINITY) - openedAt
+    return now - openedAt >= Math.min(mayHaveIssued ? DAY_MS : HOUR_MS, leftMs / 4)
   }
 
   async #open(): Promise<Open> {
-    const { store, book, log } = this.#tenure
+    const { store, book, clock, log } = this.#tenure
     const { id: name, solvers, replaced } = this.#wanted
     const { production: ca, staging } = this.#cas
     const [proof, survey] = [this.#proof, this.#survey]
     const solver = await proof.dryRun(solvers)
     await ca.check(this.#patienceMs)
     if (this.#record.isStaged) await validateAtStaging(staging, { name, proof, solver, survey }, this.#tenure)
-    const key = await newKey(survey.settings.keyType)
+    const unusedKey = await newKey(survey.settings.keyType)
     const isSuccessor =
       replaced?.names.includes(name) && (replaced.directory ?? ca.directory) === ca.directory
     const { account, order } = await proof.open(ca, isSuccessor && replaced ? replaced.chain : null)
@@ -164,10 +190,10 @@ export class Attempt {
         code: 'ca-refuses',
         message: `the CA made an order for "${order.names.join(', ')}"`,
       })
-    await this.#note({ order: { url: order.url, account: account.url, challenge: solver.type } }, [
-      store.storingPendingKey(name, key),
-      book.removing('outage', 'ca'),
-    ])
+    // The CA may answer the noted order again, and a request to finalize it with the old key may be on its way.
+    const key = (order.url === this.#record.order?.url && store.pendingKey(name)) || unusedKey
+    const noted = { url: order.url, account: account.url, challenge: solver.type, openedAt: clock.wall() }
+    await this.#note({ order: noted }, [store.storingPendingKey(name, key), book.removing('outage', 'ca')])
     log.info({ name, challenge: solver.type }, 'ordered a certificate')
     return { account, order, solver, key }
   }
@@ -211,7 +237,9 @@ export class Attempt {
         await wait(this.#tenure, 1000)
         const now = await ca.ask(read, this.#patienceMs)
         if (now.status === 'processing' || now.status === 'valid') return now
-        if (now.status !== 'ready' || isRefusal(error) || finalizings === FINALIZINGS_MAX) throw error
+        if (now.status !== 'ready' || (isRefusal(error) && KEY_REFUSALS.has(error.type)))
+          throw new OrderFailure(failureOf(error, this.#wanted.id).problem, { endsOrder: true })
+        if (isRefusal(error) || finalizings === FINALIZINGS_MAX) throw error
       }
     }
   }

@@ -27,9 +27,15 @@ export interface Attempts {
   readonly isStaged: boolean
   readonly problem?: Problem | undefined
   /** The open order. Its key waits in the store. */
-  readonly order?:
-    | { readonly url: string; readonly account: string; readonly challenge: Solver['type'] }
-    | undefined
+  readonly order?: NotedOrder | undefined
+}
+
+/** An order that a CA has opened for the account with this URL. */
+export interface NotedOrder {
+  readonly url: string
+  readonly account: string
+  readonly challenge: Solver['type']
+  readonly openedAt: number
 }
 
 /** Failures in a row that every name would meet, such as a CA that is down. */

@@ -25,8 +25,8 @@ const RETRY_MS = 1000
 const PAUSE_MS_MAX = HOUR_MS
 const WITHDRAW_AGAIN_MS = MINUTE_MS
 const WITHDRAWING_MS_MAX = HOUR_MS
-/** How soon an interrupted attempt must be resumed for its challenge to stay published meanwhile. */
-const HANDOVER_MS = 10_000
+/** How long the challenge of an open order stays published between attempts, because the CA may be looking at it. */
+const CHALLENGE_KEPT_MS = 15 * MINUTE_MS
 
 interface DispatcherCollaborators extends Tenure {
   readonly count: (result: string) => void
@@ -76,21 +76,21 @@ export class Dispatcher {
     const survey = settings && (await surveyOf(book, settings, this.#tenure, signal))
     // New wishes must not go to the CA of the old settings.
     if (!isDeepStrictEqual(settings, this.#tenure.settings())) return 0
-    const { times = [], resumed = [] } = survey === null ? {} : await this.#startJobs(survey)
+    const times = survey === null ? [] : await this.#startJobs(survey)
     const now = clock.wall()
-    return [...times, ...this.#startWithdrawals(book, new Set(resumed))].reduce(
+    return [...times, ...this.#startWithdrawals(book, survey !== null)].reduce(
       (ms, at) => Math.min(ms, Math.max(at - now, 0)),
       PAUSE_MS_MAX,
     )
   }
 
-  /** Answers when further jobs fall due, and the ids of the orders whose challenges an attempt is about to take over. */
-  async #startJobs(survey: Survey): Promise<{ times?: readonly number[]; resumed?: readonly string[] }> {
+  /** Answers when further jobs fall due. */
+  async #startJobs(survey: Survey): Promise<readonly number[]> {
     const { settings, wishes, plan, nowMs } = survey
     const cas = this.#casOf(settings)
     const round = { survey, cas }
     this.#startTrials(round)
-    if (wishes.gap !== null) return {}
+    if (wishes.gap !== null) return []
     const turns = plan
       .filter(({ refusal }) => refusal === null)
       .map((wanted) => ({ wanted, turn: turnOf(wanted, survey, cas.digest) }))
@@ -101,10 +101,7 @@ export class Dispatcher {
     ]
     await this.#startAttempt(turns, round)
     await this.#tidy(survey)
-    const resumed = turns.filter(
-      ({ turn: { attempts, at } }) => attempts?.order && attempts.unfinished > 0 && at < nowMs + HANDOVER_MS,
-    )
-    return { times: times.filter((at) => at > nowMs), resumed: resumed.map(({ wanted }) => wanted.id) }
+    return times.filter((at) => at > nowMs)
   }
 
   /** Names that keep failing come last, so that they cannot keep the others waiting. */
@@ -172,13 +169,16 @@ export class Dispatcher {
   }
 
   /** Withdraws the challenges that no job looks after. Answers when to look again. */
-  #startWithdrawals({ challenges }: Book, resumed: ReadonlySet<string>): readonly number[] {
+  #startWithdrawals({ challenges, attempts }: Book, isOrdering: boolean): readonly number[] {
     const { solvers, clock, book } = this.#tenure
     const now = clock.wall()
     this.#withdrawnAt = new Map([...this.#withdrawnAt].filter(([, at]) => now - at < WITHDRAW_AGAIN_MS))
+    const times: number[] = []
     for (const [token, challenge] of challenges) {
       const { owner, type, at } = challenge
-      if (resumed.has(owner) || this.#withdrawnAt.has(token) || !this.#hasRoom('withdrawal', owner)) continue
+      const isKept = isOrdering && attempts.get(owner)?.order !== undefined && now < at + CHALLENGE_KEPT_MS
+      if (isKept) times.push(at + CHALLENGE_KEPT_MS)
+      if (isKept || this.#withdrawnAt.has(token) || !this.#hasRoom('withdrawal', owner)) continue
       this.#withdrawnAt.set(token, now)
       this.#start('withdrawal', owner, async () => {
         const solver = solvers.find((each) => each.type === type)
@@ -186,7 +186,7 @@ export class Dispatcher {
         if (now - at > WITHDRAWING_MS_MAX) await commit(this.#tenure, [book.removing('challenges', token)])
       })
     }
-    return [...this.#withdrawnAt.values()].map((at) => at + WITHDRAW_AGAIN_MS)
+    return [...times, ...[...this.#withdrawnAt.values()].map((at) => at + WITHDRAW_AGAIN_MS)]
   }
 
   async #tidy(survey: Survey): Promise<void> {

@@ -10,6 +10,8 @@ interface Consequences {
   readonly isOutage?: boolean
   /** The CA's word on when to come again. */
   readonly limit?: { readonly scope: Scope; readonly ms: number }
+  /** The CA is still at work on the order. */
+  readonly isSlow?: boolean
   /** Nothing can come of the open order any more. */
   readonly endsOrder?: boolean
   /** The type of the CA's problem, if it has looked at a challenge and was not content. */
@@ -55,8 +57,17 @@ export function failureOf(error: unknown, name: string): OrderFailure {
       return failure('ca-unreachable', { isOutage, ...limit(isOutage ? 'account' : `name/${name}`) })
     }
     default:
-      return failure('ca-refuses', { endsOrder: code === 'ACME_REFUSED', ...limit(`name/${name}`) })
+      // A firewall or a replica that lags refuses too, so only the state of an order says that it has ended.
+      return failure('ca-refuses', limit(`name/${name}`))
   }
+}
+
+/** Whether an open order gets nowhere, and the CA has neither ended it nor asked the cluster to stay away. */
+export function isStuck({ problem, consequences }: OrderFailure): boolean {
+  const { isSlow = false, endsOrder, limit } = consequences
+  return (
+    isSlow || (['ca-unreachable', 'ca-refuses'].includes(problem.code) && !endsOrder && limit === undefined)
+  )
 }
 
 /** Only the CA's words say which limit it is. One that names nothing is taken for the account's, so that no other name runs into it. */

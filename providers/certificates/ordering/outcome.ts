@@ -8,6 +8,8 @@ import { type Renewal, retryMs } from './timing.ts'
 
 /** So many failures give the longest pause. */
 const FAILURES_COSTLY = 10
+/** That pause so many times makes 36 hours. Let's Encrypt allows a name another certificate every 34. */
+const STRETCH_COSTLY = 6
 
 /** The record of a failed attempt, and what else to write with it. @throws Interrupted */
 export async function consequencesOf(
@@ -39,10 +41,12 @@ export async function consequencesOf(
     const count = isSame ? last.failures + Number(last.at < attemptAt) : 1
     operations.push(book.setting('outage', 'ca', { directory, settings, failures: count, at: now, problem }))
   }
+  const pauseMs = retryMs(isCostly ? failures + FAILURES_COSTLY : failures, previous, now)
+  const isCostlyAgain = isCostly && before.problem?.code === problem.code
   const record = {
     ...before,
     ...{ failures, unfinished: 0, problem, isStaged: before.isStaged || validation !== undefined },
-    nextAttemptAt: now + retryMs(isCostly ? failures + FAILURES_COSTLY : failures, previous, now),
+    nextAttemptAt: now + pauseMs * (isCostlyAgain ? STRETCH_COSTLY : 1),
     order: endsOrder ? undefined : before.order,
   }
   return { record, operations }

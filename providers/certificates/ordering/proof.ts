@@ -9,7 +9,7 @@ import { baseOf } from './names.ts'
 import type { Challenge, Solver } from './solver.ts'
 import type { Problem } from './status.ts'
 import { commit, passInterruption, type Tenure, wait } from './tenure.ts'
-import { MINUTE_MS } from './timing.ts'
+import { HOUR_MS, MINUTE_MS } from './timing.ts'
 
 const POLL_MS_FIRST = 250
 const POLL_MS_MAX = 5000
@@ -123,8 +123,10 @@ export class Proof {
       if (clock.now() + pauseMs > deadline)
         throw new OrderFailure(
           { code: 'ca-unreachable', message: `the CA takes long: the order is still ${status}` },
-          // A certificate may come of an order in any other state, and a new order would make a second one.
-          { endsOrder: status === 'pending' && !ms, ...(ms && { limit: { scope: `name/${name}`, ms } }) },
+          {
+            isSlow: true,
+            ...(ms && { limit: { scope: `name/${name}`, ms: Math.min(ms, patienceMs, HOUR_MS) } }),
+          },
         )
       await wait(this.#tenure, pauseMs)
     }
@@ -154,11 +156,15 @@ export class Proof {
     const challenge = { name: baseOf(name), ...answer }
     const record = { ...challenge, type: solver.type, owner, at: clock.wall() }
     await commit(this.#tenure, [book.setting('challenges', challenge.token, record)])
-    const outcome = solver.present([challenge], lease, signal).then(work)
-    // After an interruption the CA may still be looking, and the next attempt takes the challenge over.
-    await outcome.catch((error) => passInterruption(this.#tenure, error))
+    await solver.present([challenge], lease, signal).catch(async (error) => {
+      passInterruption(this.#tenure, error)
+      await withdraw(this.#tenure, solver, challenge)
+      throw error
+    })
+    // If this fails, the CA may still be looking. The next attempt takes the challenge over, or the dispatcher withdraws it.
+    const result = await work()
     await withdraw(this.#tenure, solver, challenge)
-    return outcome
+    return result
   }
 }
 

@@ -36,7 +36,7 @@ export async function askRenewalInfo(
     try {
       // The CA refuses to speak about a certificate of another one.
       const info = await ca
-        .ask((client, signal) => client.renewalInfo(chain, signal))
+        .send((client, signal) => client.renewalInfo(chain, signal))
         .catch((error) => (isRefusal(error) ? null : Promise.reject(error)))
       const askAt = clock.wall() + (info?.retryAfterMs ?? ASK_AGAIN_MS)
       const advice = info && { window: { start: info.start, end: info.end } }
@@ -50,7 +50,7 @@ export async function askRenewalInfo(
     } catch (error) {
       passInterruption(tenure, error)
       const { problem, consequences } = failureOf(error, id)
-      const until = clock.wall() + (consequences.limit?.ms ?? PAUSE_AFTER_FAILURE_MS)
+      const until = clock.wall() + Math.max(consequences.limit?.ms ?? 0, PAUSE_AFTER_FAILURE_MS)
       operations.push(book.setting('limits', limitName(ca.directory, 'renewal-info'), { until, problem }))
       // The others come first next time, in case the CA fails only for this one.
       const index = survey.book.renewals.get(id)?.index ?? 0

@@ -10,6 +10,9 @@ import { type Fields, readCsr, thumbprintOf } from './signatures.ts'
 
 const NAME = /^(\*\.)?([a-z\d]([a-z\d-]{0,61}[a-z\d])?\.)+[a-z][a-z\d-]*$/
 
+/** All fakes have one root, because making it takes as long as an order. */
+let sharedIssuer: ReturnType<typeof makeCa> | undefined
+
 export interface FakeAuthorization {
   readonly id: number
   /** The thumbprint of the account's key. */
@@ -49,7 +52,6 @@ export class Orders {
   readonly all: FakeOrder[] = []
   readonly authorizations: FakeAuthorization[] = []
   readonly issued: Issued[] = []
-  readonly issuer = makeCa('Fake', { notAfter: Date.UTC(2200, 0) })
   readonly #keyId = randomBytes(20)
   readonly #behaviour: Behaviour
   readonly #clock: Clock & Timers
@@ -59,6 +61,11 @@ export class Orders {
     this.#behaviour = behaviour
     this.#clock = clock
     this.#limits = limits
+  }
+
+  get issuer(): ReturnType<typeof makeCa> {
+    sharedIssuer ??= makeCa('Fake', { notAfter: Date.UTC(2200, 0) })
+    return sharedIssuer
   }
 
   statusOf(order: FakeOrder): 'pending' | 'ready' | 'processing' | 'valid' | 'invalid' {

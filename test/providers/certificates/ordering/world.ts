@@ -31,6 +31,7 @@ export class MemorySolver implements Solver {
   isServing = true
   presented = 0
   mostAtOnce = 0
+  #fencingToken = 0
 
   constructor(type: Solver['type']) {
     this.type = type
@@ -40,7 +41,8 @@ export class MemorySolver implements Solver {
     return this.isServing
   }
 
-  async present(challenges: readonly Challenge[]): Promise<void> {
+  async present(challenges: readonly Challenge[], lease: HeldLease): Promise<void> {
+    this.#fence(lease)
     for (const challenge of challenges) this.published.set(challenge.token, challenge)
     this.presented += 1
     this.mostAtOnce = Math.max(this.mostAtOnce, this.published.size)
@@ -48,9 +50,15 @@ export class MemorySolver implements Solver {
       throw new ChallengeError(`${this.type}-broken`, 'not seen')
   }
 
-  async withdraw(challenges: readonly Challenge[]): Promise<void> {
+  async withdraw(challenges: readonly Challenge[], lease: HeldLease): Promise<void> {
+    this.#fence(lease)
     if (!this.isWithdrawing) throw new ChallengeError(`${this.type}-broken`, 'not removed')
     for (const { token } of challenges) this.published.delete(token)
+  }
+
+  #fence({ fencingToken }: HeldLease): void {
+    if (fencingToken < this.#fencingToken) throw new Error('the lease has passed on')
+    this.#fencingToken = fencingToken
   }
 }
 
@@ -137,6 +145,15 @@ export class World {
     this.#holder.ended.abort()
     this.#holder = null
     this.clock.after(afterMs, () => this.#take())
+  }
+
+  /** The next holder begins at once, and this one goes on for `unawareMs`, as after a pause in which its clock stood still. */
+  depose(unawareMs: number): void {
+    if (this.#holder === null) return
+    const { session, ended } = this.#holder
+    void this.consensus.propose({ type: 'session.destroy', id: session })
+    this.clock.after(unawareMs, () => ended.abort())
+    this.#take()
   }
 
   /** Lets time pass, and calls `look` whenever all has come to rest. */
