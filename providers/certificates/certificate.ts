@@ -1,4 +1,5 @@
 import { hash, X509Certificate } from 'node:crypto'
+import { domainToASCII } from 'node:url'
 import { compareText } from '../../runtime/text.ts'
 
 /** What anybody may know about a certificate. Times are milliseconds since the epoch. */
@@ -69,4 +70,20 @@ export function namesOf({ subjectAltName = '' }: X509Certificate): readonly stri
   return sortedNames(
     [...plain.matchAll(/(?:^|, )(?:DNS|IP Address):([^", ]+)(?=,|$)/g)].map(([, name = '']) => name),
   )
+}
+
+/** A name or an id as people type it, in the form that certificates have: lower case and ASCII, without a dot at its end. */
+export function plainName(typed: string): string {
+  const name = typed.trim().toLowerCase().replace(/\.$/, '')
+  return /^[ -~]*$/.test(name) ? name : domainToASCII(name) || name
+}
+
+/** The certificates in a text, each in PEM, without whatever else it holds. */
+export function certificateBlocks(text: string): readonly string[] {
+  return text.match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g) ?? []
+}
+
+/** A time in milliseconds since the epoch, as "2027-03-01 12:00 UTC". */
+export function timeText(ms: number): string {
+  return `${new Date(ms).toISOString().slice(0, 16).replace('T', ' ')} UTC`
 }

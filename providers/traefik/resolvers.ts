@@ -1,5 +1,6 @@
 import { isIP } from 'node:net'
 import { domainToASCII } from 'node:url'
+import { suggest } from '../../runtime/suggest.ts'
 import { RuleError } from './errors.ts'
 import type { Contribution } from './instance/contribution.ts'
 import { problem, type TraefikProblem } from './problem.ts'
@@ -59,14 +60,20 @@ export class Resolvers {
   ): JsonObject {
     if (own.length === 0) return router
     const { certResolver } = objectAt(router, 'tls')
-    if (typeof certResolver !== 'string' || !own.includes(certResolver)) return router
+    if (typeof certResolver !== 'string') return router
+    const label = `traefik.${section}.routers.${name}.tls.certresolver`
+    if (!own.includes(certResolver)) {
+      if (!isNodeHost && suggest(certResolver, [OWN_RESOLVER]) !== null) {
+        const what = `names a resolver that the cluster does not order for; did you mean "${OWN_RESOLVER}"?`
+        found.problems.push(problem('doubt', from.instance, label, what))
+      }
+      return router
+    }
     const taken = this.#taken.getOrInsertComputed(router, () => takenFrom(router, isNodeHost))
     const service = from.instance.service.name
     for (const names of taken.certificates) found.ordered.push({ router: name, service, names, isNodeHost })
-    if (taken.fault !== null && !isNodeHost) {
-      const label = `traefik.${section}.routers.${name}.tls.certresolver`
+    if (taken.fault !== null && !isNodeHost)
       found.problems.push(problem('doubt', from.instance, label, taken.fault))
-    }
     return taken.router
   }
 }

@@ -4,6 +4,9 @@ import type { SecretKind } from './seal.ts'
 /** Where the secrets of `SealedMap` lie. Release 0.1.0 takes these keys for those of users, who can delete them through its agents. */
 export const SECRETS_PREFIX = `${FEATURE_PREFIX}secrets/`
 
+/** The file in `data_dir` with a node's copies: a list of pairs, each a name and its sealed secret. */
+export const COPIES_FILE = 'secrets.json'
+
 /** Each name has a purpose of its own, so a value that is copied to another key does not open there. */
 export function kindOf(name: string): SecretKind {
   return { key: SECRETS_PREFIX + textToKey(name), purpose: `secret ${name}` }

@@ -13,7 +13,7 @@ import type { RingStore } from '../../../discovery/keyring/ring-store.ts'
 import { KeptFile } from '../../../runtime/kept-file.ts'
 import { Listeners } from '../../../runtime/listeners.ts'
 import { Loop } from '../../../runtime/loop.ts'
-import { kindOf, nameOf, SECRETS_PREFIX } from './names.ts'
+import { COPIES_FILE, kindOf, nameOf, SECRETS_PREFIX } from './names.ts'
 import { decodeSealed, encodeSealed, keyVersionOf, type Sealed, type Secret, seal, unseal } from './seal.ts'
 
 interface SealedMapCollaborators {
@@ -56,7 +56,7 @@ export class SealedMap {
   constructor({ dataDir }: { readonly dataDir: string }, collaborators: SealedMapCollaborators) {
     this.#with = collaborators
     const { client, ring, log } = collaborators
-    this.#file = new KeptFile({ path: join(dataDir, 'secrets.json'), throttleMs: 0 }, { log })
+    this.#file = new KeptFile({ path: join(dataDir, COPIES_FILE), throttleMs: 0 }, { log })
     this.#follower = new Follower(
       // A stale read would show replaced secrets while the log is replayed.
       { selector: { kind: 'prefix', prefix: SECRETS_PREFIX }, consistency: 'default' },

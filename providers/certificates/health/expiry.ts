@@ -1,6 +1,6 @@
 import { X509Certificate } from 'node:crypto'
 import { compareText } from '../../../runtime/text.ts'
-import { type Certificate, displayName } from '../certificate.ts'
+import { type Certificate, certificateBlocks, displayName } from '../certificate.ts'
 import type { RoutedNames } from './routed-names.ts'
 import { coverage } from './targets.ts'
 
@@ -80,8 +80,7 @@ const issuers = new WeakMap<Certificate, Issuer | null>()
 export function earlyIssuer(certificate: Certificate): Issuer | null {
   const known = issuers.get(certificate)
   if (known !== undefined) return known
-  const [, ...chain] =
-    certificate.chain.match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g) ?? []
+  const [, ...chain] = certificateBlocks(certificate.chain)
   const [first = null] = chain
     .map(issuerIn)
     .filter(({ notAfter }) => notAfter < certificate.notAfter)

@@ -1,9 +1,10 @@
 import { X509Certificate } from 'node:crypto'
 import { getCACertificates } from 'node:tls'
 import { compareText } from '../../../runtime/text.ts'
+import { timeText } from '../certificate.ts'
 import { CHAIN_LENGTH_MAX } from './limits.ts'
 import { Refusal } from './refusal.ts'
-import { isIssuedBy, isSelfSigned, lapse, looksPublic, quotedName, timeText } from './x509.ts'
+import { isIssuedBy, isSelfSigned, lapse, looksPublic, quotedName } from './x509.ts'
 
 /** CAs that have signed each other make more paths than anybody wants to walk. */
 const PATHS_MAX = 32

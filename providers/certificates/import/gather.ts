@@ -1,6 +1,7 @@
 import { shellQuote } from '../../../runtime/shell-quote.ts'
 import { compareText } from '../../../runtime/text.ts'
 import type { Certificate } from '../certificate.ts'
+import { timeText } from '../certificate.ts'
 import { accountName, type ImportedAccount, vetAccount } from './account.ts'
 import { type Resolver, readAcmeJson } from './acme-json.ts'
 import type { ChainContext } from './chain.ts'
@@ -11,7 +12,6 @@ import { type Paired, pair, type Source } from './pairing.ts'
 import { attempt, Refusal } from './refusal.ts'
 import { trustIn } from './rivals.ts'
 import type { Vetted } from './vet.ts'
-import { timeText } from './x509.ts'
 
 export interface InputFile {
   /** Its path, or what messages call it. */

@@ -2,6 +2,7 @@ import type { X509Certificate } from 'node:crypto'
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import type { KvOperation } from '../../../consensus/client.ts'
 import type { Certificate } from '../certificate.ts'
+import { timeText } from '../certificate.ts'
 import type { CertificateStore } from '../store.ts'
 import { accountName, type ImportedAccount, vetAccount } from './account.ts'
 import { Issuers } from './chain.ts'
@@ -11,7 +12,7 @@ import { type Outcome, refusedOutcome } from './outcome.ts'
 import { attempt, Refusal } from './refusal.ts'
 import { demandNoLoss, demandNoLostIssuer, hiderOf } from './rivals.ts'
 import { vet } from './vet.ts'
-import { nameOf, timeText } from './x509.ts'
+import { nameOf } from './x509.ts'
 
 /** What a client sends. Nothing of it is trusted. */
 export interface ImportRequest {

@@ -1,8 +1,8 @@
 import { X509Certificate } from 'node:crypto'
-import { type Certificate, coveringNames } from '../certificate.ts'
+import { type Certificate, coveringNames, timeText } from '../certificate.ts'
 import { readMaterial } from './material.ts'
 import { Refusal } from './refusal.ts'
-import { isIssuedBy, isSelfSigned, looksPublic, quotedName, timeText } from './x509.ts'
+import { isIssuedBy, isSelfSigned, looksPublic, quotedName } from './x509.ts'
 
 const trusts = new WeakMap<Certificate, number>()
 

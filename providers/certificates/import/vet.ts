@@ -1,11 +1,11 @@
 import type { KeyObject, X509Certificate } from 'node:crypto'
-import { describeCertificate, namesOf } from '../certificate.ts'
+import { describeCertificate, namesOf, timeText } from '../certificate.ts'
 import type { KeyedCertificate } from '../store.ts'
 import { buildChain, type ChainContext } from './chain.ts'
 import { keyId, keyWarning, publicDer, writeKey } from './keys.ts'
 import { CHAIN_BYTES_MAX } from './limits.ts'
 import { Refusal } from './refusal.ts'
-import { isSelfSigned, lapse, quotedName, timeText } from './x509.ts'
+import { isSelfSigned, lapse, quotedName } from './x509.ts'
 
 const FOR_SERVERS = ['1.3.6.1.5.5.7.3.1', '2.5.29.37.0']
 const STAGING = /\(STAGING\)|^CN=Fake LE /m

@@ -1,6 +1,6 @@
 import { X509Certificate } from 'node:crypto'
 import { abridged, shorten } from '../../../runtime/text.ts'
-import { namesOf } from '../certificate.ts'
+import { namesOf, timeText } from '../certificate.ts'
 import { publicDer } from './keys.ts'
 
 /** The object identifiers, in DER, of embedded proofs of Certificate Transparency and of the CA/Browser Forum's policies DV, OV, IV and EV. */
@@ -48,11 +48,6 @@ export function looksPublic({ raw }: X509Certificate): boolean {
 export function lapse({ validFromDate, validToDate }: X509Certificate, nowMs: number): string | null {
   if (validToDate.getTime() <= nowMs) return `expired on ${timeText(validToDate.getTime())}`
   return validFromDate.getTime() > nowMs ? `is not valid before ${timeText(validFromDate.getTime())}` : null
-}
-
-/** "2027-03-01 12:00 UTC". */
-export function timeText(ms: number): string {
-  return `${new Date(ms).toISOString().slice(0, 16).replace('T', ' ')} UTC`
 }
 
 /** What a message calls it: "a.example.com, b.example.com and 3 more", or its common name if it has no others. */

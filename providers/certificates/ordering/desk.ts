@@ -1,8 +1,7 @@
 import { randomUUID } from 'node:crypto'
-import { domainToASCII } from 'node:url'
 import type { CallOptions, KvOperation } from '../../../consensus/client.ts'
 import { abortable } from '../../../runtime/wait.ts'
-import { sortedNames } from '../certificate.ts'
+import { plainName, sortedNames } from '../certificate.ts'
 import type { Book } from './book.ts'
 import { OrderingError } from './errors.ts'
 import { whyUnorderable } from './names.ts'
@@ -104,11 +103,13 @@ export class OrderDesk implements Ordering {
     const { book } = this.#with
     const { asked } = await book.read('consistent', call)
     const names = cleaned(given).filter((name) => asked.has(name))
-    if (names.length > 0)
-      await book.write(
-        names.map((name) => book.removing('asked', name)),
-        call,
-      )
+    if (names.length === 0) return []
+    await book.write(
+      names.map((name) => book.removing('asked', name)),
+      call,
+    )
+    // `orders` reads this node's copy, which may not have the write yet.
+    await book.read('consistent', call)
     return names
   }
 
@@ -197,7 +198,5 @@ function renewable(name: string, plan: readonly Planned[]): readonly Planned[] {
 
 /** Names as people write them: with capitals, a dot at the end, or in other scripts. */
 function cleaned(names: readonly string[]): readonly string[] {
-  return sortedNames(
-    names.map((name) => (/^[ -~]*$/.test(name) ? name : domainToASCII(name) || name).replace(/\.$/, '')),
-  )
+  return sortedNames(names.map(plainName))
 }

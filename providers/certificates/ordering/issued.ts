@@ -1,12 +1,10 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto'
-import { type Certificate, describeCertificate } from '../certificate.ts'
+import { type Certificate, certificateBlocks, describeCertificate } from '../certificate.ts'
 import { OrderFailure } from './failure.ts'
 
 /** Reads what a CA has issued for this name and key. Its dates are left to the caller. @throws OrderFailure */
 export function readIssued(chain: string, name: string, key: string, directory: string): Certificate {
-  const [leaf, ...issuers] = (
-    chain.match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g) ?? []
-  ).map((pem) => new X509Certificate(pem))
+  const [leaf, ...issuers] = certificateBlocks(chain).map((pem) => new X509Certificate(pem))
   if (!leaf?.checkPrivateKey(createPrivateKey(key))) throw badCertificate('is for another key')
   const certificate = describeCertificate(chain, directory)
   // Some CAs add `www.` or the name below a wildcard.

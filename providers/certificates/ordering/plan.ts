@@ -65,7 +65,14 @@ const SKEW_MS = HOUR_MS
 /** The certificates that the cluster should have, sorted by id. Pure. */
 export function planOrders(inputs: PlanInputs): readonly Wanted[] {
   const wishes = wishesByName(inputs)
-  const refusals = new Map([...wishes].map(([name, wish]) => [name, refusalOf(name, wish, inputs)]))
+  // An operator has let these names in, and a change-over from Traefik's resolver must not lose them at their first renewal.
+  const held = new Set([...inputs.certificates.values()].flatMap(({ names }) => names))
+  const refusals = new Map(
+    [...wishes].map(([name, { isExplicit }]) => [
+      name,
+      refusalOf(name, isExplicit || held.has(name), inputs),
+    ]),
+  )
   const wildcards = new Set(
     [...wishes].flatMap(([name, wish]) => (refusals.get(name) ? [] : wildcardFor(name, wish, inputs))),
   )
@@ -129,10 +136,10 @@ function wishesByName({ wishes, asked }: PlanInputs): ReadonlyMap<string, Wish> 
   return all
 }
 
-function refusalOf(name: string, { isExplicit }: Wish, { wishes, settings }: PlanInputs): Problem | null {
+function refusalOf(name: string, isAdmitted: boolean, { wishes, settings }: PlanInputs): Problem | null {
   const reason = whyUnorderable(name, settings.directory)
   if (reason !== null) return { code: 'name-not-orderable', message: reason }
-  if (isExplicit || isAllowed(name, wishes)) return null
+  if (isAdmitted || isAllowed(name, wishes)) return null
   const domains = wishes.domains.map((domain) => `"${domain}"`).join(', ')
   return { code: 'name-outside-domains', message: `labels may ask only for names in ${domains}` }
 }

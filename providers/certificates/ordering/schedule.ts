@@ -79,8 +79,8 @@ export function statusOf(wanted: Planned, survey: Survey): OrderStatus {
     failures: 0,
     problem: null,
   }
-  if (!isDue) return { ...status, state: 'valid' }
   if (refusal !== null) return { ...status, state: 'refused', problem: refusal }
+  if (!isDue) return { ...status, state: 'valid' }
   const tried = { ...status, failures: attempts?.failures ?? 0, problem }
   if ((attempts?.unfinished ?? 0) > 0) return { ...tried, state: 'ordering' }
   return { ...tried, state: problem ? 'failing' : 'waiting', nextAttemptAt: Math.max(at, survey.nowMs) }

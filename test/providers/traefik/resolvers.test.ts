@@ -158,3 +158,14 @@ t.test('an unchanged router is not made again', async (t) => {
   )
   t.match(after?.ordered, [{ router: 'web' }])
 })
+
+t.test('a resolver that is nearly ours is a problem', async (t) => {
+  const naming = (resolver: string) =>
+    renderHttp(
+      [tagged(['routers.web.rule=Host(`a.example.com`)', `routers.web.tls.certresolver=${resolver}`])],
+      ON,
+    )
+  for (const resolver of ['constelation', 'Constellation'])
+    t.match(naming(resolver).problems, [{ code: 'doubt', message: /did you mean "constellation"/ }])
+  for (const resolver of ['letsencrypt', 'le2']) t.same(naming(resolver).problems, [])
+})

@@ -4,8 +4,10 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { pino } from 'pino'
 import { ServicesFile } from '../../../../discovery/catalog/services-file.ts'
+import { parseJson } from '../../../../runtime/json.ts'
 import { abridged } from '../../../../runtime/text.ts'
 import { counted } from '../../../findings/words.ts'
+import { COPIES_FILE } from '../../../security/secrets/names.ts'
 import { type NamedPeer, readPeerNames } from '../../peer-names/peer-names.ts'
 import { readHoldings } from '../../stored-log.ts'
 import { refusal } from '../errors.ts'
@@ -28,6 +30,8 @@ export interface OwnData {
   readonly keys: number
   /** Services registered through the API. Those of Docker and of files come back by themselves. */
   readonly services: number
+  /** Private keys of certificates and ACME accounts. */
+  readonly secrets: number
 }
 
 /** Looks into a data directory, whether its agent runs or not, and changes nothing there. @throws JoinError, CatalogError */
@@ -37,6 +41,7 @@ export async function inspect(dataDir: string): Promise<OwnData> {
   const names = await readPeerNames(dataDir).catch(() => null)
   // A client keeps no log, but it remembers the names of the Raft group.
   const ids = stored?.nodes.length === 0 ? [...(names?.keys() ?? ['unknown members'])] : (stored?.nodes ?? [])
+  const secrets = parseJson(await readFile(join(dataDir, COPIES_FILE), 'utf8').catch(() => ''))
   return {
     clusterId: stored?.clusterId ?? null,
     cluster: stored === null ? null : clusterTag(stored.clusterId),
@@ -47,12 +52,13 @@ export async function inspect(dataDir: string): Promise<OwnData> {
       .sort(),
     keys: stored?.userKeys ?? 0,
     services: services.filter(({ source }) => source === undefined).length,
+    secrets: Array.isArray(secrets) ? secrets.length : 0,
   }
 }
 
 /** @throws JoinError if joining another cluster would leave members or data behind */
 export function checkDispensable(
-  { others, keys, services }: OwnData,
+  { others, keys, services, secrets }: OwnData,
   dataDir: string,
   discardOwn: boolean,
 ): void {
@@ -61,7 +67,11 @@ export function checkDispensable(
       `this host belongs to another cluster, with ${abridged(others, NAMED_MAX)}. If the inviting cluster was recovered from that one, --replace is enough. Else take the host out first: stop its agent, run "constellation raft remove NODE" on one of them, and move ${dataDir} away`,
     )
   }
-  if (discardOwn || keys + services === 0) return
+  if (discardOwn || keys + services + secrets === 0) return
+  if (secrets > 0)
+    throw refusal(
+      `this host is a cluster of its own with certificates, ${counted(keys, 'key')} and ${counted(services, 'registered service')}, which would stay behind. Save them with "constellation certificates export" and "constellation kv export", then repeat this with --discard-own`,
+    )
   throw refusal(
     `this host is a cluster of its own with ${counted(keys, 'key')} and ${counted(services, 'registered service')}, which would stay behind. Save the keys with "constellation kv export > keys.json", then repeat this with --discard-own`,
   )

@@ -115,7 +115,7 @@ function checkCommand(io: CliIo): Command {
   )
     .argument('[certificate...]', 'host names or wildcards (default: all that have or want a certificate)')
     .option('--roots <file>', 'also trust the root certificates in this PEM file')
-    .option('--no-trial', 'only look at what is served; this needs no quorum and no right to write')
+    .option('--no-trial', 'only look at what is served; this needs no quorum')
     .option(...JSON_OPTION)
     .action(async (names: readonly string[], options: CheckOptions) =>
       (await import('../health/command.ts')).check(io, names, options),

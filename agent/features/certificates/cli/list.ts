@@ -1,4 +1,4 @@
-import { coveringNames } from '../../../../providers/certificates/certificate.ts'
+import { coveringNames, plainName, timeText } from '../../../../providers/certificates/certificate.ts'
 import { abridged, compareText, shorten } from '../../../../runtime/text.ts'
 import { type ClientOptions, connect } from '../../../cli/client-command.ts'
 import { CliError } from '../../../cli/errors.ts'
@@ -6,7 +6,6 @@ import type { CliIo } from '../../../cli/io.ts'
 import { cell, paragraphs, renderTable } from '../../../cli/table.ts'
 import { counted, lasting } from '../../../findings/words.ts'
 import type { CertificateJson, CertificateList } from '../manage/list.ts'
-import { plainName } from '../manage/lookup.ts'
 import type { OrderJson } from '../ordering/routes.ts'
 
 const EMPTY =
@@ -21,14 +20,16 @@ export async function runList(io: CliIo, name: string | undefined, options: Clie
   const all = (await api.expectJson('/api/v1/certificates')) as CertificateList
   const list = name === undefined ? all : about(all, plainName(name))
   if (!list.isCurrent)
-    io.note(`warning: no leader answers, so this is the copy of ${list.node}, which may be out of date`)
+    io.note(
+      `warning: no leader answers, so this is the copy of ${list.node}, which may be out of date; without a leader nothing is ordered or renewed`,
+    )
   if (options.json === true) io.writeJson(list)
   else io.print(name === undefined ? table(list, Date.now()) : details(list, Date.now()))
 }
 
 /** "2027-03-01 12:00 UTC, in 64 days". */
 export function when(iso: string, nowMs: number): string {
-  return `${iso.slice(0, 16).replace('T', ' ')} UTC, ${fromNow(iso, nowMs)}`
+  return `${timeText(Date.parse(iso))}, ${fromNow(iso, nowMs)}`
 }
 
 /** What happens next to an order, or why nothing does, in one line. */

@@ -46,6 +46,7 @@ export async function runOrder(
     if (order.problem !== null && !isOpen(order)) io.note(line)
     else io.print(line)
   }
+  if (options.json !== true && io.exitCode === 1) io.note('`constellation doctor` says what to do')
   if (options.wait && orders.some(isOpen))
     throw new CliError(
       'CLI_BUSY',

@@ -1,4 +1,5 @@
 import { readFile } from 'node:fs/promises'
+import { certificateBlocks } from '../../../../providers/certificates/certificate.ts'
 import { decodeText } from '../../../../runtime/encoding.ts'
 import { messageOf } from '../../../../runtime/errors.ts'
 import type { ApiClient } from '../../../cli/api-client.ts'
@@ -66,7 +67,7 @@ async function rootsOf(file: string): Promise<string> {
   const text = await readFile(file).then(decodeText, (error: unknown) => {
     throw new CliError('CLI_USAGE', `--roots: ${messageOf(error)}`)
   })
-  const roots = text.match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g)
-  if (roots === null) throw new CliError('CLI_USAGE', `--roots: "${file}" holds no certificate in PEM`)
+  const roots = certificateBlocks(text)
+  if (roots.length === 0) throw new CliError('CLI_USAGE', `--roots: "${file}" holds no certificate in PEM`)
   return roots.join('\n')
 }

@@ -1,3 +1,4 @@
+import { timeText } from '../../../../providers/certificates/certificate.ts'
 import { earlyIssuer, type Needed, nearness } from '../../../../providers/certificates/health/expiry.ts'
 import type { OrderStatus } from '../../../../providers/certificates/ordering/status.ts'
 import { explained, type Finding } from '../../../findings/finding.ts'
@@ -49,13 +50,13 @@ function ownEnd({ certificate, routed, isRenewed }: Needed, circumstances: Circu
     subject: id,
     severity: near === 'urgent' && routed.length > 0 ? 'fail' : 'warn',
   } as const
-  const ends = `the certificate "${id}" ends on ${moment(notAfter)}`
+  const ends = `the certificate "${id}" ends on ${timeText(notAfter)}`
   if (near === 'over' && routed.length > 0)
     return finding('certificate-expired', {
       ...about,
       severity: 'fail',
       ...explained(
-        `the certificate "${id}" expired on ${moment(notAfter)}`,
+        `the certificate "${id}" expired on ${timeText(notAfter)}`,
         `visitors of ${quoted(routed)} get a warning`,
       ),
       remedy: isRenewed
@@ -106,7 +107,7 @@ function issuerEnd(
     subject: id,
     severity: near === 'over' && routed.length > 0 ? 'fail' : 'warn',
     ...explained(
-      `the chain of the certificate "${id}" ${near === 'over' ? 'expired' : 'ends'} on ${moment(issuer.notAfter)}`,
+      `the chain of the certificate "${id}" ${near === 'over' ? 'expired' : 'ends'} on ${timeText(issuer.notAfter)}`,
       `its issuer "${issuer.name}" ends before the certificate does`,
     ),
     ...(isRenewed && {
@@ -129,9 +130,4 @@ function word([name = '']: readonly string[]): string {
 /** `"a", "b" and "c"`. `constellation debug` leaves out what stands in quotes. */
 export function quoted(names: readonly string[]): string {
   return listed(names.map((name) => `"${name}"`))
-}
-
-/** "2027-03-01 14:05 UTC". */
-export function moment(ms: number): string {
-  return `${new Date(ms).toISOString().slice(0, 16).replace('T', ' ')} UTC`
 }

@@ -2,20 +2,19 @@ import { X509Certificate } from 'node:crypto'
 import { isIP } from 'node:net'
 import { domainToASCII } from 'node:url'
 import type { FastifyRequest } from 'fastify'
-import { type TSchema, Type } from 'typebox'
+import { certificateBlocks } from '../../../../providers/certificates/certificate.ts'
 import type { Ordering } from '../../../../providers/certificates/ordering/status.ts'
 import { bodyBytes } from '../../../http/base/body.ts'
 import { badRequest } from '../../../http/base/errors.ts'
 import { allParams } from '../../../http/base/query.ts'
 import { clientSignal } from '../../../http/base/replies.ts'
 import type { Routes } from '../../../http/route-table.ts'
-import { refuseOrdering } from '../ordering/routes.ts'
+import { namesQuery, refuseOrdering } from '../ordering/routes.ts'
 import type { ClusterCheck } from './check.ts'
 import { CheckSchema, type HealthAnswer, HealthSchema, TrialSchema } from './model.ts'
 import { TRIAL_MS, TRIALS_MAX } from './shared.ts'
 
 const HOST_NAME = /^(\*\.)?([\w-]{1,63}\.)*[\w-]{1,63}$/
-const CERTIFICATE = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g
 
 interface Answers {
   readonly overview: (signal: AbortSignal) => Promise<HealthAnswer>
@@ -36,7 +35,8 @@ export function addHealthRoutes(routes: Routes, { overview, check, ordering }: A
   routes.add({
     method: 'PUT',
     url: '/api/v1/certificates/check',
-    permission: 'operator:read',
+    permission: 'operator:write',
+    rules: 'own-copy',
     summary:
       'Have every host shake hands with its Traefik. The body may hold further roots to trust, in PEM.',
     query: namesQuery('A host name or wildcard; repeatable. Default: all that have or want a certificate'),
@@ -67,11 +67,6 @@ export function addHealthRoutes(routes: Routes, { overview, check, ordering }: A
   })
 }
 
-/** A repeated parameter arrives as a list. */
-function namesQuery(description: string): TSchema {
-  return Type.Object({ name: Type.Optional(Type.Unknown({ description })) })
-}
-
 function namesIn(request: FastifyRequest): readonly string[] {
   const names = allParams(request.query, 'name').map((text) => {
     // It would read `a/b` as the host `a`.
@@ -88,7 +83,7 @@ function namesIn(request: FastifyRequest): readonly string[] {
 function rootsIn(request: FastifyRequest): string {
   const text = bodyBytes(request).toString()
   try {
-    const roots = (text.match(CERTIFICATE) ?? []).map((pem) => new X509Certificate(pem).toString())
+    const roots = certificateBlocks(text).map((pem) => new X509Certificate(pem).toString())
     if (roots.length > 0 || text.trim() === '') return roots.join('')
   } catch {}
   throw badRequest('the roots must be certificates in PEM')

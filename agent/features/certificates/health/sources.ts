@@ -1,4 +1,5 @@
 import { formatHostPort } from '../../../../discovery/host-port.ts'
+import { timeText } from '../../../../providers/certificates/certificate.ts'
 import type { CertificateStore } from '../../../../providers/certificates/store.ts'
 import type { Host } from '../../../contract/host.ts'
 import { explained, type Finding, ok, type Summary, skipped } from '../../../findings/finding.ts'
@@ -9,7 +10,7 @@ import { RECENT_MS } from '../../traefik/pollers.ts'
 import type { KeyRight } from '../key-right.ts'
 import type { CertificatesOptions } from '../settings.ts'
 import { finding } from './codes.ts'
-import { expiryFindings, moment, quoted } from './expiry-findings.ts'
+import { expiryFindings, quoted } from './expiry-findings.ts'
 import type { CertificateHealth } from './health.ts'
 import { isOldRelease } from './hosts.ts'
 import { secretFindings, servedFindings } from './traefik-findings.ts'
@@ -99,7 +100,7 @@ async function summaries({ store, health }: Parts): Promise<readonly Summary[]> 
   const right = health.watch.sightings().filter(({ verdict }) => verdict === 'cluster')
   const texts = [
     counted(size, 'certificate'),
-    ...(first === undefined ? [] : [`the first ends on ${moment(first.certificate.notAfter)}`]),
+    ...(first === undefined ? [] : [`the first ends on ${timeText(first.certificate.notAfter)}`]),
     ...(place === null
       ? []
       : [`Traefik at ${formatHostPort(place)} shows them for ${counted(right.length, 'name')}`]),

@@ -1,9 +1,10 @@
 import { formatHostPort, type HostPort } from '../../../../discovery/host-port.ts'
+import { timeText } from '../../../../providers/certificates/certificate.ts'
 import type { Sighting } from '../../../../providers/certificates/health/served-watch.ts'
 import type { Poll } from '../../../../providers/traefik/polls.ts'
 import { explained, type Finding } from '../../../findings/finding.ts'
 import { finding } from './codes.ts'
-import { moment, quoted } from './expiry-findings.ts'
+import { quoted } from './expiry-findings.ts'
 
 /** The last poll of a Traefik that still polls. */
 export type TraefikPoll = Pick<Poll, 'address' | 'keys' | 'status'> & {
@@ -89,7 +90,7 @@ export function servedFindings(
         `Traefik on ${node} shows ${SHOWN[kind]} for ${quoted(names)}`,
         own === null
           ? `it has fetched the certificates of the cluster, but does not use them${at}`
-          : `"${own.issuer}" issued it, it ${own.fits ? `ends on ${moment(own.notAfter)}` : 'is for other names'}, and it hides that of the cluster${at}`,
+          : `"${own.issuer}" issued it, it ${own.fits ? `ends on ${timeText(own.notAfter)}` : 'is for other names'}, and it hides that of the cluster${at}`,
       ),
       ...(own?.fits && { remedy: OWN_REMEDY }),
     })

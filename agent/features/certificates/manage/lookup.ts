@@ -1,16 +1,9 @@
-import { domainToASCII } from 'node:url'
 import { type Certificate, coveringNames } from '../../../../providers/certificates/certificate.ts'
 import { servedOf } from '../../../../providers/certificates/served.ts'
 import type { CertificateStore } from '../../../../providers/certificates/store.ts'
 import { suggest } from '../../../../runtime/suggest.ts'
 import { abridged, shorten } from '../../../../runtime/text.ts'
 import { HttpError, notFound } from '../../../http/base/errors.ts'
-
-/** A name or an id as certificates have it: in lower case and ASCII, without a dot at its end. */
-export function plainName(typed: string): string {
-  const name = typed.trim().toLowerCase().replace(/\.$/, '')
-  return /^[ -~]*$/.test(name) ? name : domainToASCII(name) || name
-}
 
 /**
  * The id of the certificate that has this id, or else of the only one that lists this name; null if there is none. A wildcard

@@ -1,6 +1,6 @@
 import type { FastifyRequest } from 'fastify'
 import { Type } from 'typebox'
-import { coveringNames } from '../../../../providers/certificates/certificate.ts'
+import { coveringNames, plainName } from '../../../../providers/certificates/certificate.ts'
 import { badRequest, HttpError } from '../../../http/base/errors.ts'
 import { leaderCall } from '../../../http/base/leader-call.ts'
 import { firstParam, hasParam } from '../../../http/base/query.ts'
@@ -9,7 +9,7 @@ import type { Routes } from '../../../http/route-table.ts'
 import { SECRET_HEADER } from '../secret-file.ts'
 import { addImportRoute } from './import-route.ts'
 import { type CertificateList, ListSchema, listOf } from './list.ts'
-import { coverageOf, idToRemove, noSuchCertificate, plainName, servedFor } from './lookup.ts'
+import { coverageOf, idToRemove, noSuchCertificate, servedFor } from './lookup.ts'
 import { commit, type Managed, refreshed } from './managed.ts'
 
 /** The answer of `DELETE /api/v1/certificates`. */

@@ -44,7 +44,8 @@ export const ORDERING_CODES = {
     ...KIND,
     meaning:
       'A node cannot use `certificates.ca_file` or `certificates.eab_key_file`. It orders only if no other node can.',
-    remedy: 'Put the file there, readable by the agent. It is read again within seconds.',
+    remedy:
+      'Put the file there, readable by the agent; it is read again within seconds. If the setting is missing or wrong, correct it on that node and reload.',
   },
   'order-failed': {
     ...KIND,

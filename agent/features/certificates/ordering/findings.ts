@@ -1,3 +1,4 @@
+import { timeText } from '../../../../providers/certificates/certificate.ts'
 import { statusOf } from '../../../../providers/certificates/ordering/schedule.ts'
 import type { OrderStatus, Problem } from '../../../../providers/certificates/ordering/status.ts'
 import type { Survey } from '../../../../providers/certificates/ordering/survey.ts'
@@ -23,10 +24,12 @@ export function orderingFindings(survey: Survey, codes: Readonly<Record<string, 
   const kinds = { ...codes, ...ORDERING_CODES }
   const finding = findingsOf<string>(kinds)
   const orders = survey.plan.map((wanted) => ({ wanted, order: statusOf(wanted, survey) }))
-  const troubles = orders.flatMap(({ order, wanted: { replaced } }): readonly Trouble[] => {
+  const troubles = orders.flatMap(({ order, wanted: { replaced, dueAt } }): readonly Trouble[] => {
     const { problem } = order
     const failures = Math.max(order.failures, survey.book.outage.get('ca')?.failures ?? 0)
     if (problem === null) return []
+    // No setting mends this one, and its certificate was imported for that reason.
+    if (problem.code === 'name-not-orderable' && dueAt > survey.nowMs) return []
     const canWait = replaced !== null && !isUrgent(replaced, survey.nowMs)
     if (problem.code === 'ca-unreachable' && canWait && failures <= FAILURES_OF_A_BLIP) return []
     return [problem, ...(problem.also ? [problem.also] : [])].map((problem) => ({ order, problem }))
@@ -67,14 +70,14 @@ function detailsOf(troubles: readonly Trouble[]) {
       ? `there is no certificate for ${namesOf([...new Set([...lacking, ...orders])])}`
       : `the certificate for ${namesOf(orders)} is not renewed`
   const { order, problem } = troubles.find((each) => each.order === lacking[0]) ?? (troubles[0] as Trouble)
-  const next = order.nextAttemptAt === null ? '' : new Date(order.nextAttemptAt).toISOString().slice(0, 16)
+  const next = order.nextAttemptAt === null ? '' : timeText(order.nextAttemptAt)
   const more =
     order.state === 'refused'
       ? ` (wanted by ${abridged(
           order.wantedBy.map((by) => by.replace(/^router (.*)/s, 'router "$1"')),
           NAMES_SHOWN,
         )})`
-      : next && `; the next attempt is at ${next.replace('T', ' ')} UTC`
+      : next && `; the next attempt is at ${next}`
   const severity = lacking.length > 0 ? 'fail' : 'warn'
   return { node: null, severity, ...explained(summary, problem.message + more) } as const
 }

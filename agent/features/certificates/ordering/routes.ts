@@ -82,6 +82,6 @@ export function addOrderingRoutes(routes: Routes, ordering: Pick<Ordering, 'orde
 }
 
 /** A repeated parameter is a list, which a schema for a string would refuse. */
-function namesQuery(description: string): TObject {
+export function namesQuery(description: string): TObject {
   return Type.Object({ name: Type.Optional(Type.Unknown({ description })) })
 }

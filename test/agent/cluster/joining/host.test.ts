@@ -4,7 +4,7 @@ import t from 'tap'
 import { candidates } from '../../../../agent/cluster/joining/host/address.ts'
 import { Installation } from '../../../../agent/cluster/joining/host/installation.ts'
 import { identityFor, moveIn } from '../../../../agent/cluster/joining/host/move-in.ts'
-import { inspect } from '../../../../agent/cluster/joining/host/own-data.ts'
+import { checkDispensable, inspect } from '../../../../agent/cluster/joining/host/own-data.ts'
 import { firstRing } from '../../../../discovery/keyring/ring.ts'
 import { TABLES } from '../../tables.ts'
 
@@ -103,6 +103,17 @@ t.test(
     t.same(readdirSync(base), [living])
   },
 )
+
+t.test('a host does not leave its certificates behind unasked', async (t) => {
+  const base = t.testdir({
+    with: { 'secrets.json': '[["certificate/a.example.com",null]]' },
+    without: { 'secrets.json': '[]' },
+  })
+  const [held, none] = await Promise.all(['with', 'without'].map((name) => inspect(join(base, name))))
+  t.throws(() => checkDispensable(held, base, false), /with certificates.*certificates export.*--discard-own/)
+  t.doesNotThrow(() => checkDispensable(held, base, true))
+  t.doesNotThrow(() => checkDispensable(none, base, false))
+})
 
 t.test('private addresses come before public ones, and bridges of containers never', async (t) => {
   const chosen = (more: Record<string, string>): string[] => {

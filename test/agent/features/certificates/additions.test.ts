@@ -72,7 +72,7 @@ t.test('the document changes with the store and with time', async (t) => {
   state.wall = 21_000
   t.same(await served(), [wildcard])
   t.equal(tags.size, 4)
-  state.wall = 19_000
+  state.wall = 17_000
   t.same(await served(), [wildcard, exact], 'the clock was set back')
   t.match(await poll('none'), { body: '{"http":{}}', headers: { etag: '"routes"' } })
 })

@@ -47,7 +47,7 @@ t.test('one failure fails the command, although the cluster tries again', async 
   t.match(await against(t, answers, 'renew', 'a.test', '*.b.test'), {
     code: 1,
     out: /^a.test: valid until/,
-    err: /\*.b.test: failed: the CA said no\n$/,
+    err: /\*.b.test: failed: the CA said no\n`constellation doctor` says what to do\n$/,
     seen: ['POST /api/v1/certificates/renew?name=a.test&name=*.b.test', /^GET/, /^GET/],
   })
 })

@@ -86,3 +86,19 @@ t.test('a trial without a holder ends with its signal', async (t) => {
   t.match(await results, [{ problem: { message: /in time/ } }])
   t.same(world.consensus.kvList('passing/'), [])
 })
+
+t.test('a node that lags behind its own write does not show a forgotten name', async (t) => {
+  const world = new World()
+  world.kill()
+  await world.pass(0)
+  await world.desk.order([WEB], {})
+  const { book } = world
+  const read = book.read.bind(book)
+  let applied = await read('consistent')
+  book.read = async (consistency) => {
+    if (consistency !== 'stale') applied = await read(consistency)
+    return applied
+  }
+  await world.desk.forget([WEB], {})
+  t.same(await world.desk.orders(), [])
+})

@@ -121,3 +121,13 @@ t.test('a private ending is refused only at a public CA', async (t) => {
   t.same(plan(routers('nas.lan'), { settings }), ['nas.lan name-not-orderable'])
   t.same(plan(routers('nas.lan', '*.lan')), ['*.lan name-not-orderable', 'nas.lan due'])
 })
+
+t.test('a name that an operator has imported is renewed also outside the domains', async (t) => {
+  const wishes = { ...ZONE, ...routers('old.example.org', 'new.example.org') }
+  const refused = 'new.example.org name-outside-domains'
+  t.same(plan(wishes, holding([['old.example.org', 'www.example.org'], 70])), [
+    refused,
+    'old.example.org due',
+  ])
+  t.same(plan(wishes, holding([['old.example.org'], 70, DIRECTORY])), [refused, 'old.example.org due'])
+})

@@ -58,8 +58,6 @@ t.test('what is not ordered says who wants it', async (t) => {
       seen: /only for names in "example.org" \(wanted by router "web.example.com"\)/,
     },
   ])
-  world.import(makeCa().issue([WEB, '*.example.org']))
-  t.same(await found(world), [], 'but not while an imported certificate serves')
 })
 
 t.test('many names make few findings', async (t) => {
@@ -125,4 +123,19 @@ t.test('such a fault does not delay a renewal that is urgent', async (t) => {
   withFaultyHost(world)
   await world.pass(53_000)
   t.equal(world.ca.issued.length, 2)
+})
+
+t.test('a renewal that will be refused is told long before it is due', async (t) => {
+  const world = new World()
+  const ca = makeCa()
+  const dates = { notBefore: world.clock.wall() - DAY_MS, notAfter: world.clock.wall() + 89 * DAY_MS }
+  const names = ['*.example.com', 'a_b.example.org']
+  for (const name of names) await world.book.write([world.store.storing(ca.issue([name], dates))], {})
+  world.want(...names)
+  t.match(await world.desk.orders(), [{ state: 'refused' }, { state: 'refused' }])
+  t.match(
+    await found(world),
+    [{ code: 'name-needs-dns', severity: 'warn' }],
+    'a name that no CA issues was imported for that reason',
+  )
 })
