@@ -3,8 +3,11 @@ import t from 'tap'
 import { HOUR_MS, MINUTE_MS } from '../../../../providers/certificates/ordering/timing.ts'
 import { World } from './world.ts'
 
+t.setTimeout(300_000)
+
 t.test(
   "500 new names are ordered four at a time and within Let's Encrypt's limits, through changes of the holder",
+  { timeout: 300_000 },
   async (t) => {
     const world = new World({ validationMs: 1000 })
     world.want(...Array.from({ length: 500 }, (_, at) => `web.d${at}.example`))

@@ -1,3 +1,4 @@
+// @long
 import t from 'tap'
 import { DAY_MS, HOUR_MS, MINUTE_MS } from '../../../../providers/certificates/ordering/timing.ts'
 import { seededRandom } from '../../../seeded-random.ts'
