@@ -20,7 +20,6 @@ export interface Answer {
   readonly url: string
   readonly text: string
   readonly location: string | undefined
-  readonly link: string
   readonly retryAfterMs: number | null
 }
 
@@ -47,13 +46,10 @@ export function readDirectory(answer: Answer): Directory {
   }
 }
 
-export function readAccount(answer: Answer, url: string = locationOf(answer)): AccountState {
-  const { status, contact, orders } = bodyOf(answer)
+export function readAccount(answer: Answer): AccountState {
   return {
-    url,
-    status: oneOf(status, ['valid', 'deactivated', 'revoked']),
-    contact: listIn(contact ?? [], 'contact').filter((each) => typeof each === 'string'),
-    ordersUrl: urlOrNull(orders),
+    url: locationOf(answer),
+    status: oneOf(bodyOf(answer).status, ['valid', 'deactivated', 'revoked']),
   }
 }
 
@@ -73,16 +69,6 @@ export function readOrder(answer: Answer, url: string = locationOf(answer)): Ord
     problem: readProblem(body.error),
     retryAfterMs: answer.retryAfterMs,
   }
-}
-
-/** One page of an account's orders, and the URL of the next. */
-export function readOrderList(answer: Answer): {
-  readonly urls: readonly string[]
-  readonly next: string | null
-} {
-  const urls = listIn(bodyOf(answer).orders ?? [], 'orders').map((each) => urlIn(each, 'orders'))
-  const next = /<([^<>]*)>\s*;\s*rel="?next\b/.exec(answer.link)?.[1]
-  return { urls, next: next === undefined ? null : urlIn(absolute(next, answer.url), 'Link') }
 }
 
 export function readAuthorization(answer: Answer): Authorization {

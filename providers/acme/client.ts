@@ -7,7 +7,6 @@ import {
   readChain,
   readDirectory,
   readOrder,
-  readOrderList,
   readRenewalInfo,
 } from './answers.ts'
 import { AcmeError } from './errors.ts'
@@ -26,7 +25,6 @@ import type {
 
 const DIRECTORY_AGE_MS_MAX = 3_600_000
 const NONCE_ATTEMPTS_MAX = 6
-const ORDER_PAGES_MAX = 20
 
 /** Which CA to ask. */
 export interface AcmeOptions {
@@ -81,7 +79,7 @@ export class AcmeClient {
     const url = (await this.directory(signal)).newAccount
     const payload = {
       termsOfServiceAgreed: true,
-      ...(email !== null && { contact: contactOf(email) }),
+      ...(email !== null && { contact: [`mailto:${email}`] }),
       ...(externalAccount && { externalAccountBinding: new SigningKey(key).bindTo(externalAccount, url) }),
     }
     return this.#post({ key }, payload, {
@@ -107,36 +105,6 @@ export class AcmeClient {
       if (error instanceof AcmeError && error.type === 'accountDoesNotExist') return null
       throw error
     }
-  }
-
-  /** Replaces the account's contacts with this address. */
-  updateContact(account: AcmeAccount, email: string, signal: AbortSignal): Promise<AccountState> {
-    const { url } = account
-    const call = { what: 'a new contact', url, isChange: true, signal }
-    return this.#post(
-      account,
-      { contact: contactOf(email) },
-      { ...call, read: (answer) => readAccount(answer, url) },
-    )
-  }
-
-  /** The URLs on the first 20 pages of the account's orders, in the CA's sequence; null if the CA lists none. */
-  async orderUrls(account: AcmeAccount, signal: AbortSignal): Promise<readonly string[] | null> {
-    let url = (await this.findAccount(account.key, signal))?.ordersUrl ?? null
-    if (url === null) return null
-    const urls: string[] = []
-    for (let pages = 0; url !== null && pages < ORDER_PAGES_MAX; pages++) {
-      const call: Call<ReturnType<typeof readOrderList>> = {
-        what: 'the list of orders',
-        url,
-        read: readOrderList,
-        signal,
-      }
-      const page = await this.#post(account, null, call)
-      urls.push(...page.urls)
-      url = page.next
-    }
-    return [...new Set(urls)]
   }
 
   /** Opens an order. Let's Encrypt answers an open order for the same names if there is one; other CAs make a second. */
@@ -240,10 +208,6 @@ export class AcmeClient {
       signal,
     })
   }
-}
-
-function contactOf(email: string): readonly string[] {
-  return [`mailto:${email}`]
 }
 
 /** An agent that orders nothing does not load the ASN.1 packages. */

@@ -86,7 +86,6 @@ export class Exchange {
         url,
         text,
         location: headers.location,
-        link: String(headers.link ?? ''),
         retryAfterMs,
       })
     } catch (error) {

@@ -21,10 +21,6 @@ export interface AcmeAccount {
 export interface AccountState {
   readonly url: string
   readonly status: 'valid' | 'deactivated' | 'revoked'
-  /** Such as `mailto:admin@example.com`. Let's Encrypt keeps none. */
-  readonly contact: readonly string[]
-  /** Null if the CA lists no orders, as Let's Encrypt does not. */
-  readonly ordersUrl: string | null
 }
 
 /** What ties a new account to a customer of the CA (section 7.3.4). */

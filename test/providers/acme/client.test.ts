@@ -9,7 +9,6 @@ import { until } from '../../until.ts'
 import { DAY_MS, makeCa } from '../certificates/test-ca.ts'
 import { Customer, failureOf, signal } from './customer.ts'
 import { badGateway, down, FakeCa, type Fault, lostAnswer, refusal, withFields } from './fake-ca/fake-ca.ts'
-import { PEBBLE } from './fake-ca/options.ts'
 import type { Step } from './fake-ca/resources.ts'
 import { stillClock } from './still-clock.ts'
 
@@ -192,7 +191,7 @@ t.test('an answer that could mislead the caller is refused', async (t) => {
 })
 
 t.test('what other CAs do differently is understood', async (t) => {
-  const { under, client, account } = await setUp()
+  const { under } = await setUp()
   t.match(await under('newOrder', withHeaders({ location: '/order/0' })), { url: 'https://ca.test/order/0' })
   const proven = {
     status: 'valid',
@@ -204,17 +203,6 @@ t.test('what other CAs do differently is understood', async (t) => {
     isWildcard: true,
     challenges: [],
   })
-  t.equal(await client.orderUrls(account, signal), null)
-})
-
-t.test('a list of orders without an end is cut off', async (t) => {
-  const ca = new FakeCa(PEBBLE)
-  const customer = await Customer.register(ca.client())
-  const { url } = await customer.open(...names)
-  ca.fault = (serve, asked) =>
-    withHeaders({ link: `<https://ca.test/directory>;rel="index", <${asked.url}>;rel="next"` })(serve, asked)
-  t.same(await customer.client.orderUrls(customer.account, signal), [url])
-  t.equal(ca.asked('orders').length, 20)
 })
 
 t.test('a chain holds certificates and nothing else', async (t) => {

@@ -24,15 +24,13 @@ export async function conforms(t: Test, { client, root, publish }: Subject): Pro
   const { account } = customer
   const directory = await client.directory(signal)
 
-  await t.test('an account is made once, found by its key, and gets a new contact', async (t) => {
+  await t.test('an account is made once, and found by its key', async (t) => {
     t.match(await client.createAccount(account.key, { email: null }, signal), {
       url: account.url,
       status: 'valid',
     })
-    await client.updateContact(account, 'new@example.com', signal)
     t.match(await client.findAccount(account.key, signal), {
       url: account.url,
-      contact: ['mailto:new@example.com'],
     })
     t.equal(await client.findAccount(await newKey(), signal), null)
     const stranger = { ...account, url: `${account.url}0f` }
@@ -40,7 +38,6 @@ export async function conforms(t: Test, { client, root, publish }: Subject): Pro
       code: 'ACME_REFUSED',
       type: 'accountDoesNotExist',
     })
-    t.match(await failureOf(client.updateContact(account, 'nobody', signal)), { type: 'invalidContact' })
   })
 
   await t.test(
@@ -91,16 +88,14 @@ export async function conforms(t: Test, { client, root, publish }: Subject): Pro
     t.match(await failureOf(client.validate(account, used, signal)), { status: 400, type: 'malformed' })
   })
 
-  await t.test('an account sees its own orders, on all pages, and no others', async (t) => {
+  await t.test('an account does not see the orders of another', async (t) => {
     const other = await Customer.register(client)
-    const urls: string[] = []
-    for (let i = 0; i < 7; i++) urls.push((await other.open('f.example.com')).url)
-    t.same((await client.orderUrls(other.account, signal))?.toSorted(), urls.toSorted())
-    t.match(await failureOf(client.order(account, urls[0] ?? '', signal)), {
+    const { url } = await other.open('f.example.com')
+    t.match(await failureOf(client.order(account, url, signal)), {
       status: 403,
       type: 'unauthorized',
     })
-    t.match(await failureOf(client.order(other.account, `${urls[0]}00`, signal)), {
+    t.match(await failureOf(client.order(other.account, `${url}00`, signal)), {
       code: 'ACME_REFUSED',
       status: 404,
     })
