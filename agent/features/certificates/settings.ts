@@ -153,7 +153,7 @@ const TABLE = {
   'certificates.challenge_port': ofNode(
     integer(0, 65_535),
     '0',
-    'The port at which this agent serves open HTTP-01 challenges to its Traefik. 0 = any free one.',
+    'The port at which this agent serves open HTTP-01 challenges to its Traefik. 0 = any free one. The packaged unit allows none below 1024.',
     'challengePort',
   ),
   'certificates.secret_file': ofNode(
