@@ -270,6 +270,7 @@ export class DockerWatcher {
   async #look(ids: readonly string[], heard: ReadonlySet<string>, signal: AbortSignal): Promise<unknown> {
     const { engine, log, timers } = this.#with
     const queue = [...ids]
+    const asked = new Set(ids)
     let failed = 0
     let lastError: unknown = null
     const work = async () => {
@@ -279,6 +280,12 @@ export class DockerWatcher {
           if (container === null) this.#containers.delete(id)
           else this.#containers.set(id, container)
           this.#stops.inspected(id)
+          // Names are unique, so the former owner of this one has gone. Beside it, its successor would get another id in the catalog.
+          for (const other of this.#containers.values()) {
+            if (other.name !== container?.name || asked.has(other.id)) continue
+            asked.add(other.id)
+            queue.push(other.id)
+          }
         } catch (error) {
           signal.throwIfAborted()
           failed += 1
@@ -289,7 +296,7 @@ export class DockerWatcher {
       }
     }
     await Promise.all(Array.from({ length: INSPECTIONS_AT_ONCE }, work))
-    return failed > 0 && failed === ids.length ? lastError : null
+    return failed > 0 && failed === asked.size ? lastError : null
   }
 
   /** Time until the next step if no event arrives, in milliseconds. */

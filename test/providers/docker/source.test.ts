@@ -167,6 +167,26 @@ t.test('several copies on one node have numbers, and keep them', async (t) => {
   t.same(names(), ['web@n1 d', 'web@n1#2 b', 'web@n1#3 c'])
 })
 
+t.test(
+  'a container that is created anew keeps its id, even if it is inspected before the old one',
+  async (t) => {
+    const labels = { 'constellation.enable': 'true', 'constellation.service': 'web' }
+    const { engine, pass, local } = await source(t)
+    engine.put({ id: 'old', name: 'web', labels })
+    await pass(300)
+    // Compose creates the new one before it removes the old one, so the new one is due first.
+    engine.put({ id: 'new', name: 'web', labels })
+    await pass(200)
+    engine.remove('old')
+    await pass(100)
+    await pass(300)
+    t.same(
+      [...local.services.values()].map(({ id, source }) => `${id} ${source?.id}`),
+      ['web@n1 new'],
+    )
+  },
+)
+
 t.test('services that were registered otherwise are left alone', async (t) => {
   const local = new FakeLocal()
   local.putService({ ...service('web@n1'), name: 'mine' })
