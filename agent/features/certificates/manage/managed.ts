@@ -3,6 +3,7 @@ import type { ConsensusClient, KvOperation } from '../../../../consensus/client.
 import { ConsensusError } from '../../../../consensus/errors.ts'
 import type { Ordering } from '../../../../providers/certificates/ordering/status.ts'
 import type { CertificateStore } from '../../../../providers/certificates/store.ts'
+import type { Clock } from '../../../../runtime/clock.ts'
 import { refused } from '../../../http/base/errors.ts'
 import { leaderCall } from '../../../http/base/leader-call.ts'
 import type { KeyRight } from '../key-right.ts'
@@ -16,8 +17,7 @@ export interface Managed {
   readonly ordering: Pick<Ordering, 'orders' | 'forget'>
   readonly client: Pick<ConsensusClient, 'propose'>
   options(): Pick<CertificatesOptions, 'email' | 'directory'>
-  /** Milliseconds since the epoch. */
-  wall(): number
+  readonly wall: Clock['wall']
 }
 
 /** Carries out the operations, and resolves when this node's store shows them. @throws ConsensusError, HttpError */

@@ -49,7 +49,8 @@ t.test('no secret is a setting of the cluster, or shown', async (t) => {
   const risky = SETTING_PATHS.filter((path) => /path|URL/.test(SETTINGS[path].kind.allowed))
   t.strictSame(
     risky.filter((path) => SETTINGS[path].class === 'cluster'),
-    [],
+    // Nodes that disagreed about the CA would replace each other's certificates whenever the lease moves. These take no login.
+    ['certificates.directory', 'certificates.staging_directory'],
   )
   const rows = settingRows(
     configOf(t.testdir(), 'lb: { check: "http://u:secret@127.0.0.1/a?key=secret" }'),
