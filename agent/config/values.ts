@@ -248,3 +248,6 @@ export function baseUrl(): ScalarKind<string> {
     return parsed.href.replace(/\/$/, '')
   })
 }
+
+/** A mail address without a display name. */
+export const mailAddress = shaped('an address such as ops@example.com', /^[^\s@<>,;:"()]+@[\w.-]+$/)

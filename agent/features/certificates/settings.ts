@@ -7,13 +7,13 @@ import {
   flag,
   integer,
   list,
+  mailAddress,
   name,
   oneOf,
   path,
   shaped,
   text,
 } from '../../config/values.ts'
-import { mailAddress } from '../notify/values.ts'
 
 /** The settings below `certificates`. */
 export interface CertificatesOptions {

@@ -9,8 +9,18 @@ import type { FeatureSettings } from '../../config/feature-settings.ts'
 import type { Given } from '../../config/given.ts'
 import { described, settingsOf, unset } from '../../config/setting.ts'
 import type { Setting } from '../../config/types.ts'
-import { duration, integer, list, oneOf, path, shaped, text, type ValueKind } from '../../config/values.ts'
-import { eventPattern, findingCode, mailAddress, namePattern, quietHours, timeZone } from './values.ts'
+import {
+  duration,
+  integer,
+  list,
+  mailAddress,
+  oneOf,
+  path,
+  shaped,
+  text,
+  type ValueKind,
+} from '../../config/values.ts'
+import { eventPattern, findingCode, namePattern, quietHours, timeZone } from './values.ts'
 
 const TELEGRAM_URL = 'https://api.telegram.org'
 

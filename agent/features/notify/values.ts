@@ -4,8 +4,6 @@ import { suggest } from '../../../runtime/suggest.ts'
 import { type ScalarKind, shaped, text } from '../../config/values.ts'
 import { CLUSTER_EVENT_TYPES } from '../../telemetry/cluster-events/event-types.ts'
 
-export const mailAddress = shaped('an address such as ops@example.com', /^[^\s@<>,;:"()]+@[\w.-]+$/)
-
 export const namePattern = shaped('names, which may end with *', /^([^*]+\*?|\*)$/)
 
 export const quietHours = shaped(
