@@ -42,7 +42,7 @@ export const HEALTH_CODES = {
     meaning:
       'No cluster key of a node opens some certificates. Its Traefik gets 503 and keeps what it has, so it misses new routes too.',
     remedy:
-      'Compare the keys of the nodes with `constellation keyring list`. If the key was replaced by hand, `constellation keyring install --key-file OLD` opens them, and `keyring remove` takes it out again afterwards. If it is lost, take each out with `constellation certificates remove ID`, and import or order it again.',
+      'Compare the keys of the nodes with `constellation keyring list`. If the key was replaced by hand, `constellation keyring install OLD-KEY-FILE` opens them, and `keyring remove` takes it out again afterwards. If it is lost, take each out with `constellation certificates remove ID`, and import or order it again.',
   },
   'certificates-secret-file': {
     check: 'certificates',
