@@ -1,3 +1,5 @@
+// @long: run by `npm run test:long`
+
 import { execFileSync } from 'node:child_process'
 import { connect } from 'node:net'
 import t from 'tap'

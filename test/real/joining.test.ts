@@ -1,3 +1,5 @@
+// @long: run by `npm run test:long`
+
 import { runsMs } from '../held-up.ts'
 import { until } from '../until.ts'
 import { clusterTest, ms } from './cluster.ts'

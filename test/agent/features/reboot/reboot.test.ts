@@ -1,3 +1,5 @@
+// @long: run by `npm run test:long`
+
 import { once } from 'node:events'
 import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:http'

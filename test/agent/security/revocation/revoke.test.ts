@@ -1,3 +1,5 @@
+// @long: run by `npm run test:long`
+
 import { copyFileSync, existsSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { pino } from 'pino'

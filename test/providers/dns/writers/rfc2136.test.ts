@@ -1,3 +1,5 @@
+// @long: run by `npm run test:long`
+
 import { readFileSync, rmSync, writeFileSync } from 'node:fs'
 import t, { type Test } from 'tap'
 import { digShort } from '../../../real/dns-tools.ts'
