@@ -1,10 +1,9 @@
 import { X509Certificate } from 'node:crypto'
 import { compareText } from '../../../runtime/text.ts'
 import { type Certificate, certificateBlocks, displayName } from '../certificate.ts'
+import { DAY_MS } from '../ordering/timing.ts'
 import type { RoutedNames } from './routed-names.ts'
 import { coverage } from './targets.ts'
-
-const DAY_MS = 86_400_000
 
 /** A certificate whose end matters, because no later one takes over its names. */
 export interface Needed {

@@ -101,7 +101,9 @@ export class Attempt {
         store.storing({ certificate, key }),
         store.storingPendingKey(name, null),
         book.setting('renewals', certificate.id, renewalAfter(certificate, this.#survey, clock.wall())),
-        ...[book.removing('attempts', name), book.removing('requests', name), book.removing('outage', 'ca')],
+        book.removing('attempts', name),
+        book.removing('requests', name),
+        book.removing('outage', 'ca'),
       ])
       log.info({ name, notAfter: new Date(certificate.notAfter).toISOString() }, 'got a certificate')
       return 'issued'

@@ -1,4 +1,5 @@
 import { isIP } from 'node:net'
+import { isWithin as isInDomain } from '../../dns/writing/records.ts'
 
 const NAME_CHARS_MAX = 253
 const LABEL = /^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$/
@@ -13,7 +14,7 @@ export function baseOf(name: string): string {
 
 /** Whether a name or wildcard is one of these domains, or lies below one. */
 export function isWithin(name: string, domains: readonly string[]): boolean {
-  return domains.some((domain) => name === domain || name.endsWith(`.${domain}`))
+  return domains.some((domain) => isInDomain(name, domain))
 }
 
 /** Why it is of no use to ask the CA with this directory for a name in lower case; null if it may be. */

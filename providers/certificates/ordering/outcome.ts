@@ -45,7 +45,10 @@ export async function consequencesOf(
   const isCostlyAgain = isCostly && before.problem?.code === problem.code
   const record = {
     ...before,
-    ...{ failures, unfinished: 0, problem, isStaged: before.isStaged || validation !== undefined },
+    failures,
+    unfinished: 0,
+    problem,
+    isStaged: before.isStaged || validation !== undefined,
     nextAttemptAt: now + pauseMs * (isCostlyAgain ? STRETCH_COSTLY : 1),
     order: endsOrder ? undefined : before.order,
   }
