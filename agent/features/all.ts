@@ -4,6 +4,7 @@ import { COMPOSE } from './compose/feature.ts'
 import { DOCKER } from './docker/feature.ts'
 import { LOAD_BALANCER } from './load-balancer/feature.ts'
 import { NOTIFY } from './notify/feature.ts'
+import { PROJECTS } from './projects/feature.ts'
 import { PUBLIC_DNS } from './public-dns/feature.ts'
 import { REACH } from './reach/feature.ts'
 import { REBOOT } from './reboot/feature.ts'
@@ -20,6 +21,7 @@ export const FEATURES: readonly Feature[] = [
   LOAD_BALANCER,
   PUBLIC_DNS,
   CERTIFICATES,
+  PROJECTS,
   REBOOT,
   NOTIFY,
 ]

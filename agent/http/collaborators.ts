@@ -19,7 +19,9 @@ import type { Keys } from '../../discovery/keyring/types.ts'
 import type { Membership } from '../../discovery/membership/types.ts'
 import type { NodeReports } from '../../discovery/mesh/reports.ts'
 import type { ClusterZones } from '../../providers/dns/keeper/cluster-zones.ts'
+import type { DockerEngine } from '../../providers/docker/docker-engine.ts'
 import type { DockerReport } from '../../providers/docker/report.ts'
+import type { DockerSource } from '../../providers/docker/source.ts'
 import type { ServiceFilesReport } from '../../providers/files/service-files.ts'
 import type { Additions } from '../../providers/traefik/additions.ts'
 import type { Poll, PollLog } from '../../providers/traefik/polls.ts'
@@ -98,6 +100,8 @@ export interface FeatureViews {
   lacksCertificates?: () => boolean
   /** The containers of this host and what became of them. */
   docker?: () => DockerReport
+  /** The engine of this host, and what follows its containers. Features after `docker` may read it in `setUp`. */
+  containers?: { readonly engine: DockerEngine; readonly source: DockerSource }
   /** What DNS answers below `any`. */
   proxyNames?: ProxyNames
   /** Where this host reaches a TCP port of the running container of an instance, published or not; else null. */

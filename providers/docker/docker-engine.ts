@@ -133,6 +133,19 @@ export class DockerEngine implements Engine {
     )
   }
 
+  /**
+   * Any other call, with the same errors. The cause of a `DKR_REFUSED` is a `DockerRefusal` with the status.
+   * @param timeoutMs until the answer has ended, so Infinity for a stream. Default: as for all calls
+   */
+  async use<T>(
+    signal: AbortSignal,
+    call: (client: Docker, abortSignal: AbortSignal) => Promise<T>,
+    timeoutMs?: number,
+  ): Promise<T> {
+    const client = await this.#connected(signal)
+    return this.#call(signal, (abortSignal) => call(client, abortSignal), timeoutMs)
+  }
+
   get #name(): string {
     return engineName(this.#address)
   }

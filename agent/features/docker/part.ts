@@ -52,6 +52,7 @@ function followEngine(host: Host, settings: DockerConfig): () => DockerReport {
   )
   host.run('the Docker source', source, { startsEarly: true })
   host.onConfig(() => source.refresh())
+  host.views.containers = { engine, source }
   host.views.containerPlace = (instance, port) => source.placeOf(instance, port)
   host.views.containerNetwork = (instance) => {
     const container = source.fates().find((fate) => fate.instance === instance)?.translation.container

@@ -15,6 +15,8 @@ export interface DockerConfig {
   readonly restart: boolean
   /** Whether the agent may start and stop containers, so that one copy runs in the cluster. */
   readonly runOnce: boolean
+  /** Whether the agent runs the Compose projects that the cluster gives it. */
+  readonly projects: boolean
 }
 
 /** Where Docker listens unless it was told otherwise. */
@@ -65,6 +67,12 @@ const TABLE = {
     'false',
     'Whether this agent starts and stops containers with the label constellation.run-once, so that one copy runs in the cluster. The engine must allow it.',
     'runOnce',
+  ),
+  'providers.docker.projects': docker(
+    flag(),
+    'false',
+    'Whether this host runs projects of `constellation deploy`. Whoever may deploy is then root here.',
+    'projects',
   ),
 }
 

@@ -1,0 +1,9 @@
+import { ProjectStore } from '../../../providers/projects/store.ts'
+import type { Host } from '../../contract/host.ts'
+import type { ProjectsOptions } from './settings.ts'
+
+/** Every node shows projects and takes commands. Only one with `providers.docker.projects` runs them. */
+export function setUp(host: Host<ProjectsOptions>): void {
+  const store = new ProjectStore(host)
+  host.run('the records of projects', store)
+}

@@ -1,0 +1,23 @@
+/** Lets containers run on only one host at a time. Each name is a lease, and the guard kills what runs without it. */
+export interface Fence {
+  /** Sets the names that this host wants to run. It keeps a lease that it holds until `release`. */
+  claim(names: ReadonlySet<string>): void
+  /**
+   * `may-run`: this host holds the lease, and the guard knows that. Ask before each start. `must-stop`: stop what runs, within
+   * `graceSeconds`. `unknown`: the agent has just started, so start nothing and stop nothing; the guard keeps the deadline.
+   */
+  standing(name: string): 'may-run' | 'must-stop' | 'unknown'
+  /** Why this host may not run it, in words, such as `n2 holds the lease`. */
+  note(name: string): string
+  /** The time between the stop signal and the kill for a container that has lost its lease. */
+  readonly graceSeconds: number
+  /** The labels by which the guard finds the containers of a name. */
+  labels(name: string): Readonly<Record<string, string>>
+  /** Gives the lease back. None of its containers may run or be about to start. */
+  release(name: string): void
+  /** Calls `listener` when `standing` may have changed. Returns the function that ends the subscription. */
+  onChange(listener: () => void): () => void
+}
+
+/** The lease of a project that runs once is the key `constellation/lease/project/NAME`. */
+export const PROJECT_LEASES = 'project/'

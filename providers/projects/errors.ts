@@ -1,0 +1,12 @@
+import { CodedError } from '../../runtime/errors.ts'
+
+/**
+ * `PRJ_REFUSED`: the request cannot be honoured, and nothing has changed. `PRJ_NOT_FOUND`: no such project, version or secret.
+ * `PRJ_BUSY`: a rollout or a move is under way. `PRJ_NO_DATA`: data are missing or outdated. `PRJ_FAILED`: a step on a host failed.
+ */
+type ProjectErrorCode = 'PRJ_REFUSED' | 'PRJ_NOT_FOUND' | 'PRJ_BUSY' | 'PRJ_NO_DATA' | 'PRJ_FAILED'
+
+/** Its message is for the user: it says what to do next, and holds no secret. */
+export class ProjectError extends CodedError<ProjectErrorCode> {
+  override readonly name = 'ProjectError'
+}

@@ -1,0 +1,113 @@
+import type { Version } from './version.ts'
+
+/** The hosts that may run a project. */
+export type Hosts =
+  | { readonly kind: 'any' }
+  | { readonly kind: 'nodes'; readonly nodes: readonly string[] }
+  /** Those that have all these pairs in `node.meta`. */
+  | { readonly kind: 'meta'; readonly meta: Readonly<Record<string, string>> }
+
+/** Where and how often the user wants a project to run. A deploy keeps what it does not name. */
+export interface Placement {
+  readonly on: Hosts
+  readonly copies: { readonly min: number; readonly max: number }
+  /** The load of a copy to scale towards, in percent of one core; null without scaling. */
+  readonly cpu: number | null
+  /** Two copies must never run at the same time. */
+  readonly isOnce: boolean
+  /** A copy goes back to a preferred host when that returns. */
+  readonly failsBack: boolean
+}
+
+/** Where a host keeps a data item. */
+export type DataPlace = { readonly volume: string } | { readonly path: string }
+
+/** A host that has local data of a project. The project never starts there without them. */
+export interface Home {
+  readonly node: string
+  /** By the key of the data item. An item that is not listed is new, and may begin empty. */
+  readonly places: Readonly<Record<string, DataPlace>>
+}
+
+/** What one host is to do for a project. A host without an assignment removes its containers, and keeps its data. */
+export interface Assignment {
+  readonly node: string
+  /** The version to run; null on a host that only prepares. */
+  readonly version: number | null
+  /** Versions whose files and images it must have ready. */
+  readonly prepare: readonly number[]
+  /** A version whose routed services run beside those of `version`, and get this share of the requests. */
+  readonly beside: { readonly version: number; readonly percent: number } | null
+  /** It runs only under the lease of the project, and under the guard. */
+  readonly isGuarded: boolean
+  /** Grows with each change of the fields above, and to make a host try again. Its report names the one it is about. */
+  readonly generation: number
+  /** When the host got its copy, in milliseconds since 1970. */
+  readonly sinceMs: number
+}
+
+/** How a new version gets its requests. */
+export type Strategy =
+  | { readonly kind: 'rolling' }
+  | { readonly kind: 'canary'; readonly percent: number }
+  | { readonly kind: 'keep-old' }
+
+/** The change from one version to another. */
+export interface Rollout {
+  /** Null for the first deploy. */
+  readonly from: number | null
+  readonly to: number
+  readonly strategy: Strategy
+  /** `waiting`: for `promote` or `rollback`. */
+  readonly step: 'preparing' | 'updating' | 'waiting' | 'rolling-back'
+  /** When the step began, in milliseconds since 1970. */
+  readonly sinceMs: number
+  /** Why it rolls back. */
+  readonly reason: string | null
+}
+
+/** The way of a project with its data to another host. */
+export interface Move {
+  /** Tells its volumes from those of earlier attempts. */
+  readonly id: string
+  readonly from: string
+  readonly to: string
+  readonly step: 'preparing' | 'stopping' | 'copying' | 'starting'
+  readonly sinceMs: number
+}
+
+/** How a rollout or a move has ended. */
+export interface Outcome {
+  /** The number of the version, or the id of the move. */
+  readonly of: number | string
+  readonly result: 'done' | 'failed' | 'given-up'
+  /** One line for people. */
+  readonly text: string
+  readonly atMs: number
+}
+
+/** Everything that the cluster has decided about a project. It lies in one key, so each change of it is atomic. */
+export interface Project {
+  readonly name: string
+  /** A removed project keeps its record until its hosts have removed their containers. */
+  readonly wanted: 'running' | 'stopped' | 'removed' | 'removed-with-data'
+  readonly placement: Placement
+  /** The latest ones, oldest first. */
+  readonly versions: readonly Version[]
+  /** The last version that got healthy on all its hosts; null before that. */
+  readonly current: number | null
+  /** How long a new container may take to get healthy, in milliseconds. */
+  readonly healthyWithinMs: number
+  readonly assignments: readonly Assignment[]
+  readonly homes: readonly Home[]
+  readonly rollout: Rollout | null
+  readonly move: Move | null
+  /** The latest ones, oldest first. */
+  readonly outcomes: readonly Outcome[]
+}
+
+/** The field of a node's meta that says that it runs projects. Its value is the platform of the engine, such as `linux/amd64`. */
+export const RUNS_PROJECTS = 'projects'
+
+/** The labels of a project's containers, besides those of Compose. */
+export const LABELS = { project: 'constellation.project', version: 'constellation.project.version' } as const

@@ -1,0 +1,40 @@
+import type { DataPlace } from './project.ts'
+import type { DataItem } from './version.ts'
+
+/** What a host says about its copy of a project. It writes that to the replicated state, and only when it changes. */
+export interface CopyReport {
+  readonly project: string
+  readonly node: string
+  /** The assignment that `state` is about; 0 without one. */
+  readonly generation: number
+  /**
+   * - `working`: it is on its way to the assignment.
+   * - `ready`: it has prepared all, and runs what it should, healthy and known to every Traefik. Without a version nothing runs.
+   * - `sick`: it was ready, and now a container is unhealthy or keeps ending. The host goes on trying.
+   * - `failed`: it could not reach the assignment. What ran before runs on where that was possible.
+   * - `no-data`: data that it should have are missing or outdated, so it starts nothing.
+   */
+  readonly state: 'working' | 'ready' | 'sick' | 'failed' | 'no-data'
+  /** What it does or what is wrong, in one line without secrets. */
+  readonly text: string
+  /** The version that all its services run; null if none does. */
+  readonly running: number | null
+  /** The data of the newest prepared version, with the `VOLUME`s of its images. */
+  readonly data: readonly DataItem[]
+  /** Where it keeps the local data, once they exist. */
+  readonly places: Readonly<Record<string, DataPlace>>
+  /** For how long the last update left a service without a container, in milliseconds; null if it did not. */
+  readonly downMs: number | null
+}
+
+/** What the target of a move says about the copy of the data. */
+export interface MoveReport {
+  /** Of the move. */
+  readonly id: string
+  /** `checked`: it could take the data. `equal`: it has them on its disk, and has compared them with those of the source. */
+  readonly state: 'checked' | 'copying' | 'comparing' | 'equal' | 'failed'
+  readonly text: string
+  readonly bytes: number
+  /** Where the copies are, once they are equal. */
+  readonly places: Readonly<Record<string, DataPlace>>
+}

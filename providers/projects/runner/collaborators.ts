@@ -1,0 +1,43 @@
+import type { DataPlace, Project } from '../project.ts'
+import type { DataItem, Login, Version } from '../version.ts'
+
+/** The images of this host. */
+export interface Images {
+  /** Gets those of a version that are missing, from a registry or from another host. @throws ProjectError, DockerError */
+  fetch(
+    version: Version,
+    logins: readonly Login[],
+    tell: (text: string) => void,
+    signal: AbortSignal,
+  ): Promise<void>
+}
+
+/** The data of projects on this host. */
+export interface Data {
+  /** The items of a version, with the `VOLUME`s of its images, which must be here. @throws DockerError */
+  itemsOf(version: Version, signal: AbortSignal): Promise<readonly DataItem[]>
+  /**
+   * Where each item is on this host, by its key. It creates the new ones. Call it before each start. An item without a place is
+   * mounted as its file says.
+   * @throws ProjectError `PRJ_NO_DATA` if one that should be here is missing, or was left behind by a move
+   */
+  open(project: Project, version: Version, signal: AbortSignal): Promise<Readonly<Record<string, DataPlace>>>
+  /** Deletes the data of a project that is `removed-with-data`. Its containers must be gone. @throws DockerError */
+  remove(project: Project, signal: AbortSignal): Promise<void>
+}
+
+/** What a container gets of its service's requests: nothing, or a percentage together with the other canaries. */
+export type Share = 'none' | { readonly canary: number }
+
+/** The requests that Traefik sends to the containers of this host. Containers are named by their full ids. */
+export interface Traffic {
+  /** Replaces the shares of a project's containers. The others get what their labels say. The shares outlast the agent. */
+  steer(project: string, shares: ReadonlyMap<string, Share>): Promise<void>
+  /**
+   * Resolves when every Traefik routes by what this host now says about these containers: their health and their shares. It gives
+   * up on a Traefik that does not poll, so it ends in bounded time. It waits for nothing if none of them has routes.
+   */
+  applied(containers: readonly string[], signal: AbortSignal): Promise<void>
+  /** Why the checks of a container keep requests from it; null if they pass, or if it is no service. */
+  problemOf(container: string): string | null
+}

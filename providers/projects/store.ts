@@ -1,0 +1,172 @@
+import { brotliCompressSync, brotliDecompressSync, constants } from 'node:zlib'
+import type { Logger } from 'pino'
+import type { CallOptions, ConsensusClient, KvEntry, KvOperation } from '../../consensus/client.ts'
+import { parseLike } from '../../consensus/records/json.ts'
+import { RecordMap } from '../../consensus/records/record-map.ts'
+import { Listeners } from '../../runtime/listeners.ts'
+import { ProjectError } from './errors.ts'
+import type { Project } from './project.ts'
+import type { CopyReport, MoveReport } from './report.ts'
+import type { Bundle } from './version.ts'
+
+/** What is known about a secret of the cluster, besides its value. */
+export interface SecretRecord {
+  /** Names the sealed value. It is random. */
+  readonly revision: string
+  /** ISO 8601. */
+  readonly at: string
+  readonly by: string
+}
+
+/** The encrypted values of the cluster, by name. */
+export interface SealedValues {
+  readonly values: ReadonlyMap<string, { readonly text: string }>
+  storing(name: string, secret: { readonly label: string; readonly text: string }): KvOperation
+  removing(name: string): KvOperation
+  onChange(listener: (names: ReadonlySet<string>) => void): () => void
+}
+
+interface StoreCollaborators {
+  readonly client: Pick<ConsensusClient, 'read' | 'watch' | 'propose'>
+  readonly keys: { readonly backedUp: string; readonly transient: string }
+  readonly secrets: SealedValues
+  readonly log: Logger
+}
+
+/** What a change makes of a project: its new record or null to delete it, and what must commit with that. */
+export interface Change {
+  readonly project: Project | null
+  readonly operations?: readonly KvOperation[]
+}
+
+/** The sealed names of bundles and of the values of secrets begin with these. Nothing is ever stored twice under one name. */
+export const SEALED = { bundle: 'project-bundle/', secret: 'project-secret/' } as const
+const ATTEMPTS_MAX = 10
+
+/** Projects, secrets and the reports of hosts in the replicated state, as this node has them. */
+export class ProjectStore {
+  /** By name. */
+  readonly projects: RecordMap<Project>
+  /** By name. */
+  readonly secrets: RecordMap<SecretRecord>
+  /** By `PROJECT/NODE`. */
+  readonly copies: RecordMap<CopyReport>
+  /** By the name of the project. */
+  readonly moves: RecordMap<MoveReport>
+  /** Where the records of each kind lie. */
+  readonly prefixes: Readonly<Record<'projects' | 'secrets' | 'copies' | 'moves', string>>
+  readonly #with: StoreCollaborators
+  readonly #listeners = new Listeners()
+
+  constructor(collaborators: StoreCollaborators) {
+    this.#with = collaborators
+    const { client, log, keys } = collaborators
+    this.prefixes = {
+      projects: `${keys.backedUp}projects/`,
+      secrets: `${keys.backedUp}secrets/`,
+      copies: `${keys.transient}copies/`,
+      moves: `${keys.transient}moves/`,
+    }
+    const records = <T>(prefix: string, example: object): RecordMap<T> =>
+      new RecordMap(
+        { prefix, decode: ({ value }: KvEntry) => parseLike(example, value) as T | null },
+        { client, log, onChange: () => this.#listeners.notify() },
+      )
+    this.projects = records(this.prefixes.projects, {
+      name: '',
+      wanted: '',
+      placement: {},
+      versions: [{ number: 0, bundle: '' }],
+      assignments: [{ node: '', generation: 0 }],
+      homes: [{ node: '', places: {} }],
+    })
+    this.secrets = records(this.prefixes.secrets, { revision: '' })
+    this.copies = records(this.prefixes.copies, { project: '', node: '', generation: 0, state: '' })
+    this.moves = records(this.prefixes.moves, { id: '', state: '' })
+    collaborators.secrets.onChange(() => this.#listeners.notify())
+  }
+
+  async start(): Promise<void> {
+    await Promise.all(this.#maps.map((map) => map.start()))
+  }
+
+  async stop(): Promise<void> {
+    await Promise.all(this.#maps.map((map) => map.stop()))
+  }
+
+  /** Resolves when the records show every write that has ended. @throws ConsensusError as `read` */
+  async refresh(call: CallOptions): Promise<void> {
+    await this.#with.client.read('consistent', call)
+    await Promise.all(this.#maps.map((map) => map.refresh('stale', call)))
+  }
+
+  /** Calls `listener` when a record or a sealed value may have changed. Returns the function that ends the subscription. */
+  onChange(listener: () => void): () => void {
+    return this.#listeners.add(listener)
+  }
+
+  /** The reports about one project, by node. */
+  reportsOf(project: string): ReadonlyMap<string, CopyReport> {
+    const reports = this.copies.values.values().filter((report) => report.project === project)
+    return new Map(reports.map((report) => [report.node, report]))
+  }
+
+  /** Null while this node cannot read it. */
+  bundle(id: string): Bundle | null {
+    const text = this.#with.secrets.values.get(SEALED.bundle + id)?.text
+    return text === undefined
+      ? null
+      : JSON.parse(brotliDecompressSync(Buffer.from(text, 'base64')).toString())
+  }
+
+  /** The operation that stores a bundle, compressed and sealed. */
+  storingBundle(id: string, bundle: Bundle): KvOperation {
+    const packed = brotliCompressSync(JSON.stringify(bundle), {
+      params: { [constants.BROTLI_PARAM_QUALITY]: 5 },
+    })
+    return this.#with.secrets.storing(SEALED.bundle + id, { label: id, text: packed.toString('base64') })
+  }
+
+  /** Null while this node cannot read it. */
+  secretValue(revision: string): Buffer | null {
+    const text = this.#with.secrets.values.get(SEALED.secret + revision)?.text
+    return text === undefined ? null : Buffer.from(text, 'base64')
+  }
+
+  /** The operation that stores the value of a secret, sealed. */
+  storingSecret(revision: string, value: Buffer): KvOperation {
+    return this.#with.secrets.storing(SEALED.secret + revision, {
+      label: revision,
+      text: value.toString('base64'),
+    })
+  }
+
+  /**
+   * Commits what `change` makes of the current record, by compare-and-set; nothing if it answers undefined. `change` is called
+   * again after each lost race. Answers the record as it is afterwards.
+   * @throws ProjectError `PRJ_BUSY` after ten lost races; ConsensusError as `read` and `propose`; what `change` throws
+   */
+  async change(
+    name: string,
+    change: (old: Project | null) => Change | undefined,
+    call: CallOptions,
+  ): Promise<Project | null> {
+    const key = this.prefixes.projects + name
+    for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
+      const { value: old, index } = await this.projects.at(name).read('consistent', call)
+      const next = change(old)
+      if (next === undefined) return old
+      const write: KvOperation =
+        next.project === null
+          ? { verb: 'delete-cas', key, index }
+          : { verb: 'cas', key, index, value: Buffer.from(JSON.stringify(next.project)), flags: 0n }
+      const operations = [write, ...(next.operations ?? [])]
+      if ((await this.#with.client.propose({ type: 'kv.txn', operations }, call)).ok) return next.project
+    }
+    throw new ProjectError('PRJ_BUSY', `others keep changing the project "${name}"; try again`)
+  }
+
+  get #maps(): readonly RecordMap<unknown>[] {
+    return [this.projects, this.secrets, this.copies, this.moves] as RecordMap<unknown>[]
+  }
+}

@@ -1,0 +1,97 @@
+/** A file of a project. */
+export interface ProjectFile {
+  /** Relative to the folder of the project, with `/`, and without `..`. */
+  readonly path: string
+  readonly base64: string
+  readonly isExecutable?: true
+}
+
+/** What a registry wants before it gives out an image. */
+export interface Login {
+  /** As in the name of an image, such as `ghcr.io` or `docker.io`. */
+  readonly registry: string
+  readonly username: string
+  readonly password: string
+}
+
+/** All that a host needs to run a project. Any of it may be secret, so it is stored sealed and never shown. */
+export interface Bundle {
+  /** The Compose files among `files`. Each is merged over those before it. */
+  readonly composeFiles: readonly string[]
+  readonly files: readonly ProjectFile[]
+  /** The variables of the caller's environment that the files use. They take precedence over `.env`. */
+  readonly variables: Readonly<Record<string, string>>
+  readonly logins: readonly Login[]
+}
+
+/** A place where containers keep what must outlast them. */
+export interface DataItem {
+  /**
+   * The same in all versions: `volume:NAME` as the file calls it, `folder:PATH` below the project, `path:/PATH` of the host, or
+   * `anonymous:SERVICE:/TARGET`, also for a `VOLUME` of an image.
+   */
+  readonly key: string
+  /** `local` ties the project to its host. `shared`: all hosts see the same. `disposable`: it may begin empty. */
+  readonly scope: 'local' | 'shared' | 'disposable'
+  /** The services that mount it. */
+  readonly services: readonly string[]
+  /** For a named volume: what the file says about it. `name` is null unless the file chooses the engine's name. */
+  readonly volume?: {
+    readonly name: string | null
+    readonly isExternal: boolean
+    readonly hasDriver: boolean
+  }
+}
+
+/** What placement and updates need to know about a service. */
+export interface ServiceShape {
+  readonly name: string
+  /** As the file names it. */
+  readonly image: string
+  /** Why two containers of it cannot run on one host, such as `it publishes port 8080`; null if they can. */
+  readonly stopsFirst: string | null
+  /** Whether Traefik sends it requests. */
+  readonly isRouted: boolean
+  /** It runs to its end, as a migration does. */
+  readonly isJob: boolean
+  /** The fixed ports that it takes on its host, such as `8080/tcp`. */
+  readonly ports: readonly string[]
+}
+
+/** What the files of a project say, without anything secret. */
+export interface Shape {
+  readonly services: readonly ServiceShape[]
+  /** Only hosts see the `VOLUME`s of images, so those are here only if the files give them a scope. */
+  readonly data: readonly DataItem[]
+  /** The names of the cluster's secrets that it uses. */
+  readonly secrets: readonly string[]
+}
+
+/** An image that is the same on every host. */
+export interface PinnedImage {
+  /** What Compose gets: `NAME@sha256:…`, or a tag of ours for an image that no registry has. */
+  readonly reference: string
+  /** Such as `linux/amd64`. */
+  readonly platforms: readonly string[]
+  /** For an image that no registry has: the node that had it first. */
+  readonly origin?: string
+}
+
+/** One state of a project's files, images and secrets. It never changes. */
+export interface Version {
+  /** Counts from 1. */
+  readonly number: number
+  /** Names its sealed bundle. Several versions may share one. */
+  readonly bundle: string
+  readonly shape: Shape
+  /** By the name in the file. */
+  readonly images: Readonly<Record<string, PinnedImage>>
+  /** The revision of each secret, by name. */
+  readonly secrets: Readonly<Record<string, string>>
+  /** ISO 8601. */
+  readonly at: string
+  /** Who made it. */
+  readonly by: string
+  /** Such as `deploy`, `rollback to 3` or `the secret db_password changed`. */
+  readonly cause: string
+}
