@@ -1,4 +1,5 @@
-import { type FeatureSettings, settingsOf } from '../../config/setting.ts'
+import type { FeatureSettings } from '../../config/feature-settings.ts'
+import { settingsOf } from '../../config/setting.ts'
 import { path } from '../../config/values.ts'
 
 /** How this host runs projects. `providers.docker.projects` says whether it does. */
