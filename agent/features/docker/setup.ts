@@ -26,8 +26,11 @@ export async function present(config: Config): Promise<SetupChoices> {
 
 /** Turns the provider on, and puts the user of the agent into the group of the socket. @throws JoinError */
 export async function plan(choices: SetupChoices, host: SetupHost): Promise<SetupPlan | null> {
-  if (choices.docker === undefined) return null
-  const unit = requireUnit(host.unit, '--docker', `set providers.docker to true in ${host.file}`)
+  // Projects need all that this does.
+  const flag = ['projects', 'docker'].find((name) => choices[name] !== undefined)
+  if (flag === undefined) return null
+  const setting = flag === 'docker' ? 'providers.docker' : 'providers.docker.projects'
+  const unit = requireUnit(host.unit, `--${flag}`, `set ${setting} to true in ${host.file}`)
   const isOn = optionsOf(host.config, DOCKER_SETTINGS) !== null
   if (isOn && !usesUsualSocket(host.config))
     return {
@@ -35,7 +38,7 @@ export async function plan(choices: SetupChoices, host: SetupHost): Promise<Setu
     }
   if (!(await answers()))
     throw refusal(
-      `no Docker answers at ${USUAL_SOCKET}. Install it ("apt install docker.io") or start it ("systemctl start docker"), or leave --docker out`,
+      `no Docker answers at ${USUAL_SOCKET}. Install it ("apt install docker.io") or start it ("systemctl start docker"), or leave --${flag} out`,
     )
   const settings = isOn ? {} : { 'providers.docker': true }
   const waits = ({ pending }: RunningAgent): boolean => pending.includes('providers.docker')

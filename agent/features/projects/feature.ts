@@ -5,5 +5,15 @@ import { PROJECTS_SETTINGS, type ProjectsOptions } from './settings.ts'
 export const PROJECTS: Feature<ProjectsOptions> = {
   name: 'projects',
   settings: PROJECTS_SETTINGS,
+  setup: {
+    flags: [
+      {
+        name: 'projects',
+        description:
+          'run projects of "constellation deploy" here, with --docker; whoever may deploy is root here',
+      },
+    ],
+    load: () => import('./setup.ts'),
+  },
   load: () => import('./part.ts'),
 }

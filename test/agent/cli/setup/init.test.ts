@@ -49,6 +49,7 @@ t.test('a refused init changes nothing, and says what to do', async (t) => {
   const { init, files } = hostWith(t, 'providers: { traefik: { domain: mine.example } }')
   const before = files()
   for (const [flags, code, err] of [
+    ['--projects', 1, /--projects needs the systemd unit.*set providers.docker.projects/],
     ['--docker', 1, /--docker needs the systemd unit.*set providers.docker/],
     ['--traefik', 1, /--traefik needs the systemd unit.*constellation traefik config/],
     ['--address 192.0.2.50', 1, /--address needs the systemd unit.*CAP_NET_ADMIN/],
