@@ -1,0 +1,276 @@
+import { type Static, type TSchema, Type } from 'typebox'
+import type { Hosts, Placement, Strategy } from '../../../../providers/projects/project.ts'
+import type { Bundle } from '../../../../providers/projects/version.ts'
+import { nullable } from '../../../http/base/schemas.ts'
+
+/* The bodies of requests and answers below /api/v1/projects and /api/v1/secrets. No answer holds a file, a variable or a secret. */
+
+const text = (description: string) => Type.String({ description })
+const flag = (description: string) => Type.Boolean({ description })
+const exactly = { additionalProperties: false }
+/** A schema for a type that is declared elsewhere. */
+const typed = <T>(schema: TSchema) => Type.Unsafe<T>(schema)
+const Names = Type.Array(Type.String())
+const Time = text('ISO 8601')
+const VersionNumber = Type.Integer({ minimum: 1 })
+
+const HostsSchema = typed<Hosts>(
+  Type.Union([
+    Type.Object({ kind: Type.Literal('any') }, exactly),
+    Type.Object(
+      { kind: Type.Literal('nodes'), nodes: Type.Array(Type.String(), { minItems: 1, uniqueItems: true }) },
+      exactly,
+    ),
+    Type.Object(
+      { kind: Type.Literal('meta'), meta: Type.Record(Type.String(), Type.String(), { minProperties: 1 }) },
+      exactly,
+    ),
+  ]),
+)
+const Count = Type.Integer({ minimum: 1, maximum: 100 })
+const PLACEMENT = {
+  on: HostsSchema,
+  copies: Type.Object({ min: Count, max: Count }, exactly),
+  cpu: nullable(Type.Number({ exclusiveMinimum: 0, description: 'Percent of one core to scale towards' })),
+  isOnce: flag('Two copies must never run at the same time'),
+  failsBack: flag('A copy goes back to a preferred host when that returns'),
+}
+const PlacementSchema = typed<Placement>(Type.Object(PLACEMENT))
+const StrategySchema = typed<Strategy>(
+  Type.Union([
+    Type.Object({ kind: Type.Enum(['rolling', 'keep-old']) }, exactly),
+    Type.Object(
+      { kind: Type.Literal('canary'), percent: Type.Integer({ minimum: 1, maximum: 99 }) },
+      exactly,
+    ),
+  ]),
+)
+const BundleSchema = typed<Bundle>(
+  Type.Object(
+    {
+      composeFiles: Type.Array(Type.String(), { minItems: 1 }),
+      files: Type.Array(
+        Type.Object(
+          { path: Type.String(), base64: Type.String(), isExecutable: Type.Optional(Type.Literal(true)) },
+          exactly,
+        ),
+      ),
+      variables: Type.Record(Type.String(), Type.String()),
+      logins: Type.Array(
+        Type.Object({ registry: Type.String(), username: Type.String(), password: Type.String() }, exactly),
+      ),
+    },
+    exactly,
+  ),
+)
+const PinnedImage = Type.Object(
+  {
+    reference: text('What the hosts run'),
+    platforms: Names,
+    origin: Type.Optional(text('The node that has an image that no registry has')),
+  },
+  exactly,
+)
+const Confirmation = Type.Object(
+  { digest: Type.String(), images: Type.Record(Type.String(), PinnedImage) },
+  { ...exactly, description: 'Send it with the same request to deploy this plan, or nothing' },
+)
+
+export const DeployRequest = Type.Object(
+  {
+    bundle: BundleSchema,
+    filledFolders: Type.Optional(
+      Type.Array(Type.String(), {
+        description: "Folders that are bound writable and have files on the caller's side",
+      }),
+    ),
+    placement: Type.Optional(
+      Type.Partial(Type.Object(PLACEMENT), { ...exactly, description: 'What is left out stays as it is' }),
+    ),
+    strategy: Type.Optional(StrategySchema),
+    healthyWithinMs: Type.Optional(Type.Integer({ minimum: 1_000, maximum: 86_400_000 })),
+    dryRun: Type.Optional(flag('Only answer the plan')),
+    confirmation: Type.Optional(Confirmation),
+  },
+  exactly,
+)
+export type DeployRequest = Static<typeof DeployRequest>
+
+const Refusal = Type.Object({
+  where: nullable(text('Such as compose.yaml:12')),
+  message: Type.String(),
+  remedy: Type.String(),
+})
+export type Refusal = Static<typeof Refusal>
+
+export const Plan = Type.Object({
+  project: Type.String(),
+  from: nullable(Type.Integer({ description: 'The version that runs' })),
+  version: Type.Integer({ description: 'The version that will run. The same as `from` if its content is' }),
+  changesNothing: Type.Boolean(),
+  placement: PlacementSchema,
+  strategy: StrategySchema,
+  hosts: Type.Array(Type.String(), { description: 'Where copies will run' }),
+  services: Type.Array(
+    Type.Object({
+      name: Type.String(),
+      action: Type.Enum(['start', 'unchanged', 'side-by-side', 'stop-first', 'run', 'remove']),
+      text: text('What happens to it and why, in one line'),
+      downMs: nullable(Type.Integer({ description: 'How long the last update that stopped first took' })),
+    }),
+  ),
+  images: Type.Array(
+    Type.Object({ name: text('As in the file'), reference: Type.String(), text: text('How it was pinned') }),
+  ),
+  data: Type.Array(
+    Type.Object({
+      key: Type.String(),
+      scope: Type.Enum(['local', 'shared', 'disposable']),
+      text: text('Where it is or will be, and whether it ties the project to that host'),
+    }),
+  ),
+  adopts: Type.Array(Type.String(), { description: 'Hosts whose containers or data it takes over' }),
+  secrets: Names,
+  notes: Type.Array(Type.Object({ where: nullable(Type.String()), message: Type.String() })),
+  refusals: Type.Array(Refusal, {
+    description: 'With any, nothing is deployed, and the rest may be incomplete',
+  }),
+  confirmation: nullable(Confirmation),
+})
+export type Plan = Static<typeof Plan>
+
+export const ProjectSummary = Type.Object({
+  name: Type.String(),
+  state: text('One word, such as running'),
+  text: text('What it does or what is wrong, in one line'),
+  wanted: Type.Enum(['running', 'stopped', 'removed', 'removed-with-data']),
+  version: nullable(Type.Integer({ description: 'The last one that got healthy on all its hosts' })),
+  placement: PlacementSchema,
+  ready: Type.Integer({ description: 'Copies that are ready on living hosts' }),
+  hosts: Type.Array(Type.String(), { description: 'Those that should run a copy' }),
+})
+export type ProjectSummary = Static<typeof ProjectSummary>
+
+const mayBeStale = flag('This node has no leader, so it may have missed changes')
+
+export const ProjectList = Type.Object({
+  projects: Type.Array(ProjectSummary),
+  hosts: Type.Array(Type.String(), { description: 'The living hosts that run projects' }),
+  mayBeStale,
+})
+export type ProjectList = Static<typeof ProjectList>
+
+export const ProjectDetail = Type.Object({
+  summary: ProjectSummary,
+  copies: Type.Array(
+    Type.Object({
+      node: Type.String(),
+      role: Type.Enum(['copy', 'spare', 'leaving'], {
+        description: 'A spare only keeps files and images ready',
+      }),
+      state: Type.Enum(['working', 'ready', 'sick', 'failed', 'no-data', 'unreachable']),
+      text: Type.String(),
+      version: nullable(Type.Integer({ description: 'What it should run' })),
+      running: nullable(Type.Integer()),
+      beside: nullable(Type.Object({ version: Type.Integer(), percent: Type.Number() })),
+      isGuarded: Type.Boolean(),
+      downMs: nullable(
+        Type.Number({ description: 'How long its last update left a service without a container' }),
+      ),
+      since: nullable(Time),
+    }),
+  ),
+  rollout: nullable(
+    Type.Object({
+      from: nullable(Type.Integer()),
+      to: Type.Integer(),
+      strategy: StrategySchema,
+      step: Type.Enum(['preparing', 'updating', 'waiting', 'rolling-back']),
+      reason: nullable(text('Why it rolls back')),
+      since: Time,
+    }),
+  ),
+  move: nullable(
+    Type.Object({
+      id: Type.String(),
+      from: Type.String(),
+      to: Type.String(),
+      step: Type.Enum(['preparing', 'stopping', 'copying', 'starting']),
+      text: text('What the target says'),
+      bytes: Type.Number(),
+      since: Time,
+    }),
+  ),
+  services: Type.Array(
+    Type.Object({
+      name: Type.String(),
+      image: Type.String(),
+      stopsFirst: nullable(text('Why an update stops it first')),
+      isRouted: Type.Boolean(),
+      isJob: Type.Boolean(),
+    }),
+  ),
+  data: Type.Array(
+    Type.Object({
+      key: Type.String(),
+      scope: Type.Enum(['local', 'shared', 'disposable']),
+      services: Names,
+      places: Type.Array(Type.Object({ node: Type.String(), place: text('A volume or a path') })),
+    }),
+  ),
+  history: Type.Array(
+    Type.Object({
+      number: Type.Integer(),
+      at: Time,
+      by: Type.String(),
+      cause: Type.String(),
+      isCurrent: Type.Boolean(),
+      images: Type.Record(Type.String(), Type.String(), { description: 'What each name was pinned to' }),
+      secrets: Names,
+    }),
+    { description: 'Oldest first' },
+  ),
+  outcomes: Type.Array(
+    Type.Object({
+      of: Type.Union([Type.Integer(), Type.String()], { description: 'A version, or the id of a move' }),
+      result: Type.Enum(['done', 'failed', 'given-up']),
+      text: Type.String(),
+      at: Time,
+    }),
+    { description: 'Oldest first' },
+  ),
+  mayBeStale,
+})
+export type ProjectDetail = Static<typeof ProjectDetail>
+
+/** `project` is null after a dry run. A deploy with refusals answers 422 with this and `error`. */
+export const DeployAnswer = Type.Object({ plan: Plan, project: nullable(ProjectDetail) })
+export type DeployAnswer = Static<typeof DeployAnswer>
+
+export const RollbackRequest = Type.Object({ to: Type.Optional(VersionNumber) }, exactly)
+export type RollbackRequest = Static<typeof RollbackRequest>
+
+export const ScaleRequest = Type.Object(
+  { copies: PLACEMENT.copies, cpu: Type.Optional(PLACEMENT.cpu) },
+  exactly,
+)
+export type ScaleRequest = Static<typeof ScaleRequest>
+
+export const MoveRequest = Type.Object(
+  { to: Type.String(), from: Type.Optional(text('Needed if there are several copies')) },
+  exactly,
+)
+export type MoveRequest = Static<typeof MoveRequest>
+
+export const SecretList = Type.Object({
+  secrets: Type.Array(Type.Object({ name: Type.String(), at: Time, by: Type.String(), usedBy: Names })),
+  mayBeStale,
+})
+export type SecretList = Static<typeof SecretList>
+
+export const SecretAnswer = Type.Object({
+  name: Type.String(),
+  isChanged: flag('False if it had this value already'),
+  rolls: Type.Array(Type.String(), { description: 'The projects that get a new version for it' }),
+})
+export type SecretAnswer = Static<typeof SecretAnswer>
