@@ -1,6 +1,6 @@
 /** A file of a project. */
 export interface ProjectFile {
-  /** Relative to the folder of the project, with `/`, and without `..`. */
+  /** With `/`, and without `..`: it begins above the folder of the project if the files name something there. */
   readonly path: string
   readonly base64: string
   readonly isExecutable?: true
@@ -16,7 +16,7 @@ export interface Login {
 
 /** All that a host needs to run a project. Any of it may be secret, so it is stored sealed and never shown. */
 export interface Bundle {
-  /** The Compose files among `files`. Each is merged over those before it. */
+  /** The Compose files among `files`. Each is merged over those before it. The first lies in the folder of the project, as does `.env`. */
   readonly composeFiles: readonly string[]
   readonly files: readonly ProjectFile[]
   /** The variables of the caller's environment that the files use. They take precedence over `.env`. */
