@@ -21,6 +21,7 @@ import type { NodeReports } from '../../discovery/mesh/reports.ts'
 import type { ClusterZones } from '../../providers/dns/keeper/cluster-zones.ts'
 import type { DockerEngine } from '../../providers/docker/docker-engine.ts'
 import type { DockerReport } from '../../providers/docker/report.ts'
+import type { Shares } from '../../providers/docker/shares.ts'
 import type { DockerSource } from '../../providers/docker/source.ts'
 import type { ServiceFilesReport } from '../../providers/files/service-files.ts'
 import type { Additions } from '../../providers/traefik/additions.ts'
@@ -92,6 +93,8 @@ export interface TraefikAdditions {
 export interface FeatureViews {
   traefik?: TraefikView
   traefikAdditions?: TraefikAdditions
+  /** Resolves when every Traefik of the cluster routes by what this node has registered, or has had its time for that. */
+  routesApplied?: (signal: AbortSignal) => Promise<void>
   /** The zones that the cluster writes. */
   dnsZones?: Pick<ClusterZones, 'list' | 'changeChallenges'>
   /** The names, wildcards too, that the cluster wants to prove by DNS-01. */
@@ -101,7 +104,7 @@ export interface FeatureViews {
   /** The containers of this host and what became of them. */
   docker?: () => DockerReport
   /** The engine of this host, and what follows its containers. Features after `docker` may read it in `setUp`. */
-  containers?: { readonly engine: DockerEngine; readonly source: DockerSource }
+  containers?: { readonly engine: DockerEngine; readonly source: DockerSource; readonly shares: Shares }
   /** What DNS answers below `any`. */
   proxyNames?: ProxyNames
   /** Where this host reaches a TCP port of the running container of an instance, published or not; else null. */

@@ -112,6 +112,9 @@ export const LABELS: Readonly<Record<string, Reader>> = {
   },
   'local-first': flag,
   'run-once': flag,
+  // The agent sets these on the containers of a project.
+  project: nonEmpty,
+  'project.version': nonEmpty,
   ...DNS_LABELS,
   ...ROLE_LABELS,
   ...REACH_LABELS,

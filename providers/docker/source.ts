@@ -5,6 +5,7 @@ import type { Registry } from 'prom-client'
 import { CatalogError } from '../../discovery/catalog/errors.ts'
 import type { LocalCatalog, ServiceInstance } from '../../discovery/catalog/types.ts'
 import { catalogCheck } from '../../discovery/health/check-state.ts'
+import { maintenanceCheck } from '../../discovery/health/maintenance.ts'
 import { dropRegistration } from '../../discovery/health/registration.ts'
 import type { CheckDefinition, HealthRunner } from '../../discovery/health/types.ts'
 import type { HostPort } from '../../discovery/host-port.ts'
@@ -24,6 +25,7 @@ import type { Place } from './endpoints.ts'
 import { DockerMetrics } from './metrics.ts'
 import { nameInstances } from './naming.ts'
 import type { DockerProblem } from './problem.ts'
+import type { Share } from './shares.ts'
 import { Starts } from './starts.ts'
 import { type Translation, translate } from './translate.ts'
 import type { Engine } from './types.ts'
@@ -44,6 +46,8 @@ interface DockerSourceOptions {
   readonly address: string | null
   /** The setting `providers.reach.tunnels`. Default off. */
   readonly tunnels?: () => boolean
+  /** What a project has decided for a container, by its id. Call `refresh` after a change. */
+  readonly shareOf?: (container: string) => Share | undefined
   readonly watcher?: WatcherOptions
 }
 
@@ -73,6 +77,7 @@ export interface ContainerFate {
 const AWAY_MS = 5_000
 /** How long a starting agent waits for the first scan. */
 const FIRST_LOOK_MS = 3_000
+const SET_ASIDE = 'Its project sends the requests to another version.'
 
 /**
  * Keeps the instances of this node's containers in its record. A change travels like this: the engine reports an event, the
@@ -143,7 +148,7 @@ export class DockerSource {
     return place === undefined ? null : { host: place.address, port: place.port }
   }
 
-  /** Translates the containers again, after a setting has changed. */
+  /** Translates the containers again, after a setting or a share has changed. */
   refresh(): void {
     if (this.#watcher.standing.connected) this.#changed()
   }
@@ -208,9 +213,14 @@ export class DockerSource {
     const previous = local.record().services.get(id)
     // An ended container no longer shows where it was published.
     const where = translation.isComplete || previous === undefined ? service : placeOf(previous)
-    const instance: ServiceInstance = { ...service, ...where, id }
+    const share = this.#options.shareOf?.(container.id)
+    const canary = typeof share === 'object' && {
+      labels: { ...service.labels, 'constellation.canary': String(share.canary) },
+    }
+    const instance: ServiceInstance = { ...service, ...where, ...canary, id }
     try {
       local.putService(instance)
+      this.#setAside(id, share === 'none')
       const check = engineCheck(instance, stopping ? STOPPING : translation)
       // What a HEALTHCHECK prints can wait. That a container has ended after all, or runs again, cannot.
       const isNews = stateIn(check.output) !== stateIn(local.record().checks.get(check.id)?.output ?? '')
@@ -228,6 +238,15 @@ export class DockerSource {
       }
       return { translation, instance: null, problems: [...problems, refused], stopping }
     }
+  }
+
+  /** Maintenance keeps all clients away, also those of DNS. One that an operator has asked for stays as it is. */
+  #setAside(instance: string, isAside: boolean): void {
+    const { local } = this.#with
+    const check = maintenanceCheck(instance, SET_ASIDE)
+    const notes = local.record().checks.get(check.id)?.notes
+    if (isAside && notes === undefined) local.putCheck(check)
+    else if (!isAside && notes === SET_ASIDE) local.removeCheck(check.id)
   }
 
   #putProbe(instance: ServiceInstance, { probe }: Translation): void {

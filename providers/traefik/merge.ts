@@ -5,6 +5,9 @@ import { STEP_OBJECTS, type Steps } from './steps.ts'
 import type { Declared } from './syntax/declared.ts'
 import { type JsonObject, sameJson } from './syntax/json.ts'
 
+const PROJECT = 'constellation.project'
+const VERSION = 'constellation.project.version'
+
 /** One server of a load balancer, and its instance. */
 export interface Copy {
   readonly server: JsonObject
@@ -38,8 +41,9 @@ export type Merged = ReadonlyMap<string, MergedObject>
 
 /**
  * Merges the contributions of the instances. Load balancers with the same name share their servers. If instances disagree
- * about any other object, an instance on an alive node takes precedence over one on a failed node, then the smallest node
- * name, then the smallest instance id. So every node decides alike, in whatever order instances appear. The others get a problem.
+ * about any other object, an instance on an alive node takes precedence over one on a failed node, then one that does not stand
+ * back, then the smallest node name, then the smallest instance id. So every node decides alike, in whatever order instances
+ * appear. The others get a problem.
  * @param before an earlier result, whose objects are reused if the same instances declare them
  */
 export function* merge(contributions: readonly Contribution[], before: Merged | null = null): Steps<Merged> {
@@ -65,7 +69,7 @@ function mergeObject(key: string, declarers: readonly Contribution[]): MergedObj
   const declared = declaration(owner, key)
   const { service, node } = owner.instance
   const problems = others.flatMap((other) => {
-    if (sameJson(declared.value, declaration(other, key).value)) return []
+    if (sameJson(declared.value, declaration(other, key).value) || areVersions(owner, other)) return []
     const what = `differs from the one of ${JSON.stringify(service.id)} on node ${JSON.stringify(node.record.name)}, which is used`
     return [problem('conflict', other.instance, `traefik.${key}`, what)]
   })
@@ -84,13 +88,25 @@ export function sameItems(a: readonly unknown[], b: readonly unknown[]): boolean
 }
 
 /** The order of {@link merge} between instances. */
-export function byPrecedence({ instance: a }: Contribution, { instance: b }: Contribution): number {
+export function byPrecedence(one: Contribution, other: Contribution): number {
+  const [a, b] = [one.instance, other.instance]
   if (a.node.alive !== b.node.alive) return a.node.alive ? -1 : 1
   return (
+    Number(standsBack(one)) - Number(standsBack(other)) ||
     compareText(a.node.record.name, b.node.record.name) ||
     compareText(a.service.id, b.service.id) ||
     compareText(a.node.record.id, b.node.record.id)
   )
+}
+
+/** A version of a project that is not healthy yet, only a canary, or set aside, must not decide about the routes. */
+function standsBack({ labels, excluded, placement }: Contribution): boolean {
+  return labels.has(PROJECT) && (excluded !== null || placement.canary !== undefined)
+}
+
+/** Two versions of a project differ on purpose. */
+function areVersions({ labels: a }: Contribution, { labels: b }: Contribution): boolean {
+  return a.has(PROJECT) && a.get(PROJECT) === b.get(PROJECT) && a.get(VERSION) !== b.get(VERSION)
 }
 
 function copiesOf(key: string, members: readonly Contribution[]): readonly Copy[] {

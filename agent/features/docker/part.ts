@@ -4,6 +4,7 @@ import { type DockerReport, dockerReport } from '../../../providers/docker/repor
 import { ClusterRestartBrake } from '../../../providers/docker/restart-brake.ts'
 import { DockerRestarter } from '../../../providers/docker/restarter.ts'
 import { DockerRunOnce } from '../../../providers/docker/run-once.ts'
+import { Shares } from '../../../providers/docker/shares.ts'
 import { DockerSource, forgetContainers } from '../../../providers/docker/source.ts'
 import { optionsOf } from '../../config/feature-settings.ts'
 import type { Host } from '../../contract/host.ts'
@@ -38,6 +39,8 @@ export function setUp(host: Host<DockerConfig | null>): void {
 function followEngine(host: Host, settings: DockerConfig): () => DockerReport {
   const { node, client, membership, health, clock, log, metrics } = host
   const engine = new DockerEngine({ address: settings.socket })
+  const shares = new Shares(host.config(), { log })
+  if (settings.projects) host.run('the shares of containers', shares, { startsEarly: true })
   const source = new DockerSource(
     {
       node,
@@ -47,12 +50,14 @@ function followEngine(host: Host, settings: DockerConfig): () => DockerReport {
       routableNetworks: settings.routableNetworks,
       address: settings.address,
       tunnels: () => optionsOf(host.config(), REACH_SETTINGS).tunnels,
+      shareOf: (container) => shares.of(container),
     },
     { engine, local: host.catalog.local, health, timers: clock, random: Math.random, log, metrics },
   )
   host.run('the Docker source', source, { startsEarly: true })
   host.onConfig(() => source.refresh())
-  host.views.containers = { engine, source }
+  shares.onChange(() => source.refresh())
+  host.views.containers = { engine, source, shares }
   host.views.containerPlace = (instance, port) => source.placeOf(instance, port)
   host.views.containerNetwork = (instance) => {
     const container = source.fates().find((fate) => fate.instance === instance)?.translation.container

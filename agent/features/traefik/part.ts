@@ -2,6 +2,7 @@ import { bootIdOf } from '../../../runtime/boot-id.ts'
 import { MetricGroup } from '../../../runtime/metrics.ts'
 import type { Host } from '../../contract/host.ts'
 import { traefikSources } from './findings.ts'
+import { Handover } from './handover.ts'
 import { resolversOf } from './options.ts'
 import { watchOwnTraefik } from './own-watch.ts'
 import { addPollersRoute, Pollers } from './pollers.ts'
@@ -23,6 +24,9 @@ export function setUp(host: Host<TraefikConfig | null>): void {
   addTraefikRoutes(host.routes, host.node, traefik, host.views)
   const pollers = new Pollers(host, traefik)
   addPollersRoute(host.routes, pollers)
+  const published = () => host.catalog.local.published().version
+  const handover = new Handover({ ...host, catalog, published, traefik })
+  host.views.routesApplied = (signal) => handover.applied(signal)
   host.status.add(traefikStatus(traefik))
   for (const source of traefikSources(host, traefik)) host.findings.add(source)
   new MetricGroup(host.metrics, 'constellation_traefik_').readGauges(

@@ -111,8 +111,8 @@ export class ReloadableTraefik {
   lastFetch(): { readonly agoMs: number; readonly etag: string | null } | null {
     const poll = this.recentPolls().find(({ userAgent, status }) => isTraefik(userAgent) && status === 200)
     if (poll === undefined) return null
-    const isLatest = poll.etag === this.#view.current(poll.local ?? undefined).etag
-    return { agoMs: poll.agoMs, etag: isLatest ? this.#view.current().etag : null }
+    const isLatest = poll.etag === this.etag(poll.local ?? undefined)
+    return { agoMs: poll.agoMs, etag: isLatest ? this.etag() : null }
   }
 
   /** Whether a Traefik has asked this agent lately, so that visitors may pass this host. */
@@ -131,6 +131,11 @@ export class ReloadableTraefik {
    */
   document(local?: string, isHeld = false): { readonly body: string; readonly etag: string } {
     return (this.#isStopping() ? this.#view.served(local) : null) ?? this.#view.document(local, isHeld)
+  }
+
+  /** The entity tag of the latest routes for a poller that names this node. */
+  etag(local?: string): string {
+    return this.#view.current(local).etag
   }
 
   current() {

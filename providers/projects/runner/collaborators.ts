@@ -1,3 +1,4 @@
+import type { Share } from '../../docker/shares.ts'
 import type { DataPlace, Project } from '../project.ts'
 import type { DataItem, Login, Version } from '../version.ts'
 
@@ -26,8 +27,7 @@ export interface Data {
   remove(project: Project, signal: AbortSignal): Promise<void>
 }
 
-/** What a container gets of its service's requests: nothing, or a percentage together with the other canaries. */
-export type Share = 'none' | { readonly canary: number }
+export type { Share }
 
 /** The requests that Traefik sends to the containers of this host. Containers are named by their full ids. */
 export interface Traffic {
@@ -35,9 +35,9 @@ export interface Traffic {
   steer(project: string, shares: ReadonlyMap<string, Share>): Promise<void>
   /**
    * Resolves when every Traefik routes by what this host now says about these containers: their health and their shares. It gives
-   * up on a Traefik that does not poll, so it ends in bounded time. It waits for nothing if none of them has routes.
+   * up on a Traefik that does not poll, so it ends in bounded time. It waits for nothing if none of them is a service.
    */
   applied(containers: readonly string[], signal: AbortSignal): Promise<void>
-  /** Why the checks of a container keep requests from it; null if they pass, or if it is no service. */
+  /** Why the checks of a container keep requests from it, whatever its share; null if they pass, or if it runs and is no service. */
   problemOf(container: string): string | null
 }

@@ -2,6 +2,7 @@ import { setImmediate as turn } from 'node:timers/promises'
 import t, { type Test } from 'tap'
 import { CatalogError } from '../../../discovery/catalog/errors.ts'
 import type { ServiceInstance } from '../../../discovery/catalog/types.ts'
+import { maintenanceCheck } from '../../../discovery/health/maintenance.ts'
 import type { CheckDefinition } from '../../../discovery/health/types.ts'
 import {
   engineCheck,
@@ -47,7 +48,7 @@ async function settle(): Promise<void> {
   for (let i = 0; i < 20; i++) await turn()
 }
 
-async function source(t: Test, engine = new FakeEngine(), local = new FakeLocal()) {
+async function source(t: Test, engine = new FakeEngine(), local = new FakeLocal(), shares = new Map()) {
   const timers = new FakeTimers()
   const { log, lines } = memoryLog()
   const health = new FakeHealth(local)
@@ -59,6 +60,7 @@ async function source(t: Test, engine = new FakeEngine(), local = new FakeLocal(
       mayRunOnce: false,
       routableNetworks: [],
       address: null,
+      shareOf: (id) => shares.get(id),
     },
     { engine, local, health, timers, random: () => 0.5, log },
   )
@@ -360,4 +362,25 @@ t.test('without the source its instances go, and no others', async (t) => {
   local.putService(service('mine'))
   forgetContainers({ local, health })
   t.same(ids(), ['mine'])
+})
+
+t.test('a share makes a canary, or sets a container aside, from the first look on', async (t) => {
+  const engine = new FakeEngine()
+  engine.put({ id: 'a', ports: PORTS }, null)
+  const shares = new Map<string, unknown>([['a', 'none']])
+  const { local, source: made } = await source(t, engine, new FakeLocal(), shares)
+  const maintenance = () => local.checks.get('_service_maintenance:web@n1')?.notes
+  const canary = () => local.services.get('web@n1')?.labels?.['constellation.canary']
+  t.match(maintenance(), /another version/)
+
+  shares.set('a', { canary: 10 })
+  made.refresh()
+  t.same([maintenance(), canary()], [undefined, '10'])
+
+  local.putCheck(maintenanceCheck('web@n1', 'by hand'))
+  for (const share of ['none', undefined]) {
+    shares.set('a', share)
+    made.refresh()
+    t.same([maintenance(), canary()], ['by hand', undefined], 'the maintenance of an operator stays')
+  }
 })

@@ -234,3 +234,20 @@ t.test(
     t.end()
   },
 )
+
+t.test('of two versions of a project, the one that has the requests decides about the routes', (t) => {
+  const version = (number: number, more = {}) => ({
+    'constellation.project': 'shop',
+    'constellation.project.version': `${number}`,
+    'traefik.http.routers.web.rule': `Host(\`v${number}.example\`)`,
+    ...more,
+  })
+  for (const aside of [{ 'constellation.canary': '10' }, { 'constellation.drain': 'true' }]) {
+    const { document, problems } = render(copies(version(2, aside), version(1)))
+    t.equal(document.http.routers.web.rule, 'Host(`v1.example`)')
+    t.same(problems, [])
+  }
+  const { problems } = render(copies(version(2, { 'constellation.project': 'other' }), version(1)))
+  t.match(problems, [{ code: 'conflict' }], 'two projects still conflict')
+  t.end()
+})
