@@ -13,6 +13,8 @@ import { CONTENDERS } from './contenders/all.ts'
 import { Lab } from './lab.ts'
 import { dockerHosts, dockerHostsUnavailable } from './machines/docker-hosts.ts'
 import { messageOf, play } from './play.ts'
+import { GROUPS } from './projects/groups.ts'
+import { PROJECTS, playProjects } from './projects/play.ts'
 import { playRented, RENTED } from './rented/play.ts'
 import { ROWS } from './rows/all.ts'
 import { installed, plays, runAll } from './run.ts'
@@ -29,11 +31,12 @@ interface Options {
   readonly bare?: true
 }
 
+const PLAYS = [...ROWS, CERTIFICATES, RENTED, PROJECTS, ...GROUPS]
 const listed = (lines: readonly (readonly [string, string])[]): string =>
-  lines.map(([name, text]) => `  ${name.padEnd(15)} ${text}`).join('\n')
+  lines.map(([name, text]) => `  ${name.padEnd(19)} ${text}`).join('\n')
 const MORE_HELP = `
 Rows:
-${listed([...ROWS, CERTIFICATES, RENTED].map(({ name, what }) => [name, what]))}
+${listed(PLAYS.map(({ name, what }) => [name, what]))}
 
 Contenders:
 ${listed(CONTENDERS.map(({ name, summary }) => [name, summary]))}
@@ -47,6 +50,7 @@ Examples:
 
 Exit code 0 if Constellation meets every target and breaks no invariant, else 1.`
 
+const ACCESS = CONTENDERS.find(({ name }) => name === 'access') as Contender
 const labs = new Set<Pick<Lab, 'close'>>()
 const print = (text: string): boolean => process.stdout.write(`${text}\n`)
 const tell = (line: string): boolean =>
@@ -70,7 +74,8 @@ async function main(names: readonly string[], options: Options): Promise<void> {
   const lack = has(CERTIFICATES) ? outsideUnavailable() : null
   if (lack !== null && !isShort) throw new Error(lack)
   if (lack !== null) tell(`${CERTIFICATES.name}: skipped: ${lack}`)
-  if (contenders.length === 0 && !has(RENTED) && !has(CERTIFICATES))
+  const groups = GROUPS.filter((group) => has(PROJECTS) || has(group))
+  if (contenders.length === 0 && groups.length === 0 && !has(RENTED) && !has(CERTIFICATES))
     throw new Error('none of these contenders plays one of these rows')
   const shared = mkdtempSync(join(tmpdir(), 'cst-lab-'))
   process.once('exit', () => rmSync(shared, { recursive: true, force: true }))
@@ -84,18 +89,25 @@ async function main(names: readonly string[], options: Options): Promise<void> {
   const certificates = has(CERTIFICATES) && lack === null ? await secure(shared, rounds, isShort) : []
   await closeLabs()
   const rented = has(RENTED) ? await playRented({ shared, isShort, open: labs, tell }) : []
+  await closeLabs()
+  const projects =
+    groups.length === 0
+      ? []
+      : await playProjects(await installed(ACCESS, { shared, labs, tell }), groups, { rounds, isShort, tell })
   const verdicts = [
     ...judged.flatMap(({ problems }) => Object.values(problems)),
-    ...[...certificates, ...rented].map(({ error }) => (error === null ? [] : [error])),
+    ...[...certificates, ...rented, ...projects].map(({ error }) => (error === null ? [] : [error])),
   ]
   const failed = verdicts.filter((problems) => problems.length > 0).length
   const machine = { cores: availableParallelism(), load: loadavg()[2], seconds: Math.round(process.uptime()) }
-  if (options.json) print(JSON.stringify({ rounds, ...machine, rows: judged, certificates, rented }, null, 2))
+  if (options.json)
+    print(JSON.stringify({ rounds, ...machine, rows: judged, certificates, rented, projects }, null, 2))
   else {
     const tables = [
       judged.length > 0 && tableText(judged, contenders, isShort),
       certificates.length > 0 && scenesText('certificates', certificates),
       rented.length > 0 && scenesText('a rented server', rented),
+      projects.length > 0 && scenesText('projects', projects),
     ]
     print(tables.filter(Boolean).join('\n\n'))
     print(
@@ -108,10 +120,9 @@ async function main(names: readonly string[], options: Options): Promise<void> {
 
 /** Plays the scenes about certificates. Where the rows have left hosts with access control, it takes those. */
 async function secure(shared: string, rounds: number, isShort: boolean): Promise<Outcome[]> {
-  const contender = CONTENDERS.find(({ name }) => name === 'access') as Contender
-  const left = [...labs].find((lab): lab is Lab => lab instanceof Lab && lab.contender === contender)
+  const left = [...labs].find((lab): lab is Lab => lab instanceof Lab && lab.contender === ACCESS)
   await closeLabs(left)
-  const lab = left ?? (await installed(contender, { shared, labs, tell }))
+  const lab = left ?? (await installed(ACCESS, { shared, labs, tell }))
   return playCertificates(lab, { renewals: 2 * rounds, isShort, open: labs, tell })
 }
 
@@ -165,9 +176,7 @@ try {
   await new Command('npm run lab --')
     .description('Put a site on three hosts, break things, and count what a visitor loses. Needs root.')
     .addArgument(
-      new Argument('[rows...]', 'what to play; all by default').choices(
-        [...ROWS, CERTIFICATES, RENTED].map(({ name }) => name),
-      ),
+      new Argument('[rows...]', 'what to play; all by default').choices(PLAYS.map(({ name }) => name)),
     )
     .addOption(
       new Option('--contender <names...>', 'who plays; all by default').choices(

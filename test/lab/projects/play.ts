@@ -1,0 +1,30 @@
+import { messageOf } from '../../../runtime/errors.ts'
+import type { Lab } from '../lab.ts'
+import { type Outcome, playScenes } from '../scenes.ts'
+import type { Group } from './groups.ts'
+import { ProjectSite, type SiteOptions } from './site.ts'
+
+/** For the command line, where it stands among the rows. */
+export const PROJECTS = { name: 'projects', what: 'all of the following' }
+
+/** Plays groups of scenes on hosts that have followed the quick start. They are of no use for other rows afterwards. */
+export async function playProjects(
+  lab: Lab,
+  groups: readonly Group[],
+  options: SiteOptions,
+): Promise<Outcome[]> {
+  const outcomes: Outcome[] = []
+  await new ProjectSite(lab, options).start()
+  for (const { name, scenes } of groups) {
+    if (options.isShort && !scenes.some(({ isShort }) => isShort)) continue
+    const site = new ProjectSite(lab, { ...options, tell: (line) => options.tell(`${name}: ${line}`) })
+    const played = await playScenes(site, scenes, site.options)
+    outcomes.push(...played)
+    if (played.some(({ error }) => error !== null)) options.tell(await site.report().catch(messageOf))
+    if (name === groups.at(-1)?.name) break
+    const error = await site.clear().then(() => null, messageOf)
+    if (error !== null)
+      return [...outcomes, { what: `the projects of ${name} are removed`, tookMs: 0, error }]
+  }
+  return outcomes
+}
