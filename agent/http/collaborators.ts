@@ -24,6 +24,7 @@ import type { DockerReport } from '../../providers/docker/report.ts'
 import type { Shares } from '../../providers/docker/shares.ts'
 import type { DockerSource } from '../../providers/docker/source.ts'
 import type { ServiceFilesReport } from '../../providers/files/service-files.ts'
+import type { Fence } from '../../providers/guard/fence.ts'
 import type { Additions } from '../../providers/traefik/additions.ts'
 import type { Poll, PollLog } from '../../providers/traefik/polls.ts'
 import type { Rendered } from '../../providers/traefik/render.ts'
@@ -105,6 +106,8 @@ export interface FeatureViews {
   docker?: () => DockerReport
   /** The engine of this host, and what follows its containers. Features after `docker` may read it in `setUp`. */
   containers?: { readonly engine: DockerEngine; readonly source: DockerSource; readonly shares: Shares }
+  /** Lets guarded projects run on one host at a time. It is set, as early as `containers`, if this host runs projects. */
+  fence?: Fence
   /** What DNS answers below `any`. */
   proxyNames?: ProxyNames
   /** Where this host reaches a TCP port of the running container of an instance, published or not; else null. */

@@ -1,10 +1,13 @@
+import { LEASE_PREFIX, type StateView, textToKey, type WatchSelector } from '../../consensus/client.ts'
+
 /** Lets containers run on only one host at a time. Each name is a lease, and the guard kills what runs without it. */
 export interface Fence {
   /** Sets the names that this host wants to run. It keeps a lease that it holds until `release`. */
   claim(names: ReadonlySet<string>): void
   /**
    * `may-run`: this host holds the lease, and the guard knows that. Ask before each start. `must-stop`: stop what runs, within
-   * `graceSeconds`. `unknown`: the agent has just started, so start nothing and stop nothing; the guard keeps the deadline.
+   * `graceSeconds`. `unknown`: the agent has just started, is about to restart or is replacing the guard, so start nothing and
+   * stop nothing.
    */
   standing(name: string): 'may-run' | 'must-stop' | 'unknown'
   /** Why this host may not run it, in words, such as `n2 holds the lease`. */
@@ -13,7 +16,10 @@ export interface Fence {
   readonly graceSeconds: number
   /** The labels by which the guard finds the containers of a name. */
   labels(name: string): Readonly<Record<string, string>>
-  /** Gives the lease back. None of its containers may run or be about to start. */
+  /**
+   * Gives the lease back. None of its containers may run or be about to start. Call it after each `must-stop` too; it does nothing
+   * if this host does not hold the lease.
+   */
   release(name: string): void
   /** Calls `listener` when `standing` may have changed. Returns the function that ends the subscription. */
   onChange(listener: () => void): () => void
@@ -21,3 +27,15 @@ export interface Fence {
 
 /** The lease of a project that runs once is the key `constellation/lease/project/NAME`. */
 export const PROJECT_LEASES = 'project/'
+
+/** Fires when `projectLeaseHolder` may have changed. */
+export const PROJECT_LEASE_KEYS: WatchSelector = { kind: 'prefix', prefix: LEASE_PREFIX + PROJECT_LEASES }
+
+/**
+ * The name of the node that holds the lease of a project; null if none does. An agent that restarts keeps the lease, so its copy is
+ * not lost while it is the holder, whatever gossip says.
+ */
+export function projectLeaseHolder(view: StateView, project: string): string | null {
+  const session = view.kvGet(textToKey(LEASE_PREFIX + PROJECT_LEASES + encodeURIComponent(project)))?.session
+  return (session && view.session(session)?.node) || null
+}
