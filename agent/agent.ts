@@ -24,6 +24,7 @@ import { prepareDataDir } from './process/data-dir.ts'
 import { openFilesMax, shareDescriptors } from './process/descriptors.ts'
 import type { HttpListeners } from './process/listeners.ts'
 import { Parts } from './process/parts.ts'
+import { projectHostLoop } from './security/access/project-hosts.ts'
 import { parseFileService } from './service-files/definition.ts'
 import { collectClusterMetrics } from './telemetry/cluster-metrics.ts'
 import { setLevel } from './telemetry/log.ts'
@@ -233,6 +234,9 @@ export class Agent {
     parts.add('requests', () => Promise.race([closeHttp(), sleep(LEADER_WAIT_MS, undefined, { ref: false })]))
     if (https.authority !== null) await parts.start('the certificate authority', https.authority)
     await parts.start('the secrets', core.secrets)
+    const projectHost = projectHostLoop({ consensus: client, access: core.access, log: this.#log })
+    projectHost.start()
+    parts.add('the record of this host', () => projectHost.stop())
     await this.#startOnReplicatedState(core)
   }
 

@@ -59,6 +59,8 @@ export interface Host<Options = unknown> {
   readonly readiness: AgentReadiness
   /** Whether access control is known to be off. Otherwise a metric must not name what a policy could hide. */
   isAccessOff(): boolean
+  /** Says that this node runs projects, so that every node keeps ordinary callers from what would lead to root here. */
+  declareProjectHost(): void
 
   /** Has the agent start and stop a part. Parts start in the order of these calls, and stop in reverse. */
   run(name: string, part: Part, schedule?: Schedule): void

@@ -102,6 +102,7 @@ export class RouteTable implements Routes {
         permissionsByBody: spec.permissionsByBody,
         orPermission: spec.orPermission,
         andPermissions: spec.andPermissions,
+        localAdmin: spec.localAdmin,
         rules: spec.rules,
         streamsBody: spec.streamsBody === true,
         filters:

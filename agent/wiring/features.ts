@@ -27,6 +27,9 @@ export async function setUpFeatures(features: readonly Feature[], core: Core): P
     config: () => settings.running,
     onConfig: (listener) => settings.onChange(listener),
     isAccessOff: () => core.access.status === 'off',
+    declareProjectHost: () => {
+      core.access.runsProjects = true
+    },
     clock: systemClock,
     descriptors: core.descriptors,
     secrets: core.secrets,

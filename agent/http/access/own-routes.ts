@@ -84,6 +84,7 @@ function switches(context: AccessContext): readonly JsonRoute[] {
       method: 'PUT',
       url: '/api/v1/access/enable',
       permission: 'public',
+      localAdmin: 'with-projects',
       summary:
         'Make an operator token and deny by default; refused while that is on. The body may be {"anonymous": [POLICY]}.',
       json: Type.Object({

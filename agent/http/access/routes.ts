@@ -34,6 +34,7 @@ export function addAccessRoutes(routes: RouteTable, httpContext: HttpContext): v
     method: 'PUT',
     url: '/v1/acl/bootstrap',
     permission: 'public',
+    localAdmin: 'with-projects',
     summary:
       'On a node with access.required: make the first operator token and deny by default on every node.',
     body: some({ BootstrapSecret: Type.String() }),

@@ -49,6 +49,7 @@ export function addEngineRoutes(routes: RouteTable, context: HttpContext): void 
     method: 'PUT',
     url: '/api/v1/engine',
     permission: 'operator:write',
+    localAdmin: 'with-projects',
     summary: 'Move the running cluster to a consensus backend, with its keys, sessions and indexes.',
     query: query({ to: 'raft or etcd', 'dry-run': 'Only check that every node could move' }),
     responses: {

@@ -107,6 +107,7 @@ function addChange(
     method: 'PUT',
     url,
     permission: 'operator:write',
+    localAdmin: 'with-projects',
     summary,
     query: query(CHANGE_QUERY),
     bodyLimit: RECORD_BYTES_MAX,

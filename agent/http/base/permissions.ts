@@ -4,6 +4,7 @@ import { type Caller, RIGHTS, type Right } from '../../security/access/caller.ts
 import { alsoNeeded } from '../../security/access/rules/rights.ts'
 import { HttpError } from './errors.ts'
 import { LEADER_WAIT_MS } from './leader-call.ts'
+import { localRefusalOf, localRefusalOfRights } from './local-admin.ts'
 import { firstParam } from './query.ts'
 import { keyText } from './raw-path.ts'
 
@@ -36,6 +37,11 @@ export interface RouteAccess {
   readonly orPermission?: Right | undefined
   /** Permissions that are needed as well, each on everything of its kind. */
   readonly andPermissions?: readonly Right[] | undefined
+  /**
+   * While access control is off, the route needs the unix socket: `always`, or only in a cluster `with-projects`. Routes that
+   * need `project:write`, `acl:write` or `keyring:write` need not say so (`local-admin.ts`).
+   */
+  readonly localAdmin?: 'always' | 'with-projects' | undefined
   /**
    * How a route that needs a right to write makes sure that its rules are the newest. Without it, the node asks the leader first.
    * - `with-proposal`: the leader checks each proposal, which saves a round trip. The handler passes `leaderCall` to all of them,
@@ -95,11 +101,14 @@ export async function admitted(request: FastifyRequest): Promise<void> {
 /** Why the request may not use its route, by the rules that this node has now; null if it may. */
 export function refusalOf(request: FastifyRequest): HttpError | null {
   const { access } = request.server
-  if (access.status === 'off') return null
+  if (access.status === 'off') return localRefusalOf(request)
   const { permission, resource, permissionsByBody, orPermission, andPermissions } =
     request.routeOptions.config
   // Only an unknown path has no permission.
-  if (permission === undefined || permission === 'public') return null
+  if (permission === undefined) return null
+  // With `access.required` the first operator token is still to be had.
+  if (permission === 'public')
+    return access.directory.onSince('access') === null ? localRefusalOf(request) : null
   const caller = callerOf(request)
   const stranger = refusalOfStranger(request, caller)
   if (stranger !== null || resource === 'filtered') return stranger
@@ -133,6 +142,9 @@ export function demand(request: FastifyRequest, needs: readonly Need[]): void {
   const caller = knownCaller(request)
   const lacking = needs.find((need) => !caller.may(...need))
   if (lacking !== undefined) throw denied(caller, lacking)
+  const rights = needs.map(([right]) => right)
+  const refusal = caller.kind === 'open' ? localRefusalOfRights(request, rights) : null
+  if (refusal !== null) throw refusal
 }
 
 /** 403 with Consul's text. */

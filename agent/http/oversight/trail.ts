@@ -131,6 +131,7 @@ function isWrite({ method, routeOptions: { url, config, schema } }: FastifyReque
   return url.startsWith('/v1/agent/') && config.permission?.endsWith(':write') === true
 }
 
-function isAlwaysCovered({ method, routeOptions: { url = '' } }: FastifyRequest): boolean {
-  return url === KEY_EXPORT || (method !== 'GET' && ACCESS.test(url))
+function isAlwaysCovered({ method, routeOptions: { url = '', config } }: FastifyRequest): boolean {
+  const isAboutRoot = config.permission === 'project:write' || config.localAdmin === 'always'
+  return isAboutRoot || url === KEY_EXPORT || (method !== 'GET' && ACCESS.test(url))
 }

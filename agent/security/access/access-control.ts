@@ -43,6 +43,8 @@ type AccessStatus = 'off' | 'on' | 'listening' | 'behind' | 'foreign'
 
 /** Decides on this node who may do what, from its own copy of the rules. Start it before anything listens. */
 export class AccessControl implements Callers {
+  /** Whether this node runs projects. Set it before the start. */
+  runsProjects = false
   readonly #options: AccessOptions
   readonly #with: AccessCollaborators
   readonly #copy: OwnCopy
@@ -90,6 +92,12 @@ export class AccessControl implements Callers {
 
   get status(): AccessStatus {
     return this.#status
+  }
+
+  /** The names of the nodes that run projects, or did so when they last ran. */
+  get projectHosts(): readonly string[] {
+    const recorded = this.directory.records['project-host'].keys()
+    return [...new Set([...recorded, ...(this.runsProjects ? [this.node] : [])])].sort()
   }
 
   /** Whether there are rules that this node does not have. It refuses everybody but root then. */

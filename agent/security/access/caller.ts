@@ -3,7 +3,7 @@ import type { Socket } from 'node:net'
 /** The kinds of resources that have names. A rule is about one name, or about all names with a prefix. */
 export const NAMED_KINDS = ['key', 'session', 'agent', 'node', 'service', 'event'] as const
 /** The kinds of which there is only one. */
-export const SINGLE_KINDS = ['operator', 'keyring', 'acl', 'metrics', 'traefik'] as const
+export const SINGLE_KINDS = ['operator', 'keyring', 'acl', 'metrics', 'traefik', 'project'] as const
 
 /** What a caller may be allowed to do with a resource. Writing includes reading. */
 export type Right = `${(typeof NAMED_KINDS | typeof SINGLE_KINDS)[number]}:${'read' | 'write'}`

@@ -76,12 +76,20 @@ const Confirmation = Type.Object(
   { ...exactly, description: 'Send it with the same request to deploy this plan, or nothing' },
 )
 
+const Refusal = Type.Object({
+  where: nullable(text('Such as compose.yaml:12')),
+  message: Type.String(),
+  remedy: Type.String(),
+})
+export type Refusal = Static<typeof Refusal>
+
 export const DeployRequest = Type.Object(
   {
     bundle: BundleSchema,
     filledFolders: Type.Optional(
-      Type.Array(Type.String(), {
-        description: "Folders that are bound writable and have files on the caller's side",
+      Type.Array(Type.Object({ key: text('Of its data item'), ...Refusal.properties }), {
+        description:
+          "Folders that are bound writable and have files on the caller's side. Each is refused unless a host has it",
       }),
     ),
     placement: Type.Optional(
@@ -95,13 +103,6 @@ export const DeployRequest = Type.Object(
   exactly,
 )
 export type DeployRequest = Static<typeof DeployRequest>
-
-const Refusal = Type.Object({
-  where: nullable(text('Such as compose.yaml:12')),
-  message: Type.String(),
-  remedy: Type.String(),
-})
-export type Refusal = Static<typeof Refusal>
 
 export const Plan = Type.Object({
   project: Type.String(),

@@ -1,6 +1,10 @@
 import type { FastifyRequest } from 'fastify'
 import { MembershipError } from '../../../../discovery/membership/errors.ts'
+import { setProjectHost } from '../../../security/access/project-hosts.ts'
+import { Changes } from '../../../security/access/state/changes.ts'
 import { badRequest, refused } from '../../base/errors.ts'
+import { leaderCall } from '../../base/leader-call.ts'
+import { isLocalAdmin } from '../../base/local-admin.ts'
 import { callerOf } from '../../base/permissions.ts'
 import { hasParam } from '../../base/query.ts'
 import { namedTail } from '../../base/raw-path.ts'
@@ -13,7 +17,8 @@ import { refuseGetWithBody } from './legacy-get.ts'
 const PERMISSION = 'operator:write'
 
 /** Declares a failed member left: /v1/agent/force-leave (Consul agent API). */
-export function addForceLeaveRoute(routes: RouteTable, { membership }: HttpContext): void {
+export function addForceLeaveRoute(routes: RouteTable, context: HttpContext): void {
+  const { membership } = context
   routes.add({
     method: ['GET', 'PUT'],
     url: '/v1/agent/force-leave/*',
@@ -23,16 +28,20 @@ export function addForceLeaveRoute(routes: RouteTable, { membership }: HttpConte
     summary: 'Declare a failed member left, for everybody. GET is for old clients.',
     query: query({ prune: 'Forget the member entirely; also one that left' }),
     responses: { 200: { description: 'Declared left' } },
-    answer: (request) => {
+    answer: async (request, reply) => {
       refuseGetWithBody(request)
       const node = namedTail(request, 'node name')
+      const prune = hasParam(request.query, 'prune')
+      const endsProjects = prune && isLocalAdmin(request) && context.access.projectHosts.includes(node)
       try {
-        membership.forceLeave(node, { prune: hasParam(request.query, 'prune') })
+        membership.forceLeave(node, { prune })
       } catch (error) {
         if (!(error instanceof MembershipError)) throw error
-        if (error.code === 'MBR_UNKNOWN_MEMBER') throw refused(`agent: No node found with name '${node}'`)
-        throw badRequest(error.message)
+        if (error.code !== 'MBR_UNKNOWN_MEMBER') throw badRequest(error.message)
+        if (!endsProjects) throw refused(`agent: No node found with name '${node}'`)
       }
+      // A host that is gone for good cannot say that it runs no projects any more.
+      if (endsProjects) await setProjectHost(new Changes(context), node, false, leaderCall(reply))
     },
   })
 }

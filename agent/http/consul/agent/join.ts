@@ -18,6 +18,7 @@ export function addJoinRoute(routes: RouteTable, { operations }: HttpContext): v
     url: '/v1/agent/join/*',
     wildcard: 'address',
     permission: 'agent:write',
+    localAdmin: 'with-projects',
     rules: 'own-copy',
     resource: 'own-node',
     summary: 'Connect to a member of the cluster, once. GET is for old clients.',

@@ -47,19 +47,21 @@ export function parseRules(text: string, source: string): readonly Rule[] {
 }
 
 /**
- * The same rules in a text that every release with access control reads, which is mostly `text` itself. The first of them knows
- * no capitals, empty values or blocks of Enterprise, and takes all rights from a token with a policy that it cannot read.
+ * The rules in a text that every release with access control reads, which is mostly `text` itself. The first of them knows
+ * no capitals, empty values, blocks of Enterprise or projects, and takes all rights from a token with a policy that it cannot read.
  * @throws as `readStatements`
  */
 export function portableText(text: string): string {
   const statements = readStatements(text)
   const isPortable = statements.every(
     ({ path: [word = '', , field = ''], value, isEnterprise }) =>
-      !isEnterprise && value !== '' && !/\p{Lu}/u.test(word + field),
+      !isEnterprise && word !== 'project' && value !== '' && !/\p{Lu}/u.test(word + field),
   )
   return isPortable
     ? text
-    : statements.flatMap(({ rule }) => (rule === null ? [] : ruleText(rule))).join('\n')
+    : statements
+        .flatMap(({ rule }) => (rule === null || rule.kind === 'project' ? [] : ruleText(rule)))
+        .join('\n')
 }
 
 /** A rule as it is written in HCL. */

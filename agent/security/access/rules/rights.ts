@@ -14,6 +14,7 @@ import {
   ROUTES_PREFIX,
   textToKey,
 } from '../../../../consensus/client.ts'
+import { SECRETS_PREFIX } from '../../secrets/names.ts'
 import { type Caller, RIGHTS, type Right } from '../caller.ts'
 import { LEVELS, type Rule, ruleText } from './parse.ts'
 
@@ -37,6 +38,9 @@ const TELLING: readonly (readonly [prefix: string, rights: readonly Right[]])[] 
   // A feature may keep any of these.
   [FEATURE_PREFIX, [...QUOTED_IN_MESSAGES, 'keyring:read']],
   [FEATURE_CLAIM_PREFIX, [...QUOTED_IN_MESSAGES, 'keyring:read']],
+  [`${FEATURE_PREFIX}projects/`, ['project:read']],
+  [`${FEATURE_CLAIM_PREFIX}projects/`, ['project:read']],
+  [`${SECRETS_PREFIX}project-`, ['project:read']],
 ]
 
 /**

@@ -1,8 +1,16 @@
 import { ACCESS_PREFIX } from '../../../../consensus/client.ts'
-import { parseRules, type Rule } from '../rules/parse.ts'
+import { parseRules, portableText, type Rule } from '../rules/parse.ts'
 import { Rights } from '../rules/rights.ts'
 import { BUILT_IN_POLICIES, BUILT_IN_TOKEN, BUILT_IN_TOKENS, identityRules } from './built-in.ts'
-import { decode, type Entry, type Indexes, type Purpose, type Records, type Token } from './records.ts'
+import {
+  decode,
+  type Entry,
+  type Indexes,
+  type Policy,
+  type Purpose,
+  type Records,
+  type Token,
+} from './records.ts'
 
 type Tables = { readonly [K in keyof Records]: ReadonlyMap<string, Records[K] & Indexes> }
 
@@ -34,6 +42,7 @@ export class Directory {
       role: this.#table('role', []),
       assignment: this.#table('assignment', []),
       switch: this.#table('switch', []),
+      'project-host': this.#table('project-host', []),
     }
     for (const token of this.records.token.values()) this.#byHash.set(token.secretHash, token)
   }
@@ -75,7 +84,7 @@ export class Directory {
   #rules(ids: readonly string[], identities: Token['identities']): readonly Rule[] {
     const policies = ids.flatMap((id) => this.records.policy.get(id) ?? []).filter(appliesHere)
     try {
-      const written = policies.flatMap(({ rules, name }) => parseRules(rules, `policy ${name}`))
+      const written = policies.flatMap((policy) => parseRules(textOf(policy), `policy ${policy.name}`))
       return [...written, ...identities.flatMap(identityRules)]
     } catch {
       // A policy that this release cannot read may deny what the others allow.
@@ -98,6 +107,11 @@ export class Directory {
     }
     return table
   }
+}
+
+/** An older node that changes `rules` may leave `written` as it was. */
+function textOf({ rules, written }: Policy): string {
+  return written !== undefined && portableText(written) === rules ? written : rules
 }
 
 function appliesHere({ datacenters }: { readonly datacenters: readonly string[] }): boolean {

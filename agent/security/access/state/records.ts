@@ -7,9 +7,9 @@ export interface Policy {
   readonly id: string
   readonly name: string
   readonly description: string
-  /** The text that counts. It is stored in a form that older nodes read too. */
+  /** The text in a form that older nodes read too. */
   readonly rules: string
-  /** The text as it was written, if that differs. Tools compare it with what they sent. */
+  /** The text as it was written, if that differs. Tools compare it with what they sent, and only it has rules about projects. */
   readonly written?: string
   /** Where it applies; empty for everywhere. */
   readonly datacenters: readonly string[]
@@ -64,6 +64,8 @@ export interface Records {
   readonly assignment: { readonly id: string; readonly token: string }
   /** `access`: deny by default. `services`: nodes announce only what their token may register. */
   readonly switch: { readonly id: 'access' | 'services'; readonly isOn: boolean }
+  /** The node of this name runs projects, so that some rights amount to root on it. */
+  readonly 'project-host': { readonly id: string }
 }
 
 /** The log indexes of a record. */
@@ -90,6 +92,7 @@ const EXAMPLES: Readonly<Record<keyof Records, object>> = {
   token: { id: '', secretHash: '', roles: [''], local: false, createdAt: 0, expiresAt: 0, ...GRANTS },
   assignment: { id: '', token: '' },
   switch: { id: '', isOn: false },
+  'project-host': { id: '' },
 }
 
 /** Secrets are random UUIDs, so a fast hash without salt protects them. */

@@ -40,11 +40,16 @@ export function decideAccess(saved: readonly KeyRecord[], { view, isOwn, choices
   // Both clusters may have the same revision, and a write of the same value would not show that the rules have changed.
   const revision = { key: REVISION_KEY, value: Buffer.from(crypto.randomUUID()), flags: 0n }
   const detail = `${amounts(theirs)}; access control is ${isOn(theirs) ? 'on' : 'off'}${lost(ours, theirs, 'this cluster')}`
-  return { outcome: 'restored', detail, records: [...theirs, revision] }
+  return { outcome: 'restored', detail, records: [...theirs, ...records.filter(isAboutHost), revision] }
 }
 
-function isRule({ key }: KeyRecord): boolean {
-  return key !== REVISION_KEY && key !== RESTORING_KEY
+function isRule(record: KeyRecord): boolean {
+  return record.key !== REVISION_KEY && record.key !== RESTORING_KEY && !isAboutHost(record)
+}
+
+/** Which hosts run projects is a fact about this cluster, whatever a snapshot says. */
+function isAboutHost({ key }: KeyRecord): boolean {
+  return key.startsWith(recordKey('project-host', ''))
 }
 
 function isOn(records: readonly KeyRecord[]): boolean {

@@ -1,0 +1,50 @@
+import type { FastifyRequest } from 'fastify'
+import { SERVICE_SOCKET } from '../../process/service-socket.ts'
+import type { Right } from '../../security/access/caller.ts'
+import { HttpError } from './errors.ts'
+
+/*
+ * Whoever deploys a project is root on its hosts. While there are no tokens to tell callers apart, that needs the unix socket,
+ * which only root and the agent's user can open. So does everything else that would lead there.
+ */
+
+/** One makes any token, restores snapshots and runs programs as the agent. The other lets a host into the cluster. */
+const LEADS_TO_ROOT: readonly string[] = ['acl:write', 'keyring:write'] satisfies Right[]
+const NAMED_MAX = 3
+
+/** Whether the request came through the unix socket. */
+export function isLocalAdmin({ server, raw }: FastifyRequest): boolean {
+  return server.access.peerOf(raw.socket)?.isOperator === true
+}
+
+/** Why a request that no rules judge may not use its route; null if it may. */
+export function localRefusalOf(request: FastifyRequest): HttpError | null {
+  const { permission = 'public', andPermissions = [], localAdmin } = request.routeOptions.config
+  if (localAdmin === 'always' || permission === 'project:write')
+    return refusal(request, 'whoever manages projects is root on their hosts')
+  if (localAdmin === 'with-projects') return refusalWithProjects(request)
+  return localRefusalOfRights(request, [permission, ...andPermissions])
+}
+
+/** Why a request that no rules judge may not use these rights; null if it may. */
+export function localRefusalOfRights(request: FastifyRequest, rights: readonly string[]): HttpError | null {
+  return rights.some((right) => LEADS_TO_ROOT.includes(right)) ? refusalWithProjects(request) : null
+}
+
+function refusalWithProjects(request: FastifyRequest): HttpError | null {
+  const hosts = request.server.access.projectHosts
+  if (hosts.length === 0) return null
+  const named = hosts.slice(0, NAMED_MAX).join(', ') + (hosts.length > NAMED_MAX ? ' and others' : '')
+  return refusal(request, `this could lead to root on the hosts that run projects (${named})`)
+}
+
+function refusal(request: FastifyRequest, why: string): HttpError | null {
+  if (isLocalAdmin(request)) return null
+  return new HttpError(
+    'HTTP_FORBIDDEN',
+    403,
+    `Permission denied: ${why}, so without access control it needs the agent's unix socket. Run the command with sudo on a host ` +
+      `of the cluster and name no address, or use tokens: \`sudo constellation access enable\`. An agent that has no ${SERVICE_SOCKET} ` +
+      'needs the setting http.socket, and the command --http-addr unix://PATH',
+  )
+}
