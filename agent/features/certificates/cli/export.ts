@@ -8,11 +8,11 @@ import { messageOf } from '../../../../runtime/errors.ts'
 import type { ClientOptions } from '../../../cli/client-command.ts'
 import { CliError } from '../../../cli/errors.ts'
 import type { CliIo } from '../../../cli/io.ts'
+import { connectPrivately } from '../../../cli/private-line.ts'
 import { Installation } from '../../../cluster/joining/host/installation.ts'
 import type { ExportAnswer } from '../manage/routes.ts'
 import { SECRET_HEADER, secretFileOf } from '../secret-file.ts'
 import { when } from './list.ts'
-import { connectPrivately } from './private-line.ts'
 
 export interface ExportOptions extends ClientOptions {
   readonly certFile?: string
@@ -48,7 +48,7 @@ export async function runExport(
       'CLI_USAGE',
       'a private key is not shown on a terminal; give --cert-file and --key-file, or send it to a program (| …)',
     )
-  const api = await connectPrivately(options, io)
+  const api = await connectPrivately(options, io, 'private keys')
   const headers = { [SECRET_HEADER]: await secretOf(options, io) }
   const answer = (await api.expectJson('/api/v1/certificates/export', {
     query: { name },

@@ -14,9 +14,9 @@ import type { ClientOptions } from '../../../cli/client-command.ts'
 import { CliError } from '../../../cli/errors.ts'
 import { inputText, readInput } from '../../../cli/input.ts'
 import type { CliIo } from '../../../cli/io.ts'
+import { connectPrivately } from '../../../cli/private-line.ts'
 import type { ImportAnswer } from '../manage/import-route.ts'
 import { readInputFiles } from './input-files.ts'
-import { connectPrivately } from './private-line.ts'
 
 export interface ImportOptions extends ClientOptions {
   readonly passphraseFile?: string
@@ -44,7 +44,7 @@ const OPEN =
 /** `certificates import`. It fails if anything is refused, or if nothing is usable; the good ones are stored all the same. */
 export async function runImport(io: CliIo, paths: readonly string[], options: ImportOptions): Promise<void> {
   const { dryRun = false, force = false, replaceAccount = false } = options
-  const api = await connectPrivately(options, io)
+  const api = await connectPrivately(options, io, 'private keys')
   const passphrase = await passphraseOf(options, paths, io)
   const { files, unread } = await readInputFiles(paths, io)
   let known: Issuers | undefined
