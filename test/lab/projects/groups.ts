@@ -1,5 +1,7 @@
 import type { Scene } from '../scenes.ts'
+import { HTTPS, UPDATES } from './first.ts'
 import type { ProjectSite } from './site.ts'
+import { BESIDE_SWARM } from './swarm.ts'
 
 /** Scenes that build on each other. Each group begins with whole hosts and no project. */
 export interface Group {
@@ -9,4 +11,12 @@ export interface Group {
   readonly scenes: readonly Scene<ProjectSite>[]
 }
 
-export const GROUPS: readonly Group[] = []
+export const GROUPS: readonly Group[] = [
+  {
+    name: 'projects-updates',
+    what: 'ten updates of a site for each round, under the visitor',
+    scenes: UPDATES,
+  },
+  { name: 'projects-swarm', what: 'updates and a lost copy, beside Docker swarm', scenes: BESIDE_SWARM },
+  { name: 'projects-https', what: 'one command for an HTTPS site, with pebble and BIND', scenes: HTTPS },
+]
