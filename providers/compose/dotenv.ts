@@ -69,7 +69,11 @@ class EnvReader implements EnvFile {
       const name = words.trimEnd()
       if (/[^\p{L}\p{N}_.[\]-]/u.test(name)) {
         const what = `${JSON.stringify(name.slice(0, 80))} is no name of a variable`
-        throw new ComposeError(`${where}: ${what}: write NAME=value, and quotes around the whole value`)
+        const remedy = 'write NAME=value, and quotes around the whole value'
+        throw new ComposeError(
+          `${where}: ${what}: ${remedy}`,
+          `${where}: this line sets no variable: ${remedy}`,
+        )
       }
       const value = end === '=' || end === ':' ? this.#value(where) : this.#variables(name)
       if (value !== undefined) this.values.set(name, { value, where })
@@ -106,11 +110,12 @@ class EnvReader implements EnvFile {
   #replace(source: string, where: string): string {
     try {
       const { text, unset } = interpolate(source, this.#variables)
-      for (const name of unset) this.unset.push({ name, where })
+      for (const name of unset) this.unset.push({ name, where, isInEnvFile: true })
       return text
     } catch (error) {
-      if (error instanceof ComposeError) throw new ComposeError(`${where}: ${error.message}`)
-      throw error
+      if (!(error instanceof ComposeError)) throw error
+      const discreet = 'a variable in this value is incomplete or not set; in single quotes, $ is only a sign'
+      throw new ComposeError(`${where}: ${error.message}`, `${where}: ${discreet}`)
     }
   }
 

@@ -2,4 +2,11 @@
 export class ComposeError extends Error {
   readonly code = 'CMP_UNREADABLE'
   override name = 'ComposeError'
+  /** The message for others than the owner of the files: without values of variables, and without text of env files. */
+  readonly discreet: string
+
+  constructor(message: string, discreet: string = message) {
+    super(message)
+    this.discreet = discreet
+  }
 }

@@ -80,6 +80,7 @@ class Interpolation {
       return this.#value(name)
     }
     const unsetBefore = this.unset.length
+    const written = this.#source.slice(this.#at, end)
     const argument = this.read(end, depth + 1)
     this.#at = end + 1
     const current = this.#variables(name)
@@ -90,8 +91,9 @@ class Interpolation {
     if (operator.endsWith('+')) return isSet ? argument : ''
     if (isSet) return current
     if (operator.endsWith('?')) {
-      const why = argument === '' ? '' : `: ${argument}`
-      throw new ComposeError(`the variable ${name} is required and not set${why}`)
+      const told = (why: string) =>
+        `the variable ${name} is required and not set${why === '' ? '' : `: ${why}`}`
+      throw new ComposeError(told(argument), told(written))
     }
     return argument
   }

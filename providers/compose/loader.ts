@@ -2,8 +2,8 @@ import { dirname, isAbsolute, join } from 'node:path'
 import { readEnvFile } from './dotenv.ts'
 import { ComposeError } from './errors.ts'
 import { mergeTrees } from './merge.ts'
-import { type Remarks, readTrees, type Tree } from './tree.ts'
-import { entriesOf, scalarText } from './values.ts'
+import { type Remarks, readTrees, type Scope, type Tree } from './tree.ts'
+import { entriesOf, itemsOf, scalarText, writtenText } from './values.ts'
 
 /** Source of files and variables. */
 export interface ComposeReader {
@@ -11,14 +11,8 @@ export interface ComposeReader {
   read(path: string): Promise<string | null>
   /** The environment. It takes precedence over `.env`. */
   readonly env: Readonly<Record<string, string | undefined>>
-}
-
-/** What the files of a project share. An included project has a scope of its own. */
-interface Scope {
-  /** Relative paths begin here. */
-  readonly folder: string
-  /** Its variables. */
-  readonly values: ReadonlyMap<string, string>
+  /** The name of the project's folder, if paths do not begin at the current one. */
+  readonly folderName?: string
 }
 
 const DEPTH_MAX = 16
@@ -61,30 +55,39 @@ export class Loader {
     const entries = new Map(own.entries)
     const where = own.entries.get('services')?.where ?? own.where
     if (services.size > 0) entries.set('services', { kind: 'map', where, entries: services })
+    for (const key of ['secrets', 'configs']) {
+      const sources = entries.get(key)
+      if (sources?.kind !== 'map') continue
+      const scoped = [...sources.entries].map(
+        ([name, tree]) => [name, { ...tree, scope: this.#scope }] as const,
+      )
+      entries.set(key, { ...sources, entries: new Map(scoped) })
+    }
     return mergeTrees(all, { kind: 'map', where: own.where, entries })
   }
 
   /** An included project. It takes variables that this one does not have from its own env files. */
   async #include(entry: Tree, chain: readonly string[]): Promise<Tree | null> {
-    const { folder } = this.#scope
+    const { folder, variables: outer } = this.#scope
     const field = (key: string) => (entry.kind === 'map' ? entry.entries.get(key) : undefined)
-    const paths = itemsOf(entry.kind === 'map' ? field('path') : entry).map((each) => below(folder, each))
+    const named = itemsOf(entry.kind === 'map' ? field('path') : entry)
+    for (const each of named) await this.#mustExist(below(folder, each), each, chain.at(-1))
+    const paths = named.map((each) => below(folder, each))
     const told = scalarText(field('project_directory'))
     const inner = told === '' ? dirname(paths[0] ?? '') : isAbsolute(told) ? told : join(folder, told)
-    const values = new Map(this.#scope.values)
     const envFiles = itemsOf(field('env_file'))
     const files = envFiles.length > 0 ? envFiles.map((each) => below(folder, each)) : [join(inner, '.env')]
     const found = new Map<string, string>()
+    const variables = (name: string) => outer(name) ?? found.get(name)
     for (const file of files.filter((each) => each !== '/dev/null')) {
       const text = await this.#reader.read(file)
       if (text === null && envFiles.length > 0)
-        throw new ComposeError(`${entry.where}: there is no file ${file}`)
-      const read = readEnvFile(file, text ?? '', (name) => values.get(name) ?? found.get(name))
+        throw missingFile(`${entry.where}: there is no file ${file}`, envFiles[files.indexOf(file)] ?? entry)
+      const read = readEnvFile(file, text ?? '', variables)
       for (const each of read.unset) this.#remarks.unset.push(each)
       for (const [name, { value }] of read.values) found.set(name, value)
     }
-    for (const [name, value] of found) if (!values.has(name)) values.set(name, value)
-    return new Loader(this.#reader, { folder: inner, values }, this.#remarks).files(paths, chain)
+    return new Loader(this.#reader, { folder: inner, variables }, this.#remarks).files(paths, chain)
   }
 
   /** @param folder relative paths of the service begin here */
@@ -95,6 +98,13 @@ export class Loader {
     const entries = new Map(found.entries)
     const labels = entries.get('label_file')
     if (labels !== undefined) entries.set('label_file', pathsBelow(folder, labels))
+    const scope = { ...this.#scope, folder }
+    for (const key of ['volumes', 'env_file']) {
+      const list = entries.get(key)
+      if (list === undefined) continue
+      const items = itemsOf(list).map((item) => ({ ...item, scope }))
+      entries.set(key, { kind: 'list', where: list.where, ...(list.tag && { tag: list.tag }), items })
+    }
     const own: Tree = { ...found, entries }
     const extending = found.entries.get('extends')
     if (extending === undefined) return own
@@ -106,9 +116,15 @@ export class Loader {
     const file = inner.get('file')
     if (base === '') throw new ComposeError(`${extending.where}: extends needs the name of a service`)
     const from = scalarText(file) === '' || file === undefined ? path : below(folder, file)
+    if (file !== undefined && !this.#trees.has(from)) await this.#mustExist(from, file, path)
     entries.delete('extends')
     const there = from === path ? folder : dirname(from)
     return mergeTrees(await this.#service([from, base], there, [...chain, path]), own)
+  }
+
+  async #mustExist(path: string, name: Tree, by: string | undefined): Promise<void> {
+    if ((await this.#reader.read(path)) === null)
+      throw missingFile(`there is no file ${path}, which ${by} names`, name)
   }
 
   async #tree(path: string, chain: readonly string[]): Promise<Tree> {
@@ -118,13 +134,8 @@ export class Loader {
     const known = this.#trees.get(path)
     if (known !== undefined) return known
     const text = await this.#reader.read(path)
-    if (text === null) {
-      const by = chain.at(-1)
-      throw new ComposeError(
-        `there is no file ${path}${by === undefined || by === path ? '' : `, which ${by} names`}`,
-      )
-    }
-    const [first, ...more] = readTrees(path, text, (name) => this.#scope.values.get(name), this.#remarks)
+    if (text === null) throw new ComposeError(`there is no file ${path}`)
+    const [first, ...more] = readTrees(path, text, this.#scope.variables, this.#remarks)
     const empty: Tree = { kind: 'map', where: `${path}:1`, entries: new Map() }
     const tree = more.reduce((all, each) => mergeTrees(all, each), first ?? empty)
     this.#trees.set(path, tree)
@@ -132,10 +143,9 @@ export class Loader {
   }
 }
 
-/** The items of a list, or the one value that stands for a list. */
-function itemsOf(tree: Tree | undefined): readonly Tree[] {
-  if (tree === undefined) return []
-  return tree.kind === 'list' ? tree.items : [tree]
+/** @param name the value that names the file */
+export function missingFile(message: string, name: Tree): ComposeError {
+  return new ComposeError(message, `${name.where}: the project has no file "${writtenText(name)}"`)
 }
 
 function below(folder: string, path: Tree): string {
@@ -145,7 +155,12 @@ function below(folder: string, path: Tree): string {
 
 function pathsBelow(folder: string, paths: Tree): Tree {
   const items = itemsOf(paths).map(
-    (each): Tree => ({ kind: 'scalar', where: each.where, value: below(folder, each) }),
+    (each): Tree => ({
+      kind: 'scalar',
+      where: each.where,
+      value: below(folder, each),
+      written: writtenText(each),
+    }),
   )
   return { kind: 'list', where: paths.where, ...(paths.tag === undefined ? {} : { tag: paths.tag }), items }
 }

@@ -4,7 +4,16 @@ import { named, plain } from './values.ts'
 /** Lists of a service that a later file replaces instead of extending. */
 const REPLACED = new Set(['command', 'entrypoint', 'test'])
 /** Lists whose entries are also written as `name=value`: they merge by name. */
-const NAMED = new Set(['labels', 'environment', 'annotations', 'sysctls', 'extra_hosts', 'args', 'networks'])
+const NAMED = new Set([
+  'labels',
+  'environment',
+  'annotations',
+  'sysctls',
+  'extra_hosts',
+  'args',
+  'networks',
+  'depends_on',
+])
 
 /**
  * Merges the trees of two files: mappings merge, lists are joined without duplicates, everything else is replaced.
@@ -13,10 +22,11 @@ const NAMED = new Set(['labels', 'environment', 'annotations', 'sysctls', 'extra
 export function mergeTrees(base: Tree, over: Tree, key = ''): Tree {
   if (over.tag === '!override') return over
   if (NAMED.has(key)) return mergeEntries(named(base), named(over))
-  if (REPLACED.has(key)) return over
   if (base.kind === 'map' && over.kind === 'map') return mergeEntries(base, over)
+  if (REPLACED.has(key)) return over
   if (base.kind === 'list' && over.kind === 'list') {
-    const known = new Set(base.items.map(textOf))
+    // Of several volumes with one target the last counts, so one that is repeated must keep its place.
+    const known = new Set(key === 'volumes' ? [] : base.items.map(textOf))
     return { ...over, items: [...base.items, ...over.items.filter((item) => !known.has(textOf(item)))] }
   }
   return over
@@ -30,7 +40,8 @@ function mergeEntries(base: Tree, over: Tree): Tree {
     if (tree.tag === '!reset') entries.delete(name)
     else entries.set(name, before === undefined ? tree : mergeTrees(before, tree, name))
   }
-  return { kind: 'map', where: base.where, entries }
+  const scope = over.entries.has('file') ? over.scope : base.scope
+  return { kind: 'map', where: base.where, ...(scope && { scope }), entries }
 }
 
 /** Removes what `!reset` marks and no merge has removed, because nothing stood before it. */
@@ -41,5 +52,5 @@ export function withoutResets<T extends Tree>(tree: T): T {
 }
 
 function textOf(tree: Tree): string {
-  return JSON.stringify(plain(tree))
+  return JSON.stringify([tree.scope?.folder, plain(tree)])
 }

@@ -1,8 +1,8 @@
-import { dirname, join, resolve } from 'node:path'
+import { basename, dirname, join, resolve } from 'node:path'
 import { type EnvValue, readEnvFile } from './dotenv.ts'
 import { ComposeError } from './errors.ts'
 import { interpolate, type Variables } from './interpolate.ts'
-import { type ComposeReader, Loader } from './loader.ts'
+import { type ComposeReader, Loader, missingFile } from './loader.ts'
 import { withoutResets } from './merge.ts'
 import { type Remarks, rawText, type Tree, type UnsetVariable } from './tree.ts'
 import { entriesOf, scalarText } from './values.ts'
@@ -15,6 +15,12 @@ export interface ComposeProject extends Remarks {
   readonly services: ReadonlyMap<string, Tree & { readonly kind: 'map' }>
   /** By their names in the files. */
   readonly networks: ReadonlyMap<string, ComposeNetwork>
+  /** All that the files say, such as `volumes`, `secrets` and extensions. Its services lack what `label_file` adds. */
+  readonly root: Tree | null
+  /** From the environment, then from `.env`. */
+  readonly variables: Variables
+  /** The names of the variables that were looked up so far, also through `variables`. */
+  readonly asked: ReadonlySet<string>
 }
 
 /** A network that the files name. */
@@ -42,16 +48,22 @@ export async function loadProject(files: readonly string[], reader: ComposeReade
   const values = new Map(
     Object.entries(reader.env).flatMap(([name, value]) => (value === undefined ? [] : [[name, value]])),
   )
+  const asked = new Set<string>()
+  const variables: Variables = (name) => {
+    asked.add(name)
+    return values.get(name)
+  }
   const dotEnv = join(folder, '.env')
   const text = await reader.read(dotEnv)
   if (text !== null) {
-    const read = readEnvFile(dotEnv, text, (name) => values.get(name))
+    const read = readEnvFile(dotEnv, text, variables)
     for (const [name, { value }] of read.values) if (!values.has(name)) values.set(name, value)
     for (const each of read.unset) unset.push(each)
   }
-  const name = projectName(await givenName(files, reader, (each) => values.get(each)), folder)
+  const given = await givenName(files, reader, variables)
+  const name = projectName(given || (reader.folderName ?? basename(resolve(folder))))
   values.set(PROJECT_NAME, name)
-  const root = await new Loader(reader, { folder, values }, remarks).files(files, [])
+  const root = await new Loader(reader, { folder, variables }, remarks).files(files, [])
   const services = new Map<string, Tree & { readonly kind: 'map' }>()
   for (const [key, tree] of entriesOf(root, 'services')) {
     if (tree.kind !== 'map') throw new ComposeError(`${tree.where}: services.${key} is no mapping`)
@@ -62,7 +74,7 @@ export async function loadProject(files: readonly string[], reader: ComposeReade
   const networks = new Map(
     [...entriesOf(root, 'networks')].map(([key, tree]) => [key, networkOf(name, key, tree)]),
   )
-  return { name, services, networks, ...remarks }
+  return { name, services, networks, root: root && withoutResets(root), variables, asked, ...remarks }
 }
 
 /** The name that the environment or the last file with one gives the project; "" if none does. */
@@ -80,8 +92,7 @@ async function givenName(
 }
 
 /** A project name in the form that Compose uses: lower-case letters, digits, `-`, `_`; a letter or a digit first. */
-function projectName(given: string, folder: string): string {
-  const text = given === '' ? (resolve(folder).split('/').at(-1) ?? '') : given
+function projectName(text: string): string {
   return text
     .toLowerCase()
     .replaceAll(/[^a-z0-9_-]/g, '')
@@ -112,7 +123,7 @@ async function withFileLabels(
   for (const file of files.items) {
     const path = scalarText(file)
     const text = await reader.read(path)
-    if (text === null) throw new ComposeError(`${file.where}: there is no file ${path}`)
+    if (text === null) throw missingFile(`${file.where}: there is no file ${path}`, file)
     // Variables of the environment do not count here.
     const read = readEnvFile(path, text, (name) => found.get(name)?.value)
     for (const each of read.unset) unset.push(each)

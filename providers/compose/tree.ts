@@ -5,21 +5,37 @@ import { interpolate, type Variables } from './interpolate.ts'
 import { tightenYaml } from './loose-yaml.ts'
 
 /** A value of a Compose file and its place, `file:line`. */
-export type Tree = { readonly where: string; readonly tag?: '!reset' | '!override' } & (
+export type Tree = {
+  readonly where: string
+  readonly tag?: '!reset' | '!override'
+  /** Only values that may name a path have one: the items of `volumes` and `env_file`, and secrets and configs. */
+  readonly scope?: Scope
+} & (
   | {
       readonly kind: 'scalar'
       readonly value: string | number | boolean | null
       /** A number as it was typed, if `value` loses something of that: 1.10, 007. */
       readonly typed?: string
+      /** A text as it was typed, if variables have changed it. */
+      readonly written?: string
     }
   | { readonly kind: 'list'; readonly items: readonly Tree[] }
   | { readonly kind: 'map'; readonly entries: ReadonlyMap<string, Tree> }
 )
 
+/** What the files of a project share. An included project has a scope of its own. */
+export interface Scope {
+  /** Relative paths begin here. */
+  readonly folder: string
+  readonly variables: Variables
+}
+
 /** A variable without a value, and the place where it is used. */
 export interface UnsetVariable {
   readonly name: string
   readonly where: string
+  /** There, what looks like a variable may be a part of a password. */
+  readonly isInEnvFile?: true
 }
 
 /** What is noticed in the files of a project, and does not keep them from being read. */
@@ -100,7 +116,9 @@ class TreeReader {
     if (!isScalar(node)) return { kind: 'scalar', where, value: null }
     const typed =
       typeof node.value === 'number' && String(node.value) !== node.source ? { typed: node.source } : {}
-    return { kind: 'scalar', where, ...tag, ...typed, value: this.#scalar(node, where) }
+    const value = this.#scalar(node, where)
+    const written = typeof node.value === 'string' && node.value !== value ? { written: node.value } : {}
+    return { kind: 'scalar', where, ...tag, ...typed, ...written, value }
   }
 
   #entries(map: YAMLMap, where: string): Map<string, Tree> {
@@ -131,8 +149,8 @@ class TreeReader {
       for (const name of unset) this.#unset.push({ name, where })
       return text
     } catch (error) {
-      if (error instanceof ComposeError) throw new ComposeError(`${where}: ${error.message}`)
-      throw error
+      if (!(error instanceof ComposeError)) throw error
+      throw new ComposeError(`${where}: ${error.message}`, `${where}: ${error.discreet}`)
     }
   }
 }

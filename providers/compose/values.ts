@@ -1,7 +1,7 @@
 import { ComposeError } from './errors.ts'
 import type { Tree } from './tree.ts'
 
-/** Turns a list of `name=value` into the mapping it stands for. */
+/** Turns a list of `name=value` into the mapping it stands for. A name alone has the value null. */
 export function named(tree: Tree): Tree {
   if (tree.kind !== 'list') return tree
   const entries = new Map<string, Tree>()
@@ -14,7 +14,7 @@ export function named(tree: Tree): Tree {
     const text = scalarText(item)
     const at = text.indexOf('=')
     const name = at < 0 ? text : text.slice(0, at)
-    entries.set(name, { kind: 'scalar', where: item.where, value: at < 0 ? '' : text.slice(at + 1) })
+    entries.set(name, { kind: 'scalar', where: item.where, value: at < 0 ? null : text.slice(at + 1) })
   }
   return { kind: 'map', where: tree.where, entries }
 }
@@ -31,6 +31,22 @@ export function entriesOf(tree: Tree | null | undefined, key: string): ReadonlyM
 /** The text of a scalar; "" for anything else. */
 export function scalarText(tree: Tree | undefined): string {
   return tree?.kind === 'scalar' && tree.value !== null ? String(tree.value) : ''
+}
+
+/** A scalar as it was typed: with the names of its variables, not their values. */
+export function writtenText(tree: Tree | undefined): string {
+  return (tree?.kind === 'scalar' ? tree.written : undefined) ?? scalarText(tree)
+}
+
+/** The value at the end of a way through mappings; undefined if there is none. */
+export function fieldOf(tree: Tree | null | undefined, ...keys: readonly string[]): Tree | undefined {
+  return keys.reduce((at, key) => (at?.kind === 'map' ? at.entries.get(key) : undefined), tree ?? undefined)
+}
+
+/** The items of a list, or the one value that stands for a list. */
+export function itemsOf(tree: Tree | undefined): readonly Tree[] {
+  if (tree === undefined || (tree.kind === 'scalar' && tree.value === null)) return []
+  return tree.kind === 'list' ? tree.items : [tree]
 }
 
 /** A duration as Go reads it. Compose also knows days and weeks. */
