@@ -1,0 +1,82 @@
+import { decodeUtf8, EncodingError } from '../../../runtime/encoding.ts'
+import { ComposeError } from '../../compose/errors.ts'
+import type { Shape } from '../version.ts'
+import { excessOf, flawOf, SHIP_LESS, type Sources } from './bounds.ts'
+import { dataOf } from './data.ts'
+import { checkKeys } from './keys.ts'
+import { load, remarkOf } from './load.ts'
+import { byPlace, type Remark, Remarks } from './remark.ts'
+import { secretsOf } from './secrets.ts'
+import { checkServices } from './services.ts'
+import { shapesOf } from './shape.ts'
+import { checkShipped, Shipped } from './shipped.ts'
+import { checkVariables } from './variables.ts'
+import { dataFolders, volumesOf } from './volumes.ts'
+
+/** What the files of a project mean for the cluster. */
+export interface Analysis {
+  /** Whole only if nothing is refused. */
+  readonly shape: Shape
+  /** Each keeps the project from being deployed. In the order of the files, as are the notes. */
+  readonly refusals: readonly Remark[]
+  readonly notes: readonly Remark[]
+}
+
+const NOTHING: Shape = { services: [], data: [], secrets: [] }
+
+/** Reads a bundle from anybody, without touching the disk. Bad input is answered with refusals. @param name of the project */
+export async function analyse(bundle: Sources, name: string): Promise<Analysis> {
+  const remarks = new Remarks()
+  let shape = NOTHING
+  const excess = excessOf(bundle)
+  const flaw = excess === null ? flawOf(bundle) : null
+  if (excess !== null) remarks.refuse('', excess, SHIP_LESS)
+  else if (flaw !== null) remarks.refuse('', flaw, 'send the files as "constellation deploy" does')
+  else {
+    try {
+      shape = await shapeOf(bundle, name, remarks)
+    } catch (error) {
+      if (!(error instanceof ComposeError)) throw error
+      refuse(error, remarks)
+    }
+  }
+  return { shape, refusals: remarks.refusals.toSorted(byPlace), notes: remarks.notes.toSorted(byPlace) }
+}
+
+async function shapeOf(bundle: Sources, name: string, remarks: Remarks): Promise<Shape> {
+  const shipped = new Shipped(bundle)
+  const loaded = await load(
+    bundle.composeFiles.map((file) => shipped.pathTo(file)),
+    (path) => textOf(path, shipped.bytes(path)),
+    { ...bundle.variables, COMPOSE_PROJECT_NAME: name },
+  )
+  checkVariables(loaded, remarks)
+  for (const error of loaded.errors) refuse(error, remarks)
+  checkKeys(loaded, remarks)
+  const volumes = volumesOf(loaded, remarks)
+  const folders = dataFolders(volumes, (path) => shipped.isFile(path))
+  const { secrets, files } = secretsOf(loaded, remarks)
+  checkShipped(shipped, { volumes, folders, files }, remarks)
+  const data = dataOf(
+    loaded,
+    volumes,
+    folders.map(({ source }) => source),
+    remarks,
+  )
+  const services = shapesOf({ loaded, volumes, data }, remarks)
+  checkServices(loaded, services, remarks)
+  return { services, data: data.items, secrets }
+}
+
+function textOf(path: string, bytes: Buffer | null): string | null {
+  try {
+    return bytes === null ? null : decodeUtf8(bytes)
+  } catch (error) {
+    throw error instanceof EncodingError ? new ComposeError(`${path}: ${error.message}`) : error
+  }
+}
+
+function refuse(error: ComposeError, remarks: Remarks): void {
+  const { where, message, remedy } = remarkOf(error)
+  remarks.refuse(where, message, remedy)
+}

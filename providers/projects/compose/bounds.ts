@@ -1,0 +1,77 @@
+import { brotliCompressSync, constants } from 'node:zlib'
+import type { Bundle } from '../version.ts'
+import { isReserved } from './variables.ts'
+
+/** A bundle without what the registries want. */
+export type Sources = Omit<Bundle, 'logins'>
+
+/** What one version may hold. It is one entry of the log, and every node keeps it in memory. */
+export const BOUNDS = { files: 1000, bytes: 2 << 20, storedBytes: 256 << 10, services: 100 } as const
+
+/** What to do about files that are too many or too large. */
+export const SHIP_LESS = 'put large files into an image, or on the hosts and bind them by an absolute path'
+
+const PATH_BYTES_MAX = 1024
+const NAME_BYTES_MAX = 255
+const VARIABLES_MAX = 1000
+
+/** A bundle as it is stored, before it is sealed. */
+export function packed(bundle: Sources): Buffer {
+  return brotliCompressSync(JSON.stringify(bundle), { params: { [constants.BROTLI_PARAM_QUALITY]: 5 } })
+}
+
+/** Why a bundle is too large; null if it is not. */
+export function excessOf(bundle: Sources): string | null {
+  const { files, variables } = bundle
+  if (files.length > BOUNDS.files) return `the project has more than ${BOUNDS.files} files`
+  const bytes = files.reduce((sum, { base64 }) => sum + Buffer.byteLength(base64, 'base64'), 0)
+  if (bytes + JSON.stringify(variables).length > BOUNDS.bytes)
+    return `the files of the project have more than ${kib(BOUNDS.bytes)}`
+  const stored = packed(bundle).length
+  if (stored <= BOUNDS.storedBytes) return null
+  const largest = files.toSorted((a, b) => b.base64.length - a.base64.length)[0]?.path
+  return `compressed, the files take ${kib(stored)}, and a version holds ${kib(BOUNDS.storedBytes)}; the largest is "${largest}"`
+}
+
+/** Why a host must not write out a bundle; null if it may. The command line makes no such bundles. */
+export function flawOf({ composeFiles, files, variables }: Sources): string | null {
+  const paths = new Set<string>()
+  for (const { path, base64 } of files) {
+    if (!isPlainPath(path)) return `"${path}" is no plain relative path`
+    if (paths.has(path)) return `the file "${path}" is given twice`
+    if (Buffer.from(base64, 'base64').toString('base64') !== base64)
+      return `the file "${path}" is not in Base64`
+    paths.add(path)
+  }
+  const folder = [...paths].flatMap(foldersAbove).find((each) => paths.has(each))
+  if (folder !== undefined) return `"${folder}" is both a file and a folder`
+  if (composeFiles.length === 0) return 'no Compose file is named'
+  const missing = composeFiles.find((path) => !paths.has(path))
+  if (missing !== undefined) return `the Compose file "${missing}" is not among the files`
+  if (Object.keys(variables).length > VARIABLES_MAX) return `there are more than ${VARIABLES_MAX} variables`
+  for (const [name, value] of Object.entries(variables)) {
+    if (!/^[\w.-]{1,255}$/.test(name) || isReserved(name) || value.includes('\0'))
+      return `the variable "${name}" cannot be given to a project`
+  }
+  return null
+}
+
+/** Whether a path names something below a folder, in one way only. */
+export function isPlainPath(path: string): boolean {
+  const isName = (name: string) => !/^\.{0,2}$/.test(name) && Buffer.byteLength(name) <= NAME_BYTES_MAX
+  return (
+    Buffer.byteLength(path) <= PATH_BYTES_MAX &&
+    !/[\p{Cc}\p{Cs}]/u.test(path) &&
+    path.split('/').every(isName)
+  )
+}
+
+/** `a` and `a/b` for `a/b/c`. */
+export function foldersAbove(path: string): readonly string[] {
+  return [...path.matchAll(/\//g)].map(({ index }) => path.slice(0, index))
+}
+
+/** A size for people, rounded up. */
+export function kib(bytes: number): string {
+  return `${Math.ceil(bytes / 1024)} KiB`
+}

@@ -1,0 +1,128 @@
+import { lstatSync } from 'node:fs'
+import { basename, dirname, isAbsolute, relative, resolve } from 'node:path'
+import { ComposeError } from '../../compose/errors.ts'
+import { excessOf, SHIP_LESS, type Sources } from './bounds.ts'
+import { discover } from './discover.ts'
+import { Gathering, holdsFiles, refusal } from './disk.ts'
+import { load, remarkOf } from './load.ts'
+import { inFolders, isOutside } from './mounts.ts'
+import { printable, type Remark, Remarks } from './remark.ts'
+import { secretsOf } from './secrets.ts'
+import { type Environment, offered } from './variables.ts'
+import { dataFolders, isRelative, type Volume, volumesOf } from './volumes.ts'
+
+/** What the caller says besides the path. */
+export interface CollectOptions {
+  readonly env: Environment
+  /** Compose files, as with `-f`. */
+  readonly files?: readonly string[] | undefined
+  /** In place of `COMPOSE_PROFILES`. */
+  readonly profiles?: readonly string[] | undefined
+  /** In place of the name that Compose would give the project. */
+  readonly name?: string | undefined
+}
+
+/** A folder for data that has files on the caller's machine. They are not shipped, so the remark is a refusal unless a host has them. */
+export interface FilledFolder extends Remark {
+  /** Of its data item. */
+  readonly key: string
+  /** Absolute, on the caller's machine. */
+  readonly path: string
+}
+
+/** A project as it lies on the caller's machine. */
+export interface Collected {
+  readonly name: string
+  /** Absolute: that of the first Compose file. */
+  readonly folder: string
+  readonly bundle: Sources
+  readonly filledFolders: readonly FilledFolder[]
+}
+
+/**
+ * Makes the bundle of a folder or a Compose file. What is missing or cannot be honoured is left to `analyse`, which names it all at once.
+ * @throws ProjectError `PRJ_REFUSED` for files that cannot be read, parsed or shipped
+ */
+export async function collect(path: string, options: CollectOptions): Promise<Collected> {
+  try {
+    return await gather(path, options)
+  } catch (error) {
+    if (!(error instanceof ComposeError)) throw error
+    const { where, message, remedy } = remarkOf(error)
+    throw refusal(where, message, remedy)
+  }
+}
+
+async function gather(path: string, options: CollectOptions): Promise<Collected> {
+  const found = discover(path, options.files ?? [], options.env)
+  if (found.env.COMPOSE_ENV_FILES)
+    throw refusal(
+      '',
+      'COMPOSE_ENV_FILES is set, and projects take their variables from .env',
+      'put them there, and unset it',
+    )
+  const folder = dirname(found.files[0] ?? '')
+  const files = found.files.map((file) => relative(folder, file))
+  const gathering = new Gathering(folder)
+  const env: Environment = {
+    ...offered(found.env),
+    ...(options.profiles?.length && { COMPOSE_PROFILES: options.profiles.join(',') }),
+  }
+  const told = options.name ?? found.env.COMPOSE_PROJECT_NAME
+  const loaded = await load(
+    files,
+    (file) => gathering.text(file),
+    { ...env, COMPOSE_PROJECT_NAME: told },
+    basename(folder),
+  )
+  // The agent says what is wrong with them.
+  const unheard = new Remarks()
+  const volumes = volumesOf(loaded, unheard)
+  const folders = dataFolders(volumes, (file) => gathering.isFile(file))
+  const data = folders.map(({ source }) => source)
+  for (const { source, where } of volumes.filter(isRelative))
+    if (inFolders(source, data) === null) gathering.ship(source, where, data)
+  for (const { path: file, name } of secretsOf(loaded, unheard).files)
+    if (!isAbsolute(file)) gathering.ship(file, name.where, data)
+  const bundle = {
+    composeFiles: files.map((file) => gathering.inBundle(file)),
+    files: gathering.files,
+    variables: Object.fromEntries(
+      [...loaded.project.asked]
+        .sort()
+        .flatMap((name) => (typeof env[name] === 'string' ? [[name, env[name]]] : [])),
+    ),
+  }
+  const excess = excessOf(bundle)
+  if (excess !== null) throw refusal('', excess, SHIP_LESS)
+  const filledFolders = folders
+    .filter(({ source }) => !isOutside(source))
+    .flatMap((each) => filled(each, folder) ?? [])
+  return { name: options.name ?? loaded.project.name, folder, bundle, filledFolders }
+}
+
+function filled({ source, where, shown, isReadOnly }: Volume, folder: string): FilledFolder | null {
+  const path = resolve(folder, source)
+  const isFilled = holdsFiles(path)
+  // A link says that the data belong somewhere else, such as on a larger disk.
+  if (!isFilled && !isLink(path)) return null
+  const ship = isReadOnly ? 'move the writable folders out of it' : 'add :ro'
+  const keep = 'write its absolute path, and name the host that has it with --on'
+  return {
+    key: `folder:${source}`,
+    path,
+    where: printable(where),
+    message: printable(
+      `${shown} ${isFilled ? 'has files' : 'is a link'} here, but is data, which would begin empty on a host`,
+    ),
+    remedy: isFilled ? `to ship the files, ${ship}; to keep them as data, ${keep}` : keep,
+  }
+}
+
+function isLink(path: string): boolean {
+  try {
+    return lstatSync(path).isSymbolicLink()
+  } catch {
+    return false
+  }
+}

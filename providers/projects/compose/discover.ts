@@ -1,0 +1,66 @@
+import { dirname, join, resolve } from 'node:path'
+import { readEnvFile } from '../../compose/dotenv.ts'
+import { Gathering, refusal, statOf } from './disk.ts'
+import type { Environment } from './variables.ts'
+
+/** In the order in which Compose prefers them. */
+const NAMES = ['compose.yaml', 'compose.yml', 'docker-compose.yml', 'docker-compose.yaml']
+const OVERRIDES = [
+  'compose.override.yml',
+  'compose.override.yaml',
+  'docker-compose.override.yml',
+  'docker-compose.override.yaml',
+]
+
+/** The Compose files of a project. */
+export interface Discovered {
+  /** Absolute; at least one. */
+  readonly files: readonly string[]
+  /** The caller's, over the `.env` that chose the files if that does not lie beside them. */
+  readonly env: Environment
+}
+
+/**
+ * Finds the files that `docker compose` would use in a folder, but does not look above it.
+ * @param path a folder, or a Compose file
+ * @param given as with `-f`: in that folder, else from the current one
+ * @throws ProjectError, ComposeError
+ */
+export function discover(path: string, given: readonly string[], env: Environment): Discovered {
+  const start = resolve(path)
+  const stats = statOf(start, '')
+  if (stats === null)
+    throw refusal('', `there is no "${path}"`, 'name the folder of a project, or its Compose file')
+  const folder = stats.isDirectory() ? start : dirname(start)
+  const named = given.map((file) => (isFile(resolve(folder, file)) ? resolve(folder, file) : resolve(file)))
+  if (!stats.isDirectory()) named.unshift(start)
+  if (named.length > 0) return { files: existing(named), env }
+  const dotEnv = readEnvFile('.env', new Gathering(folder).text('.env') ?? '', (name) => env[name])
+  const all = { ...Object.fromEntries([...dotEnv.values].map(([name, { value }]) => [name, value])), ...env }
+  if (all.COMPOSE_FILE) {
+    const files = existing(
+      all.COMPOSE_FILE.split(all.COMPOSE_PATH_SEPARATOR || ':').map((file) => resolve(folder, file)),
+    )
+    return { files, env: dirname(files[0] ?? '') === folder ? env : all }
+  }
+  const [main, override] = [NAMES, OVERRIDES].map((names) =>
+    names.map((name) => join(folder, name)).find(isFile),
+  )
+  if (main === undefined)
+    throw refusal(
+      '',
+      `"${folder}" has no compose.yaml and no docker-compose.yml`,
+      'name the folder of a project, or its Compose file',
+    )
+  return { files: override === undefined ? [main] : [main, override], env }
+}
+
+function isFile(file: string): boolean {
+  return statOf(file, '')?.isFile() ?? false
+}
+
+function existing(files: readonly string[]): readonly string[] {
+  const missing = files.find((file) => !isFile(file))
+  if (missing !== undefined) throw refusal('', `there is no Compose file "${missing}"`, 'correct the path')
+  return files
+}

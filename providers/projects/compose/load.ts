@@ -1,0 +1,120 @@
+import { posix } from 'node:path'
+import { readEnvFile } from '../../compose/dotenv.ts'
+import { ComposeError } from '../../compose/errors.ts'
+import { missingFile } from '../../compose/loader.ts'
+import { type ComposeProject, loadProject } from '../../compose/project.ts'
+import { type ComposeService, readService } from '../../compose/service.ts'
+import type { Tree, UnsetVariable } from '../../compose/tree.ts'
+import { entriesOf, fieldOf, itemsOf, scalarText } from '../../compose/values.ts'
+import { BOUNDS } from './bounds.ts'
+import { tidy } from './mounts.ts'
+import type { Remark } from './remark.ts'
+import type { Environment } from './variables.ts'
+
+/** A service, and all that the files say about it. */
+export interface Service extends ComposeService {
+  readonly tree: Tree & { readonly kind: 'map' }
+}
+
+/** The Compose files and env files of a project, read. All its paths are relative to the folder of the project. */
+export interface Loaded {
+  readonly project: ComposeProject
+  /** Those that the chosen profiles start. */
+  readonly services: ReadonlyMap<string, Service>
+  readonly unset: readonly UnsetVariable[]
+  /** About env files. */
+  readonly errors: readonly ComposeError[]
+}
+
+/** The text of a file by its tidy path, which is relative to the folder of the project; null if there is none. */
+export type ReadText = (path: string) => string | null
+
+/** Files that include each other several times multiply the work. */
+const READS_MAX = 1000
+const CHARS_MAX = 2 << 20
+
+/**
+ * Reads a project as Compose would on a host. Afterwards `project.asked` has all the variables that the host's Compose will ask for.
+ * @param folderName names the project if nothing else does
+ * @throws ComposeError; what `readText` throws
+ */
+export async function load(
+  files: readonly string[],
+  readText: ReadText,
+  env: Environment,
+  folderName = '',
+): Promise<Loaded> {
+  const read = bounded(readText)
+  const project = await loadProject(files, { env, folderName, read: async (path) => read(path) })
+  if (project.services.size > BOUNDS.services)
+    throw new ComposeError(`${files[0]}: there are more than ${BOUNDS.services} services; split the project`)
+  const profiles = (project.variables('COMPOSE_PROFILES') ?? '').split(',').map((each) => each.trim())
+  const isChosen = ({ profiles: own }: Service) =>
+    own.length === 0 || profiles.includes('*') || own.some((each) => profiles.includes(each))
+  const services = [...project.services]
+    .map(([name, tree]) => ({ ...readService(name, tree), tree }))
+    .filter(isChosen)
+  const unset = [...project.unset]
+  const errors: ComposeError[] = []
+  for (const service of services) {
+    for (const [name, value] of entriesOf(service.tree, 'environment'))
+      if (value.kind === 'scalar' && value.value === null) project.variables(name)
+    try {
+      for (const each of readEnvFiles(service, project, read)) unset.push(each)
+    } catch (error) {
+      if (!(error instanceof ComposeError)) throw error
+      errors.push(error)
+    }
+  }
+  return { project, services: new Map(services.map((each) => [each.name, each])), unset, errors }
+}
+
+/** A path that a value of the files names, from the folder of the project. */
+export function pathFrom({ scope }: Tree, path: string): string {
+  return tidy(posix.isAbsolute(path) ? path : posix.join(scope?.folder ?? '.', path))
+}
+
+/** Why files cannot be read, without what may be secret. */
+export function remarkOf({ discreet }: ComposeError): Remark {
+  const [, where = '', message = discreet] = /^(.+?:\d+|\S+): (.*)$/s.exec(discreet) ?? []
+  if (/^the variable \w+ is required/.test(message)) return { where, message, remedy: 'set it in .env' }
+  const [, missing] = /^the project has no file "(.*)"$/s.exec(message) ?? []
+  return { where, message, remedy: missing === undefined ? '' : remedyForMissing(missing) }
+}
+
+/** What to do about a file that the project lacks. */
+export function remedyForMissing(path: string): string {
+  return /^([/~$]|[\w+]+:\/\/|git@)/.test(path)
+    ? 'only files with a relative path are shipped: put it beside the Compose file, and name it so'
+    : 'create it, or correct the path'
+}
+
+function* readEnvFiles(service: Service, project: ComposeProject, read: ReadText): Iterable<UnsetVariable> {
+  const own = new Map(
+    [...entriesOf(service.tree, 'environment')].map(([name, tree]) => [name, scalarText(tree)]),
+  )
+  for (const item of itemsOf(fieldOf(service.tree, 'env_file'))) {
+    const name = fieldOf(item, 'path') ?? item
+    const path = pathFrom(item, scalarText(name))
+    const text = read(path)
+    const isOptional = scalarText(fieldOf(item, 'required')) === 'false' && !/^[/~]/.test(scalarText(name))
+    if (text === null && !isOptional) throw missingFile('an env file is missing', name)
+    if (text === null || scalarText(fieldOf(item, 'format')) === 'raw') continue
+    const variables = item.scope?.variables ?? project.variables
+    const file = readEnvFile(path, text, (each) => variables(each) ?? own.get(each))
+    for (const [each, { value }] of file.values) if (!own.has(each)) own.set(each, value)
+    yield* file.unset
+  }
+}
+
+function bounded(readText: ReadText): ReadText {
+  let reads = 0
+  let chars = 0
+  return (path) => {
+    const text = posix.isAbsolute(path) ? null : readText(tidy(path))
+    chars += text?.length ?? 0
+    if (++reads > READS_MAX || chars > CHARS_MAX)
+      throw new ComposeError('the Compose files and env files are too long, or name each other too often')
+    return text
+  }
+}

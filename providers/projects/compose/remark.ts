@@ -1,0 +1,62 @@
+import { shorten } from '../../../runtime/text.ts'
+import type { Tree } from '../../compose/tree.ts'
+import { writtenText } from '../../compose/values.ts'
+
+/** Something that the author of a project's files must know. It holds no value of a variable, and no control character. */
+export interface Remark {
+  /** `file:line`, relative to the folder of the project; only the file, or "", if no line is to blame. */
+  readonly where: string
+  readonly message: string
+  /** What to do about it; "" if there is nothing to do, or the message says it. */
+  readonly remedy: string
+}
+
+const REMARKS_MAX = 100
+const CHARS_MAX = 400
+
+/** What keeps a project from being deployed, and what is only good to know. Each list ends at 100. */
+export class Remarks {
+  readonly refusals: Remark[] = []
+  readonly notes: Remark[] = []
+  readonly #settled = new Set<string>()
+
+  refuse(where: string, message: string, remedy: string): void {
+    this.#add(this.refusals, { where, message, remedy })
+  }
+
+  note(where: string, message: string, remedy = ''): void {
+    this.#add(this.notes, { where, message, remedy })
+  }
+
+  /** Drops later remarks about a line, which would only follow from an earlier one. */
+  settle(where: string): void {
+    this.#settled.add(where)
+  }
+
+  #add(list: Remark[], { where, message, remedy }: Remark): void {
+    if (list.length >= REMARKS_MAX || this.#settled.has(where)) return
+    const remark = { where: printable(where), message: printable(message), remedy: printable(remedy) }
+    if (!list.some((each) => each.where === remark.where && each.message === remark.message))
+      list.push(remark)
+  }
+}
+
+/** A remark as one line. */
+export function remarkLine({ where, message, remedy }: Remark): string {
+  return `${where === '' ? '' : `${where}: `}${message}${remedy === '' ? '' : `; ${remedy}`}`
+}
+
+/** By file, then by line. */
+export function byPlace(a: Remark, b: Remark): number {
+  return a.where.localeCompare(b.where, 'en', { numeric: true })
+}
+
+/** A value for a message: in quotes, and as it was typed, since its variables may be secret. */
+export function quoted(tree: Tree | undefined): string {
+  return `"${shorten(writtenText(tree), 120)}"`
+}
+
+/** Shortens a text, and replaces what would steer a terminal. */
+export function printable(text: string): string {
+  return shorten(text, CHARS_MAX).replace(/[\p{Cc}\p{Cf}]/gu, '?')
+}

@@ -1,0 +1,51 @@
+import type { Tree } from '../../compose/tree.ts'
+import { entriesOf, fieldOf, itemsOf, scalarText } from '../../compose/values.ts'
+import { type Loaded, pathFrom } from './load.ts'
+import { quoted, type Remarks } from './remark.ts'
+import { isExternal, outerName } from './volumes.ts'
+
+/** Where the secrets and configs of the services that run come from. */
+export interface Sourced {
+  /** Names of the cluster's secrets, sorted. */
+  readonly secrets: readonly string[]
+  /** Each with its path from the folder of the project, and the value that names it. */
+  readonly files: readonly { readonly path: string; readonly name: Tree }[]
+}
+
+/** Reads the `secrets` and `configs` that services use, and refuses those that no host could provide. */
+export function secretsOf({ project, services }: Loaded, remarks: Remarks): Sourced {
+  const secrets = new Set<string>()
+  const files: { path: string; name: Tree }[] = []
+  for (const kind of ['secret', 'config']) {
+    const defined = entriesOf(project.root, `${kind}s`)
+    for (const use of [...services.values()].flatMap(({ tree }) => itemsOf(fieldOf(tree, `${kind}s`)))) {
+      const source = fieldOf(use, 'source') ?? use
+      const tree = defined.get(scalarText(source))
+      const what = `the ${kind} ${quoted(source)}`
+      const file = fieldOf(tree, 'file')
+      const variable = fieldOf(tree, 'environment')
+      const ofSwarm = fieldOf(tree, 'driver') ?? fieldOf(tree, 'template_driver')
+      if (tree === undefined) {
+        remarks.refuse(use.where, `${what} is not defined`, `add it below "${kind}s:" at the top of the file`)
+      } else if (ofSwarm !== undefined || (kind === 'config' && isExternal(tree))) {
+        remarks.refuse((ofSwarm ?? tree).where, `${what} needs a swarm`, 'give it a "file:" instead')
+      } else if (isExternal(tree)) {
+        secrets.add(outerName(tree) || scalarText(source))
+      } else if (file !== undefined) {
+        const text = scalarText(file)
+        files.push({ path: pathFrom(tree, text.replace(/^~/, '/~')), name: file })
+      } else if (variable !== undefined) {
+        if ((tree.scope ?? project).variables(scalarText(variable)) === undefined)
+          remarks.refuse(
+            variable.where,
+            `the variable ${quoted(variable)} of ${what} is not set`,
+            'set it in .env',
+          )
+      } else if (fieldOf(tree, 'content') === undefined) {
+        const other = kind === 'secret' ? '"external: true" for a secret of the cluster' : '"content:"'
+        remarks.refuse(tree.where, `${what} has no source`, `give it a "file:", or ${other}`)
+      }
+    }
+  }
+  return { secrets: [...secrets].sort(), files }
+}

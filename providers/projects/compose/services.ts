@@ -1,0 +1,273 @@
+import { isIP } from 'node:net'
+import { formFindings } from '../../compose/form-findings.ts'
+import { entriesOf, fieldOf, itemsOf, scalarText } from '../../compose/values.ts'
+import { isEverywhere } from '../../docker/endpoints.ts'
+import type { ServiceShape } from '../version.ts'
+import type { Loaded, Service } from './load.ts'
+import { quoted, type Remarks } from './remark.ts'
+import { isFixed, lenders } from './shape.ts'
+import { isExternal } from './volumes.ts'
+
+const HOOK = 'the agent starts and stops containers without Compose'
+
+/** Keys of a service that cannot be honoured: why, and what to do. */
+const REFUSED: readonly (readonly [key: string, why: string, remedy: string])[] = [
+  ['provider', 'it runs a program of the host, not a container', 'run that outside the project'],
+  ['models', 'models are not pinned or fetched', 'run the model in a service with an image'],
+  ['use_api_socket', "it would hand on the agent's logins", 'bind /var/run/docker.sock instead'],
+  [
+    'pre_start',
+    HOOK,
+    'make it a service that this one depends on, with "condition: service_completed_successfully"',
+  ],
+  ['post_start', HOOK, 'do it in the entrypoint'],
+  ['pre_stop', HOOK, 'do it when the container gets its stop_signal'],
+  ['deploy.placement', 'only a swarm reads it', 'remove it, and choose hosts with --on'],
+]
+
+/** Keys that change nothing here, and what takes their place. */
+const IGNORED: readonly (readonly [key: string, instead: string])[] = [
+  ['deploy.update_config', 'an update goes from host to host'],
+  ['deploy.rollback_config', 'a version that does not get healthy is rolled back'],
+  ['deploy.endpoint_mode', 'only a swarm reads it'],
+]
+
+/** Refuses what services ask for and cannot get, and notes what will differ from plain Compose. */
+export function checkServices(loaded: Loaded, shapes: readonly ServiceShape[], remarks: Remarks): void {
+  const services = [...loaded.services.values()]
+  const jobs = new Set(shapes.filter(({ isJob }) => isJob).map(({ name }) => name))
+  for (const service of services) {
+    checkImage(service, remarks)
+    checkWishes(service, remarks)
+    checkLabels(service, remarks)
+    checkOthers(service, loaded, remarks)
+    checkNetworks(service, loaded, remarks)
+    for (const { severity, where, message } of formFindings(service.name, service.tree)) {
+      // Unknown keys have a refusal of their own, and quoted values may come from variables.
+      if (severity === 'error' && !message.startsWith('unknown key'))
+        remarks.refuse(
+          where,
+          message.replace(/^(healthcheck\.\w+): .*/s, '$1 is no duration such as 30s'),
+          '',
+        )
+    }
+  }
+  checkPorts(services, remarks)
+  noteRestarts(
+    services.filter(({ name }) => !jobs.has(name)),
+    remarks,
+  )
+  const where = fieldOf(loaded.project.root, 'services')?.where ?? ''
+  if (services.length === 0)
+    remarks.refuse(where, 'every service has a profile, and none is chosen', 'set COMPOSE_PROFILES in .env')
+  else if (services.every(({ name }) => jobs.has(name)))
+    remarks.refuse(
+      where,
+      'every service is a job, so nothing would keep running',
+      'run jobs alone with "docker compose run"',
+    )
+  const idle = [...loaded.project.services].filter(([name]) => !loaded.services.has(name))
+  if (idle[0] !== undefined && services.length > 0) {
+    const names = idle.map(([name]) => `"${name}"`).join(', ')
+    remarks.note(
+      idle[0][1].where,
+      `left out for their profiles: ${names}`,
+      'COMPOSE_PROFILES in .env chooses profiles',
+    )
+  }
+}
+
+function checkImage({ name, image, tree, where }: Service, remarks: Remarks): void {
+  const build = fieldOf(tree, 'build')
+  const named = fieldOf(tree, 'image')
+  if (!/^[a-zA-Z0-9._-]{1,100}$/.test(name))
+    remarks.refuse(
+      where,
+      `"${name}" is no name of a service`,
+      'use up to 100 letters, digits, ".", "_" and "-"',
+    )
+  if (image === '' && build !== undefined) {
+    const remedy =
+      'give it an "image:" too, and build that first: push it, or build it on a host of the cluster'
+    remarks.refuse(build.where, `"${name}" is built, and hosts build nothing`, remedy)
+  } else if (image === '') {
+    if (fieldOf(tree, 'provider') === undefined)
+      remarks.refuse(where, `"${name}" has no image`, 'add "image:"')
+  } else if (
+    image.length > 512 ||
+    !/^[a-zA-Z0-9[][\w.:/@[\]-]*\w[.-]*$|^[a-z0-9]$/.test(image) ||
+    /:[@/]|\/\//.test(image)
+  ) {
+    remarks.refuse(named?.where ?? where, `${quoted(named)} is no name of an image`, 'write NAME or NAME:TAG')
+  } else if (build !== undefined) {
+    remarks.note(build.where, `"${name}" is not built: its image ${quoted(named)} is used as it is`)
+  }
+}
+
+function checkWishes({ name, tree, replicas, containerName, ports, where }: Service, remarks: Remarks): void {
+  for (const [key, why, remedy] of REFUSED) {
+    const found = fieldOf(tree, ...key.split('.'))
+    if (found !== undefined && scalarText(found) !== 'false')
+      remarks.refuse(found.where, `${key} cannot be honoured: ${why}`, remedy)
+  }
+  for (const [key, instead] of IGNORED) {
+    const found = fieldOf(tree, ...key.split('.'))
+    if (found !== undefined) remarks.note(found.where, `${key} has no effect: ${instead}`)
+  }
+  const mode = fieldOf(tree, 'deploy', 'mode')
+  if (mode !== undefined && scalarText(mode) !== 'replicated')
+    remarks.refuse(
+      mode.where,
+      `the mode ${quoted(mode)} needs a swarm`,
+      'remove it; --on n1,n2 runs a copy on each of these hosts',
+    )
+  if (replicas > 1 && (containerName !== '' || ports.some(isFixed))) {
+    const count = fieldOf(tree, 'scale') ?? fieldOf(tree, 'deploy', 'replicas')
+    const message = `several containers of "${name}" cannot have one container_name or one port`
+    remarks.refuse(
+      count?.where ?? where,
+      message,
+      'remove the number; --copies runs a project on several hosts',
+    )
+  }
+}
+
+function checkLabels({ labels, swarmLabels }: Service, remarks: Remarks): void {
+  for (const [label, { where, value }] of labels) {
+    if (label.toLowerCase() === 'constellation.run-once' && !/^(false|no|off|0)$/i.test(value))
+      remarks.refuse(
+        where,
+        `${label} is for containers that you start yourself`,
+        'remove it, and deploy with --once',
+      )
+    if (/^(constellation\.project|com\.docker\.compose)(\.|$)/i.test(label))
+      remarks.refuse(where, `the label "${label}" is set for you`, 'remove it')
+  }
+  const [, lost] = [...swarmLabels].find(([label]) => /^(traefik|constellation)\./i.test(label)) ?? []
+  if (lost !== undefined)
+    remarks.refuse(
+      lost.where,
+      'no container gets deploy.labels, so these would route nothing',
+      'move them to "labels:"',
+    )
+}
+
+function checkOthers(service: Service, { project, services }: Loaded, remarks: Remarks): void {
+  const { name, tree } = service
+  const needed = [...entriesOf(tree, 'depends_on')]
+    .filter(([, wish]) => scalarText(fieldOf(wish, 'required')) !== 'false')
+    .map(([other, { where }]) => [other, where] as const)
+  for (const [other, where] of [
+    ...needed,
+    ...lenders(service).map((each) => [each, service.where] as const),
+  ]) {
+    if (services.has(other) || other.startsWith('container:')) continue
+    const remedy = project.services.has(other)
+      ? 'add its profile to COMPOSE_PROFILES in .env'
+      : 'correct the name'
+    remarks.refuse(where, `"${name}" needs the service "${other}", which does not run`, remedy)
+  }
+  for (const item of itemsOf(fieldOf(tree, 'volumes_from'))) {
+    if (scalarText(item).startsWith('container:'))
+      remarks.refuse(
+        item.where,
+        'the data of a container outside the project are unknown',
+        'name its volumes, as external ones',
+      )
+  }
+  const strangers = [...['network_mode', 'pid', 'ipc'].flatMap((key) => fieldOf(tree, key) ?? [])].filter(
+    (each) => scalarText(each).startsWith('container:'),
+  )
+  for (const each of [...strangers, ...itemsOf(fieldOf(tree, 'external_links'))])
+    remarks.note(
+      each.where,
+      `${quoted(each)} must run on each host of the project`,
+      'choose such hosts with --on',
+    )
+}
+
+function checkNetworks({ tree }: Service, { project }: Loaded, remarks: Remarks): void {
+  const defined = entriesOf(project.root, 'networks')
+  const own = entriesOf(tree, 'networks')
+  const mode = fieldOf(tree, 'network_mode')
+  if (scalarText(mode) !== '' && own.size > 0)
+    remarks.refuse(
+      mode?.where ?? tree.where,
+      'network_mode and networks exclude each other',
+      'remove one of them',
+    )
+  for (const [key, { where }] of own.size > 0 || mode !== undefined ? own : [['default', tree] as const]) {
+    const network = defined.get(key)
+    if (network === undefined) {
+      if (key !== 'default')
+        remarks.refuse(
+          where,
+          `the network "${key}" is not defined`,
+          'add it below "networks:" at the top of the file',
+        )
+    } else if (isExternal(network)) {
+      const remedy =
+        'create it there with "docker network create"; Traefik needs no network in common with a project'
+      remarks.note(
+        network.where,
+        `the external network "${key}" must exist on each host of the project`,
+        remedy,
+      )
+    } else if (scalarText(fieldOf(network, 'driver')) === 'overlay') {
+      remarks.refuse(
+        network.where,
+        `the overlay network "${key}" needs a swarm`,
+        'remove its driver: all services of a copy run on one host',
+      )
+    }
+  }
+}
+
+function checkPorts(services: readonly Service[], remarks: Remarks): void {
+  const taken = new Map<string, { readonly name: string; readonly hostIp: string }[]>()
+  for (const { name, ports, problems, replicas } of services) {
+    for (const { where } of problems.filter(({ message }) => !message.includes('is left out')))
+      remarks.refuse(
+        where,
+        'this is no port',
+        'write PORT, HOST_PORT:PORT or ADDRESS:HOST_PORT:PORT, perhaps with /udp',
+      )
+    for (const { hostIp, where } of ports) {
+      if (isIP(hostIp) !== 0 && !isEverywhere(hostIp) && !/^(127\.|::1$)/.test(hostIp))
+        remarks.note(
+          where,
+          'this port is bound to an address that only one host may have',
+          'choose that host with --on',
+        )
+    }
+    for (const { published, protocol, hostIp, where } of replicas > 0 ? ports.filter(isFixed) : []) {
+      const others = taken.get(`${published}/${protocol}`) ?? []
+      const other = others.find(
+        (each) =>
+          each.name !== name && (isEverywhere(each.hostIp) || isEverywhere(hostIp) || each.hostIp === hostIp),
+      )
+      if (other !== undefined)
+        remarks.refuse(where, `"${other.name}" publishes this port too`, 'choose another port')
+      taken.set(`${published}/${protocol}`, [...others, { name, hostIp }])
+    }
+  }
+}
+
+function noteRestarts(services: readonly Service[], remarks: Remarks): void {
+  const policies = services.flatMap(({ name, tree }) => {
+    const policy = fieldOf(tree, 'deploy', 'restart_policy') ?? fieldOf(tree, 'restart')
+    return policy === undefined
+      ? []
+      : [{ name, where: policy.where, text: scalarText(fieldOf(policy, 'condition') ?? policy) }]
+  })
+  const mayEnd = policies.filter(({ text }) => /^(no|none|false|on-failure.*)$/.test(text))
+  for (const { name, where } of mayEnd)
+    remarks.note(
+      where,
+      `the agent starts "${name}" again whenever it ends`,
+      'if it is meant to end, list it in x-constellation.jobs',
+    )
+  const first = policies.find((each) => !mayEnd.includes(each))
+  if (first !== undefined)
+    remarks.note(first.where, 'the agent restarts the containers, in place of their restart policies')
+}

@@ -1,0 +1,144 @@
+import type { ComposePort } from '../../compose/ports.ts'
+import { entriesOf, fieldOf, itemsOf, scalarText } from '../../compose/values.ts'
+import { isBehindTraefik } from '../../docker/labels.ts'
+import type { ServiceShape } from '../version.ts'
+import type { ProjectData } from './data.ts'
+import type { Loaded, Service } from './load.ts'
+import { pathBelow } from './mounts.ts'
+import { quoted, type Remarks } from './remark.ts'
+import type { Volume } from './volumes.ts'
+
+/** Why two containers of a service cannot run on one host, and what would let them. */
+interface Obstacle {
+  readonly where: string
+  readonly reason: string
+  readonly remedy: string
+}
+
+/** What the shape of a service depends on. */
+interface Context {
+  readonly loaded: Loaded
+  readonly volumes: readonly Volume[]
+  readonly data: ProjectData
+}
+
+/** A longer range of ports is listed as one. */
+const PORTS_LISTED_MAX = 32
+const NAMESPACES = ['network_mode', 'pid', 'ipc']
+
+/** The shapes of the services that run, in the order of the files. */
+export function shapesOf(context: Context, remarks: Remarks): readonly ServiceShape[] {
+  const jobs = jobsOf(context.loaded, remarks)
+  return [...context.loaded.services.values()].map((service) => {
+    const { name, image, labels } = service
+    const ports = fixedPorts(service)
+    const obstacles = [...obstaclesOf(service, ports, context)]
+    const isRouted = isBehindTraefik(
+      Object.fromEntries([...labels].map(([label, { value }]) => [label, value])),
+    )
+    // Advice helps only if following it is enough.
+    if (isRouted && obstacles.every(({ remedy }) => remedy !== '')) {
+      for (const { where, reason, remedy } of obstacles)
+        remarks.note(where, `an update stops "${name}" before it starts the new one, since ${reason}`, remedy)
+    }
+    return { name, image, stopsFirst: obstacles[0]?.reason ?? null, isRouted, isJob: jobs.has(name), ports }
+  })
+}
+
+function jobsOf({ project, services }: Loaded, remarks: Remarks): ReadonlySet<string> {
+  const jobs = new Set<string>()
+  for (const { tree } of services.values()) {
+    for (const [name, wish] of entriesOf(tree, 'depends_on'))
+      if (scalarText(fieldOf(wish, 'condition')) === 'service_completed_successfully') jobs.add(name)
+  }
+  for (const entry of itemsOf(fieldOf(project.root, 'x-constellation', 'jobs'))) {
+    jobs.add(scalarText(entry))
+    if (!project.services.has(scalarText(entry)))
+      remarks.refuse(entry.where, `there is no service ${quoted(entry)}`, 'list names of services')
+  }
+  return jobs
+}
+
+/** The lasting reasons come first. */
+function* obstaclesOf(
+  service: Service,
+  ports: readonly string[],
+  { loaded, volumes, data }: Context,
+): Iterable<Obstacle> {
+  const { name, tree } = service
+  const lasting = (reason: string): Obstacle => ({ where: service.where, reason, remedy: '' })
+  for (const volume of volumes.filter((each) => each.service === name && !each.isReadOnly)) {
+    const item = data.itemOf.get(volume)
+    const isItsOwn = item?.scope === 'disposable' && item.key.startsWith('anonymous:')
+    if (item !== undefined && !isItsOwn) yield lasting(`it writes to the volume ${volume.shown}`)
+    if (volume.type === 'bind' && pathBelow('/dev', volume.source) !== null && volume.source !== '/dev/shm')
+      yield lasting('it uses a device of the host')
+  }
+  if (itemsOf(fieldOf(tree, 'devices')).length > 0) yield lasting('it uses a device of the host')
+  if (service.networkMode === 'host') yield lasting('it uses the network of the host')
+  if (lenders(service).length > 0) yield lasting('it shares a namespace or the volumes of another container')
+  const borrower = [...loaded.services.values()].find((each) => lenders(each).includes(name))
+  if (borrower !== undefined) yield lasting(`"${borrower.name}" shares its namespace or its volumes`)
+  const addresses = [tree, ...entriesOf(tree, 'networks').values()].flatMap((each) =>
+    ['ipv4_address', 'ipv6_address', 'mac_address'].flatMap((key) => fieldOf(each, key) ?? []),
+  )
+  for (const { where } of addresses.slice(0, 1))
+    yield {
+      where,
+      reason: 'it has a fixed address',
+      remedy: 'remove the address: others find it by its name',
+    }
+  if (ports[0] !== undefined) {
+    const port = service.ports.find(isFixed)
+    const remedy = `name only the container's port, as in "${port?.target ?? 80}": Traefik follows the one that Docker chooses`
+    yield {
+      where: port?.where ?? service.where,
+      reason: `it publishes port ${ports[0].replace('/tcp', '')}`,
+      remedy,
+    }
+  }
+  if (service.containerName !== '') {
+    const where = fieldOf(tree, 'container_name')?.where ?? service.where
+    yield {
+      where,
+      reason: 'it has a container_name',
+      remedy: 'remove that: others find it by the name of the service',
+    }
+  }
+}
+
+/** The services, and as `container:NAME` the other containers, whose namespaces or volumes a service uses. */
+export function lenders({ tree }: Service): readonly string[] {
+  const namespaces = NAMESPACES.map((key) => scalarText(fieldOf(tree, key))).filter((text) =>
+    /^(service|container):/.test(text),
+  )
+  const volumes = itemsOf(fieldOf(tree, 'volumes_from')).map((item) =>
+    scalarText(item).replace(/:r[ow]$/, ''),
+  )
+  return [...namespaces, ...volumes].map((text) => text.replace(/^service:/, ''))
+}
+
+/** Such as `8080/tcp`, or `49152-65535/udp` for a long range. */
+function fixedPorts({ ports, tree, networkMode }: Service): readonly string[] {
+  // Docker ignores the ports of such a container, but they tell which ones its program takes.
+  const taken =
+    networkMode === 'host'
+      ? ports.map((port) => ({ ...port, published: port.target }))
+      : ports.filter(isFixed)
+  const listed = [...Map.groupBy(taken, ({ where, protocol }) => `${where}/${protocol}`).values()].flatMap(
+    (range) =>
+      range.length > PORTS_LISTED_MAX
+        ? [`${range[0]?.published}-${range.at(-1)?.published}/${range[0]?.protocol}`]
+        : range.map(({ published, protocol }) => `${published}/${protocol}`),
+  )
+  const vast = itemsOf(fieldOf(tree, 'ports')).flatMap((item) => {
+    const [, first, last, protocol = 'tcp'] = /(\d+)-(\d+):\d+-\d+(?:\/(\w+))?$/.exec(scalarText(item)) ?? []
+    return Number(last) - Number(first) >= PORTS_LISTED_MAX ? [`${first}-${last}/${protocol}`] : []
+  })
+  return [...new Set([...listed, ...vast])]
+}
+
+/** Whether Docker has no choice of the host's port. */
+export function isFixed({ published, publishedLast }: ComposePort): boolean {
+  return published !== null && published === publishedLast
+}

@@ -1,0 +1,100 @@
+import { posix } from 'node:path'
+import { scalarText } from '../../compose/values.ts'
+import { foldersAbove, type Sources } from './bounds.ts'
+import { remedyForMissing } from './load.ts'
+import { inFolders, isOutside, tidy } from './mounts.ts'
+import { quoted, type Remarks } from './remark.ts'
+import type { Sourced } from './secrets.ts'
+import { isRelative, type Volume } from './volumes.ts'
+
+/** The files of a bundle, by their paths from the folder of the project. */
+export class Shipped {
+  readonly #home: string
+  readonly #files: ReadonlyMap<string, string>
+  readonly #folders: ReadonlySet<string>
+
+  constructor({ composeFiles, files }: Sources) {
+    this.#home = posix.dirname(composeFiles[0] ?? '')
+    this.#files = new Map(files.map(({ path, base64 }) => [path, base64]))
+    this.#folders = new Set(['.', ...files.flatMap(({ path }) => foldersAbove(path))])
+  }
+
+  /** The way from the folder of the project to a file of the bundle. */
+  pathTo(file: string): string {
+    return posix.relative(`/${this.#home}`, `/${file}`)
+  }
+
+  isFile(path: string): boolean {
+    return this.#files.has(this.#inBundle(path))
+  }
+
+  /** Whether it is a file or a folder. */
+  has(path: string): boolean {
+    return this.isFile(path) || this.#folders.has(this.#inBundle(path))
+  }
+
+  bytes(path: string): Buffer | null {
+    const base64 = this.#files.get(this.#inBundle(path))
+    return base64 === undefined ? null : Buffer.from(base64, 'base64')
+  }
+
+  #inBundle(path: string): string {
+    return posix.isAbsolute(path) ? path : tidy(posix.join(this.#home, path))
+  }
+}
+
+/** Docker makes a folder of a source that is missing, which is never what such a name asks for. */
+const NAME_OF_A_FILE =
+  /(\w\.(ya?ml|json|toml|ini|conf|cnf|cfg|xml|properties|sql|sh|js|py|php|rb|html|txt|pem|crt|key|db|sqlite3?|log|template)|\.env|\b[A-Z][a-z]+file)$/
+/** Programs keep their state in such files. */
+const NAME_OF_STATE = /(\.(db|sqlite3?|rdb|log)|\bacme\.json)$/
+
+/** Refuses what the files name and the bundle lacks, and says what becomes of writes. @param folders those that are data */
+export function checkShipped(
+  shipped: Shipped,
+  {
+    volumes,
+    folders,
+    files,
+  }: { volumes: readonly Volume[]; folders: readonly Volume[]; files: Sourced['files'] },
+  remarks: Remarks,
+): void {
+  for (const { path, name } of files) {
+    if (!shipped.has(path))
+      remarks.refuse(
+        name.where,
+        `the project has no file ${quoted(name)}`,
+        remedyForMissing(scalarText(name)),
+      )
+  }
+  for (const { source, where, shown, isFolder } of folders) {
+    if (!isFolder && NAME_OF_A_FILE.test(source)) {
+      const remedy = 'create it; if you mean a folder for data, end its name with /'
+      remarks.refuse(where, `the project has no file for ${shown}`, remedy)
+    } else if (isOutside(source)) {
+      const remedy =
+        'use a named volume, a folder within the project or an absolute path; or add :ro to ship its files'
+      remarks.refuse(where, `${shown} keeps data outside the folder of the project`, remedy)
+    }
+  }
+  const data = folders.map(({ source }) => source)
+  for (const volume of volumes.filter((each) => isRelative(each) && inFolders(each.source, data) === null)) {
+    const { source, where, shown } = volume
+    if (!shipped.has(source)) {
+      remarks.refuse(where, `the project has no file or folder for ${shown}`, remedyForMissing(source))
+    } else if (!volume.isReadOnly) checkWritable(volume, shipped.bytes(source), remarks)
+  }
+}
+
+function checkWritable({ source, where, shown }: Volume, bytes: Buffer | null, remarks: Remarks): void {
+  const remedy = 'to keep them, use a volume for its folder; if there are none, add :ro'
+  const isState =
+    bytes?.length === 0 || NAME_OF_STATE.test(source) || bytes?.toString('latin1', 0, 13) === 'SQLite format'
+  if (isState)
+    remarks.refuse(
+      where,
+      `${shown} looks like a file for data, and writes to a shipped file are lost`,
+      remedy,
+    )
+  else remarks.note(where, `${shown} is a shipped file: writes to it are lost`, remedy)
+}

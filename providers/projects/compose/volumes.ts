@@ -1,0 +1,125 @@
+import { posix } from 'node:path'
+import type { Variables } from '../../compose/interpolate.ts'
+import type { Tree } from '../../compose/tree.ts'
+import { fieldOf, itemsOf, scalarText } from '../../compose/values.ts'
+import { type Loaded, pathFrom } from './load.ts'
+import { type Mount, pathBelow, tidy } from './mounts.ts'
+import { quoted, type Remarks } from './remark.ts'
+import { WRITE_IN_FULL } from './variables.ts'
+
+/** An entry of a service's `volumes`. The source of a bind is tidy, and absolute or relative to the folder of the project. */
+export interface Volume extends Mount {
+  readonly isReadOnly: boolean
+  /** Its source ends with a slash. */
+  readonly isFolder: boolean
+  readonly where: string
+  /** For messages. */
+  readonly shown: string
+}
+
+const TYPES = new Set(['bind', 'volume', 'tmpfs'])
+
+/** The volumes of all services that run. Refuses the entries that are none, and leaves them out. */
+export function volumesOf({ project, services }: Loaded, remarks: Remarks): readonly Volume[] {
+  return [...services.values()].flatMap(({ name, tree }) => {
+    const items = itemsOf(fieldOf(tree, 'volumes'))
+    const read = items.flatMap((item) => readVolume(name, item, project.variables, remarks) ?? [])
+    // A later file replaces the entry with the same target.
+    return [...new Map(read.map((volume) => [volume.target, volume])).values()]
+  })
+}
+
+/** Whether it binds a file or a folder by a relative path. */
+export function isRelative({ type, source }: Volume): boolean {
+  return type === 'bind' && !posix.isAbsolute(source)
+}
+
+/**
+ * The relative folders that are data, none within another: those bound writable, and those whose readers would miss what is written
+ * below them.
+ */
+export function dataFolders(
+  volumes: readonly Volume[],
+  isFile: (path: string) => boolean,
+): readonly Volume[] {
+  const folders = volumes.filter((volume) => isRelative(volume) && !isFile(volume.source))
+  const written = folders.filter(({ isReadOnly }) => !isReadOnly)
+  const misses = (outer: Volume, { source }: Volume) => {
+    const way = pathBelow(outer.source, source)
+    if (way === null) return false
+    const target = posix.join(outer.target, way)
+    return !written.some(
+      (each) => each.service === outer.service && each.source === source && each.target === target,
+    )
+  }
+  const data = [
+    ...written,
+    ...folders.filter((outer) => outer.isReadOnly && written.some((each) => misses(outer, each))),
+  ]
+  const distinct = [...Map.groupBy(data, ({ source }) => source).values()].flatMap((same) => same.slice(0, 1))
+  return distinct.filter((inner) => !distinct.some((outer) => pathBelow(outer.source, inner.source)))
+}
+
+/** A path with the caller's home folder in place of `~`; null if that is not known. */
+export function withHome(path: string, variables: Variables): string | null {
+  if (!path.startsWith('~')) return path
+  const home = variables('HOME') ?? ''
+  return /^~(\/|$)/.test(path) && posix.isAbsolute(home) ? posix.join(home, path.slice(1)) : null
+}
+
+function readVolume(service: string, item: Tree, variables: Variables, remarks: Remarks): Volume | null {
+  const { where } = item
+  const shown = quoted(fieldOf(item, 'source') ?? fieldOf(item, 'target') ?? item)
+  const refuse = (message: string, remedy: string) => {
+    remarks.refuse(where, `the volume ${shown} ${message}`, remedy)
+    return null
+  }
+  const read = item.kind === 'map' ? readLong(item) : readShort(scalarText(item))
+  if (read === null) return refuse('cannot be read', 'write SOURCE:/TARGET, or SOURCE:/TARGET:ro')
+  const { type, target, isReadOnly } = read
+  if (!TYPES.has(type)) return refuse('has no type that projects know', 'write "type: bind", volume or tmpfs')
+  if (!posix.isAbsolute(target))
+    return refuse('has no absolute path in the container', 'begin its target with /')
+  const common = { service, type, target: tidy(target), isReadOnly, where, shown }
+  if (type !== 'bind') return { ...common, source: read.source, isFolder: true }
+  if (read.source === '') return refuse('has no source', 'name a path')
+  const source = withHome(read.source, variables)
+  if (source === null) return refuse('lies in a home folder that is not known', WRITE_IN_FULL)
+  return { ...common, source: pathFrom(item, source), isFolder: source.endsWith('/') }
+}
+
+type Entry = Pick<Volume, 'type' | 'source' | 'target' | 'isReadOnly'>
+
+function readShort(text: string): Entry | null {
+  const parts = text.split(':')
+  if (parts.length > 3 || parts.includes('')) return null
+  const [source = '', target = '', options = ''] = parts.length === 1 ? ['', text] : parts
+  const isReadOnly = options.split(',').findLast((each) => each === 'ro' || each === 'rw') === 'ro'
+  return { type: /^[./~]/.test(source) ? 'bind' : 'volume', source, target, isReadOnly }
+}
+
+function readLong(item: Tree): Entry {
+  const text = (key: string) => scalarText(fieldOf(item, key))
+  return {
+    type: text('type'),
+    source: text('source'),
+    target: text('target'),
+    isReadOnly: isTrue(fieldOf(item, 'read_only')),
+  }
+}
+
+/** Compose also takes the words of YAML 1.1. */
+export function isTrue(tree: Tree | undefined): boolean {
+  return /^(true|yes|y|on)$/i.test(scalarText(tree))
+}
+
+/** Whether a volume, a network, a secret or a config is made by somebody else. */
+export function isExternal(tree: Tree | undefined): boolean {
+  const external = fieldOf(tree, 'external')
+  return isTrue(external) || external?.kind === 'map'
+}
+
+/** The name that the file gives such a thing outside the project; "" if it gives none. */
+export function outerName(tree: Tree | undefined): string {
+  return scalarText(fieldOf(tree, 'name') ?? fieldOf(tree, 'external', 'name'))
+}
