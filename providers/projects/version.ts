@@ -69,9 +69,11 @@ export interface Shape {
 
 /** An image that is the same on every host. */
 export interface PinnedImage {
-  /** What Compose gets: `NAME@sha256:…`, or a tag of ours for an image that no registry has. */
+  /** What Compose gets: a tag of ours, the same for the same content. Unlike a digest it survives a copy between hosts. */
   readonly reference: string
-  /** Such as `linux/amd64`. */
+  /** For an image of a registry: `sha256:…`, of its index if it has several platforms. */
+  readonly digest?: string
+  /** Such as `linux/amd64`, without a variant. Empty if the registry does not say. */
   readonly platforms: readonly string[]
   /** For an image that no registry has: the node that had it first. */
   readonly origin?: string

@@ -66,6 +66,7 @@ const BundleSchema = typed<Bundle>(
 const PinnedImage = Type.Object(
   {
     reference: text('What the hosts run'),
+    digest: Type.Optional(text('Of an image that a registry has')),
     platforms: Names,
     origin: Type.Optional(text('The node that has an image that no registry has')),
   },

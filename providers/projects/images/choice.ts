@@ -1,0 +1,140 @@
+import type { PinnedImage } from '../version.ts'
+import { type ImageName, ourTag } from './names.ts'
+import type { RegistryAnswer } from './registry-answer.ts'
+
+/** An image that a host has. */
+export interface Holding {
+  readonly node: string
+  /** As in `LocalImage`. */
+  readonly content: string
+  readonly platform: string
+  readonly createdMs: number
+  /** It was built or tagged there, and the registry of its name has not seen it. */
+  readonly isBuilt: boolean
+}
+
+/** What is known about one name in a Compose file. */
+export interface Evidence {
+  readonly name: ImageName
+  /** The node that deploys. */
+  readonly node: string
+  /** Null if nobody has waited for it, because a built image goes first anyway. */
+  readonly registry: RegistryAnswer | null
+  readonly hasLogin: boolean
+  /** What hosts have under that name. */
+  readonly named: readonly Holding[]
+  /** What the name means in the newest version. */
+  readonly previous: PinnedImage | null
+  /** That image, if a host still has it. */
+  readonly kept: Holding | null
+  /** The hosts that could not be asked. */
+  readonly silent: readonly string[]
+}
+
+/** An image with a line for the plan, or why there is none. */
+export type Choice =
+  | { readonly image: PinnedImage; readonly text: string }
+  | { readonly message: string; readonly remedy: string }
+
+type Failure = Exclude<RegistryAnswer, { kind: 'found' }>
+
+/**
+ * The image that goes before the registry's: one that was built on the deploying host, as with Compose, or on the host that the
+ * project's image has come from so far. Otherwise whoever owns that name in a registry could replace a user's own image.
+ */
+export function builtFirst({ node, named, previous, kept }: Omit<Evidence, 'registry'>): Holding | null {
+  const builtOn = (host?: string) => named.find((each) => each.node === host && each.isBuilt)
+  const own = builtOn(node)
+  if (own !== undefined) return own
+  const origin = builtOn(previous?.origin)
+  if (origin === undefined) return null
+  const newest = newestOf(named.filter(({ isBuilt }) => isBuilt))
+  return newest !== null && newest.createdMs > (kept ?? origin).createdMs ? newest : origin
+}
+
+/** Decides which image a name means. */
+export function choose(evidence: Evidence): Choice {
+  const { name, registry, named, previous, kept, silent } = evidence
+  const built = builtFirst(evidence)
+  if (built !== null) return fromHost(evidence, built)
+  if (registry === null) throw new Error('the registry must be asked unless a built image goes first')
+  if (previous?.origin !== undefined && kept !== null && silent.includes(previous.origin)) {
+    const isRebuilt = named.some((each) => each.isBuilt && each.createdMs > kept.createdMs)
+    if (!isRebuilt || registry.kind === 'found')
+      return { image: previous, text: `as before, since ${previous.origin}, which had it, does not answer` }
+  }
+  if (registry.kind !== 'found') return withoutRegistry(evidence, registry)
+  const { digest, platforms } = registry
+  const other = named.find(({ isBuilt }) => isBuilt)
+  const hint = other ? `; ${other.node} has built one of that name: deploy there to use it` : ''
+  return {
+    image: { reference: ourTag(name, digest), digest, platforms },
+    text: `from ${name.registry}, ${digest.slice(0, 19)}${hint}`,
+  }
+}
+
+function withoutRegistry(evidence: Evidence, registry: Failure): Choice {
+  const { node, previous, kept } = evidence
+  if (registry.kind === 'wrong-login') return refusal(evidence, registry)
+  // What a host once pulled from a registry that now says no is probably outdated, and a login would get the right one.
+  const isDenied = registry.kind === 'denied'
+  const named = evidence.named.filter(({ isBuilt }) => isBuilt || !isDenied)
+  if (isDenied && previous?.digest !== undefined) return refusal(evidence, registry)
+  const best = named.find((each) => each.node === node) ?? newestOf(named)
+  const isKeptBetter =
+    kept !== null && (best?.content === kept.content || (best?.createdMs ?? -1) < kept.createdMs)
+  if (previous !== null && isKeptBetter)
+    return { image: previous, text: `as before, since ${said(evidence, registry)}` }
+  return best === null ? refusal(evidence, registry) : fromHost(evidence, best)
+}
+
+function fromHost(evidence: Evidence, { node, content, platform, createdMs }: Holding): Choice {
+  const { name, registry, named } = evidence
+  const made =
+    createdMs > 0 ? `, built ${new Date(createdMs).toISOString().slice(0, 16).replace('T', ' ')} UTC` : ''
+  const others = named.filter((each) => each.content !== content).map((each) => each.node)
+  const reference = ourTag(name, content)
+  let why = `${name.registry} did not answer at once, and a built image goes first`
+  if (registry?.kind === 'found')
+    why = `${name.registry} has one too: "docker pull" it on ${node} to use that`
+  else if (registry !== null) why = said(evidence, registry)
+  return {
+    image: { reference, platforms: [platform], origin: node },
+    text: [
+      `from the host ${node}${made}`,
+      why,
+      ...(others.length > 0 ? [`another of that name is on ${others.slice(0, 5).join(', ')}`] : []),
+    ].join('; '),
+  }
+}
+
+function said({ name: { registry }, hasLogin }: Evidence, { kind, reason }: Failure): string {
+  return {
+    missing: `${registry} has no such image`,
+    denied: `${registry} has no such image, or keeps it from ${hasLogin ? 'your login' : 'those without a login'}`,
+    'wrong-login': `${registry} refuses your login (${reason})`,
+    unreachable: `${registry} cannot be reached (${reason})`,
+  }[kind]
+}
+
+function refusal(evidence: Evidence, registry: Failure): Choice {
+  const { name, named, silent } = evidence
+  const login = `"docker login ${name.registry}"`
+  const build = 'build or load it on a host that runs projects'
+  const remedy = {
+    missing: `Correct the name, push the image, or ${build}.`,
+    denied: `Run ${login} if it is private. Otherwise correct the name, or ${build}.`,
+    'wrong-login': `Run ${login}, or "docker logout ${name.registry}" if the image is public or your own.`,
+    unreachable: `Try again later, or ${build}.`,
+  }[registry.kind]
+  const [holder] = named
+  let hosts = silent.length > 0 ? `, and ${silent.slice(0, 5).join(', ')} did not answer` : ''
+  if (holder !== undefined) hosts = `; the one on ${holder.node} may be outdated, so it is not used`
+  else if (evidence.kept === null && registry.kind !== 'wrong-login') hosts = `; no host has it${hosts}`
+  return { message: `${said(evidence, registry)}${hosts}`, remedy }
+}
+
+/** Of equals, the first. */
+function newestOf(holdings: readonly Holding[]): Holding | null {
+  return holdings.toSorted((a, b) => b.createdMs - a.createdMs)[0] ?? null
+}

@@ -1,0 +1,154 @@
+import type { Readable } from 'node:stream'
+import { promisify } from 'node:util'
+import type { DialOptions } from 'docker-modem'
+import { DockerRefusal } from '../../../discovery/health/probes/docker-refusal.ts'
+import { messageOf } from '../../../runtime/errors.ts'
+import { fieldsOf, parseJson } from '../../../runtime/json.ts'
+import type { DockerEngine } from '../../docker/docker-engine.ts'
+import { DockerError } from '../../docker/errors.ts'
+import { LineSplitter } from '../../docker/events.ts'
+import type { Login } from '../version.ts'
+import { type LocalImage, readImage, textsOf } from './local-image.ts'
+import { authOf, type RegistryAnswer, readDistribution, readFailure, reasonOf } from './registry-answer.ts'
+
+/** One line of what an engine prints while it pulls or loads. */
+export type ProgressLine = Readonly<Record<string, unknown>>
+
+type Request = Pick<DialOptions, 'method' | 'path' | 'options' | 'authconfig' | 'file' | 'isStream'>
+
+/** Deleting many layers takes long on a slow disk. */
+const REMOVE_MS = 120_000
+
+/** The images of an engine. Names must have passed `parseName`. All calls throw DockerError. */
+export class EngineImages {
+  readonly #engine: Pick<DockerEngine, 'use'>
+
+  constructor(engine: Pick<DockerEngine, 'use'>) {
+    this.#engine = engine
+  }
+
+  /** Of the engine, such as `linux/amd64`. */
+  async platform(signal: AbortSignal): Promise<string> {
+    const { Os, Arch } = fieldsOf(await this.#ask({ method: 'GET', path: '/version' }, signal))
+    return `${Os}/${Arch}`
+  }
+
+  /** By name or id; null if the engine has none. */
+  async inspect(name: string, signal: AbortSignal): Promise<LocalImage | null> {
+    try {
+      return readImage(await this.#ask({ method: 'GET', path: `/images/${name}/json` }, signal))
+    } catch (error) {
+      if (refusalIn(error)?.status === 404) return null
+      throw error
+    }
+  }
+
+  /** The newest first. */
+  async list(signal: AbortSignal): Promise<readonly Pick<LocalImage, 'id' | 'tags'>[]> {
+    const all = await this.#list('/images/json', signal)
+    return all.map(({ Id, RepoTags }) => ({ id: String(Id), tags: textsOf(RepoTags) }))
+  }
+
+  /** The names by which containers, also stopped ones, know their images. */
+  async inUse(signal: AbortSignal): Promise<ReadonlySet<string>> {
+    const all = await this.#list('/containers/json?', signal, { all: true })
+    return new Set(all.map(({ Image }) => String(Image)))
+  }
+
+  /** Asks the registry of a name, and pulls nothing. @throws only the reason of the signal */
+  async lookUp(
+    name: string,
+    login: Login | null,
+    timeoutMs: number,
+    signal: AbortSignal,
+  ): Promise<RegistryAnswer> {
+    const request = { method: 'GET', path: `/distribution/${name}/json`, authconfig: authOf(login) }
+    try {
+      return readDistribution(await this.#ask(request, signal, timeoutMs))
+    } catch (error) {
+      signal.throwIfAborted()
+      const refusal = refusalIn(error)
+      if (refusal !== null) return readFailure(refusal.message, login)
+      const isLate = error instanceof DockerError && error.code === 'DKR_TIMEOUT'
+      const reason = isLate ? `no answer within ${timeoutMs / 1000} s` : reasonOf(messageOf(error), login)
+      return { kind: 'unreachable', reason }
+    }
+  }
+
+  /** Only the signal limits its time. */
+  pull(
+    name: string,
+    login: Login | null,
+    onLine: (line: ProgressLine) => void,
+    signal: AbortSignal,
+  ): Promise<void> {
+    const options = { _query: { fromImage: name }, _body: {} }
+    const request = { method: 'POST', path: '/images/create?', options, authconfig: authOf(login) }
+    return this.#follow(request, onLine, signal)
+  }
+
+  /** The image as a tar file. Only the signal limits its time. */
+  async save(name: string, signal: AbortSignal): Promise<Readable> {
+    const request = { method: 'GET', path: `/images/${name}/get`, isStream: true }
+    return (await this.#ask(request, signal, Infinity)) as Readable
+  }
+
+  /** Takes what `save` gives. Only the signal limits its time. */
+  load(file: Readable, signal: AbortSignal): Promise<void> {
+    return this.#follow({ method: 'POST', path: '/images/load', file }, () => {}, signal)
+  }
+
+  /** @param name has a tag */
+  async tag(id: string, name: string, signal: AbortSignal): Promise<void> {
+    const colon = name.lastIndexOf(':')
+    const options = { _query: { repo: name.slice(0, colon), tag: name.slice(colon + 1) }, _body: {} }
+    await this.#ask({ method: 'POST', path: `/images/${id}/tag?`, options }, signal)
+  }
+
+  /** Takes a name away, and with the last name the image. False if a container needs it. */
+  async remove(name: string, signal: AbortSignal): Promise<boolean> {
+    try {
+      await this.#ask({ method: 'DELETE', path: `/images/${name}` }, signal, REMOVE_MS)
+      return true
+    } catch (error) {
+      const status = refusalIn(error)?.status
+      if (status === 404 || status === 409) return status === 404
+      throw error
+    }
+  }
+
+  async #list(path: string, signal: AbortSignal, options?: object): Promise<readonly ProgressLine[]> {
+    const answer = await this.#ask({ method: 'GET', path, options }, signal)
+    if (Array.isArray(answer)) return answer.map(fieldsOf)
+    throw new DockerError('DKR_GARBLED', 'the engine answered with something else than a list')
+  }
+
+  /** Once the engine has begun to answer, it tells of a failure in a line, under status 200. */
+  async #follow(request: Request, onLine: (line: ProgressLine) => void, signal: AbortSignal): Promise<void> {
+    const stream = (await this.#ask({ ...request, isStream: true }, signal, Infinity)) as Readable
+    const splitter = new LineSplitter()
+    const read = async (): Promise<void> => {
+      for await (const chunk of stream)
+        for (const line of splitter.push(chunk).map((text) => fieldsOf(parseJson(text)))) {
+          const error = fieldsOf(line.errorDetail).message ?? line.error
+          if (error !== undefined) throw new DockerError('DKR_REFUSED', String(error))
+          onLine(line)
+        }
+    }
+    await this.#engine.use(signal, read, Infinity)
+  }
+
+  /** dockerode passes no signal on for most calls about images, so this uses its transport. */
+  #ask(request: Request, signal: AbortSignal, timeoutMs?: number): Promise<unknown> {
+    return this.#engine.use(
+      signal,
+      ({ modem }, abortSignal) => promisify(modem.dial).call(modem, { ...request, abortSignal }),
+      timeoutMs,
+    )
+  }
+}
+
+/** The engine's own words and status, if it has refused a call. */
+export function refusalIn(error: unknown): DockerRefusal | null {
+  return error instanceof DockerError && error.cause instanceof DockerRefusal ? error.cause : null
+}

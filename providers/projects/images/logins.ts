@@ -1,0 +1,138 @@
+import { execFile } from 'node:child_process'
+import { homedir } from 'node:os'
+import { join } from 'node:path'
+import { messageOf } from '../../../runtime/errors.ts'
+import { fieldsOf, isObject, parseJson } from '../../../runtime/json.ts'
+import { outputOf } from '../../../runtime/program.ts'
+import { readIfThere } from '../../../runtime/read.ts'
+import type { Login } from '../version.ts'
+import { DOCKER_HUB, parseName, registryOf } from './names.ts'
+import { IDENTITY_TOKEN } from './registry-answer.ts'
+
+/** The caller's logins, and what kept others from being read. The warnings hold no secret. */
+export interface Logins {
+  readonly logins: readonly Login[]
+  readonly warnings: readonly string[]
+}
+
+type Environment = Readonly<Record<string, string | undefined>>
+
+/** Someone who may have run `docker login`. */
+interface Account {
+  /** Where Docker keeps config.json. */
+  readonly folder: string
+  /** How the credential helpers that the file names are run. */
+  readonly helpers: { readonly env: Environment; readonly uid?: number; readonly gid?: number }
+}
+
+/** The name under which Docker stores the login of Docker Hub. */
+const HUB_KEY = 'https://index.docker.io/v1/'
+/** A helper may ask for the passphrase of a key ring. */
+const HELPER_MS = 60_000
+const HELPER_BYTES_MAX = 64 * 1024
+
+/**
+ * The logins of the caller for the registries of these images, and for no others. Under sudo, those of the user who called sudo
+ * go before root's. Never rejects.
+ */
+export async function loginsFor(images: readonly string[], env: Environment): Promise<Logins> {
+  const registries = new Set(images.flatMap((image) => parseName(image)?.registry ?? []))
+  const logins: Login[] = []
+  const warnings: string[] = []
+  for (const account of await accountsOf(env)) {
+    if (registries.size === 0) break
+    const config = await configOf(account).catch((error: unknown) => void warnings.push(messageOf(error)))
+    for (const registry of config === undefined ? [] : registries)
+      try {
+        const login = await loginOf(registry, fieldsOf(config), account)
+        if (login === null) continue
+        logins.push({ registry, ...login })
+        registries.delete(registry)
+      } catch (error) {
+        warnings.push(`Your login for ${registry} is not used: ${messageOf(error)}.`)
+      }
+  }
+  return { logins, warnings }
+}
+
+async function accountsOf(env: Environment): Promise<readonly Account[]> {
+  const own = { folder: env.DOCKER_CONFIG || join(env.HOME || homedir(), '.docker'), helpers: { env } }
+  const { SUDO_USER: user } = env
+  if (process.getuid?.() !== 0 || !user || user === 'root') return [own]
+  const [, , uid, gid, , home] = (await outputOf('getent', 'passwd', '--', user)).split(':')
+  if (home === undefined) return [own]
+  // That user can edit the file, and so chooses the helper. sudo has removed the variables by which helpers find a key ring.
+  const runtime = `/run/user/${uid}`
+  const session = { XDG_RUNTIME_DIR: runtime, DBUS_SESSION_BUS_ADDRESS: `unix:path=${runtime}/bus` }
+  const path = `${env.PATH ?? '/usr/local/bin:/usr/bin:/bin'}:${home}/.local/bin:${home}/bin`
+  const helpers = {
+    uid: Number(uid),
+    gid: Number(gid),
+    env: { ...session, PATH: path, HOME: home, USER: user },
+  }
+  const caller = { folder: env.DOCKER_CONFIG || join(home, '.docker'), helpers }
+  return env.DOCKER_CONFIG || own.folder === caller.folder ? [caller] : [caller, own]
+}
+
+/** Undefined if there is none. */
+async function configOf({ folder }: Account): Promise<unknown> {
+  const file = join(folder, 'config.json')
+  const bytes = await readIfThere(file).catch((error: NodeJS.ErrnoException) => {
+    throw new Error(`The logins in "${file}" are not used: it cannot be read (${error.code}).`)
+  })
+  const text = bytes?.toString().trim()
+  if (!text) return undefined
+  const config = parseJson(text)
+  if (!isObject(config)) throw new Error(`The logins in "${file}" are not used: it is not JSON.`)
+  return config
+}
+
+async function loginOf(
+  registry: string,
+  { auths, credHelpers, credsStore }: Readonly<Record<string, unknown>>,
+  account: Account,
+): Promise<Omit<Login, 'registry'> | null> {
+  const usual = registry === DOCKER_HUB ? HUB_KEY : registry
+  const keyIn = (map: unknown): string =>
+    Object.hasOwn(fieldsOf(map), usual)
+      ? usual
+      : (Object.keys(fieldsOf(map)).find((key) => registryOf(key) === registry) ?? usual)
+  // An empty name for one registry means that its login is in the file.
+  const helper = fieldsOf(credHelpers)[keyIn(credHelpers)] ?? credsStore
+  if (typeof helper === 'string' && helper !== '') return askHelper(helper, keyIn(auths), account)
+  const { auth, identitytoken, username, password } = fieldsOf(fieldsOf(auths)[keyIn(auths)])
+  if (typeof identitytoken === 'string' && identitytoken !== '')
+    return { username: IDENTITY_TOKEN, password: identitytoken }
+  if (typeof auth !== 'string' || auth === '') return pair(username, password)
+  const [, name, secret] = /^([^:]+):(.*)$/s.exec(Buffer.from(auth, 'base64').toString()) ?? []
+  if (name === undefined) throw new Error('its entry in config.json is garbled; run "docker login" again')
+  return pair(name, secret)
+}
+
+function askHelper(
+  helper: string,
+  key: string,
+  { helpers }: Account,
+): Promise<Omit<Login, 'registry'> | null> {
+  if (!/^[\w.-]{1,64}$/.test(helper))
+    throw new Error('config.json has no proper name for its credential helper')
+  const program = `docker-credential-${helper}`
+  const options = { ...helpers, timeout: HELPER_MS, maxBuffer: HELPER_BYTES_MAX, cwd: '/' }
+  return new Promise((resolve, reject) => {
+    const child = execFile(program, ['get'], options, (error, out) => {
+      const { Username, Secret } = fieldsOf(parseJson(out))
+      if (error === null || /credentials not found/i.test(out)) return resolve(pair(Username, Secret))
+      // What it has printed may be secret.
+      const what =
+        error.code === 'ENOENT' ? 'is not installed' : error.killed ? 'did not answer' : 'has failed'
+      reject(new Error(`${program} ${what}`))
+    })
+    child.stdin?.on('error', () => {}).end(key)
+  })
+}
+
+function pair(username: unknown, password: unknown): Omit<Login, 'registry'> | null {
+  return typeof username === 'string' && typeof password === 'string' && password !== ''
+    ? { username, password }
+    : null
+}

@@ -1,0 +1,58 @@
+/** The parts of the name of an image. */
+export interface ImageName {
+  /** Such as `ghcr.io`; `docker.io` if the name has none. */
+  readonly registry: string
+  /** Such as `library/nginx`. */
+  readonly path: string
+  /** `latest` if the name has neither tag nor digest. */
+  readonly tag: string | null
+  readonly digest: string | null
+}
+
+export const DOCKER_HUB = 'docker.io'
+/** Begins each tag of ours. No registry can have this name (RFC 2606), so no stranger can supply such an image. */
+export const OURS = 'constellation.invalid/'
+export const DIGEST = /^sha256:[0-9a-f]{64}$/
+
+const NAME_CHARS_MAX = 512
+const HOST = /^(?:[a-zA-Z0-9][a-zA-Z0-9.-]*|\[[0-9a-fA-F:]+\])(?::\d{1,5})?$/
+const COMPONENT = /^[a-z0-9]+(?:(?:[._]|__|-+)[a-z0-9]+)*$/
+const PARTS = /^([^@]+?)(?::(\w[\w.-]{0,127}))?(?:@(.+))?$/
+const HUB_ALIASES: readonly string[] = ['index.docker.io', 'registry-1.docker.io']
+const HASH_CHARS = 24
+const TAG_CHARS_KEPT = 64
+
+/** Reads a name as Docker does; null if it is none. A name that passes is safe in the path of a request. */
+export function parseName(name: string): ImageName | null {
+  const [, repository, tag, digest] = (name.length <= NAME_CHARS_MAX && PARTS.exec(name)) || []
+  if (repository === undefined || (digest !== undefined && !DIGEST.test(digest))) return null
+  const [first = '', ...rest] = repository.split('/')
+  const hasHost = rest.length > 0 && (first === 'localhost' || /[.:A-Z]/.test(first))
+  const components = hasHost ? rest : [first, ...rest]
+  if ((hasHost && !HOST.test(first)) || !components.every((each) => COMPONENT.test(each))) return null
+  const registry = hasHost ? registryOf(first) : DOCKER_HUB
+  if (registry === DOCKER_HUB && components.length === 1) components.unshift('library')
+  return {
+    registry,
+    path: components.join('/'),
+    tag: tag ?? (digest === undefined ? 'latest' : null),
+    digest: digest ?? null,
+  }
+}
+
+/** The registry of a host name, or of a URL as `docker login` stores it. */
+export function registryOf(address: string): string {
+  const [host = ''] = address.replace(/^https?:\/\//, '').split('/')
+  return HUB_ALIASES.includes(host) ? DOCKER_HUB : host
+}
+
+/** The name without tag and digest, with its registry. */
+export function repositoryOf({ registry, path }: ImageName): string {
+  return `${registry}/${path}`
+}
+
+/** Our tag for the image with this hash, in hex. It keeps enough of the name for `docker ps` to make sense. */
+export function ourTag({ path, tag }: ImageName, hash: string): string {
+  const label = tag === null ? '' : `${tag.slice(0, TAG_CHARS_KEPT)}-`
+  return `${OURS}${path.split('/').at(-1)}:${label}${hash.replace('sha256:', '').slice(0, HASH_CHARS)}`
+}

@@ -1,0 +1,150 @@
+import type { NodeReports } from '../../../discovery/mesh/reports.ts'
+import type { Timers } from '../../../runtime/clock.ts'
+import { within } from '../../../runtime/wait.ts'
+import type { Login, PinnedImage } from '../version.ts'
+import { builtFirst, type Choice, choose, type Evidence, type Holding } from './choice.ts'
+import { type ImageName, parseName, repositoryOf } from './names.ts'
+import { askHoldings, askRegistry, type Held, type ImageHost } from './questions.ts'
+import type { RegistryAnswer } from './registry-answer.ts'
+
+/** What the names of a Compose file mean now. Each name is in `images` and `texts`, or in `refusals`. */
+export interface Pinned {
+  readonly images: Readonly<Record<string, PinnedImage>>
+  /** Where each comes from and why, for the plan. */
+  readonly texts: Readonly<Record<string, string>>
+  readonly refusals: readonly { readonly image: string; readonly message: string; readonly remedy: string }[]
+}
+
+/** What else `pin` should know. */
+export interface PinOptions {
+  /** Those of the project's newest version. They stay if nothing better can be had. */
+  readonly previous?: Readonly<Record<string, PinnedImage>> | undefined
+  readonly signal: AbortSignal
+}
+
+interface PinCollaborators {
+  readonly node: string
+  /** Those that run projects. */
+  readonly hosts: () => readonly ImageHost[]
+  readonly reports: Pick<NodeReports, 'offer' | 'ask' | 'askAll'>
+  readonly timers: Timers
+}
+
+/** How long a registry may take whose answer only adds a remark to the plan. */
+const REMARK_MS = 700
+/** The next host asks a registry if the one before has no answer after this time. All at once would use up rate limits. */
+const NEXT_HOST_MS = 2000
+const ASKING_HOSTS_MAX = 3
+
+/** Finds out which images the names of a Compose file mean. It needs no engine of its own, and changes nothing anywhere. */
+export class Pinner {
+  readonly #with: PinCollaborators
+
+  constructor(collaborators: PinCollaborators) {
+    this.#with = collaborators
+  }
+
+  /**
+   * @param nodes the hosts that may run the project; their engines ask the registries. Images are looked for on all hosts
+   * @throws only the reason of the signal
+   */
+  async pin(
+    names: readonly string[],
+    logins: readonly Login[],
+    nodes: readonly string[],
+    { previous = {}, signal }: PinOptions,
+  ): Promise<Pinned> {
+    const { node, reports } = this.#with
+    const rank = ({ name }: ImageHost): number => (nodes.includes(name) ? 0 : 2) + (name === node ? 0 : 1)
+    const hosts = this.#with.hosts().toSorted((a, b) => rank(a) - rank(b))
+    const before = new Map(Object.entries(previous))
+    const unique = [...new Set(names)]
+    const wanted = unique.flatMap((name) => [name, before.get(name)?.reference ?? []].flat())
+    const done = new AbortController()
+    const asking = AbortSignal.any([signal, done.signal])
+    const holdings = askHoldings(reports, hosts, wanted.filter(parseName), asking)
+    const choices = await Promise.all(
+      unique.map(async (text): Promise<Choice> => {
+        const name = parseName(text)
+        if (name === null)
+          return {
+            message: 'that is no name of an image',
+            remedy: 'Write it as [REGISTRY/]NAME[:TAG], with NAME in lower case.',
+          }
+        const login = logins.find(({ registry }) => registry === name.registry) ?? null
+        const ask = (about: string) => this.#askRegistry(hosts, { name: about, login }, asking)
+        const answer = ask(text)
+        const { of, silent } = await holdings
+        const old = before.get(text) ?? null
+        const known: Omit<Evidence, 'registry'> = {
+          ...{ name, node, silent, hasLogin: login !== null, previous: old },
+          named: await withoutDoubts(of(text), name, answer, ask),
+          kept: (old && of(old.reference)[0]) ?? null,
+        }
+        const isRemark = builtFirst(known) !== null
+        const registry = await (isRemark
+          ? within<RegistryAnswer | null>(this.#with.timers, REMARK_MS, answer, () => null)
+          : answer)
+        return choose({ ...known, registry })
+      }),
+    ).finally(() => done.abort())
+    signal.throwIfAborted()
+    const all = choices.map((choice, index) => [unique[index] as string, choice] as const)
+    const chosen = all.flatMap(([name, choice]) => ('image' in choice ? [{ name, ...choice }] : []))
+    return {
+      images: Object.fromEntries(chosen.map(({ name, image }) => [name, image])),
+      texts: Object.fromEntries(chosen.map(({ name, text }) => [name, text])),
+      refusals: all.flatMap(([image, choice]) => ('message' in choice ? [{ image, ...choice }] : [])),
+    }
+  }
+
+  /** The first answer that says something about the image. One host may be cut off from a registry that others reach. */
+  async #askRegistry(
+    hosts: readonly ImageHost[],
+    question: { readonly name: string; readonly login: Login | null },
+    signal: AbortSignal,
+  ): Promise<RegistryAnswer> {
+    const { reports, timers } = this.#with
+    const useful = Promise.withResolvers<RegistryAnswer>()
+    const asked: Promise<RegistryAnswer>[] = []
+    for (const host of hosts.filter(({ isAlive }) => isAlive).slice(0, ASKING_HOSTS_MAX)) {
+      const answer = askRegistry(reports, host, question, signal).then((said) => {
+        if (said.kind !== 'unreachable') useful.resolve(said)
+        return said
+      })
+      asked.push(answer)
+      const first = await within<RegistryAnswer | null>(
+        timers,
+        NEXT_HOST_MS,
+        Promise.race([useful.promise, answer]),
+        () => null,
+      )
+      if (signal.aborted || (first !== null && first.kind !== 'unreachable')) break
+    }
+    const none: RegistryAnswer = { kind: 'unreachable', reason: 'no host runs projects' }
+    return Promise.race([useful.promise, Promise.all(asked).then(([first]) => first ?? none)])
+  }
+}
+
+/** Counts an image as built if the registry does not know the digest that its host has given it. */
+function withoutDoubts(
+  held: readonly Held[],
+  name: ImageName,
+  answer: Promise<RegistryAnswer>,
+  ask: (name: string) => Promise<RegistryAnswer>,
+): Promise<readonly Holding[]> {
+  const verdicts = new Map<string, Promise<boolean>>()
+  const isUnknown = async (digest: string): Promise<boolean> => {
+    const said = await answer
+    // Without the registry's word, a name that is nowhere on Docker Hub cannot be told from a private one.
+    if (said.kind !== 'found') return said.kind === 'missing' || said.kind === 'denied'
+    return said.digest !== digest && (await ask(`${repositoryOf(name)}@${digest}`)).kind === 'missing'
+  }
+  return Promise.all(
+    held.map(async ({ doubtfulDigest: digest, ...holding }) =>
+      digest === null
+        ? holding
+        : { ...holding, isBuilt: await verdicts.getOrInsertComputed(digest, isUnknown) },
+    ),
+  )
+}

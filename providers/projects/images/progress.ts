@@ -1,0 +1,59 @@
+import type { Timers } from '../../../runtime/clock.ts'
+import { fieldsOf } from '../../../runtime/json.ts'
+import type { ProgressLine } from './engine-images.ts'
+
+/** Each line of progress is a write to the replicated state. */
+const TELL_EVERY_MS = 3000
+
+/** Aborts its signal when nothing has happened for too long. */
+export class Stall {
+  readonly #timers: Timers
+  readonly #abort = new AbortController()
+  #timer: { cancel(): void } | null = null
+
+  constructor(timers: Timers) {
+    this.#timers = timers
+  }
+
+  get signal(): AbortSignal {
+    return this.#abort.signal
+  }
+
+  /** Something has happened. The next thing must happen within `ms`. */
+  allow(ms: number): void {
+    this.#timer?.cancel()
+    this.#timer = this.#timers.after(ms, () => this.#abort.abort(new Error(`no progress for ${ms / 1000} s`)))
+  }
+
+  end(): void {
+    this.#timer?.cancel()
+  }
+}
+
+/** Tells `doing` at once. The result takes the bytes so far and in all, and tells them every few seconds. */
+export function meter(
+  doing: string,
+  tell: (text: string) => void,
+  timers: Timers,
+): (bytes: number, bytesInAll: number) => void {
+  let toldAt = timers.now()
+  tell(doing)
+  return (bytes, bytesInAll) => {
+    if (timers.now() - toldAt < TELL_EVERY_MS || bytes === 0) return
+    toldAt = timers.now()
+    tell(`${doing}: ${Math.round(bytes / 1e6)} of about ${Math.ceil(Math.max(bytes, bytesInAll) / 1e6)} MB`)
+  }
+}
+
+/** Adds up the downloads of the layers of a pull. The engine tells the size of a layer only when it begins with it. */
+export function downloads(show: (bytes: number, bytesInAll: number) => void): (line: ProgressLine) => void {
+  const layers = new Map<unknown, { readonly current: number; readonly total: number }>()
+  return ({ id, status, progressDetail }) => {
+    const { current, total } = fieldsOf(progressDetail)
+    const known = layers.get(id)
+    if (status === 'Downloading') layers.set(id, { current: Number(current) || 0, total: Number(total) || 0 })
+    else if (status === 'Download complete' && known) layers.set(id, { ...known, current: known.total })
+    const sum = (field: 'current' | 'total') => layers.values().reduce((all, each) => all + each[field], 0)
+    show(sum('current'), sum('total'))
+  }
+}

@@ -1,0 +1,114 @@
+import type { NodeReports } from '../../../discovery/mesh/reports.ts'
+import type { PeerId } from '../../../discovery/mesh/types.ts'
+import { fieldsOf } from '../../../runtime/json.ts'
+import type { Login } from '../version.ts'
+import type { Holding } from './choice.ts'
+import type { EngineImages } from './engine-images.ts'
+import { type LocalImage, textsOf } from './local-image.ts'
+import { DIGEST, parseName, repositoryOf } from './names.ts'
+import type { RegistryAnswer } from './registry-answer.ts'
+
+/** A host that runs projects. */
+export interface ImageHost {
+  readonly id: PeerId
+  readonly name: string
+  /** False if it has failed, so that nobody waits for it. */
+  readonly isAlive: boolean
+}
+
+/** What a host has under a name. */
+export interface Held extends Holding {
+  /** With the containerd store only the registry can tell whether the image came from there: by this digest. */
+  readonly doubtfulDigest: string | null
+}
+
+type Reports = Pick<NodeReports, 'offer' | 'ask' | 'askAll'>
+
+const HOLDINGS = 'project-images'
+const REGISTRY = 'project-registry'
+const NAMES_MAX = 512
+const HOLDINGS_MS = 5000
+/** An engine gives up on a registry after 15 s, and then says why. */
+export const REGISTRY_MS = 20_000
+
+/** Lets other nodes ask what this host has, and what a registry tells its engine. Neither changes anything. */
+export function offerAnswers(reports: Reports, engine: EngineImages): void {
+  reports.offer(HOLDINGS, (question, _from, signal) =>
+    Promise.all(
+      textsOf(question)
+        .slice(0, NAMES_MAX)
+        .map(async (name) => heldAs(name, await engine.inspect(checked(name), signal))),
+    ),
+  )
+  reports.offer(REGISTRY, (question, _from, signal) => {
+    const { name, login } = fieldsOf(question)
+    return engine.lookUp(checked(name), (login ?? null) as Login | null, REGISTRY_MS, signal)
+  })
+}
+
+/** For each name, what the hosts have under it, in their order; and the hosts that did not say. Never rejects. */
+export async function askHoldings(
+  reports: Reports,
+  hosts: readonly ImageHost[],
+  names: readonly string[],
+  signal: AbortSignal,
+): Promise<{ readonly of: (name: string) => readonly Held[]; readonly silent: readonly string[] }> {
+  const { answers } = await reports.askAll(
+    hosts.filter(({ isAlive }) => isAlive),
+    {
+      name: HOLDINGS,
+      question: () => names,
+      read: (answer, host) => (answer as readonly unknown[]).map((each) => readHeld(each, host.name)),
+      timeoutMs: HOLDINGS_MS,
+      signal,
+    },
+  )
+  return {
+    of: (name) => [...answers.values()].flatMap((all) => all[names.indexOf(name)] ?? []),
+    silent: hosts.filter((host) => !answers.has(host)).map(({ name }) => name),
+  }
+}
+
+/** Has the engine of one host ask a registry. Never rejects. */
+export async function askRegistry(
+  reports: Reports,
+  host: ImageHost,
+  question: { readonly name: string; readonly login: Login | null },
+  signal: AbortSignal,
+): Promise<RegistryAnswer> {
+  const options = { timeoutMs: REGISTRY_MS + 2000, signal }
+  const answer = await reports.ask(host.id, REGISTRY, question, options).catch(() => null)
+  const { kind, digest, platforms, reason } = fieldsOf(answer)
+  if (kind === 'found' && DIGEST.test(String(digest)))
+    return { kind, digest: String(digest), platforms: textsOf(platforms) }
+  if (kind === 'missing' || kind === 'denied' || kind === 'wrong-login' || kind === 'unreachable')
+    return { kind, reason: String(reason) }
+  return { kind: 'unreachable', reason: `${host.name}, which was to ask it, does not answer` }
+}
+
+function checked(name: unknown): string {
+  if (typeof name === 'string' && parseName(name) !== null) return name
+  throw new Error('that is no name of an image')
+}
+
+function heldAs(name: string, image: LocalImage | null): Omit<Held, 'node'> | null {
+  const wanted = parseName(name)
+  if (image === null || wanted === null) return null
+  const { content, platform, createdMs, digests, alwaysHasDigest } = image
+  const known = digests.map(parseName).find((each) => each && repositoryOf(each) === repositoryOf(wanted))
+  const doubtfulDigest = alwaysHasDigest && wanted.digest === null ? (known?.digest ?? null) : null
+  return { content, platform, createdMs, isBuilt: known === undefined, doubtfulDigest }
+}
+
+function readHeld(answer: unknown, node: string): Held | null {
+  const { content, platform, createdMs, isBuilt, doubtfulDigest } = fieldsOf(answer)
+  if (!DIGEST.test(`sha256:${content}`)) return null
+  return {
+    node,
+    content: String(content),
+    platform: String(platform),
+    createdMs: Number(createdMs) || 0,
+    isBuilt: isBuilt === true,
+    doubtfulDigest: DIGEST.test(String(doubtfulDigest)) ? String(doubtfulDigest) : null,
+  }
+}

@@ -1,0 +1,65 @@
+import { fieldsOf } from '../../../runtime/json.ts'
+import { shorten } from '../../../runtime/text.ts'
+import type { Login } from '../version.ts'
+import { DIGEST } from './names.ts'
+
+/**
+ * What a registry says about a name.
+ * - `missing`: it has no such image.
+ * - `denied`: it will not say. Docker Hub and others answer so for a private image, and also for one that does not exist.
+ * - `wrong-login`: it does not accept the login.
+ * - `unreachable`: no answer, or one that says nothing about the image, such as a rate limit.
+ */
+export type RegistryAnswer =
+  | { readonly kind: 'found'; readonly digest: string; readonly platforms: readonly string[] }
+  | { readonly kind: 'missing' | 'denied' | 'wrong-login' | 'unreachable'; readonly reason: string }
+
+const REASON_CHARS_MAX = 240
+const PLATFORMS_MAX = 64
+
+/** Reads the answer to `GET /distribution/NAME/json`. */
+export function readDistribution(answer: unknown): RegistryAnswer {
+  const { Descriptor, Platforms } = fieldsOf(answer)
+  const digest = String(fieldsOf(Descriptor).digest)
+  if (!DIGEST.test(digest)) return { kind: 'unreachable', reason: 'its answer has no digest' }
+  const platforms = (Array.isArray(Platforms) ? Platforms : [])
+    .map((each) => `${fieldsOf(each).os ?? ''}/${fieldsOf(each).architecture ?? ''}`)
+    // An index lists its attestations as `unknown/unknown`.
+    .filter((each) => /^\w{1,32}\/\w{1,32}$/.test(each) && !each.startsWith('unknown/'))
+  return { kind: 'found', digest, platforms: [...new Set(platforms)].sort().slice(0, PLATFORMS_MAX) }
+}
+
+/** Reads the message with which an engine fails. Its status says little: Docker 20.10 answers a missing login with 500. */
+export function readFailure(message: string, login: Login | null): RegistryAnswer {
+  const reason = reasonOf(message, login)
+  const answer = (kind: Exclude<RegistryAnswer['kind'], 'found'>): RegistryAnswer => ({ kind, reason })
+  // Podman has no such route.
+  if (/^(page )?not found$/i.test(reason))
+    return { kind: 'unreachable', reason: 'the engine cannot ask registries' }
+  if (/dial (tcp|udp)|proxyconnect|x509:|toomanyrequests/i.test(message)) return answer('unreachable')
+  if (/\bdenied(:|$)|access denied|insufficient_scope|403 Forbidden/im.test(message)) return answer('denied')
+  if (
+    /unauthorized(:|$)|no basic auth credentials|authentication required|incorrect username/im.test(message)
+  )
+    return answer(login === null ? 'denied' : 'wrong-login')
+  if (/manifest unknown|name unknown|not found/i.test(message)) return answer('missing')
+  return answer('unreachable')
+}
+
+/** What a registry or an engine has said, as one short line without control characters and without the password. */
+export function reasonOf(message: string, login: Login | null): string {
+  const hidden = login?.password ? message.replaceAll(login.password, '…') : message
+  return shorten(hidden.replace(/[\p{C}\s]+/gu, ' ').trim(), REASON_CHARS_MAX)
+}
+
+/** A login as the engine takes it. */
+export function authOf(login: Login | null): object | undefined {
+  if (login === null) return undefined
+  const { registry: serveraddress, username, password } = login
+  return username === IDENTITY_TOKEN
+    ? { serveraddress, identitytoken: password }
+    : { serveraddress, username, password }
+}
+
+/** The user name with which Docker's credential helpers say that the password is an identity token. */
+export const IDENTITY_TOKEN = '<token>'

@@ -1,0 +1,117 @@
+import { SerialQueue } from '../../../runtime/serial-queue.ts'
+import { ProjectError } from '../errors.ts'
+import type { Project } from '../project.ts'
+import type { PinnedImage } from '../version.ts'
+import type { EngineImages } from './engine-images.ts'
+import type { LocalImage } from './local-image.ts'
+import { DIGEST, OURS, ourTag, parseName, repositoryOf } from './names.ts'
+
+/** An image that a version names. */
+export interface Wanted {
+  /** As in the Compose file. */
+  readonly name: string
+  readonly image: PinnedImage
+}
+
+interface TagsCollaborators {
+  readonly node: string
+  readonly engine: EngineImages
+  readonly projects: () => Iterable<Pick<Project, 'versions'>>
+  /** Resolves when `projects` shows every write that has ended. */
+  readonly refresh: (signal: AbortSignal) => Promise<void>
+}
+
+/** How many of its newest images a host looks through for one whose name has moved on. */
+const SEARCHED_MAX = 200
+
+/** Our tags in the engine of this host. One is only ever set on an image that was checked against it. */
+export class Tags {
+  readonly #with: TagsCollaborators
+  readonly #busy = new Map<string, { readonly queue: SerialQueue; users: number }>()
+
+  constructor(collaborators: TagsCollaborators) {
+    this.#with = collaborators
+  }
+
+  /** What the versions of all projects name, by tag. */
+  all(): ReadonlyMap<string, Wanted> {
+    const images = [...this.#with.projects()].flatMap(({ versions }) =>
+      versions.flatMap(({ images }) => Object.entries(images)),
+    )
+    return new Map(images.map(([name, image]) => [image.reference, { name, image }]))
+  }
+
+  /** Null unless a version names the tag. Another host may have heard of a version before this one. @throws ConsensusError */
+  async named(tag: string, signal: AbortSignal): Promise<Wanted | null> {
+    if (!this.all().has(tag)) await this.#with.refresh(signal)
+    return this.all().get(tag) ?? null
+  }
+
+  /** Runs one piece of work on a tag at a time: no image is fetched twice, or removed while it is fetched. */
+  async exclusively<T>(tag: string, work: () => Promise<T>): Promise<T> {
+    const busy = this.#busy.getOrInsertComputed(tag, () => ({ queue: new SerialQueue(), users: 0 }))
+    busy.users += 1
+    try {
+      return await busy.queue.run(work)
+    } finally {
+      if (--busy.users === 0) this.#busy.delete(tag)
+    }
+  }
+
+  /** The image, if the engine has it under any name; it then has our tag. @throws DockerError, ProjectError for a garbled pin */
+  async hold({ name, image }: Wanted, signal: AbortSignal): Promise<LocalImage | null> {
+    const { engine, node } = this.#with
+    const { reference, digest, origin } = image
+    const parts = parseName(name)
+    const isSound =
+      digest === undefined || (DIGEST.test(digest) && parts !== null && ourTag(parts, digest) === reference)
+    if (parts === null || !isSound || !reference.startsWith(OURS) || parseName(reference) === null)
+      throw new ProjectError('PRJ_FAILED', 'an image of this version is not pinned properly: deploy again')
+    const tagged = await engine.inspect(reference, signal)
+    if (tagged !== null) return tagged
+    const adopt = async (candidate: string): Promise<LocalImage | null> => {
+      const found = await engine.inspect(candidate, signal)
+      if (found === null || (digest === undefined && ourTag(parts, found.content) !== reference)) return null
+      await engine.tag(found.id, reference, signal)
+      return found
+    }
+    let found = await adopt(digest === undefined ? name : `${repositoryOf(parts)}@${digest}`)
+    if (found !== null || origin !== node) return found
+    // The user may have built again since the plan was made.
+    for (const { id } of (await engine.list(signal)).slice(0, SEARCHED_MAX)) found ??= await adopt(id)
+    return found
+  }
+
+  /**
+   * Tags the images that come from this host, before a new build or a prune loses them. Removes the tags that no version names,
+   * and with them images that have no other name. False if a container still uses one.
+   * @throws DockerError, ConsensusError
+   */
+  async tidy(signal: AbortSignal): Promise<boolean> {
+    const { engine, node, refresh } = this.#with
+    const ours = (await engine.list(signal)).flatMap(({ tags }) => tags.filter((tag) => tag.startsWith(OURS)))
+    for (const [tag, wanted] of this.all())
+      if (wanted.image.origin === node && !ours.includes(tag)) await this.hold(wanted, signal)
+    const named = this.all()
+    const surplus = ours.filter((tag) => !named.has(tag) && parseName(tag) !== null)
+    if (surplus.length === 0) return true
+    // A node that has just started, or is cut off, does not know all versions.
+    await refresh(signal)
+    const inUse = await engine.inUse(signal)
+    let isTidy = true
+    for (const tag of surplus)
+      if (inUse.has(tag) || !(await this.exclusively(tag, () => this.#remove(tag, signal)))) isTidy = false
+    return isTidy
+  }
+
+  async #remove(tag: string, signal: AbortSignal): Promise<boolean> {
+    const { engine } = this.#with
+    const image = this.all().has(tag) ? null : await engine.inspect(tag, signal)
+    if (image === null) return true
+    if (!(await engine.remove(tag, signal))) return false
+    // The digest by which it was pulled would keep it on the disk for ever.
+    if (image.tags.length === 1)
+      for (const digest of image.digests.filter(parseName)) await engine.remove(digest, signal)
+    return true
+  }
+}
