@@ -43,6 +43,15 @@ export interface DataItem {
   }
 }
 
+/** One mount of a service. */
+export interface MountShape {
+  readonly target: string
+  /** Of its data item; null for a file of the version, a part of the system, or memory. */
+  readonly key: string | null
+  /** The folder within the item that it mounts, if not the whole. */
+  readonly subpath?: string
+}
+
 /** What placement and updates need to know about a service. */
 export interface ServiceShape {
   readonly name: string
@@ -56,6 +65,8 @@ export interface ServiceShape {
   readonly isJob: boolean
   /** The fixed ports that it takes on its host, such as `8080/tcp`. */
   readonly ports: readonly string[]
+  /** All that the files mount into it. A `VOLUME` of its image at one of these targets makes no volume. */
+  readonly mounts?: readonly MountShape[]
 }
 
 /** What the files of a project say, without anything secret. */

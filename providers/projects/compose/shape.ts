@@ -1,10 +1,10 @@
 import type { ComposePort } from '../../compose/ports.ts'
 import { entriesOf, fieldOf, itemsOf, scalarText } from '../../compose/values.ts'
 import { isBehindTraefik } from '../../docker/labels.ts'
-import type { ServiceShape } from '../version.ts'
+import type { MountShape, ServiceShape } from '../version.ts'
 import type { ProjectData } from './data.ts'
 import type { Loaded, Service } from './load.ts'
-import { pathBelow } from './mounts.ts'
+import { pathBelow, tidy } from './mounts.ts'
 import { quoted, type Remarks } from './remark.ts'
 import type { Volume } from './volumes.ts'
 
@@ -41,8 +41,31 @@ export function shapesOf(context: Context, remarks: Remarks): readonly ServiceSh
       for (const { where, reason, remedy } of obstacles)
         remarks.note(where, `an update stops "${name}" before it starts the new one, since ${reason}`, remedy)
     }
-    return { name, image, stopsFirst: obstacles[0]?.reason ?? null, isRouted, isJob: jobs.has(name), ports }
+    const stopsFirst = obstacles[0]?.reason ?? null
+    const mounts = mountsOf(service, context)
+    return { name, image, stopsFirst, isRouted, isJob: jobs.has(name), ports, mounts }
   })
+}
+
+function mountsOf({ name, tree }: Service, { volumes, data }: Context): readonly MountShape[] {
+  const tmpfs = fieldOf(tree, 'tmpfs')
+  const inMemory = (tmpfs?.kind === 'scalar' ? [tmpfs] : itemsOf(tmpfs)).map((item) => ({
+    target: tidy(scalarText(item).replace(/:.*/, '')),
+    key: null,
+  }))
+  const mountsOfService = (service: string) =>
+    volumes
+      .filter((volume) => volume.service === service)
+      .map((volume) => {
+        const key = data.itemOf.get(volume)?.key ?? null
+        const subpath = key?.startsWith('folder:') && pathBelow(key.slice('folder:'.length), volume.source)
+        return { target: volume.target, key, ...(subpath ? { subpath } : {}) }
+      })
+  const borrowed = itemsOf(fieldOf(tree, 'volumes_from')).flatMap((item) =>
+    mountsOfService(scalarText(item).replace(/:r[ow]$/, '')),
+  )
+  const all = [...borrowed, ...inMemory, ...mountsOfService(name)]
+  return [...new Map(all.map((mount) => [mount.target, mount])).values()]
 }
 
 function jobsOf({ project, services }: Loaded, remarks: Remarks): ReadonlySet<string> {
