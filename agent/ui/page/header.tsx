@@ -7,6 +7,7 @@ import type { Place } from './place.ts'
 const TABS = [
   'Overview',
   'Services',
+  'Projects',
   'Hosts',
   'Keys',
   'Locks',

@@ -12,6 +12,8 @@ import { HostScreen, HostsScreen } from './screens/hosts.tsx'
 import { KeyScreen, KeysScreen } from './screens/keys.tsx'
 import { LocksScreen } from './screens/locks.tsx'
 import { OverviewScreen } from './screens/overview.tsx'
+import { ProjectScreen } from './screens/project.tsx'
+import { ProjectsScreen } from './screens/projects.tsx'
 import { ServiceScreen } from './screens/service.tsx'
 import { ServicesScreen } from './screens/services.tsx'
 import { SettingsScreen } from './screens/settings.tsx'
@@ -93,6 +95,7 @@ function Screen({ screen, name, search }: Place): VNode {
   if (screen === 'locks') return <LocksScreen />
   if (screen === 'dns') return <DnsScreen />
   if (screen === 'certificates') return <CertificatesScreen />
+  if (screen === 'projects') return name ? <ProjectScreen name={name} /> : <ProjectsScreen />
   if (screen === 'timeline') return <TimelineScreen about={name} />
   if (screen === 'settings') return <SettingsScreen />
   if (screen === 'tokens') return <TokensScreen />

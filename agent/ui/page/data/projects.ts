@@ -1,0 +1,158 @@
+import type { Api } from './api.ts'
+import { clock, counted, joined, listed, type Standing } from './words.ts'
+
+export interface Placement {
+  readonly on:
+    | { readonly kind: 'any' }
+    | { readonly kind: 'nodes'; readonly nodes: readonly string[] }
+    | { readonly kind: 'meta'; readonly meta: Readonly<Record<string, string>> }
+  readonly copies: { readonly min: number; readonly max: number }
+  readonly cpu: number | null
+  readonly isOnce: boolean
+  readonly failsBack: boolean
+}
+
+export interface ProjectSummary {
+  readonly name: string
+  readonly state: string
+  readonly text: string
+  readonly wanted: string
+  readonly version: number | null
+  readonly placement: Placement
+  readonly hosts: readonly string[]
+}
+
+/** What the web UI reads of /api/v1/projects. */
+export interface ProjectList {
+  readonly projects: readonly ProjectSummary[]
+  readonly hosts: readonly string[]
+  readonly mayBeStale: boolean
+}
+
+/** What it reads of /api/v1/projects/NAME. */
+export interface ProjectDetail {
+  readonly summary: ProjectSummary
+  readonly copies: readonly {
+    readonly node: string
+    readonly role: string
+    readonly state: string
+    readonly text: string
+  }[]
+  readonly rollout: { readonly to: number; readonly step: string } | null
+  readonly data: readonly {
+    readonly key: string
+    readonly scope: string
+    readonly places: readonly { readonly node: string; readonly place: string }[]
+  }[]
+  readonly history: readonly {
+    readonly number: number
+    readonly at: string
+    readonly by: string
+    readonly cause: string
+    readonly isCurrent: boolean
+  }[]
+  readonly outcomes: readonly { readonly of: number | string; readonly text: string }[]
+  readonly mayBeStale: boolean
+}
+
+interface Remark {
+  readonly where: string | null
+  readonly message: string
+  readonly remedy?: string
+}
+
+/** What it reads of the plan of a deploy. */
+export interface Plan {
+  readonly version: number
+  readonly changesNothing: boolean
+  readonly hosts: readonly string[]
+  readonly services: readonly { readonly name: string; readonly text: string }[]
+  readonly images: readonly { readonly name: string; readonly text: string }[]
+  readonly data: readonly { readonly key: string; readonly text: string }[]
+  readonly notes: readonly Remark[]
+  readonly refusals: readonly Remark[]
+  readonly confirmation: unknown
+}
+
+export interface Secret {
+  readonly name: string
+  readonly at: string
+  readonly by: string
+  readonly usedBy: readonly string[]
+}
+
+/** By the state of a project or of a copy. Any other is on its way, or at rest on purpose. */
+const TONES: Readonly<Record<string, Standing['tone']>> = {
+  running: 'good',
+  ready: 'good',
+  degraded: 'warn',
+  sick: 'warn',
+  down: 'bad',
+  failed: 'bad',
+  'no-data': 'bad',
+  unreachable: 'bad',
+}
+
+export function standingOf(state: string): Standing {
+  return { tone: TONES[state] ?? 'off', word: state.replace('-', ' ') }
+}
+
+/** Such as "2 to 5 copies on any host · scales at 70 % CPU". */
+export function placementText({ on, copies: { min, max }, cpu, isOnce, failsBack }: Placement): string {
+  return joined([
+    `${min === max ? '' : `${min} to `}${counted(max, 'copy', 'copies')} on ${hostsText(on)}`,
+    cpu !== null && `scales at ${cpu} % CPU`,
+    isOnce && 'never two at a time',
+    failsBack && 'returns to a preferred host',
+  ])
+}
+
+function hostsText(on: Placement['on']): string {
+  if (on.kind !== 'meta') return on.kind === 'any' ? 'any host' : listed(on.nodes)
+  return `hosts with ${listed(Object.entries(on.meta).map(([key, value]) => `${key}=${value}`))}`
+}
+
+/** Reads the fields for hosts and copies as `--on` and `--copies` do. An empty one is left out. @throws Error for the user */
+export function placementOf(hosts: string, copies: string): Partial<Placement> {
+  const [, min, max = min] = /^\s*(\d+)(?:\.\.(\d+))?\s*$/.exec(copies) ?? []
+  if (min === undefined && copies.trim() !== '') throw new Error('Give the copies as 2, or as 2..5.')
+  const words = hosts.split(/[\s,]+/).filter(Boolean)
+  return {
+    ...(words.length > 0 && { on: hostsOf(words) }),
+    ...(min !== undefined && { copies: { min: Number(min), max: Number(max) } }),
+  }
+}
+
+function hostsOf(words: readonly string[]): Placement['on'] {
+  if (words.join() === 'any') return { kind: 'any' }
+  const pairs = words.flatMap((word) => {
+    const [, key, value = ''] = /^meta\.([^=]+)=(.*)$/.exec(word) ?? []
+    return key === undefined ? [] : [[key, value] as const]
+  })
+  if (pairs.length === 0) return { kind: 'nodes', nodes: words }
+  if (pairs.length < words.length) throw new Error('Give the hosts by name or by meta, not both.')
+  return { kind: 'meta', meta: Object.fromEntries(pairs) }
+}
+
+/** One line for each thing that a deploy will do. */
+export function planLines({ services, images, data, notes }: Plan): string[] {
+  return [
+    ...[...services, ...images].map(({ name, text }) => `${name}: ${text}`),
+    ...data.map(({ key, text }) => `${key}: ${text}`),
+    ...notes.map(remarkText),
+  ]
+}
+
+export function remarkText({ where, message, remedy }: Remark): string {
+  return joined([joined([where, message], ': '), remedy], '\n  ')
+}
+
+/** The lines of a route for logs as text, one for each. */
+export async function readLogs(api: Api, path: string): Promise<string[]> {
+  const lines = (await (await api.send(path)).text()).split('\n').filter(Boolean)
+  return lines
+    .map((line) => JSON.parse(line))
+    .map(({ time, node, service, text, problem }) =>
+      problem === undefined ? `${clock(time)} ${service}@${node}  ${text}` : `${node}: ${problem}`,
+    )
+}

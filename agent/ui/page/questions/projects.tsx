@@ -1,0 +1,145 @@
+import { type Api, url } from '../data/api.ts'
+import type { Question } from '../data/app.ts'
+import { type ProjectDetail, type ProjectSummary, placementOf, type Secret } from '../data/projects.ts'
+import { listed } from '../data/words.ts'
+import { Field } from '../parts/dialog.tsx'
+import { demandPrivacy } from './deploy.tsx'
+
+const ORDERS = {
+  Promote: ['The new version gets all requests, and the old one is removed.', 'is being promoted'],
+  Stop: ['Its containers are removed on all hosts. Its versions and its data stay.', 'is stopping'],
+  Start: ['It runs its current version again.', 'is starting'],
+} as const
+
+function post(api: Api, name: string, verb: string, json: object = {}): Promise<Response> {
+  return api.send(url`api/v1/projects/${name}/${verb}`, { method: 'POST', body: JSON.stringify(json) })
+}
+
+export function projectOrder(api: Api, verb: keyof typeof ORDERS, name: string): Question {
+  const [says, done] = ORDERS[verb]
+  return {
+    title: `${verb} ${name}?`,
+    says,
+    verb,
+    run: () => post(api, name, verb.toLowerCase()).then(() => `${name} ${done}.`),
+  }
+}
+
+/** Without `to`, it ends the rollout that is under way. */
+export function rollBack(api: Api, name: string, to?: number): Question {
+  return {
+    title: to === undefined ? `End the update of ${name}?` : `Roll ${name} back to version ${to}?`,
+    says: 'The earlier files and images run again. What the application has changed in its data stays changed.',
+    verb: 'Roll back',
+    run: () => post(api, name, 'rollback', { to }).then(() => `${name} is rolling back.`),
+  }
+}
+
+export function scale(api: Api, { name, placement: { copies, cpu } }: ProjectSummary): Question {
+  return {
+    title: `Scale ${name}`,
+    says: 'Each copy runs on a host of its own. With a range such as 2..5, their load decides.',
+    verb: 'Scale',
+    fields: (
+      <>
+        <Field label="Copies">
+          <input name="copies" defaultValue={[...new Set([copies.min, copies.max])].join('..')} required />
+        </Field>
+        <Field label="For a range: percent of a core that a copy should use">
+          <input name="cpu" type="number" min={1} defaultValue={cpu ?? ''} />
+        </Field>
+      </>
+    ),
+    async run(field) {
+      const placement = placementOf('', field('copies'))
+      const isRange = placement.copies?.min !== placement.copies?.max
+      await post(api, name, 'scale', { ...placement, cpu: (isRange && Number(field('cpu'))) || null })
+      return `${name} is being scaled.`
+    },
+  }
+}
+
+export function move(
+  api: Api,
+  { summary, data }: ProjectDetail,
+  from: string,
+  hosts: readonly string[],
+): Question {
+  const hasData = data.some(({ scope }) => scope === 'local')
+  return {
+    title: `Move ${summary.name} from ${from}?`,
+    says: hasData
+      ? `It stops, its data are copied and compared, and it starts on the other host. It is down meanwhile. The old data stay on ${from}.`
+      : 'It has no local data, so the other host starts a new copy.',
+    verb: 'Move',
+    fields: (
+      <Field label="New host">
+        <select name="to" required>
+          {hosts
+            .filter((host) => !summary.hosts.includes(host))
+            .map((host) => (
+              <option key={host}>{host}</option>
+            ))}
+        </select>
+      </Field>
+    ),
+    run: (field) =>
+      post(api, summary.name, 'move', { from, to: field('to') }).then(() => `${summary.name} is moving.`),
+  }
+}
+
+export function remove(api: Api, { summary: { name }, data }: ProjectDetail): Question {
+  return {
+    title: `Remove ${name}?`,
+    says: 'Its containers and versions are removed. Its data stay on their hosts, where a new deploy finds them.',
+    verb: 'Remove',
+    fields: data.length > 0 && (
+      <Field label={`To delete its data too, type ${name}`}>
+        <input name="volumes" />
+      </Field>
+    ),
+    async run(field) {
+      if (![name, ''].includes(field('volumes')))
+        throw new Error(`Type ${name}, or nothing. Nothing was removed.`)
+      await api.send(url`api/v1/projects/${name}?volumes=${field('volumes') === name}`, { method: 'DELETE' })
+      location.hash = '#/projects'
+      return `${name} is being removed.`
+    },
+  }
+}
+
+export function setSecret(api: Api, secret?: Secret): Question {
+  const users = secret?.usedBy.length ? ` ${listed(secret.usedBy)} will be updated with it.` : ''
+  return {
+    title: secret === undefined ? 'New secret' : `Change ${secret.name}`,
+    says: `Nobody can read the value again, except the containers that get it.${users}`,
+    verb: 'Save',
+    fields: (
+      <>
+        {secret === undefined && (
+          <Field label="Name">
+            <input name="name" required />
+          </Field>
+        )}
+        <Field label="Value">
+          <input name="value" type="password" autocomplete="new-password" required />
+        </Field>
+      </>
+    ),
+    async run(field) {
+      demandPrivacy()
+      const name = secret?.name ?? field('name').trim()
+      await api.send(url`api/v1/secrets/${name}`, { method: 'PUT', body: field('value') })
+      return `${name} is saved.`
+    },
+  }
+}
+
+export function removeSecret(api: Api, { name }: Secret): Question {
+  return {
+    title: `Remove ${name}?`,
+    says: 'Its value cannot be brought back.',
+    verb: 'Remove',
+    run: () => api.send(url`api/v1/secrets/${name}`, { method: 'DELETE' }).then(() => `${name} is removed.`),
+  }
+}

@@ -1,0 +1,173 @@
+import type { VNode } from 'preact'
+import { useState } from 'preact/hooks'
+import { url } from '../data/api.ts'
+import { useApp } from '../data/app.ts'
+import { useLoad } from '../data/load.ts'
+import {
+  type ProjectDetail,
+  type ProjectList,
+  placementText,
+  readLogs,
+  standingOf,
+} from '../data/projects.ts'
+import { joined } from '../data/words.ts'
+import { Action } from '../parts/dialog.tsx'
+import { Await, Facts, Head, Section, Table } from '../parts/layout.tsx'
+import { Named, Prose, State, Time } from '../parts/text.tsx'
+import { deploy } from '../questions/deploy.tsx'
+import { move, projectOrder, remove, rollBack, scale } from '../questions/projects.tsx'
+import { STALE } from './projects.tsx'
+
+/** Each read of the logs asks all hosts. */
+const LOGS_REST_MS = 2000
+
+export function ProjectScreen({ name }: { readonly name: string }): VNode {
+  const on = useApp().live.beats
+  const loaded = useLoad<ProjectDetail>(url`api/v1/projects/${name}`, { on })
+  const hosts = useLoad<ProjectList>('api/v1/projects', { on, restMs: 5000 }).data?.hosts ?? []
+  const project = loaded.data
+  return (
+    <>
+      <Head title={name} note={project && <Summary project={project} />}>
+        {project && <Actions project={project} />}
+      </Head>
+      <Await loaded={loaded}>
+        {(project) => (
+          <>
+            <Copies project={project} hosts={hosts} />
+            {project.data.length > 0 && <Data project={project} />}
+            <History project={project} />
+            <Logs name={name} />
+          </>
+        )}
+      </Await>
+    </>
+  )
+}
+
+type Props = { readonly project: ProjectDetail }
+
+function Summary({ project: { summary, mayBeStale } }: Props): VNode {
+  return (
+    <>
+      <State of={standingOf(summary.state)} /> <Prose text={joined([summary.text, mayBeStale && STALE])} />
+    </>
+  )
+}
+
+function Actions({ project }: Props): VNode {
+  const { summary, rollout } = project
+  const { name } = summary
+  const verb = summary.wanted === 'running' ? 'Stop' : 'Start'
+  return (
+    <>
+      {rollout?.step === 'waiting' && (
+        <Action label="Promote" ask={(api) => projectOrder(api, 'Promote', name)} />
+      )}
+      {rollout !== null && <Action label="Roll back" ask={(api) => rollBack(api, name)} />}
+      <Action label="Update" ask={(api) => deploy(api, name)} />
+      <Action label="Scale" ask={(api) => scale(api, summary)} />
+      <Action label={verb} ask={(api) => projectOrder(api, verb, name)} />
+      <Action label="Remove" ask={(api) => remove(api, project)} />
+    </>
+  )
+}
+
+function Copies({ project, hosts }: Props & { readonly hosts: readonly string[] }): VNode {
+  const { summary, copies } = project
+  const canMove = hosts.some((host) => !summary.hosts.includes(host))
+  return (
+    <Section title="Copies" note={placementText(summary.placement)}>
+      <Table
+        kind="states"
+        columns={['Host', 'State', 'Details', 'Action']}
+        rows={copies}
+        empty="No host has it."
+      >
+        {({ node, role, state, text }) => (
+          <tr key={node}>
+            <th scope="row">
+              <Named kind="hosts" name={node} />
+            </th>
+            <td>
+              <State of={standingOf(role === 'copy' ? state : role)} />
+            </td>
+            <td>
+              <Prose text={text} />
+            </td>
+            <td class="end">
+              {role === 'copy' && canMove && (
+                <Action label="Move" about={`from ${node}`} ask={(api) => move(api, project, node, hosts)} />
+              )}
+            </td>
+          </tr>
+        )}
+      </Table>
+    </Section>
+  )
+}
+
+function Data({ project }: Props): VNode {
+  const facts = project.data.map(
+    ({ key, scope, places }) =>
+      [key, joined([scope, ...places.map(({ node, place }) => `${place} on ${node}`)])] as const,
+  )
+  return (
+    <Section title="Data" note="Local data keep a project on their host">
+      <Facts facts={facts} />
+    </Section>
+  )
+}
+
+function History({ project: { summary, history, outcomes, rollout } }: Props): VNode {
+  return (
+    <Section title="Versions">
+      <Table kind="named" columns={['Version', 'Details', 'Action']} rows={history.toReversed()}>
+        {({ number, at, by, cause, isCurrent }) => (
+          <tr key={number}>
+            <th scope="row">
+              {number}
+              {isCurrent && ', current'}
+            </th>
+            <td>
+              <Time at={at} /> {cause}, by {by}
+              <small>{outcomes.findLast(({ of }) => of === number)?.text}</small>
+            </td>
+            <td class="end">
+              {!isCurrent && rollout === null && (
+                <Action
+                  label="Roll back"
+                  about={`to ${number}`}
+                  ask={(api) => rollBack(api, summary.name, number)}
+                />
+              )}
+            </td>
+          </tr>
+        )}
+      </Table>
+    </Section>
+  )
+}
+
+function Logs({ name }: { readonly name: string }): VNode {
+  const [pattern, setPattern] = useState('')
+  const path = url`api/v1/projects/${name}/logs` + (pattern === '' ? '' : url`?grep=${pattern}`)
+  const on = useApp().live.beats
+  const loaded = useLoad(path, { on, restMs: LOGS_REST_MS, read: (api) => readLogs(api, path) })
+  const filter = (
+    <input
+      aria-label="Only lines that match"
+      placeholder="Only lines that match"
+      onChange={(event) => setPattern(event.currentTarget.value)}
+    />
+  )
+  return (
+    <Section title="Logs" note={filter}>
+      <Await loaded={loaded}>
+        {(lines) =>
+          lines.length === 0 ? <p class="empty">There is no such line.</p> : <pre>{lines.join('\n')}</pre>
+        }
+      </Await>
+    </Section>
+  )
+}

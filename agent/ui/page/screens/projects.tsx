@@ -1,0 +1,89 @@
+import type { VNode } from 'preact'
+import { url } from '../data/api.ts'
+import { useApp } from '../data/app.ts'
+import { useLoad } from '../data/load.ts'
+import { type ProjectList, placementText, type Secret, standingOf } from '../data/projects.ts'
+import { counted, joined, listed, worstFirst } from '../data/words.ts'
+import { Action } from '../parts/dialog.tsx'
+import { Await, Head, Section, Table } from '../parts/layout.tsx'
+import { Prose, State, Time } from '../parts/text.tsx'
+import { deploy } from '../questions/deploy.tsx'
+import { removeSecret, setSecret } from '../questions/projects.tsx'
+
+/** For the head of a screen. */
+export const STALE = 'This node has no leader, so it may have missed changes'
+const TURN_ON = 'No host runs projects. Turn that on with `sudo constellation setup --projects`.'
+const FIRST = 'There is none yet. Deploy a folder with `sudo constellation deploy ./shop`.'
+
+export function ProjectsScreen(): VNode {
+  const on = useApp().live.beats
+  const loaded = useLoad<ProjectList>('api/v1/projects', { on })
+  const secrets = useLoad<{ secrets: readonly Secret[] }>('api/v1/secrets', { on }).data?.secrets
+  const { hosts = [], mayBeStale } = loaded.data ?? {}
+  return (
+    <>
+      <Head
+        title="Projects"
+        note={joined([hosts.length > 0 && `${counted(hosts.length, 'host')} for them`, mayBeStale && STALE])}
+      >
+        <Action label="Deploy" ask={deploy} />
+      </Head>
+      <Await loaded={loaded}>{(list) => <Projects {...list} />}</Await>
+      {secrets && <Secrets secrets={secrets} />}
+    </>
+  )
+}
+
+function Projects({ projects, hosts }: ProjectList): VNode {
+  return (
+    <Section title="Failures first">
+      <Table
+        kind="states"
+        columns={['Project', 'State', 'Details']}
+        rows={projects.map((each) => ({ ...each, ...standingOf(each.state) })).sort(worstFirst)}
+        empty={<Prose text={hosts.length === 0 ? TURN_ON : FIRST} />}
+      >
+        {(row) => (
+          <tr key={row.name}>
+            <th scope="row">
+              <a href={url`#/projects/${row.name}`}>{row.name}</a>
+            </th>
+            <td>
+              <State of={row} />
+            </td>
+            <td>
+              <Prose text={row.text} />
+              <small>{placementText(row.placement)}</small>
+            </td>
+          </tr>
+        )}
+      </Table>
+    </Section>
+  )
+}
+
+function Secrets({ secrets }: { readonly secrets: readonly Secret[] }): VNode {
+  return (
+    <Section title="Secrets" note={<Action label="New secret" ask={setSecret} />}>
+      <Table kind="named" columns={['Secret', 'Use', 'Action']} rows={secrets} empty="There are none.">
+        {(secret) => (
+          <tr key={secret.name}>
+            <th scope="row">{secret.name}</th>
+            <td>
+              Used by {listed(secret.usedBy) || 'no project'}
+              <small>
+                Set by {secret.by} at <Time at={secret.at} />
+              </small>
+            </td>
+            <td class="end">
+              <Action label="Change" about={secret.name} ask={(api) => setSecret(api, secret)} />{' '}
+              {secret.usedBy.length === 0 && (
+                <Action label="Remove" about={secret.name} ask={(api) => removeSecret(api, secret)} />
+              )}
+            </td>
+          </tr>
+        )}
+      </Table>
+    </Section>
+  )
+}
