@@ -23,8 +23,8 @@ export function setUpImages(host: Host, store: ProjectStore): ProjectImages {
   const hosts = (): readonly ImageHost[] =>
     host.membership
       .members()
-      .filter(({ meta, status }) => meta[RUNS_PROJECTS] !== undefined && status !== 'left')
-      .map(({ id, name, status }) => ({ id, name, isAlive: status !== 'failed' }))
+      .filter(({ meta }) => meta[RUNS_PROJECTS] !== undefined)
+      .map(({ id, name, status }) => ({ id, name, isAlive: status === 'alive' || status === 'suspect' }))
   const pinner = new Pinner({ node, hosts, reports, timers })
   const pin = pinner.pin.bind(pinner)
   const { containers } = host.views

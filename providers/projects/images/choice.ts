@@ -58,10 +58,13 @@ export function choose(evidence: Evidence): Choice {
   const built = builtFirst(evidence)
   if (built !== null) return fromHost(evidence, built)
   if (registry === null) throw new Error('the registry must be asked unless a built image goes first')
-  if (previous?.origin !== undefined && kept !== null && silent.includes(previous.origin)) {
-    const isRebuilt = named.some((each) => each.isBuilt && each.createdMs > kept.createdMs)
-    if (!isRebuilt || registry.kind === 'found')
-      return { image: previous, text: `as before, since ${previous.origin}, which had it, does not answer` }
+  if (previous?.origin !== undefined && silent.includes(previous.origin)) {
+    const away = `${previous.origin}, which had it, does not answer`
+    const rebuilt = newestOf(named.filter(({ isBuilt }) => isBuilt))
+    if (kept !== null && rebuilt !== null && rebuilt.createdMs > kept.createdMs)
+      return fromHost(evidence, rebuilt)
+    if (kept !== null) return { image: previous, text: `as before, since ${away}` }
+    return { message: away, remedy: 'Bring that host back, or build the image on another and deploy there.' }
   }
   if (registry.kind !== 'found') return withoutRegistry(evidence, registry)
   const { digest, platforms } = registry

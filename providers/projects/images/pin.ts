@@ -78,7 +78,7 @@ export class Pinner {
         const old = before.get(text) ?? null
         const known: Omit<Evidence, 'registry'> = {
           ...{ name, node, silent, hasLogin: login !== null, previous: old },
-          named: await withoutDoubts(of(text), name, answer, ask),
+          named: await withoutDoubts(of(text), name, old, answer, ask),
           kept: (old && of(old.reference)[0]) ?? null,
         }
         const isRemark = builtFirst(known) !== null
@@ -130,14 +130,16 @@ export class Pinner {
 function withoutDoubts(
   held: readonly Held[],
   name: ImageName,
+  previous: PinnedImage | null,
   answer: Promise<RegistryAnswer>,
   ask: (name: string) => Promise<RegistryAnswer>,
 ): Promise<readonly Holding[]> {
   const verdicts = new Map<string, Promise<boolean>>()
   const isUnknown = async (digest: string): Promise<boolean> => {
     const said = await answer
-    // Without the registry's word, a name that is nowhere on Docker Hub cannot be told from a private one.
-    if (said.kind !== 'found') return said.kind === 'missing' || said.kind === 'denied'
+    // A name that is nowhere on Docker Hub cannot be told from a private one, unless the project had it from there.
+    if (said.kind === 'denied') return previous?.digest === undefined
+    if (said.kind !== 'found') return said.kind === 'missing'
     return said.digest !== digest && (await ask(`${repositoryOf(name)}@${digest}`)).kind === 'missing'
   }
   return Promise.all(

@@ -12,7 +12,7 @@ import type { RegistryAnswer } from './registry-answer.ts'
 export interface ImageHost {
   readonly id: PeerId
   readonly name: string
-  /** False if it has failed, so that nobody waits for it. */
+  /** False if it has failed or left, so that nobody waits for it. */
   readonly isAlive: boolean
 }
 

@@ -1,0 +1,138 @@
+import t from 'tap'
+import { NodeReports } from '../../../../discovery/mesh/reports.ts'
+import type { Mesh } from '../../../../discovery/mesh/types.ts'
+import type { EngineImages } from '../../../../providers/projects/images/engine-images.ts'
+import type { LocalImage } from '../../../../providers/projects/images/local-image.ts'
+import { Pinner } from '../../../../providers/projects/images/pin.ts'
+import { offerAnswers } from '../../../../providers/projects/images/questions.ts'
+import type { RegistryAnswer } from '../../../../providers/projects/images/registry-answer.ts'
+import type { PinnedImage } from '../../../../providers/projects/version.ts'
+import { systemClock } from '../../../../runtime/clock.ts'
+
+/** What a host has by name, and what the registry tells it. Null: the host has failed. */
+type Hosts = Record<
+  string,
+  { has?: Record<string, LocalImage>; hears: RegistryAnswer | ((name: string) => RegistryAnswer) } | null
+>
+
+const digest = (digit: number) => `sha256:${String(digit).repeat(64)}`
+const found = (digit: number): RegistryAnswer => ({ kind: 'found', digest: digest(digit), platforms: [] })
+const [DOWN, DENIED, MISSING] = (['unreachable', 'denied', 'missing'] as const).map((kind) => ({
+  kind,
+  reason: 'no',
+})) as [RegistryAnswer, RegistryAnswer, RegistryAnswer]
+const OLD_TAG = 'constellation.invalid/app:latest-old'
+const FROM_N1: PinnedImage = { reference: OLD_TAG, platforms: [], origin: 'n1' }
+const FROM_HUB: PinnedImage = { reference: OLD_TAG, platforms: [], digest: digest(9) }
+
+/** A higher digit is newer. */
+function built(digit: number): LocalImage {
+  const content = String(digit).repeat(64)
+  return {
+    id: '',
+    content,
+    platform: 'linux/amd64',
+    createdMs: digit,
+    bytes: 0,
+    tags: [],
+    digests: [],
+    alwaysHasDigest: false,
+  }
+}
+const pulled = (digit: number): LocalImage => ({ ...built(digit), digests: [`app@${digest(digit)}`] })
+
+/** Pins `app` on `node`. Answers the line of the plan or the refusal, and the hosts that asked the registry. */
+async function pin(node: string, hosts: Hosts, previous?: PinnedImage) {
+  const handlers = new Map<string, Parameters<Mesh['onRequest']>[1]>()
+  const signal = new AbortController().signal
+  const reportsOf = (id: string) =>
+    new NodeReports({
+      mesh: {
+        id,
+        onRequest: (_channel, handler) => void handlers.set(id, handler),
+        request: async (peer, _channel, payload) =>
+          (await handlers.get(peer)?.(id, payload, signal)) as Uint8Array,
+      },
+    })
+  const asked: string[] = []
+  for (const [id, host] of Object.entries(hosts)) {
+    const engine = {
+      inspect: async (name: string) => host?.has?.[name] ?? null,
+      lookUp: async (name: string) => {
+        asked.push(id)
+        return typeof host?.hears === 'function' ? host.hears(name) : host?.hears
+      },
+    }
+    offerAnswers(reportsOf(id), engine as unknown as EngineImages)
+  }
+  const members = Object.keys(hosts).map((name) => ({ id: name, name, isAlive: hosts[name] !== null }))
+  const pinner = new Pinner({ node, hosts: () => members, reports: reportsOf('caller'), timers: systemClock })
+  const { texts, refusals } = await pinner.pin(['app', 'app'], [], Object.keys(hosts), {
+    signal,
+    previous: previous && { app: previous },
+  })
+  return { said: texts.app ?? `refused: ${refusals.map(({ message }) => message)}`, asked }
+}
+
+t.test('one host asks the registry, and the next only if that one cannot reach it', async (t) => {
+  t.strictSame((await pin('n2', { n1: { hears: found(1) }, n2: { hears: found(1) } })).asked, ['n2'])
+  t.match(await pin('n1', { n1: { hears: DOWN }, n2: null, n3: { hears: found(1) } }), {
+    said: /^from docker.io/,
+    asked: ['n1', 'n3'],
+  })
+  t.match(
+    (await pin('n1', { n1: { hears: DOWN }, n2: null })).said,
+    /^refused: docker.io cannot be reached.*n2 did not answer/,
+  )
+  t.match((await pin('n1', {})).said, /^refused: .*no host runs projects/)
+})
+
+t.test('where Docker Hub will not say, only a built image counts', async (t) => {
+  const on = (app: LocalImage): Hosts => ({ n1: { hears: DENIED }, n2: { hears: DENIED, has: { app } } })
+  t.match((await pin('n1', on(built(1)))).said, /^from the host n2.*no such image, or keeps it/)
+  t.match((await pin('n1', on(pulled(1)))).said, /^refused: .*may be outdated/)
+  t.match(
+    (await pin('n1', on(built(1)), FROM_HUB)).said,
+    /^refused/,
+    'nor that, if the registry had it so far',
+  )
+})
+
+t.test('a registry that is down takes no project back to an older image', async (t) => {
+  const on = (app: LocalImage): Hosts => ({
+    n1: { hears: DOWN, has: { app } },
+    n2: { hears: DOWN, has: { [OLD_TAG]: built(5) } },
+  })
+  t.match((await pin('n1', on(pulled(1)), FROM_HUB)).said, /^as before, since docker.io cannot be reached/)
+  t.match((await pin('n1', on(pulled(7)), FROM_HUB)).said, /^from the host n1.*cannot be reached/)
+  t.match(
+    (await pin('n1', on(built(1)), FROM_HUB)).said,
+    /^from the host n1/,
+    'unless the user has built it here',
+  )
+})
+
+t.test(
+  'while the host that built an image is away, neither an older one nor a stranger takes its place',
+  async (t) => {
+    const on = (hears: RegistryAnswer, app: LocalImage): Hosts => ({
+      n1: null,
+      n2: { hears, has: { app, [OLD_TAG]: built(5) } },
+    })
+    for (const hears of [found(1), DENIED, DOWN])
+      t.match((await pin('laptop', on(hears, built(1)), FROM_N1)).said, /^as before, since n1/, hears.kind)
+    t.match((await pin('laptop', on(DENIED, built(7)), FROM_N1)).said, /^from the host n2/)
+    t.match((await pin('laptop', { n1: null, n2: { hears: found(1) } }, FROM_N1)).said, /^refused: .*n1/)
+  },
+)
+
+t.test('with the containerd store, the registry tells a built image from a pulled one', async (t) => {
+  const has = { app: { ...pulled(1), alwaysHasDigest: true } }
+  const knowing = (answer: RegistryAnswer): Hosts => ({
+    n1: { has, hears: (name) => (name.includes('@') ? answer : found(2)) },
+  })
+  t.match((await pin('n1', knowing(found(1)))).said, /^from docker.io, sha256:222/)
+  t.match((await pin('n1', knowing(MISSING))).said, /^from the host n1/)
+  t.match((await pin('n1', { n1: { has, hears: DENIED } })).said, /^from the host n1/)
+  t.match((await pin('n1', { n1: { has, hears: DENIED } }, FROM_HUB)).said, /^refused/)
+})

@@ -1,0 +1,227 @@
+import { randomBytes } from 'node:crypto'
+import { once } from 'node:events'
+import { createServer } from 'node:net'
+import { join } from 'node:path'
+import t from 'tap'
+import { loginsFor } from '../../../providers/projects/images/logins.ts'
+import type { Pinned, Pinner } from '../../../providers/projects/images/pin.ts'
+import { PURPOSE, receive } from '../../../providers/projects/images/transfer.ts'
+import type { Login, Version } from '../../../providers/projects/version.ts'
+import { systemClock } from '../../../runtime/clock.ts'
+import { safety } from '../../safety.ts'
+import { openHosts } from './hosts.ts'
+import { LOGIN, REGISTRY, Registry } from './registry.ts'
+
+t.setTimeout(240_000)
+const signal = new AbortController().signal
+const { folder, n1, n2, laptop, versions } = await openHosts(t)
+const registry = new Registry(join(folder, 'registry'))
+t.teardown(() => registry.stop())
+await registry.start()
+
+const WRONG = { ...LOGIN, password: 'hunter2' }
+const [OWN, FOREIGN] = process.arch === 'arm64' ? ['arm64', 'amd64'] : ['amd64', 'arm64']
+type Host = typeof n1
+
+t.afterEach(async () => {
+  versions.length = 0
+  for (const host of [n1, n2]) await host.docker('system', 'prune', '--all', '--force')
+})
+
+function pin(from: { pinner: Pinner }, name: string, logins: readonly Login[] = [LOGIN], previous?: Version) {
+  return from.pinner.pin([name], logins, ['n1', 'n2'], { signal, previous: previous?.images })
+}
+
+/** Makes a version of what was pinned. */
+function commit({ images, refusals }: Pinned): Version & { readonly tag: string } {
+  if (refusals.length > 0) throw new Error(JSON.stringify(refusals))
+  const shape = { services: [], data: [], secrets: [] }
+  const version = { number: 1, bundle: '', shape, images, secrets: {}, at: '', by: '', cause: '' }
+  versions.push(version)
+  return { ...version, tag: String(Object.values(images)[0]?.reference) }
+}
+
+async function fetch(host: Host, version: Version, logins: readonly Login[] = [LOGIN]): Promise<string> {
+  const told: string[] = []
+  await host.images.fetch(version, logins, (text) => told.push(text), signal)
+  return told.join('\n')
+}
+
+/** Leaves the image only in the registry. */
+async function publish(name: string, is: string, flags: string[] = []): Promise<void> {
+  await n2.build(name, is, { flags })
+  await n2.docker('push', name)
+  await n2.docker('rmi', name)
+}
+
+t.test('a private image stays what it was when its tag moves, and pinning changes nothing', async (t) => {
+  const name = `${REGISTRY}/shop:stable`
+  await publish(name, 'first')
+  const { logins } = await loginsFor([name], { DOCKER_CONFIG: folder })
+  const pinned = await pin(laptop, name, logins)
+  t.match(pinned.texts[name], /^from 127.0.0.1:5000, sha256:/)
+  t.strictSame([await n1.list(), await n2.list()], [[], []])
+  t.strictSame((await pin(n1, name)).images, pinned.images, 'every node pins the same')
+  const first = commit(pinned)
+  await publish(name, 'second')
+  t.match(await fetch(n1, first), /^pulling "127/)
+  t.equal(await n1.labelOf(first.tag), 'first', safety('a version never changes'))
+  t.equal(await fetch(n1, first), '', 'what is here is not fetched')
+  await n1.docker('image', 'prune', '--force')
+  t.equal(await n1.labelOf(first.tag), 'first', 'a prune spares it')
+  const second = commit(await pin(laptop, name, logins, first))
+  await fetch(n1, second)
+  t.equal(await n1.labelOf(second.tag), 'second')
+})
+
+t.test('a wrong or missing login is refused, although a host has pulled the image before', async (t) => {
+  const name = `${REGISTRY}/shop:login`
+  await publish(name, 'old')
+  await n1.docker('pull', name)
+  const wrong = await pin(n1, name, [WRONG])
+  t.match(wrong, {
+    images: {},
+    refusals: [{ message: /refuses your login.*on n1 may be outdated/, remedy: /docker login/ }],
+  })
+  t.notMatch(JSON.stringify(wrong), WRONG.password)
+  t.match(await pin(n1, name, []), { images: {}, refusals: [{ message: /without a login/ }] })
+  t.match((await pin(n1, `${REGISTRY}/shop:typo`)).refusals, [
+    { message: /has no such image; no host has it/ },
+  ])
+  t.match((await pin(n1, '../containers/x')).refusals, [{ message: /no name of an image/ }])
+})
+
+t.test('a manifest list is pinned whole, and each host takes its own platform', async (t) => {
+  await publish(`${REGISTRY}/multi:own`, 'own')
+  await publish(`${REGISTRY}/multi:foreign`, 'foreign', ['--platform', `linux/${FOREIGN}`])
+  const digest = await registry.putList('multi', 'all', {
+    [FOREIGN]: 'foreign',
+    [OWN]: 'own',
+    unknown: 'own',
+  })
+  const name = `${REGISTRY}/multi:all`
+  const version = commit(await pin(laptop, name))
+  t.match(version.images[name], { digest, platforms: ['linux/amd64', 'linux/arm64'] })
+  await fetch(n1, version)
+  t.equal(await n1.labelOf(version.tag), 'own')
+  await registry.putList('multi', 'other', { [FOREIGN]: 'foreign' })
+  const other = commit(await pin(laptop, `${REGISTRY}/multi:other`))
+  await t.rejects(fetch(n1, other), {
+    message: new RegExp(`is for linux/${FOREIGN}, and n1 is linux/${OWN}`),
+  })
+})
+
+t.test('without the registry or its login, a host gets the pinned image from another', async (t) => {
+  const name = `${REGISTRY}/shop:down`
+  await publish(name, 'pinned')
+  const version = commit(await pin(laptop, name))
+  await t.rejects(fetch(n2, version, [WRONG]), { code: 'PRJ_FAILED', message: /unauthorized.*docker login/ })
+  await fetch(n1, version)
+  t.match(await fetch(n2, version, [WRONG]), /copying .* from n1/)
+  await n2.docker('rmi', version.tag)
+  await registry.stop()
+  t.teardown(() => registry.start())
+  await n2.build(name, 'impostor')
+  t.match(await fetch(n2, version), /copying .* from n1/)
+  t.equal(
+    await n2.labelOf(version.tag),
+    'pinned',
+    safety('an image of the same name does not pass for the pinned one'),
+  )
+  await n2.docker('rmi', name)
+  const again = await pin(laptop, name, [LOGIN], version)
+  t.strictSame(again.images, version.images, 'a deploy meanwhile keeps the image')
+  t.match(again.texts[name], /^as before, since 127.0.0.1:5000 cannot be reached .*connection refused/)
+})
+
+t.test('an image that no registry has is copied, and is new only when its content is', async (t) => {
+  const name = `${REGISTRY}/own`
+  await n1.build(name, 'one')
+  const pinned = await pin(laptop, name)
+  t.match(pinned.texts[name], /^from the host n1, built .* UTC; 127.0.0.1:5000 has no such image$/)
+  t.strictSame(await n1.list(), [`${name}:latest`], 'pinning sets no tag')
+  await n1.build(name, 'one')
+  t.strictSame((await pin(laptop, name)).images, pinned.images, 'the same built again')
+  const one = commit(pinned)
+  await n1.build(name, 'two')
+  await fetch(n2, one)
+  t.equal(await n2.labelOf(one.tag), 'one', safety('a build after the plan does not get into the version'))
+  const two = commit(await pin(laptop, name, [LOGIN], one))
+  await fetch(n2, two)
+  t.equal(await n2.labelOf(two.tag), 'two')
+  await n2.build(name, 'three')
+  t.match((await pin(n1, name)).texts[name], /^from the host n1.*another of that name is on n2/)
+  t.match((await pin(laptop, name)).texts[name], /^from the host n2/, 'else the newest')
+  const lost = commit(await pin(n2, name))
+  await n2.docker('rmi', name)
+  await t.rejects(fetch(n1, lost), { message: /n2: it no longer has the image.*Bring n2 back/ })
+})
+
+t.test(
+  'an image built on the deploying host goes before that of the registry, until it is pushed',
+  async (t) => {
+    const name = `${REGISTRY}/shop:both`
+    await publish(name, 'theirs')
+    await n1.build(name, 'mine')
+    t.match((await pin(laptop, name)).texts[name], /^from 127.*n1 has built one of that name/)
+    const mine = commit(await pin(n1, name))
+    t.equal(mine.images[name]?.origin, 'n1')
+    t.strictSame((await pin(laptop, name, [LOGIN], mine)).images, mine.images, 'from then on for every node')
+    await n1.docker('push', name)
+    t.match((await pin(n1, name, [LOGIN], mine)).images[name], { digest: String })
+  },
+)
+
+t.test('nobody waits for a registry that hangs if the image was built here', async (t) => {
+  const silent = createServer((socket) => t.teardown(() => socket.destroy())).listen(5001, '127.0.0.1')
+  await once(silent, 'listening')
+  t.teardown(() => silent.close())
+  const name = '127.0.0.1:5001/own'
+  await n1.build(name, 'own')
+  t.match((await pin(n1, name)).texts[name], /did not answer at once/)
+})
+
+t.test('a host gives out only the images of projects', async (t) => {
+  await n1.build('private', 'private')
+  const { socket } = await n2.mesh.sockets.open(n1.mesh.id, PURPOSE, signal)
+  const receiver = { load: async () => void t.fail('it came'), show: () => {} }
+  await t.rejects(receive(socket, 'private:latest', receiver, systemClock, signal), {
+    message: 'no project has that image',
+  })
+})
+
+t.test('a large image passes through in little memory', async (t) => {
+  const name = `${REGISTRY}/large`
+  await n1.build(name, 'large', { content: randomBytes(200e6) })
+  const version = commit(await pin(n1, name))
+  const used = () => process.memoryUsage().arrayBuffers
+  let [least, grown] = [used(), 0]
+  const watch = setInterval(() => {
+    least = Math.min(least, used())
+    grown = Math.max(grown, used() - least)
+  }, 10)
+  await fetch(n2, version).finally(() => clearInterval(watch))
+  t.equal(await n2.labelOf(version.tag), 'large')
+  t.ok(grown < 120e6, `both ends together took ${Math.round(grown / 1e6)} MB for 200 MB`)
+})
+
+t.test(
+  'tags that no version names go, unless a container uses them; the names of the user stay',
+  async (t) => {
+    const [pulled, own] = [`${REGISTRY}/shop:tidy`, `${REGISTRY}/own:tidy`]
+    await publish(pulled, 'pulled')
+    await n1.build(own, 'own')
+    const [first, second] = [commit(await pin(n1, pulled)), commit(await pin(n1, own))]
+    await fetch(n1, first)
+    t.equal(await n1.tags.tidy(signal), true)
+    t.equal(await n1.labelOf(second.tag), 'own', 'the origin tags its image unasked')
+    t.equal(await n1.labelOf(first.tag), 'pulled')
+    const container = await n1.docker('create', second.tag, 'true')
+    versions.length = 0
+    t.equal(await n1.tags.tidy(signal), false)
+    t.strictSame(await n1.list(), [own, second.tag])
+    await n1.docker('rm', container)
+    t.equal(await n1.tags.tidy(signal), true)
+    t.strictSame(await n1.list(), [own])
+  },
+)
