@@ -27,6 +27,8 @@ export interface Home {
   readonly node: string
   /** By the key of the data item. An item that is not listed is new, and may begin empty. */
   readonly places: Readonly<Record<string, DataPlace>>
+  /** When a user last chose to go on with what this host has, or with nothing. ISO 8601. */
+  readonly acceptedAt?: string
 }
 
 /** What one host is to do for a project. A host without an assignment removes its containers, and keeps its data. */
@@ -44,6 +46,14 @@ export interface Assignment {
   readonly generation: number
   /** When the host got its copy, in milliseconds since 1970. */
   readonly sinceMs: number
+  /** Without one it is a copy. A `spare` only prepares. A `leaving` copy goes once another can take its place. */
+  readonly role?: 'spare' | 'leaving'
+  /** The host whose copy it replaces, for failback. */
+  readonly replaces?: string
+  /** A user has moved the copy here, so it does not fail back. */
+  readonly isChosen?: true
+  /** The host was told to run without the guard, and has not confirmed anything else since. */
+  readonly mayRunUnguarded?: true
 }
 
 /** How a new version gets its requests. */
@@ -64,6 +74,18 @@ export interface Rollout {
   readonly sinceMs: number
   /** Why it rolls back. */
   readonly reason: string | null
+  /** The hosts that have had their turn in this step. */
+  readonly updated?: readonly string[]
+  /** `switched`: the new version has the requests, and the old one is kept. `promoted`: the old one goes. */
+  readonly phase?: 'switched' | 'promoted'
+  /** The project was stopped, so the old version starts only if the new one fails. */
+  readonly wasStopped?: true
+  /** The new version is the first with local data, or the first without. Known once the hosts have prepared. */
+  readonly homes?: 'added' | 'released'
+  /** What a failure restores. */
+  readonly placementBefore?: Placement
+  /** A placement that allows several copies of a single project. It waits until the old version is gone. */
+  readonly placementAfter?: Placement
 }
 
 /** The way of a project with its data to another host. */
@@ -104,6 +126,14 @@ export interface Project {
   readonly move: Move | null
   /** The latest ones, oldest first. */
   readonly outcomes: readonly Outcome[]
+  /** The last one that an assignment got, so that none is used twice. */
+  readonly generation?: number
+  /** Local data that no copy uses now. A copy that needs them again does not begin empty. */
+  readonly formerHomes?: readonly Home[]
+  /** The number of copies that the load has asked for. */
+  readonly scaledTo?: number
+  /** How often copies were tried again or elsewhere since all were last well, and the hosts that failed, the latest last. */
+  readonly setbacks?: { readonly count: number; readonly nodes: readonly string[] }
 }
 
 /** The field of a node's meta that says that it runs projects. Its value is the platform of the engine, such as `linux/amd64`. */

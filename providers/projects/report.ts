@@ -19,6 +19,8 @@ export interface CopyReport {
   readonly text: string
   /** The version that all its services run; null if none does. */
   readonly running: number | null
+  /** The versions whose files and images it has ready, whatever `state` says about what runs. */
+  readonly prepared?: readonly number[]
   /** The data of the newest prepared version, with the `VOLUME`s of its images. */
   readonly data: readonly DataItem[]
   /** Where it keeps the local data, once they exist. */
