@@ -20,6 +20,7 @@ export type ResponseSpec =
         | 'text/plain'
         | 'text/html'
         | 'text/event-stream'
+        | 'application/x-ndjson'
         | 'application/gzip'
         | 'application/octet-stream'
     }
@@ -159,6 +160,9 @@ function describe(spec: ResponseSpec, dialect: Dialect): object {
   const { description } = spec
   if ('json' in spec) return { description, content: { 'application/json': { schema: spec.json } } }
   if (!('media' in spec)) return { description, type: 'null' }
-  const schema = { type: 'string', ...(spec.media.startsWith('text/') ? {} : { contentEncoding: 'binary' }) }
+  const schema = {
+    type: 'string',
+    ...(/^text\/|json$/.test(spec.media) ? {} : { contentEncoding: 'binary' }),
+  }
   return { description, content: { [spec.media]: { schema } } }
 }

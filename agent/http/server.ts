@@ -108,6 +108,7 @@ export function buildHttpServer(options: HttpOptions, collaborators: HttpCollabo
   const quota = new StoreQuota({ keys: config.kv.keysMax, bytes: config.kv.storeBytesMax }, collaborators)
   const listings = new KeyListings()
   app.decorate('access', collaborators.access)
+  app.decorate('streams', parking)
   const context: HttpContext = {
     ...collaborators,
     config,

@@ -33,6 +33,13 @@ interface StreamPlaces {
   enterStream(reply: FastifyReply, client: AbortSignal): void
 }
 
+declare module 'fastify' {
+  interface FastifyInstance {
+    /** For the routes of features, which have no context. */
+    readonly streams: StreamPlaces
+  }
+}
+
 /**
  * Sends texts as they come, at the pace of the client. It ends with the generator. A client that disconnects ends the generator.
  * HEAD gets only the type, and takes no place.

@@ -1,0 +1,59 @@
+import { after, timeAt } from '../../../../providers/docker/log-times.ts'
+import { messageOf } from '../../../../runtime/errors.ts'
+import { pause } from '../../../../runtime/wait.ts'
+import { isLine, LIVE, LOG_LIMITS, type LogItem, type LogQuery } from './lines.ts'
+import { merged, type Sources } from './merge.ts'
+
+/** The hosts that have containers of a project, or may have. */
+export interface ProjectHosts extends Pick<Sources, 'names' | 'onChange'> {
+  /** The logs of one, as `merged` gives them. @throws Error that says why they are missing, or have ended */
+  ask(node: string, query: LogQuery, signal: AbortSignal): AsyncIterable<LogItem>
+}
+
+const RETRY_MS = 1_000
+
+/**
+ * The logs of a project on all its hosts. A host that does not answer is named once for each absence. When following, it is
+ * asked again, for the lines after the last one that it sent.
+ * @param self this node
+ */
+export async function* logsOfCluster(
+  hosts: ProjectHosts,
+  query: LogQuery,
+  self: string,
+  signal: AbortSignal,
+): AsyncGenerator<LogItem> {
+  const now = timeAt(Date.now())
+  const began = query.since !== null && query.since > now ? query.since : now
+  /** It outlasts a reader, because a host may lose its copy and get one again. */
+  const newest = new Map<string, string>()
+
+  async function* read(node: string, isNew: boolean): AsyncGenerator<LogItem> {
+    let isPast = !isNew
+    let isNamed = false
+    let said = ''
+    do {
+      const last = newest.get(node)
+      const since = last === undefined ? began : after(last)
+      try {
+        const asked = isPast ? query : { ...query, since, tail: LOG_LIMITS.tailMax }
+        for await (const item of hosts.ask(node, asked, signal)) {
+          if (item === LIVE) isPast = isNamed = false
+          else if (!isLine(item)) {
+            if (item.problem === said) continue
+            said = item.problem
+          } else if (item.time > (newest.get(node) ?? '')) newest.set(node, item.time)
+          yield item
+        }
+      } catch (error) {
+        if (!isNamed && !signal.aborted) yield { node, problem: messageOf(error) }
+        isNamed = true
+        if (isPast) yield LIVE
+        isPast = false
+      }
+      await pause(RETRY_MS, signal)
+    } while (query.follow && !signal.aborted && hosts.names().includes(node))
+  }
+
+  for await (const item of merged({ ...hosts, read }, query, self, signal)) if (item !== LIVE) yield item
+}

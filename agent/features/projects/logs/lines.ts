@@ -1,0 +1,95 @@
+import { once } from 'node:events'
+import type { Writable } from 'node:stream'
+
+/** A line that a container has written. */
+export interface LogLine {
+  /** By the clock of its host: RFC 3339 in UTC with nine decimals, so that it sorts as text. */
+  readonly time: string
+  readonly node: string
+  readonly service: string
+  /** The first 12 digits of its id. */
+  readonly container: string
+  /** The version of the project that created the container. */
+  readonly version: number | null
+  readonly text: string
+}
+
+/** Why lines of a host are missing. */
+export interface LogProblem {
+  readonly node: string
+  readonly problem: string
+}
+
+/** Ends the past lines of a source. What comes after it is new. */
+export const LIVE = 'live'
+
+export type LogItem = LogLine | LogProblem | typeof LIVE
+
+/** Which lines of a project are wanted. */
+export interface LogQuery {
+  readonly project: string
+  /** How many of the past lines that match, counted from the newest; null for all. */
+  readonly tail: number | null
+  /** As the `time` of a line. */
+  readonly since: string | null
+  readonly service: string | null
+  readonly version: number | null
+  /** A regular expression (RE2). */
+  readonly grep: string | null
+  readonly follow: boolean
+}
+
+export const LOG_LIMITS = Object.freeze({
+  tailMax: 10_000,
+  /** The text that is held to find the last lines. */
+  tailCharsMax: 4 * 1024 * 1024,
+  /** Requests that one node serves for its clients, and as many for other nodes. */
+  streamsMax: 16,
+  /** A stream has an empty line this often, so that its reader can tell silence from a host that is gone. */
+  heartbeatMs: 5_000,
+  silentMsMax: 15_000,
+})
+
+export function isLine(item: LogItem): item is LogLine {
+  return item !== LIVE && 'text' in item
+}
+
+/** Writes items as lines of JSON at the pace of the reader, and ends the stream. It destroys the stream if that is cut short. */
+export async function sendItems(
+  items: AsyncIterable<LogItem> | Iterable<LogItem>,
+  stream: Writable,
+  signal: AbortSignal,
+): Promise<void> {
+  const beat = (): void => void (stream.writableNeedDrain || stream.write('\n'))
+  const heartbeat = setInterval(beat, LOG_LIMITS.heartbeatMs)
+  try {
+    for await (const item of items)
+      if (!stream.write(`${JSON.stringify(item)}\n`)) await once(stream, 'drain', { signal })
+    signal.throwIfAborted()
+    stream.end()
+  } catch (error) {
+    stream.destroy()
+    if (!signal.aborted) throw error
+  } finally {
+    clearInterval(heartbeat)
+  }
+}
+
+/** The chunks of a stream. @throws Error if it is asked for one and stays silent for `ms`, which destroys the stream */
+export async function* unlessSilent(
+  stream: AsyncIterable<Buffer> & { destroy(error?: Error): unknown },
+  ms: number,
+): AsyncGenerator<Buffer> {
+  const wait = (): NodeJS.Timeout =>
+    setTimeout(() => stream.destroy(new Error(`no answer for ${ms / 1000} s`)), ms)
+  let timer = wait()
+  try {
+    for await (const chunk of stream) {
+      clearTimeout(timer)
+      yield chunk
+      timer = wait()
+    }
+  } finally {
+    clearTimeout(timer)
+  }
+}

@@ -1,0 +1,95 @@
+import { setMaxListeners } from 'node:events'
+import type { Duplex } from 'node:stream'
+import type { Member } from '../../../../discovery/membership/types.ts'
+import type { PeerId } from '../../../../discovery/mesh/types.ts'
+import type { ProjectStore } from '../../../../providers/projects/store.ts'
+import { messageOf } from '../../../../runtime/errors.ts'
+import type { Host } from '../../../contract/host.ts'
+import { logsOfHost } from './containers.ts'
+import { failedLines } from './failed.ts'
+import { logsOfCluster, type ProjectHosts } from './hosts.ts'
+import { LIVE, LOG_LIMITS, type LogItem, type LogQuery } from './lines.ts'
+import { Pace } from './pace.ts'
+import { logsOfPeer, PURPOSE, servePeer } from './peers.ts'
+import { addLogsRoute } from './route.ts'
+
+type LogsHost = Pick<Host, 'node' | 'config' | 'log' | 'mesh' | 'membership' | 'routes' | 'views'>
+type Logs = (query: LogQuery, signal: AbortSignal) => AsyncIterable<LogItem> | Iterable<LogItem>
+
+/** Any node merges the logs of a project for its clients, and each host gives its own to the others. Nothing runs at rest. */
+export function setUpLogs(host: LogsHost, store: ProjectStore): void {
+  const { node: self, membership, mesh } = host
+  const pace = new Pace()
+  const own: Logs = (query, signal) => {
+    const { containers } = host.views
+    if (containers === undefined) return refusal(self, 'its agent does not use Docker')
+    setMaxListeners(0, signal)
+    return logsOfHost(
+      {
+        node: self,
+        ...containers,
+        pace,
+        failedLines: (project) => failedLines(self, host.config().dataDir, project),
+      },
+      query,
+      signal,
+    )
+  }
+  servePeers(host, own)
+  const living = (node: string): Member | undefined =>
+    membership
+      .members()
+      .find(({ name, status }) => name === node && (status === 'alive' || status === 'suspect'))
+
+  async function* ask(node: string, query: LogQuery, signal: AbortSignal): AsyncGenerator<LogItem> {
+    if (node === self) return yield* own(query, signal)
+    const member = living(node)
+    if (member === undefined) throw new Error('it is down, so its lines are missing')
+    try {
+      yield* logsOfPeer({ sockets: mesh.sockets, pace }, member.id, query, signal)
+    } catch (cause) {
+      throw new Error(`its lines are missing: ${messageOf(cause)}`, { cause })
+    }
+  }
+
+  addLogsRoute(host.routes, {
+    project: (name) => store.projects.values.get(name),
+    isMember: (node) => membership.members().some(({ name }) => name === node),
+    read(query, only, signal) {
+      const hosts: ProjectHosts = {
+        names: () =>
+          only === null ? hostsOf(store, query.project, (node) => living(node) !== undefined) : [only],
+        onChange: (listener) => store.onChange(listener),
+        ask,
+      }
+      return logsOfCluster(hosts, query, self, signal)
+    },
+  })
+}
+
+/** Those that are to run a copy, and the living ones that may still have containers or the lines of one that failed. */
+function hostsOf(store: ProjectStore, name: string, isAlive: (node: string) => boolean): readonly string[] {
+  const assigned =
+    store.projects.values.get(name)?.assignments.filter(({ version }) => version !== null) ?? []
+  const reporting = store.reportsOf(name).keys().filter(isAlive)
+  return [...new Set([...assigned.map(({ node }) => node), ...reporting])]
+}
+
+function servePeers({ node, mesh, membership, log }: LogsHost, own: Logs): void {
+  const served = new Map<Duplex, PeerId>()
+  const busy: Logs = () => refusal(node, `it serves ${LOG_LIMITS.streamsMax} logs already`)
+  mesh.sockets.accept(PURPOSE, (peer, socket) => {
+    const logs = served.size < LOG_LIMITS.streamsMax ? own : busy
+    served.set(socket, peer)
+    socket.once('close', () => served.delete(socket))
+    servePeer(socket, logs).catch((err: unknown) => log.debug({ peer, err }, 'logs were not served'))
+  })
+  // TCP would need a quarter of an hour to notice.
+  membership.onChange(({ id, status }) => {
+    if (status === 'failed') for (const [socket, peer] of served) if (peer === id) socket.destroy()
+  })
+}
+
+function refusal(node: string, problem: string): readonly LogItem[] {
+  return [{ node, problem }, LIVE]
+}

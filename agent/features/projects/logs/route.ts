@@ -1,0 +1,96 @@
+import { setMaxListeners } from 'node:events'
+import { PassThrough } from 'node:stream'
+import type { FastifyReply, FastifyRequest } from 'fastify'
+import type { Project } from '../../../../providers/projects/project.ts'
+import { badRequest, HttpError, notFound } from '../../../http/base/errors.ts'
+import { firstParam } from '../../../http/base/query.ts'
+import { clientSignal } from '../../../http/base/replies.ts'
+import type { Routes } from '../../../http/route-table.ts'
+import { LOG_LIMITS, type LogItem, type LogQuery, sendItems } from './lines.ts'
+import { LogParameters, queryOf } from './query.ts'
+
+/** What the route gets its lines from. */
+export interface ClusterLogs {
+  project(name: string): Project | undefined
+  isMember(node: string): boolean
+  /** @param node the only host to ask; null for all */
+  read(query: LogQuery, node: string | null, signal: AbortSignal): AsyncIterable<LogItem>
+}
+
+/** GET /api/v1/projects/:name/logs. */
+export function addLogsRoute(routes: Routes, logs: ClusterLogs): void {
+  let open = 0
+  routes.add({
+    method: 'GET',
+    url: '/api/v1/projects/:name/logs',
+    permission: 'project:read',
+    localAdmin: 'always',
+    summary: 'What the containers of a project have written, on all hosts.',
+    query: LogParameters,
+    responses: {
+      200: {
+        description:
+          'Lines of JSON: `{time, node, service, container, version, text}`, or `{node, problem}` where lines are missing. Empty lines keep the connection alive',
+        media: 'application/x-ndjson',
+      },
+      400: 'A parameter is wrong',
+      404: 'There is no such project',
+      429: 'Too many streams are open on this node',
+    },
+    handler(request, reply) {
+      const { query, node } = asked(request, logs)
+      if (request.method === 'HEAD') return withHeaders(reply).send()
+      if (open >= LOG_LIMITS.streamsMax)
+        throw new HttpError(
+          'HTTP_TOO_MANY_WAITING',
+          429,
+          `this node serves ${open} logs already; end one of them`,
+        )
+      const { streams } = request.server
+      streams.enterStream(reply, clientSignal(reply))
+      open++
+      const closed = new AbortController()
+      reply.raw.once('close', () => {
+        open--
+        closed.abort()
+      })
+      const signal = AbortSignal.any([closed.signal, streams.closing])
+      // Each host and each container listens.
+      setMaxListeners(0, signal)
+      const body = new PassThrough()
+      // The headers go out with the first byte, and a container may be silent for long.
+      body.write('\n')
+      sendItems(logs.read(query, node, signal), body, signal).catch((err: unknown) =>
+        request.log.warn({ err }, 'the logs of a project broke off'),
+      )
+      return withHeaders(reply).send(body)
+    },
+  })
+}
+
+function withHeaders(reply: FastifyReply): FastifyReply {
+  return reply
+    .header('content-type', 'application/x-ndjson')
+    .header('cache-control', 'no-store')
+    .header('x-accel-buffering', 'no')
+    .header('connection', 'close')
+}
+
+/** A misspelt name would look like a silent service. @throws HttpError 400, 404 */
+function asked(
+  request: FastifyRequest,
+  logs: ClusterLogs,
+): { readonly query: LogQuery; readonly node: string | null } {
+  const { name } = request.params as { readonly name: string }
+  const query = queryOf(name, request.query, Date.now())
+  const project = logs.project(name)
+  if (project === undefined)
+    throw notFound(`there is no project "${name}"; \`constellation projects\` lists them`)
+  const services = new Set(project.versions.flatMap(({ shape }) => shape.services.map((each) => each.name)))
+  if (query.service !== null && !services.has(query.service))
+    throw badRequest(`"${name}" has no service "${query.service}"; it has "${[...services].join('", "')}"`)
+  const node = firstParam(request.query, 'node') ?? null
+  if (node !== null && !logs.isMember(node))
+    throw badRequest(`there is no node "${node}"; \`constellation members\` lists them`)
+  return { query, node }
+}
