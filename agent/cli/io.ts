@@ -7,7 +7,11 @@ import { CliError } from './errors.ts'
 export interface CliProcess {
   readonly env: Readonly<Record<string, string | undefined>>
   readonly stdin: Readable
-  readonly stdout: { write(chunk: string | Uint8Array): unknown; readonly isTTY?: boolean | undefined }
+  readonly stdout: {
+    write(chunk: string | Uint8Array): unknown
+    once?(event: 'error', listener: () => void): unknown
+    readonly isTTY?: boolean | undefined
+  }
   readonly stderr: { write(chunk: string): unknown; readonly isTTY?: boolean | undefined }
 }
 
@@ -44,6 +48,11 @@ export class CliIo {
   get isAttended(): boolean {
     const { stdin, stderr } = this.#process
     return stderr.isTTY === true && 'isTTY' in stdin && stdin.isTTY === true
+  }
+
+  /** Calls `listener` when the reader of standard output turns out to have left, as `head` does. */
+  onUnread(listener: () => void): void {
+    this.#process.stdout.once?.('error', listener)
   }
 
   /** Prints lines on standard output. Whatever text is in them, each stays one line and gives no orders to a terminal. */

@@ -37,6 +37,8 @@ const SOURCES: Readonly<Record<string, Source>> = {
       return [...new Set([...known, locked ?? []].flat())]
     },
   },
+  project: { path: () => '/api/v1/projects', names: (answer) => named(record(answer).projects) },
+  secret: { path: () => '/api/v1/secrets', names: (answer) => named(record(answer).secrets) },
   lease: { path: () => '/api/v1/leases', names: named },
 }
 

@@ -1,10 +1,26 @@
 import type { Feature } from '../../contract/feature.ts'
+import { deployCommand } from './cli/deploy-command.ts'
+import { projectsCommand } from './cli/projects-command.ts'
+import { secretsCommand } from './cli/secrets-command.ts'
 import { PROJECTS_SETTINGS, type ProjectsOptions } from './settings.ts'
 
 /** Compose projects that the cluster places, updates and moves, and their secrets. */
 export const PROJECTS: Feature<ProjectsOptions> = {
   name: 'projects',
   settings: PROJECTS_SETTINGS,
+  commands: [
+    {
+      group: 'Services',
+      summary: 'Run a Compose project on the cluster, or update it',
+      build: deployCommand,
+    },
+    {
+      group: 'Services',
+      summary: 'Show, roll back, scale, move and remove projects',
+      build: projectsCommand,
+    },
+    { group: 'Services', summary: 'Keep passwords and keys for projects', build: secretsCommand },
+  ],
   setup: {
     flags: [
       {

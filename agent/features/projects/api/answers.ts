@@ -164,6 +164,7 @@ export type ProjectList = Static<typeof ProjectList>
 
 export const ProjectDetail = Type.Object({
   summary: ProjectSummary,
+  urls: Type.Array(Type.String(), { description: 'Where visitors find it, by its routes' }),
   copies: Type.Array(
     Type.Object({
       node: Type.String(),
@@ -259,7 +260,11 @@ export const ScaleRequest = Type.Object(
 export type ScaleRequest = Static<typeof ScaleRequest>
 
 export const MoveRequest = Type.Object(
-  { to: Type.String(), from: Type.Optional(text('Needed if there are several copies')) },
+  {
+    to: Type.String(),
+    from: Type.Optional(text('Needed if there are several copies')),
+    empty: Type.Optional(flag('Begin there without the data, which are lost or missing')),
+  },
   exactly,
 )
 export type MoveRequest = Static<typeof MoveRequest>

@@ -1,0 +1,27 @@
+import { fieldsOf, parseJson } from '../../../../runtime/json.ts'
+import type { ApiClient, ApiRequest, ApiResponse } from '../../../cli/api-client.ts'
+import { CliError } from '../../../cli/errors.ts'
+
+export const PROJECTS_PATH = '/api/v1/projects'
+/** A change may ask registries and all hosts first. */
+export const CHANGE_TIMEOUT_MS = 120_000
+
+export function pathOf(project: string, verb?: string): string {
+  return `${PROJECTS_PATH}/${encodeURIComponent(project)}${verb === undefined ? '' : `/${verb}`}`
+}
+
+/** The JSON answer to a request that must succeed; null for an empty one. @throws CliError as `refusalOf` and `send` */
+export async function call<Answer>(api: ApiClient, path: string, request: ApiRequest = {}): Promise<Answer> {
+  const patience = request.method === undefined ? {} : { timeoutMs: CHANGE_TIMEOUT_MS }
+  const response = await api.send(path, { ...patience, ...request })
+  if (response.status !== 200) throw refusalOf(api, response)
+  return (response.body.length === 0 ? null : api.parse(response.body)) as Answer
+}
+
+/** What the agent says about a project is a whole sentence, and needs no status in front. `CLI_BUSY` if it may work later. */
+export function refusalOf(api: ApiClient, response: Pick<ApiResponse, 'status' | 'body'>): CliError {
+  const { code, message } = fieldsOf(fieldsOf(parseJson(response.body.toString())).error)
+  if (typeof message !== 'string' || ![400, 404, 409, 422].includes(response.status))
+    return api.refusal(response)
+  return new CliError(code === 'PRJ_BUSY' ? 'CLI_BUSY' : 'CLI_FAILED', message)
+}

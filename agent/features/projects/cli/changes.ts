@@ -1,0 +1,116 @@
+import type { Placement } from '../../../../providers/projects/project.ts'
+import type { ApiClient } from '../../../cli/api-client.ts'
+import { connect } from '../../../cli/client-command.ts'
+import { CliError } from '../../../cli/errors.ts'
+import type { CliIo } from '../../../cli/io.ts'
+import { Dialogue } from '../../../cli/setup/dialogue.ts'
+import type { MoveRequest, ProjectDetail, RollbackRequest, ScaleRequest } from '../api/answers.ts'
+import { call, pathOf } from './calls.ts'
+import { goalAfter } from './goals.ts'
+import { type WatchOptions, watchChange } from './watch.ts'
+import { section } from './words.ts'
+
+export interface ScaleOptions extends WatchOptions {
+  readonly cpu?: number
+}
+
+export interface MoveOptions extends WatchOptions {
+  readonly from?: string
+  readonly empty?: boolean
+  readonly yes?: boolean
+}
+
+export interface RemoveOptions extends WatchOptions {
+  readonly volumes?: boolean
+  readonly yes?: boolean
+}
+
+/** Posts a command about a project, and watches what follows. */
+export async function runChange(
+  io: CliIo,
+  name: string,
+  verb: 'rollback' | 'promote' | 'scale' | 'move' | 'stop' | 'start',
+  options: WatchOptions,
+  json?: RollbackRequest | ScaleRequest | MoveRequest,
+): Promise<void> {
+  const api = await connect(options, io)
+  const project = await call<ProjectDetail>(api, pathOf(name, verb), { method: 'POST', json })
+  await watchChange(io, api, project, goalAfter(project), options)
+}
+
+/** `projects rollback`. */
+export function runRollback(
+  io: CliIo,
+  name: string,
+  to: number | undefined,
+  options: WatchOptions,
+): Promise<void> {
+  return runChange(io, name, 'rollback', options, to === undefined ? {} : { to })
+}
+
+/** `projects scale`. */
+export function runScale(
+  io: CliIo,
+  name: string,
+  copies: Placement['copies'],
+  options: ScaleOptions,
+): Promise<void> {
+  return runChange(io, name, 'scale', options, {
+    copies,
+    ...(options.cpu === undefined ? {} : { cpu: options.cpu }),
+  })
+}
+
+/** `projects move`. */
+export async function runMove(io: CliIo, name: string, to: string, options: MoveOptions): Promise<void> {
+  const { from, empty = false } = options
+  if (empty && options.yes !== true) {
+    const data = await dataLines(await connect(options, io), name, 'Leaves')
+    await confirm(io, name, [
+      `${name} will start on ${to} with empty data. The old data are not deleted.`,
+      ...data,
+    ])
+  }
+  await runChange(io, name, 'move', options, {
+    to,
+    ...(from === undefined ? {} : { from }),
+    ...(empty ? { empty } : {}),
+  })
+}
+
+/** `projects remove`. */
+export async function runRemove(io: CliIo, name: string, options: RemoveOptions): Promise<void> {
+  const { volumes = false } = options
+  const api = await connect(options, io)
+  // Afterwards no record says where they are.
+  const data = await dataLines(api, name, volumes ? 'Deletes' : 'Keeps')
+  if (volumes && options.yes !== true)
+    await confirm(io, name, [`This deletes the data of ${name} for good.`, ...data])
+  const query = { volumes: volumes && 'true' }
+  const project = await call<ProjectDetail>(api, pathOf(name), { method: 'DELETE', query })
+  if (options.json !== true && (!volumes || options.yes === true)) io.print(data)
+  await watchChange(io, api, project, goalAfter(project), options)
+}
+
+async function dataLines(api: ApiClient, name: string, label: string): Promise<readonly string[]> {
+  const { data } = await call<ProjectDetail>(api, pathOf(name))
+  // A path of the host is never deleted.
+  const items = data.filter(
+    ({ key, scope }) => scope === 'local' && (label !== 'Deletes' || !key.startsWith('path:')),
+  )
+  return section(
+    label,
+    items.flatMap(({ places }) => places.map(({ node, place }) => [node, place])),
+  )
+}
+
+/** @throws CliError unless the person at the terminal types the name */
+async function confirm(io: CliIo, name: string, lines: readonly string[]): Promise<void> {
+  using dialogue = Dialogue.on(io)
+  if (dialogue === null) {
+    io.note(lines)
+    throw new CliError('CLI_USAGE', 'nothing has changed; add --yes to go ahead without a terminal')
+  }
+  if ((await dialogue.ask([...lines, `Type "${name}" to go ahead.`])) !== name)
+    throw new CliError('CLI_ABORTED', 'nothing has changed')
+}

@@ -1,0 +1,72 @@
+import { type Command, Option } from 'commander'
+import { duration, nonEmpty, repeated } from '../../../cli/argument-values.ts'
+import { clientCommand } from '../../../cli/client-command.ts'
+import type { CliIo } from '../../../cli/io.ts'
+import type { DeployOptions } from './deploy.ts'
+import { copies, hosts, percent, projectName } from './values.ts'
+
+export const JSON_OPTION = ['--json', 'print the result as JSON'] as const
+export const DETACH_OPTION = ['-d, --detach', 'only ask for it, and do not watch'] as const
+export const CPU_OPTION = [
+  '--cpu <percent>',
+  'with a range of copies: the load of each to scale towards, in percent of one core',
+  percent(100_000),
+] as const
+export const EXIT_CODES = 'Exit code 0 when it is done, 1 if it failed, 75 if it is not done yet.'
+
+/** `constellation deploy`. */
+export function deployCommand(io: CliIo): Command {
+  return clientCommand(
+    'deploy',
+    `Run a Compose project on the cluster, or update it. It shows the plan, then the progress; the cluster goes on if you stop watching. Options for hosts, copies and health stay in force for later deploys. ${EXIT_CODES}`,
+    [
+      'sudo constellation deploy ./shop --copies 2',
+      'sudo constellation deploy ./shop --dry-run',
+      'sudo constellation deploy ./shop --canary 10',
+      'sudo constellation deploy ./worker --on meta.zone=attic --copies 2..5 --cpu 70',
+      'sudo constellation deploy -f compose.yaml -f compose.prod.yaml --name shop',
+    ],
+  )
+    .argument(
+      '[folder]',
+      'the folder of the project, or its Compose file (default: the current folder)',
+      nonEmpty,
+    )
+    .option('-f, --file <file>', 'Compose file; repeat it to merge several', repeated)
+    .option('--profile <profile>', 'also run the services of this profile; repeatable', repeated)
+    .option('--name <project>', 'name of the project (default: as Compose chooses it)', projectName)
+    .option('--on <hosts>', 'any (at first), n1,n2 for a copy on each, or meta.zone=attic', hosts)
+    .option(
+      '--copies <n>',
+      'number of copies (at first 1), each on another host; or a range such as 2..5',
+      copies,
+    )
+    .option(...CPU_OPTION)
+    .option('--once', 'never run two copies at the same time, even if that means none for a while')
+    .option('--no-once', 'take that back')
+    .option('--failback', 'bring a copy back to a preferred host when that returns')
+    .option('--no-failback', 'take that back')
+    .addOption(
+      new Option(
+        '--canary <percent>',
+        'give the new version this share of the requests, until `projects promote`',
+      )
+        .argParser(percent(99))
+        .conflicts('keepOld'),
+    )
+    .option(
+      '--keep-old',
+      'switch all requests at once, and keep the old version running until `projects promote`',
+    )
+    .option(
+      '--healthy-within <duration>',
+      'roll back if a new container is not healthy by then',
+      duration('1s', '24h'),
+    )
+    .option('--dry-run', 'show the plan, and change nothing')
+    .option(...DETACH_OPTION)
+    .option(...JSON_OPTION)
+    .action(async (path: string | undefined, options: DeployOptions) =>
+      (await import('./deploy.ts')).runDeploy(io, path ?? '.', options),
+    )
+}

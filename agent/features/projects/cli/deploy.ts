@@ -1,0 +1,101 @@
+import { analyse } from '../../../../providers/projects/compose/analyse.ts'
+import { collect } from '../../../../providers/projects/compose/collect.ts'
+import { loginsFor } from '../../../../providers/projects/images/logins.ts'
+import type { Hosts, Placement, Strategy } from '../../../../providers/projects/project.ts'
+import { CliError } from '../../../cli/errors.ts'
+import type { CliIo } from '../../../cli/io.ts'
+import { connectPrivately } from '../../../cli/private-line.ts'
+import type { DeployAnswer, DeployRequest } from '../api/answers.ts'
+import { call, pathOf } from './calls.ts'
+import { goalAfter } from './goals.ts'
+import { planLines, refusalLines, refusedText } from './plan.ts'
+import { type WatchOptions, watchChange } from './watch.ts'
+import { section } from './words.ts'
+
+export interface DeployOptions extends WatchOptions {
+  readonly file?: readonly string[]
+  readonly profile?: readonly string[]
+  readonly name?: string
+  readonly on?: Hosts
+  readonly copies?: Placement['copies']
+  readonly cpu?: number
+  readonly once?: boolean
+  readonly failback?: boolean
+  readonly canary?: number
+  readonly keepOld?: boolean
+  /** Milliseconds. */
+  readonly healthyWithin?: number
+  readonly dryRun?: boolean
+}
+
+/** `constellation deploy`. The agent gets the request twice: for the plan, and then to carry out exactly that plan. */
+export async function runDeploy(io: CliIo, path: string, options: DeployOptions): Promise<void> {
+  const api = await connectPrivately(options, io, 'the files and logins of a project')
+  const { name, request } = await requestOf(io, path, options)
+  const put = (json: DeployRequest) => call<DeployAnswer>(api, pathOf(name), { method: 'PUT', json })
+  const { plan } = await put({ ...request, dryRun: true })
+  const isLast = options.dryRun === true || plan.refusals.length > 0
+  if (options.json === true && isLast) io.writeJson({ plan, project: null })
+  if (plan.refusals.length > 0) {
+    io.note(refusalLines(plan.refusals))
+    throw new CliError('CLI_FAILED', refusedText(plan))
+  }
+  const tell = (lines: readonly string[]): void => (options.json === true ? undefined : io.print(lines))
+  tell([...planLines(plan), ...sentAlong(request), ''])
+  if (isLast)
+    return tell([
+      plan.changesNothing ? 'This would change nothing.' : 'This was a dry run, so nothing has changed.',
+    ])
+  const { project } = await put({ ...request, ...(plan.confirmation && { confirmation: plan.confirmation }) })
+  if (project === null) throw new CliError('CLI_FAILED', 'the agent has answered only a plan')
+  if (plan.changesNothing) tell(['Nothing has changed since the last deploy.'])
+  await watchChange(io, api, project, goalAfter(project), options, { plan })
+}
+
+async function requestOf(
+  io: CliIo,
+  path: string,
+  options: DeployOptions,
+): Promise<{ readonly name: string; readonly request: DeployRequest }> {
+  const { env } = io
+  const { name, bundle, filledFolders } = await collect(path, {
+    env,
+    files: options.file,
+    profiles: options.profile,
+    name: options.name,
+  })
+  const { shape } = await analyse(bundle, name)
+  const { logins, warnings } = await loginsFor(
+    shape.services.map(({ image }) => image),
+    env,
+  )
+  io.note(warnings.map((warning) => `warning: ${warning}`))
+  const { on, copies, cpu, once: isOnce, failback: failsBack } = options
+  const request: DeployRequest = {
+    bundle: { ...bundle, logins },
+    filledFolders: [...filledFolders],
+    placement: given({ on, copies, cpu, isOnce, failsBack }),
+    strategy: strategyOf(options),
+    ...given({ healthyWithinMs: options.healthyWithin }),
+  }
+  return { name, request }
+}
+
+function strategyOf({ canary, keepOld }: DeployOptions): Strategy {
+  if (canary !== undefined) return { kind: 'canary', percent: canary }
+  return { kind: keepOld === true ? 'keep-old' : 'rolling' }
+}
+
+/** What comes from outside the files is easily missed, and `sudo` hides most of it. Only the names are shown. */
+function sentAlong({ bundle: { variables, logins } }: DeployRequest): readonly string[] {
+  const names = Object.keys(variables).filter((name) => name !== 'PWD')
+  return section('Sends', [
+    ...(names.length === 0 ? [] : [`${names.join(', ')} from your environment`]),
+    ...(logins.length === 0 ? [] : [`your login for ${logins.map(({ registry }) => registry).join(', ')}`]),
+  ])
+}
+
+/** The fields that are not undefined. */
+function given<T extends object>(fields: T): { [Name in keyof T]?: Exclude<T[Name], undefined> } {
+  return Object.fromEntries(Object.entries(fields).filter(([, value]) => value !== undefined)) as never
+}

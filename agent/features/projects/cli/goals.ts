@@ -1,0 +1,123 @@
+import { isDeepStrictEqual } from 'node:util'
+import type { ProjectDetail } from '../api/answers.ts'
+
+/** How a change has ended for the one who watches it. */
+export interface Verdict {
+  /** `waiting`: for `promote`, as was asked. `open`: the cluster goes on, and may need long. */
+  readonly result: 'done' | 'waiting' | 'failed' | 'open'
+  /** One line for people. */
+  readonly text: string
+  /** The version whose last lines may say why it failed. */
+  readonly suspect?: number
+  /** It counts only if it lasts: the scheduler may be about to act, or a host about to return. */
+  readonly isDoubtful?: true
+}
+
+/** Judges the project, which is null once it is removed. Answers null while the change is under way. */
+export type Goal = (project: ProjectDetail | null) => Verdict | null
+
+const REMOVED: Verdict = { result: 'failed', text: 'somebody has removed the project' }
+
+/** The goal of the command that the agent has answered with this project. */
+export function goalAfter(project: ProjectDetail): Goal {
+  const { rollout, move, summary } = project
+  if (summary.wanted.startsWith('removed')) return removal(summary.name)
+  if (rollout !== null) return versionGoal(rollout.to, rollout.step === 'rolling-back' ? 'given-up' : 'done')
+  return move !== null ? moveGoal(move.id) : settled(project)
+}
+
+/** The end of the rollout to a version. @param wanted `given-up` for a rollback of it */
+export function versionGoal(version: number, wanted: 'done' | 'given-up'): Goal {
+  return (project) => {
+    if (project === null || project.summary.wanted.startsWith('removed')) return REMOVED
+    const { rollout, outcomes, history, summary } = project
+    if (rollout?.to === version) {
+      // All its hosts are away, which may be for long.
+      if (summary.state === 'down') return { result: 'open', text: summary.text, isDoubtful: true }
+      return rollout.step === 'waiting' ? { result: 'waiting', text: summary.text } : null
+    }
+    const outcome = outcomes.findLast(({ of }) => of === version)
+    if (outcome !== undefined) {
+      const isDone = wanted === 'done' ? outcome.result === 'done' : outcome.result !== 'done'
+      const suspect = !isDone && outcome.result === 'failed' ? { suspect: version } : {}
+      return { result: isDone ? 'done' : 'failed', text: outcome.text, ...suspect }
+    }
+    if (summary.version === version) return { result: 'done', text: `${summary.name} has version ${version}` }
+    const newer = history.findLast(({ number }) => number > version)
+    return newer
+      ? { result: 'failed', text: `version ${newer.number} has replaced version ${version}` }
+      : null
+  }
+}
+
+/** The version that follows `newest` when a secret has changed, and its rollout. */
+export function secretGoal(newest: number): Goal {
+  return (project) => {
+    if (project === null) return REMOVED
+    const { history, rollout, summary } = project
+    const next = history.find(({ number, cause }) => number > newest && cause.includes('secret'))
+    if (next !== undefined) return versionGoal(next.number, 'done')(project)
+    if (rollout?.step === 'waiting')
+      return {
+        result: 'open',
+        text: `${summary.name} gets the value after \`projects promote\` or \`projects rollback\``,
+      }
+    if (summary.wanted !== 'running')
+      return { result: 'open', text: `${summary.name} gets the value when it starts` }
+    // A deploy that came between has taken the new value with it.
+    const other = history.findLast(({ number }) => number > newest)
+    if (other !== undefined) return versionGoal(other.number, 'done')(project)
+    if (rollout !== null || project.move !== null) return null
+    return { result: 'open', text: `${summary.name} has no new version yet`, isDoubtful: true }
+  }
+}
+
+function moveGoal(id: string): Goal {
+  return (project) => {
+    if (project === null) return REMOVED
+    const outcome = project.outcomes.findLast(({ of }) => of === id)
+    if (project.move?.id === id || outcome === undefined) return null
+    return { result: outcome.result === 'done' ? 'done' : 'failed', text: outcome.text }
+  }
+}
+
+function removal(name: string): Goal {
+  return (project) => {
+    if (project === null) return { result: 'done', text: `${name} is removed` }
+    if (project.summary.wanted.startsWith('removed')) return hindrance(project)
+    return { result: 'failed', text: `somebody has deployed ${name} again` }
+  }
+}
+
+/** The copies that are wanted run, and no other. */
+function settled({ summary: asked }: ProjectDetail): Goal {
+  return (project) => {
+    if (project === null) return REMOVED
+    const { summary, copies } = project
+    const text = `${summary.name} is ${summary.state}: ${summary.text}`
+    if (summary.wanted !== asked.wanted || !isDeepStrictEqual(summary.placement, asked.placement))
+      return { result: 'failed', text: `somebody has changed it meanwhile; ${text}` }
+    const isLeft = copies.some(({ role, state }) => role === 'leaving' && state !== 'unreachable')
+    const isAtRest =
+      summary.state === 'running' && !isLeft && summary.hosts.length <= summary.placement.copies.max
+    return isAtRest || summary.state === 'stopped' ? { result: 'done', text } : hindrance(project)
+  }
+}
+
+/** Null while hosts work on it. */
+function hindrance({ summary, copies, rollout, move }: ProjectDetail): Verdict | null {
+  const own = copies.filter(({ role }) => role !== 'spare')
+  const troubled = own.find(({ state }) => state === 'failed' || state === 'no-data' || state === 'sick')
+  if (troubled !== undefined) {
+    const { node, text, state, version } = troubled
+    const suspect = version === null || state === 'no-data' ? {} : { suspect: version }
+    return { result: 'failed', text: `${node}: ${text}`, ...suspect }
+  }
+  if (
+    move !== null ||
+    (rollout !== null && rollout.step !== 'waiting') ||
+    own.some(({ state }) => state === 'working')
+  )
+    return null
+  return { result: 'open', text: `${summary.name} is ${summary.state}: ${summary.text}`, isDoubtful: true }
+}

@@ -1,0 +1,56 @@
+import type { Strategy } from '../../../../providers/projects/project.ts'
+import { counted, lasting } from '../../../findings/words.ts'
+import type { Plan, Refusal } from '../api/answers.ts'
+import { placementText, section, shortDigests } from './words.ts'
+
+/** What a deploy is going to do, for people. */
+export function planLines(plan: Plan): readonly string[] {
+  const { project, from, version } = plan
+  const change = from === null || from === version ? '' : `, in the place of ${from}`
+  const where = plan.hosts.length === 0 ? [] : [`${plan.hosts.join(', ')} (${placementText(plan.placement)})`]
+  return [
+    ...section('Project', [`${project}, version ${version}${change}`]),
+    ...section('Hosts', where),
+    ...section('Update', strategyText(plan.strategy)),
+    ...section(
+      'Services',
+      plan.services.map(({ name, text, downMs }) => [
+        name,
+        downMs === null ? text : `${text}; last time it was down for ${lasting(downMs)}`,
+      ]),
+    ),
+    ...section(
+      'Images',
+      plan.images.map(({ name, text }) => [shortDigests(name), shortDigests(text)]),
+    ),
+    ...section(
+      'Data',
+      plan.data.map(({ key, text }) => [key, text]),
+    ),
+    ...section('Secrets', plan.secrets.length === 0 ? [] : [plan.secrets.join(', ')]),
+    ...section('Adopts', plan.adopts.length === 0 ? [] : [`what it has on ${plan.adopts.join(', ')}`]),
+    ...section('Notes', plan.notes.map(placed)),
+  ]
+}
+
+/** Each refusal with its remedy below it. */
+export function refusalLines(refusals: readonly Refusal[]): readonly string[] {
+  return refusals.flatMap((refusal) => [placed(refusal), `  ${refusal.remedy}`])
+}
+
+/** The last line after refusals. */
+export function refusedText({ project, refusals }: Pick<Plan, 'project' | 'refusals'>): string {
+  return `"${project}" cannot be deployed, for ${counted(refusals.length, 'reason')}; nothing has changed`
+}
+
+function placed({ where, message }: Pick<Refusal, 'where' | 'message'>): string {
+  return where ? `${where}: ${message}` : message
+}
+
+function strategyText(strategy: Strategy): readonly string[] {
+  if (strategy.kind === 'canary')
+    return [`${strategy.percent}% of the requests go to the new version, until you promote it`]
+  return strategy.kind === 'keep-old'
+    ? ['all requests switch at once; the old version runs on until you promote']
+    : []
+}

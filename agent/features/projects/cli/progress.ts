@@ -1,0 +1,67 @@
+import { sized } from '../../../findings/words.ts'
+import type { ProjectDetail } from '../api/answers.ts'
+import { shortDigests } from './words.ts'
+
+/** A line that differs from the one before only in its numbers, such as the bytes of a pull, comes at most this often. */
+const COUNTING_MS = 5_000
+
+/** Turns the states of a project into lines about what has changed. */
+export class Progress {
+  /** The last line, by node; that of the step is under ''. */
+  readonly #told = new Map<string, { readonly text: string; readonly atMs: number }>()
+  #width = 0
+
+  /** What is at rest in `first` is no news. */
+  constructor(first: ProjectDetail) {
+    for (const { node, state, text } of first.copies)
+      if (state === 'ready') this.#told.set(node, { text, atMs: Number.NEGATIVE_INFINITY })
+  }
+
+  news(project: ProjectDetail, nowMs: number): readonly string[] {
+    const { copies, move } = project
+    this.#width = Math.max(this.#width, ...copies.map(({ node }) => node.length))
+    const step = stepText(project)
+    const hosts = copies
+      .filter(({ role, state }) => role !== 'spare' || state === 'failed')
+      .map(({ node, text }) => ({ node, text }))
+      .filter(({ node }) => move?.step !== 'copying' || node !== move.to)
+    if (move?.step === 'copying')
+      hosts.push({ node: move.to, text: move.text || `has copied ${sized(move.bytes)}` })
+    return [
+      ...(this.#isNews('', step, nowMs) ? [step] : []),
+      ...hosts
+        .filter(({ node, text }) => this.#isNews(node, text, nowMs))
+        .map(({ node, text }) => `  ${node.padEnd(this.#width)}  ${shortDigests(text)}`),
+    ]
+  }
+
+  #isNews(about: string, text: string, nowMs: number): boolean {
+    const last = this.#told.get(about)
+    if (text === '' || text === last?.text) return false
+    const isCounting = last !== undefined && text.replace(/[\d.]+/g, '') === last.text.replace(/[\d.]+/g, '')
+    if (isCounting && about !== '' && nowMs - last.atMs < COUNTING_MS) return false
+    this.#told.set(about, { text, atMs: nowMs })
+    return true
+  }
+}
+
+function stepText({ rollout, move }: ProjectDetail): string {
+  if (move !== null) {
+    const steps = {
+      preparing: `Preparing ${move.to}`,
+      stopping: `Stopping on ${move.from}`,
+      copying: `Copying the data from ${move.from} to ${move.to}`,
+      starting: `Starting on ${move.to}`,
+    }
+    return steps[move.step]
+  }
+  if (rollout === null) return ''
+  const { from, to, step, reason } = rollout
+  const steps = {
+    preparing: `Preparing version ${to}`,
+    updating: from === null ? `Starting version ${to}` : `Updating to version ${to}`,
+    waiting: '',
+    'rolling-back': `${from === null ? `Taking back version ${to}` : `Going back to version ${from}`}${reason ? `: ${reason}` : ''}`,
+  }
+  return steps[step]
+}

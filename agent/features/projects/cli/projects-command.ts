@@ -1,0 +1,169 @@
+import { type Command, Option } from 'commander'
+import type { Placement } from '../../../../providers/projects/project.ts'
+import { nonEmpty } from '../../../cli/argument-values.ts'
+import { type ClientOptions, clientCommand, newCommand } from '../../../cli/client-command.ts'
+import { childOf } from '../../../cli/command-tree.ts'
+import type { CliIo } from '../../../cli/io.ts'
+import type { MoveOptions, RemoveOptions, ScaleOptions } from './changes.ts'
+import { CPU_OPTION, DETACH_OPTION, EXIT_CODES, JSON_OPTION } from './deploy-command.ts'
+import type { LogsOptions } from './logs.ts'
+import { copies, projectName, whole } from './values.ts'
+import type { WatchOptions } from './watch.ts'
+
+const YES_OPTION = ['-y, --yes', 'do not ask first'] as const
+const changes = () => import('./changes.ts')
+
+/** `constellation projects`: what `deploy` has started. */
+export function projectsCommand(io: CliIo): Command {
+  const list = listCommand(io)
+  const group = newCommand('projects', 'Show and change the Compose projects that `deploy` has started.', [
+    'constellation projects',
+    'constellation projects shop',
+    'sudo constellation projects logs shop --follow',
+    'sudo constellation projects rollback shop',
+  ])
+  const verbs = [historyCommand, logsCommand, rollbackCommand, promoteCommand, scaleCommand, moveCommand]
+  group.addCommand(list)
+  for (const build of [...verbs, stopCommand, startCommand, removeCommand]) group.addCommand(build(io))
+  // `projects shop logs` is `projects logs shop`, and without a verb it is `list`. The verb checks all words.
+  return group
+    .argument('[project]', 'show this project; its name may also stand before a command')
+    .allowUnknownOption()
+    .allowExcessArguments()
+    .action(async () => {
+      const [name = '', word = '', ...rest] = group.args
+      const verb = name.startsWith('-') ? undefined : childOf(group, word)
+      await (verb ?? list).parseAsync(verb === undefined ? group.args : [name, ...rest], { from: 'user' })
+    })
+}
+
+/** A command about one project. Each example is what follows the verb. */
+function about(verb: string, description: string, ...examples: readonly string[]): Command {
+  const sudo = verb === 'history' ? '' : 'sudo '
+  const lines = examples.map((example) => `${sudo}constellation projects ${verb} ${example}`)
+  return clientCommand(verb, description, lines)
+    .summary(description.replace(/(?<=\.) .*/, ''))
+    .argument('<project>', 'its name', projectName)
+}
+
+/** One that changes the project, and watches until that is done. */
+function changing(verb: string, description: string, ...examples: readonly string[]): Command {
+  return about(verb, `${description} ${EXIT_CODES}`, ...examples)
+    .option(...DETACH_OPTION)
+    .option(...JSON_OPTION)
+}
+
+function listCommand(io: CliIo): Command {
+  return clientCommand('list', 'List the projects, or show one with its copies, services and data.', [
+    'constellation projects list',
+    "constellation projects list shop --json | jq -r '.copies[].node'",
+  ])
+    .argument('[project]', 'its name', projectName)
+    .option(...JSON_OPTION)
+    .action(async (name: string | undefined, options: ClientOptions) =>
+      (await import('./show.ts')).runList(io, name, options),
+    )
+}
+
+function historyCommand(io: CliIo): Command {
+  return about('history', 'List the versions of a project: who made each, and what became of it.', 'shop')
+    .option(...JSON_OPTION)
+    .action(async (name: string, options: ClientOptions) =>
+      (await import('./show.ts')).runHistory(io, name, options),
+    )
+}
+
+function logsCommand(io: CliIo): Command {
+  return about(
+    'logs',
+    'Show what the containers have written, on all hosts. Past lines come by time, and new ones as they arrive. Exit code 1 if lines of a host are missing.',
+    'shop',
+    'shop web --follow',
+    "shop --since 1h --grep '(?i)error| 5\\d\\d '",
+  )
+    .argument('[name]', 'only this service of the Compose file', nonEmpty)
+    .option('-f, --follow', 'go on with new lines until Ctrl-C, also through updates and failovers')
+    .addOption(
+      new Option('-n, --tail <n>', 'number of past lines, or all (default: 100, and all with --since)'),
+    )
+    .option('--since <time>', 'a duration such as 10m, or a time such as 2026-01-31T12:00:00Z', nonEmpty)
+    .option('--grep <pattern>', 'only lines that match this regular expression (RE2)', nonEmpty)
+    .option('--node <node>', 'only this host', nonEmpty)
+    .option('--json', 'print each line as JSON')
+    .action(async (name: string, service: string | undefined, options: LogsOptions) =>
+      (await import('./logs.ts')).runLogs(io, name, service, options),
+    )
+}
+
+function rollbackCommand(io: CliIo): Command {
+  return changing(
+    'rollback',
+    'Go back to an earlier version. An update that is under way or waits is given up. Otherwise the old files and images become a new version; data and secrets stay as they are.',
+    'shop',
+    'shop 3',
+  )
+    .argument('[version]', 'one that `history` lists (default: the one before)', whole(1, 999_999_999))
+    .action(async (name: string, to: number | undefined, options: WatchOptions) =>
+      (await changes()).runRollback(io, name, to, options),
+    )
+}
+
+function promoteCommand(io: CliIo): Command {
+  return changing(
+    'promote',
+    'Finish a deploy with --canary or --keep-old. The new version gets all requests, and the old one stops.',
+    'shop',
+  ).action(async (name: string, options: WatchOptions) =>
+    (await changes()).runChange(io, name, 'promote', options),
+  )
+}
+
+function scaleCommand(io: CliIo): Command {
+  return changing('scale', 'Change the number of copies.', 'shop 3', 'shop 2..5 --cpu 70')
+    .argument('<copies>', 'a number, or a range such as 2..5', copies)
+    .option(...CPU_OPTION)
+    .action(async (name: string, count: Placement['copies'], options: ScaleOptions) =>
+      (await changes()).runScale(io, name, count, options),
+    )
+}
+
+function moveCommand(io: CliIo): Command {
+  return changing(
+    'move',
+    'Move a copy to another host. With local data it stops, they are copied and compared, and it starts there; the old host keeps its data.',
+    'wiki n2',
+    'shop n3 --from n1',
+    'wiki n2 --empty',
+  )
+    .argument('<to>', 'the new host', nonEmpty)
+    .option('--from <node>', 'the host that it leaves, if there are several copies', nonEmpty)
+    .option('--empty', 'start there without the data, as when their host is lost for good')
+    .option(...YES_OPTION)
+    .action(async (name: string, to: string, options: MoveOptions) =>
+      (await changes()).runMove(io, name, to, options),
+    )
+}
+
+function stopCommand(io: CliIo): Command {
+  return changing('stop', 'Stop all copies until `start`. Versions and data stay.', 'shop').action(
+    async (name: string, options: WatchOptions) => (await changes()).runChange(io, name, 'stop', options),
+  )
+}
+
+function startCommand(io: CliIo): Command {
+  return changing('start', 'Start a project that was stopped.', 'shop').action(
+    async (name: string, options: WatchOptions) => (await changes()).runChange(io, name, 'start', options),
+  )
+}
+
+function removeCommand(io: CliIo): Command {
+  return changing(
+    'remove',
+    'Remove the containers and versions of a project. Its data stay on their hosts, where a new deploy finds them.',
+    'shop',
+    'shop --volumes',
+  )
+    .option('--volumes', 'also delete its volumes and folders, for good')
+    .option(...YES_OPTION)
+    .action(async (name: string, options: RemoveOptions) => (await changes()).runRemove(io, name, options))
+}

@@ -1,0 +1,79 @@
+import type { ApiClient } from '../../../cli/api-client.ts'
+import { type ClientOptions, connect } from '../../../cli/client-command.ts'
+import { CliError } from '../../../cli/errors.ts'
+import type { CliIo } from '../../../cli/io.ts'
+import { connectPrivately } from '../../../cli/private-line.ts'
+import { cell, renderTable } from '../../../cli/table.ts'
+import { listed } from '../../../findings/words.ts'
+import { untilSignal } from '../../../process/signals.ts'
+import type { ProjectDetail, SecretAnswer, SecretList } from '../api/answers.ts'
+import { call, pathOf } from './calls.ts'
+import { secretGoal } from './goals.ts'
+import { readSecretValue } from './secret-value.ts'
+import { show } from './show.ts'
+import { type Watched, type WatchOptions, watchAndTell } from './watch.ts'
+import { localTime } from './words.ts'
+
+export interface SetOptions extends WatchOptions {
+  readonly file?: string
+}
+
+const SECRETS_PATH = '/api/v1/secrets'
+
+/** `secrets list`. */
+export function runList(io: CliIo, options: ClientOptions): Promise<void> {
+  return show(io, options, SECRETS_PATH, ({ secrets }: SecretList) =>
+    renderTable(
+      ['NAME', 'SET', 'BY', 'USED BY'],
+      secrets.map(({ name, at, by, usedBy }) => [name, localTime(at), by, cell(usedBy.join(','))]),
+      'no secrets',
+    ),
+  )
+}
+
+/** `secrets remove`. */
+export async function runRemove(io: CliIo, name: string, options: ClientOptions): Promise<void> {
+  await call(await connect(options, io), `${SECRETS_PATH}/${encodeURIComponent(name)}`, { method: 'DELETE' })
+  io.print(`Removed the secret ${name}.`)
+}
+
+/** `secrets set`. @param words its arguments and unknown options, of which any may be a value by mistake */
+export async function runSet(io: CliIo, words: readonly string[], options: SetOptions): Promise<void> {
+  const [name = ''] = words
+  if (words.length > 1 || !/^\w[\w.-]*$/.test(name)) {
+    throw new CliError(
+      'CLI_USAGE',
+      'give only a name of letters, digits, _, - and . and the options of --help. The value is no argument, because all users of a host can read those: type it, pipe it in, or name --file',
+    )
+  }
+  const api = await connectPrivately(options, io, 'secrets')
+  // This also finds a missing agent or right before anything is typed.
+  const { secrets } = await call<SecretList>(api, SECRETS_PATH)
+  const body = await readSecretValue(io, name, options.file)
+  const users = await projectsOf(api, secrets.find((each) => each.name === name)?.usedBy ?? [])
+  const headers = { 'content-type': 'application/octet-stream' }
+  const answer = await call<SecretAnswer>(api, `${SECRETS_PATH}/${name}`, { method: 'PUT', body, headers })
+  const { isChanged, rolls } = answer
+  const updates = rolls.length === 0 ? '' : ` It updates ${listed(rolls)}.`
+  if (options.json !== true)
+    io.print(
+      `${isChanged ? `Stored the secret ${name}` : `The secret ${name} has this value already`}.${updates}`,
+    )
+  const projects: Watched[] = []
+  await untilSignal(async ({ signal }) => {
+    for (const project of options.detach === true
+      ? []
+      : users.filter(({ summary }) => rolls.includes(summary.name))) {
+      if (rolls.length > 1 && options.json !== true) io.print(['', `${project.summary.name}:`])
+      const goal = secretGoal(project.history.at(-1)?.number ?? 0)
+      projects.push(await watchAndTell(io, api, project, goal, options, signal))
+      if (signal.aborted) break
+    }
+  })
+  if (options.json === true) io.writeJson({ ...answer, projects })
+}
+
+/** As they are before the secret changes, so that the versions which follow can be told from older ones. */
+function projectsOf(api: ApiClient, names: readonly string[]): Promise<readonly ProjectDetail[]> {
+  return Array.fromAsync(names, (name) => call<ProjectDetail>(api, pathOf(name)))
+}

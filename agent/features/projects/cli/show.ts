@@ -1,0 +1,104 @@
+import { type ClientOptions, connect } from '../../../cli/client-command.ts'
+import type { CliIo } from '../../../cli/io.ts'
+import { cell, renderTable } from '../../../cli/table.ts'
+import type { ProjectDetail, ProjectList, ProjectSummary } from '../api/answers.ts'
+import { call, PROJECTS_PATH, pathOf } from './calls.ts'
+import { localTime, placementText, STALE_NOTE, section, shortDigests } from './words.ts'
+
+/** `projects` and `projects NAME`. */
+export function runList(io: CliIo, name: string | undefined, options: ClientOptions): Promise<void> {
+  return name === undefined
+    ? show(io, options, PROJECTS_PATH, listLines)
+    : show(io, options, pathOf(name), detailLines)
+}
+
+/** `projects history`. */
+export function runHistory(io: CliIo, name: string, options: ClientOptions): Promise<void> {
+  const part = ({ history, outcomes, rollout }: ProjectDetail) => ({ history, outcomes, rollout })
+  return show(io, options, pathOf(name), historyLines, part)
+}
+
+/** Prints an answer: its `part` with `--json`, else the lines that `render` makes of it. */
+export async function show<Answer extends { readonly mayBeStale: boolean }>(
+  io: CliIo,
+  options: ClientOptions,
+  path: string,
+  render: (answer: Answer) => readonly string[],
+  part: (answer: Answer) => unknown = (answer) => answer,
+): Promise<void> {
+  const answer = await call<Answer>(await connect(options, io), path)
+  if (answer.mayBeStale) io.note(STALE_NOTE)
+  if (options.json === true) io.writeJson(part(answer))
+  else io.print(render(answer))
+}
+
+function listLines({ projects, hosts }: ProjectList): readonly string[] {
+  const next =
+    hosts.length === 0
+      ? '`sudo constellation setup --projects` lets a host run them'
+      : '`constellation deploy` starts one'
+  return renderTable(
+    ['NAME', 'STATE', 'VERSION', 'READY', 'HOSTS', 'NOTE'],
+    projects.map((project) => [
+      project.name,
+      project.state,
+      cell(project.version),
+      readyText(project),
+      cell(project.hosts.join(',')),
+      project.state === 'running' || project.state === 'stopped' ? '' : project.text,
+    ]),
+    `no projects; ${next}`,
+  )
+}
+
+function readyText({ ready, hosts, wanted, placement }: ProjectSummary): string {
+  return wanted === 'running' ? `${ready}/${Math.max(hosts.length, placement.copies.min)}` : '-'
+}
+
+function detailLines(project: ProjectDetail): readonly string[] {
+  const { summary, copies, services, data, history, outcomes, urls } = project
+  const secrets = (history.find(({ isCurrent }) => isCurrent) ?? history.at(-1))?.secrets ?? []
+  const spares = copies.filter(({ role, state }) => role === 'spare' && state === 'ready')
+  const last = outcomes.at(-1)
+  return [
+    ...section('Project', [
+      summary.version === null ? summary.name : `${summary.name}, version ${summary.version}`,
+    ]),
+    ...section('State', [`${summary.state}: ${summary.text}`]),
+    ...section('Wanted', [placementText(summary.placement)]),
+    ...section('URL', urls),
+    ...section(
+      'Copies',
+      copies
+        .filter((copy) => !spares.includes(copy))
+        .map(({ node, role, state, text }) => [node, role === 'copy' ? state : role, shortDigests(text)]),
+    ),
+    ...section('Spares', spares.length === 0 ? [] : [spares.map(({ node }) => node).join(', ')]),
+    ...section(
+      'Services',
+      services.map(({ name, image, stopsFirst, isJob }) => [
+        name,
+        shortDigests(image),
+        isJob ? 'runs to its end' : stopsFirst === null ? '' : `an update stops it first: ${stopsFirst}`,
+      ]),
+    ),
+    ...section(
+      'Data',
+      data.flatMap(({ key, scope, places }) =>
+        places.length === 0 ? [[key, scope]] : places.map(({ node, place }) => [key, `${place} on ${node}`]),
+      ),
+    ),
+    ...section('Secrets', secrets.length === 0 ? [] : [secrets.join(', ')]),
+    ...section('Last', last === undefined ? [] : [`${localTime(last.at)}  ${last.text}`]),
+  ]
+}
+
+function historyLines({ history, outcomes, rollout }: ProjectDetail): readonly string[] {
+  const rows = history.map(({ number, at, by, cause, isCurrent }) => {
+    const outcome = outcomes.findLast(({ of }) => of === number)
+    const ended = outcome?.result === 'failed' ? outcome.text : outcome?.result
+    const result = rollout?.to === number ? rollout.step : isCurrent ? 'current' : ended
+    return [String(number), localTime(at), by, cause, cell(result)]
+  })
+  return renderTable(['VERSION', 'MADE', 'BY', 'CAUSE', 'RESULT'], rows, 'no versions')
+}

@@ -1,0 +1,201 @@
+import { pause } from '../../../../runtime/wait.ts'
+import type { ApiClient } from '../../../cli/api-client.ts'
+import type { ClientOptions } from '../../../cli/client-command.ts'
+import { CliError } from '../../../cli/errors.ts'
+import type { CliIo } from '../../../cli/io.ts'
+import { lasting } from '../../../findings/words.ts'
+import { untilSignal } from '../../../process/signals.ts'
+import type { ProjectDetail, ProjectList } from '../api/answers.ts'
+import type { LogLine } from '../logs/lines.ts'
+import { call, PROJECTS_PATH, pathOf, refusalOf } from './calls.ts'
+import type { Goal, Verdict } from './goals.ts'
+import { readLogs } from './logs.ts'
+import { Progress } from './progress.ts'
+import { plainText } from './words.ts'
+
+export interface WatchOptions extends ClientOptions {
+  readonly detach?: boolean
+}
+
+/** The end of watching. */
+export interface Watched extends Pick<Verdict, 'result' | 'text'> {
+  /** Null once it is removed. */
+  readonly project: ProjectDetail | null
+  /** What the container that failed has written last. */
+  readonly lastLines: readonly LogLine[]
+}
+
+/** In milliseconds. */
+export interface Patience {
+  readonly pollMs: number
+  /** How long the agent may be away, or without a leader. */
+  readonly awayMs: number
+  /** How long a doubtful verdict must last. The lease of the scheduler passes on in less. */
+  readonly doubtMs: number
+}
+
+const PATIENCE: Patience = { pollMs: 250, awayMs: 300_000, doubtMs: 20_000 }
+const LAST_LINES = 10
+const LAST_LINES_MS = 8_000
+const EXIT_CODES: Readonly<Record<Verdict['result'], number>> = { done: 0, waiting: 0, failed: 1, open: 75 }
+
+/**
+ * Watches one change unless `--detach`, prints how it has ended, and sets the exit code.
+ * @param more fields for `--json`
+ */
+export async function watchChange(
+  io: CliIo,
+  api: ApiClient,
+  project: ProjectDetail,
+  goal: Goal,
+  options: WatchOptions,
+  more: object = {},
+): Promise<void> {
+  if (options.detach === true) {
+    if (options.json === true) io.writeJson({ ...more, project })
+    else io.print(`The cluster goes on by itself; ${howFar(project)}.`)
+    return
+  }
+  await untilSignal(async ({ signal }) => {
+    const watched = await watchAndTell(io, api, project, goal, options, signal)
+    if (options.json === true) io.writeJson({ ...more, ...watched })
+  })
+}
+
+/** As `watch`, and prints the end for people. A failure in `io.exitCode` stays. */
+export async function watchAndTell(
+  io: CliIo,
+  api: ApiClient,
+  project: ProjectDetail,
+  goal: Goal,
+  options: ClientOptions,
+  signal: AbortSignal,
+): Promise<Watched> {
+  const beganMs = performance.now()
+  const tell = (lines: readonly string[]): void => (options.json === true ? io.note(lines) : io.print(lines))
+  const watched = await watch(api, project, goal, tell, signal)
+  const { result, text, lastLines } = watched
+  if (io.exitCode !== 1) io.exitCode = EXIT_CODES[result] || io.exitCode
+  const { name } = project.summary
+  const [{ node, service } = { node: '', service: '' }] = lastLines
+  if (lastLines.length > 0)
+    io.note([
+      `The last lines of ${service} on ${node}:`,
+      ...lastLines.map((line) => `  ${plainText(line.text)}`),
+    ])
+  if (result === 'failed' || result === 'open')
+    io.note(`${result === 'open' ? 'Not done' : 'Failed'}: ${text}`)
+  else if (result === 'done') tell([`Done in ${lasting(performance.now() - beganMs)}: ${text}`])
+  else
+    tell([
+      `Waiting: ${text}`,
+      `  To finish:   constellation projects promote ${name}`,
+      `  To go back:  constellation projects rollback ${name}`,
+    ])
+  const isUp = EXIT_CODES[result] === 0 && watched.project?.summary.wanted === 'running'
+  if (isUp && project.rollout !== null) tell(watched.project?.urls ?? [])
+  return watched
+}
+
+/**
+ * Asks the agent until the goal has a verdict, and tells what changes. It sits out a restart of the agent and an election. When
+ * the signal aborts, the verdict is `open`.
+ * @throws CliError `CLI_DENIED` if the caller may no longer ask
+ */
+export async function watch(
+  api: ApiClient,
+  first: ProjectDetail,
+  goal: Goal,
+  tell: (lines: readonly string[]) => void,
+  signal: AbortSignal,
+  { pollMs, awayMs, doubtMs }: Patience = PATIENCE,
+): Promise<Watched> {
+  const { name } = first.summary
+  const progress = new Progress(first)
+  let project: ProjectDetail | null = first
+  let answer: ProjectDetail | null | string = first
+  let heardMs = performance.now()
+  let undecidedMs = heardMs
+  let absence = ''
+  const open = (why: string): Watched => ({
+    result: 'open',
+    text: `${why}; ${howFar(first)}`,
+    project,
+    lastLines: [],
+  })
+  while (!signal.aborted) {
+    const nowMs = performance.now()
+    if (typeof answer === 'string') {
+      if (nowMs - heardMs > awayMs) return open(`${answer} for ${lasting(awayMs)}`)
+      if (answer !== absence) tell([`${answer}; still watching`])
+      absence = answer
+      undecidedMs = nowMs
+    } else {
+      project = answer
+      heardMs = nowMs
+      absence = ''
+      if (project !== null) tell(progress.news(project, nowMs))
+      const verdict = goal(project)
+      if (verdict === null) undecidedMs = nowMs
+      else if (verdict.isDoubtful !== true || nowMs - undecidedMs >= doubtMs)
+        return {
+          result: verdict.result,
+          text: verdict.text,
+          project,
+          lastLines: await lastLinesOf(api, name, verdict, signal),
+        }
+    }
+    await pause(pollMs, signal)
+    answer = await look(api, name, signal)
+  }
+  return open('only the watching has stopped, and the cluster goes on')
+}
+
+function howFar({ summary }: ProjectDetail): string {
+  return `\`constellation projects ${summary.name}\` shows how far it is`
+}
+
+/** The project; null if it is removed; or why the agent cannot tell. One that has just started may show any old state. */
+async function look(
+  api: ApiClient,
+  name: string,
+  signal: AbortSignal,
+): Promise<ProjectDetail | null | string> {
+  const noLeader = 'the agent has no leader'
+  try {
+    const response = await api.send(pathOf(name), { signal })
+    if (response.status === 404) {
+      const { mayBeStale, projects } = await call<ProjectList>(api, PROJECTS_PATH, { signal })
+      return mayBeStale || projects.some((each) => each.name === name) ? noLeader : null
+    }
+    if (response.status !== 200) throw refusalOf(api, response)
+    const project = api.parse(response.body) as ProjectDetail
+    return project.mayBeStale ? noLeader : project
+  } catch (error) {
+    if (!(error instanceof CliError)) throw error
+    if (error.code !== 'CLI_DENIED') return 'the agent does not answer'
+    throw new CliError('CLI_DENIED', `the cluster goes on, but watching has ended: ${error.message}`)
+  }
+}
+
+/** Those of one container: the one that has written last, on the host that the verdict names if there is one. */
+async function lastLinesOf(
+  api: ApiClient,
+  name: string,
+  { suspect, text }: Verdict,
+  signal: AbortSignal,
+): Promise<readonly LogLine[]> {
+  if (suspect === undefined) return []
+  const lines: LogLine[] = []
+  const ended = AbortSignal.any([signal, AbortSignal.timeout(LAST_LINES_MS)])
+  try {
+    for await (const item of readLogs(api, name, { version: String(suspect), tail: '1000' }, ended))
+      if ('text' in item) lines.push(item)
+  } catch {
+    // The verdict stands without them.
+  }
+  const words = new Set(text.split(/[\s"':;,()]+/))
+  const named = lines.filter(({ service }) => words.has(service))
+  const last = named.findLast(({ node }) => words.has(node)) ?? named.at(-1)
+  return lines.filter(({ container }) => container === last?.container).slice(-LAST_LINES)
+}
