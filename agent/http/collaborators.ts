@@ -108,6 +108,8 @@ export interface FeatureViews {
   containers?: { readonly engine: DockerEngine; readonly source: DockerSource; readonly shares: Shares }
   /** Lets guarded projects run on one host at a time. It is set, as early as `containers`, if this host runs projects. */
   fence?: Fence
+  /** The projects that a node still serves and that are about to leave it. A drain waits for them. */
+  leavingProjects?: (node: string) => readonly string[]
   /** What DNS answers below `any`. */
   proxyNames?: ProxyNames
   /** Where this host reaches a TCP port of the running container of an instance, published or not; else null. */

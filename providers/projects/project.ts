@@ -78,7 +78,7 @@ export interface Rollout {
   readonly updated?: readonly string[]
   /** `switched`: the new version has the requests, and the old one is kept. `promoted`: the old one goes. */
   readonly phase?: 'switched' | 'promoted'
-  /** The project was stopped, so the old version starts only if the new one fails. */
+  /** The project was stopped, so the old version does not start, and a failure leaves it stopped. */
   readonly wasStopped?: true
   /** The new version is the first with local data, or the first without. Known once the hosts have prepared. */
   readonly homes?: 'added' | 'released'
@@ -126,6 +126,8 @@ export interface Project {
   readonly move: Move | null
   /** The latest ones, oldest first. */
   readonly outcomes: readonly Outcome[]
+  /** Those of `versions` whose rollout has failed or was given up. */
+  readonly failed?: readonly number[]
   /** The last one that an assignment got, so that none is used twice. */
   readonly generation?: number
   /** Local data that no copy uses now. A copy that needs them again does not begin empty. */

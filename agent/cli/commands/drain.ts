@@ -1,5 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import type { Command } from 'commander'
+import { counted } from '../../findings/words.ts'
 import { type ClientOptions, clientCommand, connect, printBody, record, records } from '../client-command.ts'
 import { CliError } from '../errors.ts'
 import type { CliIo } from '../io.ts'
@@ -14,7 +15,7 @@ export function drainCommand(io: CliIo): Command {
   return clientCommand(
     'drain',
     'Prepare a node for a stop: it gets no traffic and gives up its leases. ' +
-      'Waits until it holds no lease and does not lead. The drain outlives restarts and lasts until `uncordon`.',
+      'Waits until it holds no lease, does not lead, and the projects that can move have moved. The drain outlives restarts and lasts until `uncordon`.',
     ['constellation drain n2 && ssh n2 systemctl stop constellation', 'constellation drain n2 --timeout 300'],
   )
     .argument('<node>', 'name or id of the node')
@@ -62,6 +63,9 @@ function heldBy(row: Readonly<Record<string, unknown>>): string {
   const leases = Array.isArray(row.leases) ? row.leases.map(cell) : []
   const parts = [
     ...(leases.length > 0 ? [`holds ${leases.join(', ')}`] : []),
+    ...(typeof row.leavingProjects === 'number'
+      ? [`runs ${counted(row.leavingProjects, 'project')} that can move`]
+      : []),
     ...(row.role === 'leader' ? ['leads'] : []),
   ]
   return parts.join(' and ')

@@ -2,12 +2,14 @@ import { ProjectStore } from '../../../providers/projects/store.ts'
 import type { Host } from '../../contract/host.ts'
 import { setUpImages } from './images.ts'
 import { setUpLogs } from './logs/part.ts'
+import { setUpScheduling } from './scheduling.ts'
 import type { ProjectsOptions } from './settings.ts'
 
 /** Every node shows projects and takes commands. Only one with `providers.docker.projects` runs them. */
 export function setUp(host: Host<ProjectsOptions>): void {
   const store = new ProjectStore(host)
   host.run('the records of projects', store)
+  setUpScheduling(host, store)
   setUpImages(host, store)
   setUpLogs(host, store)
 }

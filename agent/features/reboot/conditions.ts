@@ -2,6 +2,7 @@ import type { ConsensusClient, LeaseInfo } from '../../../consensus/client.ts'
 import type { Catalog, CatalogInstance } from '../../../discovery/catalog/types.ts'
 import type { CheckRunner } from '../../../discovery/health/runner.ts'
 import type { Membership } from '../../../discovery/membership/types.ts'
+import type { FeatureViews } from '../../http/collaborators.ts'
 import { obstacles, VOTERS_MIN } from './obstacles.ts'
 import { countServices, type ServiceCount, worseServices } from './own-services.ts'
 
@@ -15,6 +16,7 @@ interface ConditionsCollaborators {
   readonly readiness: { reasons(): readonly string[] }
   /** False while the catalog may show containers that no longer run. */
   readonly knowsContainers: () => boolean
+  readonly views?: Pick<FeatureViews, 'leavingProjects'>
 }
 
 /** What each step of a reboot waits for. The answers are sentences for the operator; none means that it can go on. */
@@ -50,12 +52,13 @@ export class RebootConditions {
 
   /** What this node still holds for the cluster. It may keep the lead if nobody can take it. */
   toBeDrained(): readonly string[] {
-    const { client, membership, leases } = this.#with
+    const { client, membership, leases, views } = this.#with
     const { name } = membership.local()
     const { role, peers } = client.status()
     const hasSuccessor = peers.some(({ leader, connected, cordoned }) => !leader && connected && !cordoned)
     return [
       ...leases.list().flatMap((lease) => (lease.holder === name ? [`${name} holds ${lease.name}`] : [])),
+      ...(views?.leavingProjects?.(name) ?? []).map((project) => `${name} still runs the project ${project}`),
       ...(role === 'leader' && hasSuccessor ? [`${name} leads`] : []),
     ]
   }

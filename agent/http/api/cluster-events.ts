@@ -164,6 +164,7 @@ function positionOf(id: string | undefined, run: string): ClusterStreamOptions['
 /** The right that an event needs on everything of its kind. */
 export function rightToSee(type: string): Right {
   if (type.startsWith('node-')) return 'node:read'
+  if (type.startsWith('project-')) return 'project:read'
   if (type === 'user-event') return 'event:read'
   return /^(service|container|run-once)-/.test(type) ? 'service:read' : 'operator:read'
 }

@@ -34,6 +34,9 @@ export const NodesSchema = Type.Array(
     cordoned: Type.Boolean({ description: 'An operator decided that it gets no new traffic and no vote' }),
     draining: Type.Boolean({ description: 'It gives up its leases as well' }),
     leases: Type.Array(Type.String({ description: 'Leases it holds' })),
+    leavingProjects: Type.Optional(
+      Type.Integer({ description: 'While it is drained: how many projects are still to move away' }),
+    ),
     id: Type.String(),
     incarnation: Type.Integer(),
     rttMs: nullable(Type.Number()),
@@ -60,6 +63,7 @@ export function nodesJson(context: HttpContext) {
     cordoned: cordoned.has(member.id),
     draining: draining.has(member.id),
     leases: leasesOf(context, member.name),
+    ...(draining.has(member.id) && leavingOf(context, member)),
     id: member.id,
     incarnation: member.incarnation,
     rttMs: membership.rttMs(membership.local().id, member.id),
@@ -97,6 +101,11 @@ function wayOf(
     ...(isBehindNat(member) && { behindNat: true }),
     ...(via && { via: membership.get(via)?.name ?? via }),
   }
+}
+
+function leavingOf({ features }: HttpContext, { name }: Member): { readonly leavingProjects?: number } {
+  const leavingProjects = features.views.leavingProjects?.(name).length ?? 0
+  return leavingProjects > 0 ? { leavingProjects } : {}
 }
 
 function factsOf({ catalog }: HttpContext, { id, name }: Member): { readonly facts?: NodeFacts } {

@@ -20,6 +20,9 @@ export const CLUSTER_EVENT_TYPES = [
   'run-once-failed',
   'certificate-stored',
   'certificate-removed',
+  'project-changed',
+  'project-placed',
+  'project-failed',
   'user-event',
 ] as const
 

@@ -38,7 +38,14 @@ const SENTENCES: Record<ClusterEventType, (data: ClusterEvent['data']) => string
   'run-once-failed': ({ service, node }) => `${service} failed on ${node}`,
   'certificate-stored': (data) => `${certificatesIn(data)} ${data.source}`,
   'certificate-removed': (data) => `${certificatesIn(data)} removed`,
+  'project-changed': aboutProject,
+  'project-placed': aboutProject,
+  'project-failed': aboutProject,
   'user-event': ({ name }) => `the event ${name} was fired`,
+}
+
+function aboutProject({ project, text }: ClusterEvent['data']): string {
+  return `the project ${project} ${text}`
 }
 
 function certificatesIn({ id, more }: ClusterEvent['data']): string {
@@ -62,6 +69,7 @@ export function observationOf({ type, time, data }: Omit<ClusterEvent, 'sequence
 function keyOf(type: ClusterEventType, node: unknown, data: ClusterEvent['data']): string {
   if (type === 'user-event') return `#event ${data.id}`
   if (type.startsWith('certificate-')) return `${type} ${data.fingerprint}`
+  if (type.startsWith('project-')) return `${type} ${data.project} ${String(data.text).slice(0, 80)}`
   if (data.leader) return `#term ${data.term}`
   if (data.holder) return `#lease ${data.fencingToken} ${data.lease}`
   // An agent that starts after a crash notes that it joined, while the others see it recover.

@@ -1,0 +1,98 @@
+import { CORDONS } from '../../../../consensus/client.ts'
+import { Follower } from '../../../../consensus/records/follower.ts'
+import { PROJECT_LEASE_KEYS, projectLeaseHolder } from '../../../../providers/guard/fence.ts'
+import type { CopyReport } from '../../../../providers/projects/report.ts'
+import type { Cluster } from '../../../../providers/projects/schedule/cluster.ts'
+import { Presence } from '../../../../providers/projects/schedule/presence.ts'
+import type { ProjectStore } from '../../../../providers/projects/store.ts'
+import { Listeners } from '../../../../runtime/listeners.ts'
+import type { Host } from '../../../contract/host.ts'
+
+type ViewCollaborators = Pick<Host, 'client' | 'clock' | 'membership' | 'log'>
+
+/** Gathers what decisions about projects rest on. It runs on every node, so that a new scheduler knows how long a host has been away. */
+export class ClusterView {
+  readonly #with: ViewCollaborators
+  readonly #store: ProjectStore
+  readonly #presence = new Presence()
+  readonly #listeners = new Listeners()
+  readonly #leases: Follower
+  #holders: ReadonlyMap<string, string | null> = new Map()
+  #stops: readonly (() => void)[] = []
+
+  constructor(collaborators: ViewCollaborators, store: ProjectStore) {
+    this.#with = collaborators
+    this.#store = store
+    this.#leases = new Follower(
+      { selector: PROJECT_LEASE_KEYS },
+      {
+        ...collaborators,
+        alsoOn: (wake) => store.onChange(wake),
+        take: (view) => {
+          const before = this.#holders
+          this.#holders = new Map(
+            store.projects.values.keys().map((name) => [name, projectLeaseHolder(view, name)]),
+          )
+          if (this.#holders.entries().some(([name, holder]) => before.get(name) !== holder))
+            this.#listeners.notify()
+        },
+      },
+    )
+  }
+
+  start(): Promise<void> {
+    const { client, membership, clock } = this.#with
+    const notify = (): void => this.#listeners.notify()
+    this.#presence.seeLeader(client.status().leader !== null, clock.now())
+    for (const member of membership.members()) this.#presence.see(member, clock.now())
+    this.#stops = [
+      membership.onChange((member) => {
+        this.#presence.see(member, clock.now())
+        notify()
+      }),
+      client.onStatus(({ leader }) => {
+        this.#presence.seeLeader(leader !== null, clock.now())
+        notify()
+      }),
+      client.watch(CORDONS, notify),
+      this.#store.onChange(notify),
+    ]
+    return this.#leases.start()
+  }
+
+  stop(): Promise<void> {
+    for (const stop of this.#stops) stop()
+    return this.#leases.stop()
+  }
+
+  /** Calls `listener` when `now` may answer something else, other than by the passing of time. Returns the function that ends that. */
+  onChange(listener: () => void): () => void {
+    return this.#listeners.add(listener)
+  }
+
+  /** Resolves when `now` shows every write that has ended. @throws ConsensusError as `read` */
+  async refresh(signal: AbortSignal): Promise<void> {
+    await this.#store.refresh({ signal })
+    await this.#leases.refresh('stale', { signal })
+  }
+
+  /** The cluster as this node sees it. It needs no leader. */
+  now(): Cluster {
+    const { client, membership, clock } = this.#with
+    const { projects, secrets, copies, moves } = this.#store
+    const { cordoned } = client.status()
+    const reports = new Map<string, Map<string, CopyReport>>()
+    for (const report of copies.values.values())
+      reports.set(report.project, (reports.get(report.project) ?? new Map()).set(report.node, report))
+    return {
+      nowMs: clock.wall(),
+      nodes: this.#presence.nodes(membership.members(), ({ id }) => cordoned.includes(id), clock.now()),
+      isSettled: this.#presence.isSettled(clock.now()),
+      projects: [...projects.values.values()],
+      secrets: secrets.values,
+      reportsOf: (name) => reports.get(name) ?? new Map(),
+      moveOf: (name) => moves.values.get(name) ?? null,
+      holderOf: (name) => this.#holders.get(name) ?? null,
+    }
+  }
+}

@@ -1,0 +1,97 @@
+import { isDeepStrictEqual } from 'node:util'
+import type { Assignment, Project, Rollout } from '../project.ts'
+import { answerTo, type Cluster, hasDone } from './cluster.ts'
+import { copiesOf, isGuarded, isRemoved, isSingle, liveVersions, withAssignment, without } from './record.ts'
+
+type Runs = Pick<Assignment, 'version' | 'beside'>
+type Orders = Runs & Pick<Assignment, 'prepare' | 'isGuarded'>
+
+const NOTHING: Runs = { version: null, beside: null }
+
+/** Works out what each host is to prepare and run, from its role and the step of the rollout or the move. */
+export function assign(project: Project, cluster: Cluster): Project {
+  let next = project
+  for (const assignment of project.assignments) {
+    const orders = ordersFor(next, assignment, cluster)
+    const ordered = { ...assignment, ...orders }
+    if (assignment.generation === 0 || !isDeepStrictEqual(ordered, assignment)) {
+      const isUnguarded = orders.version !== null && !orders.isGuarded
+      next = reissued(next, isUnguarded ? { ...ordered, mayRunUnguarded: true } : ordered, cluster)
+    } else if (assignment.mayRunUnguarded && (orders.version === null || orders.isGuarded)) {
+      const state = answerTo(project, assignment, cluster)?.state
+      if (state === 'ready' || (state === 'sick' && orders.version !== null))
+        next = withAssignment(next, without(assignment, 'mayRunUnguarded'))
+    }
+  }
+  return next
+}
+
+/** Stores an assignment under a new generation, so that its host acts and answers anew. */
+export function reissued(project: Project, assignment: Assignment, cluster: Cluster): Project {
+  // Reports outlast a restore, so they may be ahead of the record.
+  const reported = [...cluster.reportsOf(project.name).values()]
+  const used = [...project.assignments, ...reported].map(({ generation }) => generation)
+  const generation = Math.max(project.generation ?? 0, ...used) + 1
+  return withAssignment({ ...project, generation }, { ...assignment, generation })
+}
+
+/** The other host that may still run a single project, so that this one must not start it; else null. */
+export function awaitedBy(project: Project, name: string, cluster: Cluster): string | null {
+  if (!isSingle(project)) return null
+  const other = project.assignments.find(
+    ({ node, role, version, mayRunUnguarded }) =>
+      node !== name && (role === 'leaving' || version !== null || mayRunUnguarded),
+  )
+  const holder = cluster.holderOf(project.name)
+  return other?.node ?? (holder === name ? null : holder)
+}
+
+function ordersFor(project: Project, assignment: Assignment, cluster: Cluster): Orders {
+  const idle = { ...NOTHING, prepare: [], isGuarded: assignment.isGuarded }
+  if (isRemoved(project)) return idle
+  if (assignment.role === 'leaving') return leavingOrders(project, assignment, cluster) ?? idle
+  const { current, rollout, move } = project
+  const live = liveVersions(project).map(({ number }) => number)
+  // A version that has failed must not keep a host from answering that it is back at the old one.
+  const isPlain = rollout?.step === 'rolling-back' || (rollout === null && move === null)
+  const prepare = isPlain ? live.filter((number) => number === current) : live
+  const isHeld =
+    assignment.role === 'spare' ||
+    project.wanted === 'stopped' ||
+    (move?.from === assignment.node && (move.step === 'stopping' || move.step === 'copying')) ||
+    (assignment.version === null && awaitedBy(project, assignment.node, cluster) !== null)
+  const runs = isHeld
+    ? NOTHING
+    : rollout
+      ? inRollout(rollout, assignment.node)
+      : { ...NOTHING, version: current }
+  return { ...runs, prepare, isGuarded: isGuarded(project) }
+}
+
+function inRollout(rollout: Rollout, node: string): Runs {
+  const { from, to, step, strategy, phase } = rollout
+  const old = { version: rollout.wasStopped ? null : from, beside: null }
+  const whole = { version: to, beside: null }
+  const hadTurn = step === 'waiting' || rollout.updated?.includes(node) === true
+  if (step === 'preparing' || step === 'rolling-back') return old
+  if (strategy.kind === 'rolling' || from === null) return hadTurn ? whole : old
+  if (phase === 'promoted' && hadTurn) return whole
+  if (strategy.kind === 'keep-old' && phase !== undefined)
+    return { version: to, beside: { version: from, percent: 0 } }
+  const percent = strategy.kind === 'canary' ? strategy.percent : 0
+  return hadTurn || phase === 'promoted' ? { version: from, beside: { version: to, percent } } : old
+}
+
+/** A leaving copy runs on as it is. Null once it must stop: a single one does when the next host has prepared. */
+function leavingOrders(project: Project, assignment: Assignment, cluster: Cluster): Orders | null {
+  const { version, beside, prepare, isGuarded } = assignment
+  const hasSuccessor = copiesOf(project).some(
+    (copy) => copy.version !== null || hasDone(project, copy, cluster),
+  )
+  const hasRival = project.assignments.some((each) => each.node !== assignment.node && each.version !== null)
+  if (version === null || project.wanted === 'stopped') return null
+  if (isSingle(project) && (hasSuccessor || hasRival)) return null
+  if (project.rollout?.step !== 'rolling-back') return { version, beside, prepare, isGuarded }
+  const { from } = project.rollout
+  return from === null ? null : { version: from, beside: null, prepare: [from], isGuarded }
+}

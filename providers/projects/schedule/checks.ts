@@ -1,0 +1,80 @@
+import { ProjectError } from '../errors.ts'
+import type { Placement, Project } from '../project.ts'
+import { type Cluster, nodeOf, statusOf } from './cluster.ts'
+import { whyDown, whyNot, whyUnfit } from './eligibility.ts'
+import { refused, whyNoHost, withPlacement } from './placement-change.ts'
+import { place } from './placing.ts'
+import { copiesOf, isRemoved, isSingle, liveVersions, pinnedTo, without } from './record.ts'
+
+/* What several commands refuse. */
+
+/** @throws ProjectError `PRJ_REFUSED` */
+export function requireNotRemoved(project: Project): void {
+  if (isRemoved(project)) throw refused(`"${project.name}" is being removed; deploy it to have it again`)
+}
+
+/** @throws ProjectError `PRJ_BUSY` */
+export function requireNoMove({ name, move }: Project): void {
+  if (move === null) return
+  const way =
+    move.step === 'starting'
+      ? ''
+      : `, or give it up with \`constellation projects move ${name} ${move.from}\``
+  throw new ProjectError('PRJ_BUSY', `"${name}" is moving to ${move.to}; wait for that${way}`)
+}
+
+/** Changes the placement at once and for good, whatever becomes of a rollout. @throws ProjectError `PRJ_REFUSED`, `PRJ_BUSY` */
+export function placed(project: Project, placement: Placement, cluster: Cluster): Project {
+  const { rollout } = project
+  if (rollout?.placementAfter !== undefined || rollout?.homes !== undefined)
+    throw new ProjectError(
+      'PRJ_BUSY',
+      `version ${rollout.to} of "${project.name}" changes its data or copies; wait for it`,
+    )
+  const next = { ...project, rollout: rollout && without(rollout, 'placementBefore') }
+  return checked(withPlacement(next, placement, cluster), cluster)
+}
+
+/** Answers the record if a host can run it, and its strategy fits its services. @throws ProjectError `PRJ_REFUSED` */
+export function checked(project: Project, cluster: Cluster): Project {
+  requireFitStrategy(project)
+  const { name } = project
+  const hosts = copiesOf(place({ ...project, wanted: 'running' }, cluster)).map(({ node }) => node)
+  const isPinned = pinnedTo(project) !== null
+  for (const node of hosts.flatMap((host) => nodeOf(cluster, host) ?? [])) {
+    const reason = whyUnfit(name, liveVersions(project), node, cluster)
+    const runsThere = copiesOf(project).some((copy) => copy.node === node.name && copy.version !== null)
+    if (reason !== null && (isPinned || runsThere))
+      throw refused(
+        `${reason}; change that, or choose another host with ${runsThere || project.homes.length > 0 ? `\`constellation projects move ${name} NODE\`` : '--on'}`,
+      )
+  }
+  if (isPinned && project.rollout !== null && !hosts.some((host) => statusOf(cluster, host) === 'up'))
+    throw refused(
+      `"${name}" is tied to ${hosts.join(', ')}, and ${whyDown(cluster, hosts[0] ?? '')}; try again when it is back`,
+    )
+  // A copy that runs on a cordoned host, for want of another, can still be updated.
+  const isUsable = (host: string): boolean =>
+    whyNot(project, host, cluster) === null ||
+    (whyNot(project, host, cluster) === `${host} is cordoned` && project.current !== null)
+  if (!isPinned && !hosts.some(isUsable))
+    throw refused(`no host can run "${name}": ${whyNoHost(project, cluster)}`)
+  return project
+}
+
+function requireFitStrategy(project: Project): void {
+  const kind = project.rollout?.strategy.kind ?? 'rolling'
+  if (kind === 'rolling') return
+  const refusal = (reason: string): ProjectError =>
+    refused(`--${kind} runs two versions side by side, but ${reason}; deploy without it`)
+  if (project.placement.isOnce) throw refusal('this project runs only once')
+  if (isSingle(project) && pinnedTo(project) === null)
+    throw refusal('a single copy with shared data runs only once')
+  for (const { number, shape } of liveVersions(project)) {
+    const routed = shape.services.filter(({ isRouted }) => isRouted)
+    if (routed.length === 0) throw refusal(`Traefik routes to no service of version ${number}`)
+    const single = routed.find(({ stopsFirst }) => stopsFirst !== null)
+    if (single !== undefined)
+      throw refusal(`"${single.name}" of version ${number} cannot run twice: ${single.stopsFirst}`)
+  }
+}

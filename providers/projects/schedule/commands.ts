@@ -1,0 +1,101 @@
+import { ProjectError } from '../errors.ts'
+import type { Assignment, Placement, Project } from '../project.ts'
+import { assign, reissued } from './assigning.ts'
+import { placed, requireNoMove, requireNotRemoved } from './checks.ts'
+import { type Cluster, troubleOf } from './cluster.ts'
+import { whyNotWithData } from './homes.ts'
+import { ended } from './moving.ts'
+import { changedPlacement, refused, requireKnownHosts } from './placement-change.ts'
+import { copiesOf, isRemoved, liveVersions, newAssignment, without } from './record.ts'
+import { GIVEN_UP, undone } from './rollout.ts'
+import { secretChanged } from './versions.ts'
+
+/* The commands that make no version of their own. Each answers the new record, and the scheduler does the rest. */
+
+/** Gives all requests to the version that waits, and lets the old one go. @throws ProjectError `PRJ_REFUSED`, `PRJ_BUSY` */
+export function promoted(project: Project, cluster: Cluster): Project {
+  const { name, rollout } = project
+  if (rollout?.phase === 'promoted' && rollout.step === 'updating') return project
+  if (rollout === null || rollout.strategy.kind === 'rolling' || rollout.step === 'rolling-back')
+    throw refused(`no version of "${name}" waits to be promoted; deploy one with --canary or --keep-old`)
+  if (rollout.step !== 'waiting')
+    throw new ProjectError(
+      'PRJ_BUSY',
+      `version ${rollout.to} of "${name}" is not healthy everywhere yet; wait for that`,
+    )
+  return { ...project, rollout: { ...rollout, step: 'updating', phase: 'promoted', sinceMs: cluster.nowMs } }
+}
+
+/** Changes where and how often a project runs. It never adds or drops a host with data. @throws ProjectError `PRJ_REFUSED`, `PRJ_BUSY` */
+export function scaled(project: Project, change: Partial<Placement>, cluster: Cluster): Project {
+  requireNotRemoved(project)
+  requireNoMove(project)
+  const placement = changedPlacement(project.placement, change)
+  requireKnownHosts(placement, project.placement, cluster)
+  const next = placed(project, placement, cluster)
+  const homes = ({ homes }: Project): string =>
+    homes
+      .map(({ node }) => node)
+      .toSorted()
+      .join(', ')
+  if (homes(next) !== homes(project))
+    throw refused(
+      `"${project.name}" has data on ${homes(project)}, and each copy has its own; change its hosts with \`constellation deploy --on\`, whose plan says what becomes of the data`,
+    )
+  const local = liveVersions(project).flatMap(({ shape }) =>
+    shape.data.filter(({ scope }) => scope === 'local'),
+  )
+  const conflict = whyNotWithData(placement, [...new Set(local.map(({ key }) => key))])
+  if (conflict !== null) throw refused(conflict)
+  return next
+}
+
+/** Stops all copies, and gives up a rollout. A move goes on, and starts nothing at its end. @throws ProjectError `PRJ_REFUSED` */
+export function stopped(project: Project, cluster: Cluster): Project {
+  requireNotRemoved(project)
+  return assign({ ...interrupted(project, 'stopped', cluster), wanted: 'stopped' }, cluster)
+}
+
+/** Starts a stopped project with the present secrets, and has copies that have failed try again. @throws ProjectError `PRJ_REFUSED` */
+export function started(project: Project, cluster: Cluster): Project {
+  requireNotRemoved(project)
+  if (project.current === null && project.rollout === null)
+    throw refused(`no version of "${project.name}" has got healthy; deploy it again`)
+  if (project.wanted === 'stopped') {
+    const next = secretChanged({ ...project, wanted: 'running' }, cluster)
+    return next.rollout === null ? next : { ...next, rollout: { ...next.rollout, wasStopped: true } }
+  }
+  const failed = copiesOf(project).filter((copy) => troubleOf(project, copy, cluster) !== null)
+  return failed.reduce((next, copy) => reissued(next, copy, cluster), project)
+}
+
+/** Removes the containers from all hosts, and the data only `withData`. The record goes once the hosts have answered. */
+export function removed(
+  project: Project,
+  { withData }: { readonly withData: boolean },
+  cluster: Cluster,
+): Project {
+  const wanted = withData ? 'removed-with-data' : 'removed'
+  if (project.wanted === wanted) return project
+  const { move } = project
+  const idle = interrupted(project, 'removed', cluster)
+  const base = move === null ? idle : ended(idle, move, 'given-up', 'the project was removed', cluster.nowMs)
+  const unfinished = [...cluster.reportsOf(project.name).values()].filter(
+    ({ generation, state, running }) => generation > 0 || state !== 'ready' || running !== null,
+  )
+  const homes = [...base.homes, ...(withData ? (base.formerHomes ?? []) : [])]
+  const nodes = new Set([...base.assignments, ...unfinished, ...homes].map(({ node }) => node))
+  const assignments = [...nodes].map((name): Assignment => {
+    const had = base.assignments.find(({ node }) => node === name)
+    // Generation 0 asks for a new one: a stopped copy would otherwise seem to have answered already.
+    return { ...without(had ?? newAssignment(name, cluster.nowMs), 'role'), generation: 0 }
+  })
+  return assign({ ...base, wanted, assignments }, cluster)
+}
+
+function interrupted(project: Project, what: string, cluster: Cluster): Project {
+  const { rollout } = project
+  if (rollout === null || isRemoved(project)) return project
+  const reason = rollout.reason ?? GIVEN_UP
+  return undone(project, { ...rollout, reason }, `the project was ${what}`, cluster.nowMs)
+}

@@ -1,0 +1,151 @@
+import { isDeepStrictEqual } from 'node:util'
+import { ProjectError } from '../errors.ts'
+import type { Home, Placement, Project, Strategy } from '../project.ts'
+import { checked, placed, requireNoMove, requireNotRemoved } from './checks.ts'
+import type { Cluster } from './cluster.ts'
+import { started } from './commands.ts'
+import { whyNotWithData } from './homes.ts'
+import {
+  changedPlacement,
+  DEFAULT_PLACEMENT,
+  refused,
+  requireKnownHosts,
+  withPlacement,
+} from './placement-change.ts'
+import { isRemoved, isSingle, versionOf, without } from './record.ts'
+import { abandoned, GIVEN_UP } from './rollout.ts'
+import { type Content, contentOf, isSameContent, presentSecrets, ROLLING, withRollout } from './versions.ts'
+
+const HEALTHY_WITHIN_MS = 120_000
+
+export interface Deploy {
+  readonly name: string
+  /** For files that have not changed, `bundle` must be that of the version that has them. */
+  readonly content: Content
+  readonly by: string
+  /** What is left out stays as it is. */
+  readonly placement?: Partial<Placement> | undefined
+  readonly strategy?: Strategy | undefined
+  readonly healthyWithinMs?: number | undefined
+  /** The data that hosts already have. They count only if the record has no homes. */
+  readonly homes?: readonly Home[] | undefined
+}
+
+/**
+ * The record after a deploy, which also starts a stopped project. Content that runs or rolls out already makes no version. A canary
+ * or a kept old version needs one that runs, so without that the strategy is `rolling`.
+ * @throws ProjectError `PRJ_REFUSED`; `PRJ_BUSY` during a move, or a rollout that has changed a host
+ */
+export function deployed(old: Project | null, deploy: Deploy, cluster: Cluster): Project {
+  const base = old === null || isRemoved(old) ? begun(deploy.name, old) : old
+  requireNoMove(base)
+  const placement = changedPlacement(base.placement, deploy.placement ?? {})
+  requireKnownHosts(placement, base.placement, cluster)
+  const local = deploy.content.shape.data.filter(({ scope }) => scope === 'local').map(({ key }) => key)
+  const conflict = whyNotWithData(placement, local)
+  if (conflict !== null) throw refused(conflict)
+  const { healthyWithinMs = base.healthyWithinMs, strategy = ROLLING, by } = deploy
+  const isTurningBack = base.rollout?.step === 'rolling-back'
+  const target = versionOf(base, base.rollout?.to ?? base.current)
+  if (!isTurningBack && target !== undefined && isSameContent(target, deploy.content)) {
+    const next = { ...started(base, cluster), healthyWithinMs }
+    return isDeepStrictEqual(placement, base.placement) ? next : placed(next, placement, cluster)
+  }
+  const idle = superseded(base, by, cluster)
+  const homes = idle.homes.length > 0 ? idle.homes : (deploy.homes ?? [])
+  const next = withPlacement({ ...idle, homes, healthyWithinMs }, placement, cluster)
+  const rolling = withRollout(next, { ...contentOf(deploy.content), by, cause: 'deploy' }, strategy, cluster)
+  return checked(withPlacementsOfRollout(rolling, idle), cluster)
+}
+
+/**
+ * Without `to` it ends a rollout, or else goes to the last version before the current one that has not failed. That makes a new
+ * version with the old files and images and the present secrets.
+ * @throws ProjectError `PRJ_NOT_FOUND`, `PRJ_REFUSED`, `PRJ_BUSY`
+ */
+export function rolledBack(
+  project: Project,
+  { to, by }: { readonly to?: number | undefined; readonly by: string },
+  cluster: Cluster,
+): Project {
+  const { name, rollout, current } = project
+  requireNotRemoved(project)
+  requireNoMove(project)
+  if (rollout !== null && (to === undefined || to === rollout.from))
+    return rollout.step === 'rolling-back'
+      ? project
+      : abandoned(project, rollout, `${GIVEN_UP} by ${by}`, cluster.nowMs)
+  const earlier = project.versions.filter(
+    ({ number }) => number < (current ?? 0) && !project.failed?.includes(number),
+  )
+  const version = to === undefined ? earlier.at(-1) : versionOf(project, to)
+  if (version === undefined) {
+    const what = to === undefined ? 'no earlier version that ran' : `no version ${to}`
+    throw new ProjectError(
+      'PRJ_NOT_FOUND',
+      `"${name}" has ${what}; see \`constellation projects history ${name}\``,
+    )
+  }
+  if (version.number === current) throw refused(`version ${current} is the current one of "${name}"`)
+  const missing = version.shape.secrets.find((secret) => !cluster.secrets.has(secret))
+  if (missing !== undefined)
+    throw refused(
+      `version ${version.number} needs a secret that is gone; run \`constellation secrets set ${missing}\``,
+    )
+  const content = { ...contentOf(version), secrets: presentSecrets(version, cluster) }
+  const cause = `rollback to ${version.number}`
+  return checked(
+    withRollout(superseded(project, by, cluster), { ...content, by, cause }, ROLLING, cluster),
+    cluster,
+  )
+}
+
+function begun(name: string, removed: Project | null): Project {
+  if (removed?.wanted === 'removed-with-data')
+    throw new ProjectError(
+      'PRJ_BUSY',
+      `the data of "${name}" are being deleted; \`constellation projects ${name}\` shows which host that waits for`,
+    )
+  const empty = { name, versions: [], assignments: [], homes: [], outcomes: [], rollout: null, move: null }
+  const kept = removed === null ? empty : without(removed, 'setbacks', 'scaledTo')
+  // Copies on hosts that have not heard of the removal must stop before a single one starts elsewhere.
+  const assignments = kept.assignments.map((each) => ({
+    ...each,
+    version: null,
+    beside: null,
+    generation: 0,
+  }))
+  const placement = removed?.placement ?? DEFAULT_PLACEMENT
+  return {
+    ...kept,
+    assignments,
+    wanted: 'running',
+    placement,
+    current: null,
+    healthyWithinMs: HEALTHY_WITHIN_MS,
+  }
+}
+
+function superseded(project: Project, by: string, cluster: Cluster): Project {
+  const { name, rollout } = project
+  if (rollout === null) return project
+  if (rollout.step === 'preparing')
+    return abandoned(project, rollout, `${GIVEN_UP} by ${by} for a newer one`, cluster.nowMs)
+  const end = `\`constellation projects rollback ${name}\``
+  const advice = {
+    updating: `is rolling out; wait for it, or end it with ${end}`,
+    waiting: `waits for \`constellation projects promote ${name}\` or ${end}`,
+    'rolling-back': 'is being rolled back; try again in a moment',
+  }
+  throw new ProjectError('PRJ_BUSY', `version ${rollout.to} of "${name}" ${advice[rollout.step]}`)
+}
+
+/** Only the new version is known to bear several copies, so an old single one keeps its placement to its end. */
+function withPlacementsOfRollout(project: Project, before: Project): Project {
+  const { rollout, placement } = project
+  if (rollout === null || rollout.from === null || isDeepStrictEqual(placement, before.placement))
+    return project
+  if (isSingle(before) && !isSingle(project) && project.homes.length === 0)
+    return { ...project, placement: before.placement, rollout: { ...rollout, placementAfter: placement } }
+  return { ...project, rollout: { ...rollout, placementBefore: before.placement } }
+}

@@ -1,0 +1,103 @@
+import { compareText } from '../../../runtime/text.ts'
+import type { Hosts, Project } from '../project.ts'
+import type { Version } from '../version.ts'
+import { type Cluster, hasDone, type Node, nodeOf, troubleOf } from './cluster.ts'
+import { liveVersions } from './record.ts'
+
+/** Whether `--on` allows a node. */
+export function isAmong(on: Hosts, node: Node): boolean {
+  if (on.kind === 'nodes') return on.nodes.includes(node.name)
+  return on.kind === 'any' || Object.entries(on.meta).every(([name, value]) => node.meta[name] === value)
+}
+
+/** Why a node is not up, as a sentence; null if it is. */
+export function whyDown(cluster: Cluster, name: string): string | null {
+  const node = nodeOf(cluster, name)
+  if (node === undefined) return `${name} is no member of the cluster`
+  if (node.status === 'up') return null
+  return node.isAlive ? `${name} runs no projects, or its engine is down` : `${name} is away`
+}
+
+/** Why a node cannot take a new copy of a project, as a sentence; null if it can. */
+export function whyNot(project: Project, name: string, cluster: Cluster): string | null {
+  const node = nodeOf(cluster, name)
+  if (node?.status !== 'up') return whyDown(cluster, name)
+  if (!isAmong(project.placement.on, node)) return `${name} is not among its hosts`
+  if (node.isCordoned) return `${name} is cordoned`
+  return whyUnfit(project.name, liveVersions(project), node, cluster)
+}
+
+/** Why the images or the fixed ports of some versions do not fit a node; null if they do. */
+export function whyUnfit(
+  project: string,
+  versions: readonly Version[],
+  node: Node,
+  cluster: Cluster,
+): string | null {
+  const foreign = versions
+    .flatMap(({ images }) => Object.entries(images))
+    .find(([, { platforms }]) => !runsOn(platforms, node.platform))
+  if (foreign !== undefined) return `${node.name} is ${node.platform}, and the image "${foreign[0]}" is not`
+  const ports = portsOf(versions)
+  for (const other of ports.length === 0 ? [] : cluster.projects) {
+    if (other.name === project || !occupies(other, node.name)) continue
+    const taken = portsOf(liveVersions(other)).find((port) => ports.includes(port))
+    if (taken !== undefined) return `the project "${other.name}" has port ${taken} on ${node.name}`
+  }
+  return null
+}
+
+/**
+ * Orders nodes for a project, the best first: those where it has not failed lately, those that run it or have its images, then by
+ * `node.priority`, by the copies of other projects, and by their order in `--on`.
+ */
+export function ranked(project: Project, names: readonly string[], cluster: Cluster): readonly string[] {
+  const { on } = project.placement
+  const rank = (name: string): readonly number[] => [
+    project.setbacks?.nodes.indexOf(name) ?? -1,
+    distance(project, name, cluster),
+    nodeOf(cluster, name)?.priority ?? Number.MAX_SAFE_INTEGER,
+    cluster.projects.filter((other) => other.name !== project.name && occupies(other, name)).length,
+    on.kind === 'nodes' ? on.nodes.indexOf(name) : 0,
+  ]
+  return names
+    .map((name) => ({ name, rank: rank(name) }))
+    .sort((a, b) => a.rank.map((n, i) => n - (b.rank[i] ?? 0)).find(Boolean) ?? compareText(a.name, b.name))
+    .map(({ name }) => name)
+}
+
+/** The nodes that could take one more copy, the best first. */
+export function candidates(project: Project, cluster: Cluster): readonly string[] {
+  const names = cluster.nodes
+    .map(({ name }) => name)
+    .filter((name) => !project.assignments.some(({ node, role }) => node === name && role === undefined))
+    .filter((name) => whyNot(project, name, cluster) === null)
+  return ranked(project, names, cluster)
+}
+
+/** How far a host is from serving: 0 if it does, 1 if it has prepared, 2 if it has yet to, 3 if it could not. */
+function distance(project: Project, name: string, cluster: Cluster): number {
+  const assignment = project.assignments.find(({ node }) => node === name)
+  if (assignment === undefined) return 2
+  if (hasDone(project, assignment, cluster)) return assignment.version === null ? 1 : 0
+  return troubleOf(project, assignment, cluster) === null ? 2 : 3
+}
+
+function occupies(project: Project, name: string): boolean {
+  const isWanted = project.wanted === 'running' && (project.current !== null || project.rollout !== null)
+  return project.assignments.some(
+    ({ node, role, version }) => node === name && (version !== null || (isWanted && role === undefined)),
+  )
+}
+
+function portsOf(versions: readonly Version[]): readonly string[] {
+  return versions.flatMap(({ shape }) => shape.services.flatMap(({ ports }) => ports))
+}
+
+/** Variants, as in `linux/arm64/v8`, are left to the engine. An image that names no platform runs anywhere. */
+function runsOn(platforms: readonly string[], platform: string | null): boolean {
+  const base = (text: string): string => text.split('/', 2).join('/')
+  return (
+    platform === null || platforms.length === 0 || platforms.some((each) => base(each) === base(platform))
+  )
+}

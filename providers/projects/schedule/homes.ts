@@ -1,0 +1,59 @@
+import { abridged } from '../../../runtime/text.ts'
+import type { Home, Placement, Project } from '../project.ts'
+import { answerTo, type Cluster } from './cluster.ts'
+import { copiesOf, namedHosts } from './record.ts'
+
+const KEYS_SHOWN = 3
+
+/** Notes where the hosts have put new data. A place that is known never changes by a report. */
+export function recordPlaces(project: Project, cluster: Cluster): Project {
+  const homes = project.homes.map((home) => {
+    const copy = copiesOf(project).find(({ node, version }) => node === home.node && version !== null)
+    const report = copy && answerTo(project, copy, cluster)
+    // Until a host has opened its data for this assignment, it may still tell of places that a user has given up.
+    if (!report || report.state === 'working' || report.state === 'no-data') return home
+    return { ...home, places: { ...report.places, ...home.places } }
+  })
+  return { ...project, homes }
+}
+
+/** Why a project with these local data cannot have this placement, with the remedy; null if it can. */
+export function whyNotWithData(placement: Placement, keys: readonly string[]): string | null {
+  if (keys.length === 0 || placement.copies.max === 1 || namedHosts(placement) !== null) return null
+  return (
+    `each of several copies would have its own ${quoted(keys)}. Use --copies 1, or name the hosts with --on if that is ` +
+    'what you want, or list the data as shared or disposable under x-constellation'
+  )
+}
+
+/**
+ * Ties a project without homes to the hosts of its copies, before anything starts there.
+ * @param keys its local data
+ * @returns the record, or why that cannot be
+ */
+export function withHomes(project: Project, keys: readonly string[]): Project | string {
+  const refusal = whyNotWithData(project.placement, keys)
+  if (refusal !== null) return refusal
+  const nodes = namedHosts(project.placement) ?? copiesOf(project).map(({ node }) => node)
+  const former = (project.formerHomes ?? []).filter(({ places }) => keys.some((key) => key in places))
+  if (former.length === 0 || former.some(({ node }) => nodes.includes(node))) return homedAt(project, nodes)
+  const names = former.map(({ node }) => node).join(',')
+  return `an earlier version has left ${quoted(keys)} on ${names}. Deploy with --on ${names}, or give the data another name`
+}
+
+/** Makes exactly these nodes the homes. Each finds the data that it had before, and the others keep theirs for later. */
+export function homedAt(project: Project, nodes: readonly string[]): Project {
+  const known = [...project.homes, ...(project.formerHomes ?? [])]
+  const homeOf = (node: string): Home => known.find((home) => home.node === node) ?? { node, places: {} }
+  const formerHomes = known.filter(
+    ({ node, places }) => !nodes.includes(node) && Object.keys(places).length > 0,
+  )
+  return { ...project, homes: nodes.map(homeOf), formerHomes }
+}
+
+function quoted(keys: readonly string[]): string {
+  return abridged(
+    keys.map((key) => `"${key}"`),
+    KEYS_SHOWN,
+  )
+}

@@ -1,0 +1,76 @@
+import type { Assignment, Project } from '../project.ts'
+import { reissued } from './assigning.ts'
+import { nodeOf, serves, statusOf, troubleOf, type Watched } from './cluster.ts'
+import { candidates } from './eligibility.ts'
+import { withCopy, withLeaving } from './placing.ts'
+import { copiesOf, pinnedTo, without } from './record.ts'
+import { isOverdue } from './rollout.ts'
+
+/* Changes that no death and no command asks for. Each waits until its reason has lasted, so that nothing flaps. */
+
+/** How long a host may try by itself. It doubles with each setback. */
+const PATIENCE_MS = { sick: 60_000, failed: 10_000 }
+const PATIENCE_MS_MAX = 3_600_000
+/** After all copies were well for this long, the setbacks are forgotten. */
+const RECOVERY_MS = 600_000
+const SPARE_RETRY_MS = 600_000
+/** A copy stays for at least this long, and a preferred host is up for this long before it gets one. */
+export const STAY_MS = 60_000
+
+/** Tries a copy that stays sick or cannot start on another host. Without one, a host that has given up tries again. */
+export function retry(project: Project, cluster: Watched): Project {
+  const { count = 0, nodes = [] } = project.setbacks ?? {}
+  const copies = copiesOf(project)
+  if (
+    count > 0 &&
+    copies.every((copy) => serves(project, copy, cluster)) &&
+    cluster.lasted('well') >= RECOVERY_MS
+  )
+    return without(project, 'setbacks')
+  const due = project.assignments.filter((each) => isDue(project, each, count, cluster))
+  for (const each of due) {
+    if (each.role === 'spare') return reissued(project, each, cluster)
+    const setbacks = { count: count + 1, nodes: [...nodes.filter((node) => node !== each.node), each.node] }
+    const [other] =
+      pinnedTo(project) === null && project.wanted === 'running' ? candidates(project, cluster) : []
+    if (other !== undefined)
+      return withCopy(withLeaving({ ...project, setbacks }, each), other, cluster.nowMs)
+    const state = troubleOf(project, each, cluster)?.state
+    if (state === 'failed' || state === 'no-data') return reissued({ ...project, setbacks }, each, cluster)
+  }
+  return project
+}
+
+/** With failback, returns one copy to the host that it came from, or to one with a better `node.priority`. */
+export function failBack(project: Project, cluster: Watched): Project {
+  if (!project.placement.failsBack || pinnedTo(project) !== null || !isSteady(project, cluster))
+    return project
+  const priorityOf = (name: string): number => nodeOf(cluster, name)?.priority ?? 0
+  const steady = candidates(project, cluster)
+    .filter((name) => project.setbacks?.nodes.includes(name) !== true)
+    .filter((name) => cluster.lasted(`preferred ${name}`) >= STAY_MS)
+    .toSorted((a, b) => priorityOf(a) - priorityOf(b))
+  const movable = copiesOf(project).filter(({ isChosen }) => !isChosen)
+  for (const copy of movable.toSorted((a, b) => priorityOf(b.node) - priorityOf(a.node))) {
+    const gain = (name: string): number => priorityOf(copy.node) - priorityOf(name)
+    const better = steady.find((name) => gain(name) > 0 || (gain(name) === 0 && name === copy.replaces))
+    if (better !== undefined) return withCopy(withLeaving(project, copy), better, cluster.nowMs)
+  }
+  return project
+}
+
+/** Whether every copy serves, and none is on its way to another host. */
+export function isSteady(project: Project, cluster: Watched): boolean {
+  return project.assignments.every(
+    (each) => each.role === 'spare' || (each.role === undefined && serves(project, each, cluster)),
+  )
+}
+
+function isDue(project: Project, each: Assignment, setbacks: number, cluster: Watched): boolean {
+  if (each.role === 'leaving' || statusOf(cluster, each.node) !== 'up') return false
+  const state = isOverdue(project, each, cluster) ? 'failed' : troubleOf(project, each, cluster)?.state
+  if (state === undefined) return false
+  const patienceMs = PATIENCE_MS[state === 'sick' ? 'sick' : 'failed'] * 2 ** setbacks
+  const limitMs = each.role === 'spare' ? SPARE_RETRY_MS : Math.min(PATIENCE_MS_MAX, patienceMs)
+  return cluster.lasted(`trouble ${each.node} ${each.generation} ${setbacks}`) >= limitMs
+}

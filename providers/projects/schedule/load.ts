@@ -1,0 +1,45 @@
+import type { DockerEngine } from '../../docker/docker-engine.ts'
+import { LABELS } from '../project.ts'
+
+/** The processor time that the containers of some projects have used on one host. */
+export interface CpuReport {
+  /** By the monotonic clock of that host. */
+  readonly atMs: number
+  readonly containers: readonly { readonly id: string; readonly project: string; readonly usedMs: number }[]
+}
+
+/** Asks the engine about the running containers of these projects. @throws DockerError */
+export async function measureCpu(
+  engine: Pick<DockerEngine, 'use'>,
+  projects: readonly string[],
+  now: () => number,
+  signal: AbortSignal,
+): Promise<CpuReport> {
+  const running = await engine.use(signal, (docker, abortSignal) =>
+    docker.listContainers({ filters: { label: [LABELS.project] }, abortSignal }),
+  )
+  const measured = running.map(async ({ Id: id, Labels }) => {
+    const project = Labels[LABELS.project] ?? ''
+    if (!projects.includes(project)) return []
+    const stats = await engine.use(signal, (docker, abortSignal) => {
+      const options = { stream: false, 'one-shot': true, abortSignal } as const
+      return docker.getContainer(id).stats(options)
+    })
+    return [{ id, project, usedMs: stats.cpu_stats.cpu_usage.total_usage / 1e6 }]
+  })
+  return { containers: (await Promise.all(measured)).flat(), atMs: now() }
+}
+
+/**
+ * The load of a project between two reports of one host, in percent of one core. Null if they do not tell, as when a container has
+ * come, gone or restarted between them.
+ */
+export function loadBetween(project: string, before: CpuReport, after: CpuReport): number | null {
+  const of = ({ containers }: CpuReport) => containers.filter((container) => container.project === project)
+  const earlier = new Map(of(before).map(({ id, usedMs }) => [id, usedMs]))
+  const used = of(after).map(({ id, usedMs }) => usedMs - (earlier.get(id) ?? Number.NaN))
+  const elapsedMs = after.atMs - before.atMs
+  if (used.length === 0 || used.length !== earlier.size || !used.every((ms) => ms >= 0) || elapsedMs <= 0)
+    return null
+  return (100 * used.reduce((sum, ms) => sum + ms, 0)) / elapsedMs
+}

@@ -1,0 +1,127 @@
+import { ProjectError } from '../errors.ts'
+import type { Assignment, DataPlace, Move, Project } from '../project.ts'
+import { requireNoMove, requireNotRemoved } from './checks.ts'
+import { answerTo, type Cluster, isLost, nodeOf, statusOf } from './cluster.ts'
+import { whyDown, whyNot } from './eligibility.ts'
+import { ended, withHostReplaced } from './moving.ts'
+import { refused } from './placement-change.ts'
+import { withCopy, withLeaving } from './placing.ts'
+import { copiesOf, isSingle, newAssignment, pinnedTo, withAssignment } from './record.ts'
+import { GIVEN_UP, undone } from './rollout.ts'
+
+export interface MoveOrder {
+  /** Random, and fit for the name of a volume. */
+  readonly id: string
+  readonly to: string
+  /** Needed if there are several copies. */
+  readonly from?: string | undefined
+  /** Copy nothing, and go on with nothing or with what `to` has. Only for data that are missing, or whose host is lost. */
+  readonly data?: 'empty' | { readonly places: Readonly<Record<string, DataPlace>> } | undefined
+}
+
+/**
+ * Moves a copy to another host, with its local data if it has any. A move to the host that an unfinished one comes from gives that
+ * one up. The outcome has the id of the move.
+ * @throws ProjectError `PRJ_REFUSED`, `PRJ_BUSY`; `PRJ_NO_DATA` if the data cannot be fetched
+ */
+export function moved(project: Project, order: MoveOrder, cluster: Cluster): Project {
+  requireNotRemoved(project)
+  const { name, move, rollout } = project
+  const { id, to, data } = order
+  if (move?.to === to && data === undefined) return project
+  if (move?.from === to && move.step !== 'starting' && data === undefined)
+    return ended(
+      project,
+      move,
+      'given-up',
+      `the move was given up; it stays on ${to} with its data`,
+      cluster.nowMs,
+    )
+  requireNoMove(project)
+  const from = sourceOf(project, order)
+  const next: Move = { id, from, to, step: 'starting', sinceMs: cluster.nowMs }
+  const source = project.assignments.find(({ node }) => node === from)
+  if (from !== to && hostsOf(project).includes(to))
+    throw refused(`${to} has a copy of "${name}" already; choose another host`)
+  if (from === to && data === undefined) throw refused(`"${name}" is on ${to} already`)
+  requireFit(project, next, cluster)
+  if (data !== undefined)
+    return withoutCopying(project, next, data === 'empty' ? {} : data.places, source, cluster)
+  if (rollout !== null)
+    throw new ProjectError(
+      'PRJ_BUSY',
+      `version ${rollout.to} of "${name}" is rolling out; wait for it, or end it with \`constellation projects rollback ${name}\``,
+    )
+  if (project.homes.length > 0) return withData(project, next, source, cluster)
+  if (isSingle(project) && source?.mayRunUnguarded && statusOf(cluster, from) !== 'up')
+    throw refused(
+      `${whyDown(cluster, from)}, and may still run "${name}", which runs only once; if it is off for good, add --empty`,
+    )
+  const left = source === undefined ? project : withLeaving(project, source)
+  return withCopy({ ...withHostReplaced(left, from, to), move: next }, to, cluster.nowMs, { isChosen: true })
+}
+
+function hostsOf(project: Project): readonly string[] {
+  return pinnedTo(project) ?? copiesOf(project).map(({ node }) => node)
+}
+
+function sourceOf(project: Project, { from, to, data }: MoveOrder): string {
+  const hosts = hostsOf(project)
+  const source = from ?? (hosts.length === 1 ? hosts[0] : data !== undefined ? to : undefined)
+  if (source !== undefined && hosts.includes(source)) return source
+  if (hosts.length === 0)
+    throw refused(`"${project.name}" has no copy; choose its hosts with \`constellation deploy --on\``)
+  throw refused(`"${project.name}" is on ${hosts.join(', ')}; say with --from which of these to move`)
+}
+
+function requireFit(project: Project, { from, to }: Move, cluster: Cluster): void {
+  if (nodeOf(cluster, to) === undefined)
+    throw refused(`there is no node "${to}"; \`constellation members\` lists them`)
+  const reason = from === to ? whyDown(cluster, to) : whyNot(withHostReplaced(project, from, to), to, cluster)
+  if (reason !== null) throw refused(`"${project.name}" cannot move there: ${reason}`)
+}
+
+function lacksData(project: Project, source: Assignment | undefined, cluster: Cluster): boolean {
+  return source !== undefined && answerTo(project, source, cluster)?.state === 'no-data'
+}
+
+function withData(project: Project, move: Move, source: Assignment | undefined, cluster: Cluster): Project {
+  const reason =
+    whyDown(cluster, move.from) ?? (lacksData(project, source, cluster) ? `${move.from} lacks them` : null)
+  if (reason !== null)
+    throw new ProjectError(
+      'PRJ_NO_DATA',
+      `the data of "${project.name}" cannot be copied: ${reason}. Bring them back, or add --empty to begin without them`,
+    )
+  const had =
+    project.assignments.find(({ node }) => node === move.to) ?? newAssignment(move.to, cluster.nowMs)
+  return withAssignment({ ...project, move: { ...move, step: 'preparing' } }, { ...had, role: 'spare' })
+}
+
+function withoutCopying(
+  project: Project,
+  move: Move,
+  places: Readonly<Record<string, DataPlace>>,
+  source: Assignment | undefined,
+  cluster: Cluster,
+): Project {
+  const { from, to } = move
+  const isAbsent = isLost(cluster, from)
+  if (!isAbsent && !lacksData(project, source, cluster))
+    throw refused(
+      statusOf(cluster, from) === 'up'
+        ? `${from} is up and misses no data of "${project.name}"; a plain move takes them along`
+        : `${from} may be back in a moment; try again in half a minute`,
+    )
+  const { rollout } = project
+  const idle =
+    rollout === null
+      ? project
+      : undone(project, { ...rollout, reason: GIVEN_UP }, `it moves to ${to}`, cluster.nowMs)
+  const home = { node: to, places, acceptedAt: new Date(cluster.nowMs).toISOString() }
+  const homes = idle.homes.map((each) => (each.node === from ? home : each))
+  // The user vouches for a host that is absent. One that answers is asked to stop what it may still run.
+  const assignments = idle.assignments.filter(({ node }) => node !== from || !isAbsent)
+  const next = withHostReplaced({ ...idle, homes, assignments, move }, from, to)
+  return withCopy(next, to, cluster.nowMs, { generation: 0, isChosen: true })
+}

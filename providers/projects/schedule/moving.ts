@@ -1,0 +1,102 @@
+import type { Move, Outcome, Project } from '../project.ts'
+import { answerTo, hasDone, statusOf, troubleOf, type Watched } from './cluster.ts'
+import { copiesOf, withOutcome } from './record.ts'
+import { isOverdue } from './rollout.ts'
+
+/** A move sits out the restart of an agent or a quick reboot. After that the source should serve again. */
+const ABSENCE_MS_MAX = 60_000
+
+/** Takes a move one step further, if the reports allow that. */
+export function advanceMove(project: Project, cluster: Watched): Project {
+  const { move } = project
+  if (move === null) return project
+  if (move.step === 'starting') return start(project, move, cluster)
+  const report = cluster.moveOf(project.name)?.id === move.id ? cluster.moveOf(project.name) : null
+  const to = (step: Move['step']): Project => ({
+    ...project,
+    move: { ...move, step, sinceMs: cluster.nowMs },
+  })
+  if (move.step === 'copying' && report?.state === 'equal') {
+    const homes = project.homes.map((home) =>
+      home.node === move.from ? { node: move.to, places: report.places } : home,
+    )
+    return withHostReplaced({ ...to('starting'), homes }, move.from, move.to)
+  }
+  const source = project.assignments.find(({ node }) => node === move.from)
+  const target = project.assignments.find(({ node }) => node === move.to)
+  const awaited = move.step === 'preparing' ? target : move.step === 'stopping' ? source : undefined
+  const trouble = awaited && troubleOf(project, awaited, cluster)
+  const failure =
+    whoIsAbsent(move, [move.from, move.to], cluster) ??
+    (report?.state === 'failed' ? report.text : null) ??
+    (trouble ? `${trouble.node}: ${trouble.text}` : null) ??
+    (awaited && isOverdue(project, awaited, cluster) ? `${awaited.node} does not answer` : null)
+  if (failure !== null)
+    return ended(
+      project,
+      move,
+      'failed',
+      `the move to ${move.to} failed: ${failure}; it stays on ${move.from} with its data`,
+      cluster.nowMs,
+    )
+  if (awaited === undefined || !hasDone(project, awaited, cluster)) return project
+  if (move.step === 'stopping') return awaited.version === null ? to('copying') : project
+  return report?.state === 'checked' && statusOf(cluster, move.from) === 'up' ? to('stopping') : project
+}
+
+export function ended(
+  project: Project,
+  move: Move,
+  result: Outcome['result'],
+  text: string,
+  atMs: number,
+): Project {
+  return withOutcome({ ...project, move: null }, { of: move.id, result, text, atMs })
+}
+
+/** Puts `to` among the hosts that `--on` names, in the place of `from`. What `to` had in earlier times is outdated from now on. */
+export function withHostReplaced(project: Project, from: string, to: string): Project {
+  const { placement } = project
+  const { on } = placement
+  const next = { ...project, formerHomes: (project.formerHomes ?? []).filter(({ node }) => node !== to) }
+  if (on.kind !== 'nodes' || on.nodes.includes(to)) return next
+  const nodes = on.nodes.includes(from)
+    ? on.nodes.map((node) => (node === from ? to : node))
+    : [...on.nodes, to]
+  return { ...next, placement: { ...placement, on: { kind: 'nodes', nodes } } }
+}
+
+/** The target may have written by now, so nothing leads back to the old data by itself. */
+function start(project: Project, move: Move, cluster: Watched): Project {
+  const copy = copiesOf(project).find(({ node }) => node === move.to)
+  const shouldRun = project.wanted === 'running' && project.current !== null
+  const report = cluster.moveOf(project.name)
+  const kept = report?.id === move.id ? `; ${report.text}` : ''
+  if (copy !== undefined && hasDone(project, copy, cluster) && (copy.version !== null || !shouldRun))
+    return ended(
+      project,
+      move,
+      'done',
+      `it ${shouldRun ? 'runs' : 'is now'} on ${move.to}${kept}`,
+      cluster.nowMs,
+    )
+  const failure =
+    copy === undefined
+      ? 'another host has taken its place'
+      : (whoIsAbsent(move, [move.to], cluster) ??
+        troubleOf(project, copy, cluster)?.text ??
+        (isOverdue(project, copy, cluster) ? 'it does not answer' : null) ??
+        (answerTo(project, copy, cluster)?.state === 'ready'
+          ? whoIsAbsent(move, [move.from], cluster)
+          : null))
+  if (failure === null) return project
+  return ended(project, move, 'failed', `it does not run on ${move.to}: ${failure}${kept}`, cluster.nowMs)
+}
+
+function whoIsAbsent(move: Move, nodes: readonly string[], cluster: Watched): string | null {
+  const absent = nodes.find(
+    (node) =>
+      statusOf(cluster, node) !== 'up' && cluster.lasted(`absent ${node} ${move.id}`) >= ABSENCE_MS_MAX,
+  )
+  return absent === undefined ? null : `${absent} is away`
+}

@@ -1,0 +1,102 @@
+import { isDeepStrictEqual } from 'node:util'
+import { abridged } from '../../../runtime/text.ts'
+import { ProjectError } from '../errors.ts'
+import type { Placement, Project } from '../project.ts'
+import { type Cluster, nodeOf } from './cluster.ts'
+import { isAmong, whyDown, whyNot } from './eligibility.ts'
+import { homedAt } from './homes.ts'
+import { namedHosts } from './record.ts'
+
+const REASONS_SHOWN = 4
+
+export const DEFAULT_PLACEMENT: Placement = {
+  on: { kind: 'any' },
+  copies: { min: 1, max: 1 },
+  cpu: null,
+  isOnce: false,
+  failsBack: false,
+}
+
+/** The error for a request that cannot be honoured. */
+export function refused(message: string): ProjectError {
+  return new ProjectError('PRJ_REFUSED', message)
+}
+
+/** A placement with some of its fields changed. @throws ProjectError `PRJ_REFUSED` if they contradict each other */
+export function changedPlacement(old: Placement, change: Partial<Placement>): Placement {
+  const { on = old.on, isOnce = old.isOnce, failsBack = old.failsBack } = change
+  const isNewList = on.kind === 'nodes' && !isDeepStrictEqual(on, old.on)
+  const count = change.isOnce || (isOnce && isNewList) ? 1 : isNewList ? on.nodes.length : null
+  const copies = change.copies ?? (count === null ? old.copies : { min: count, max: count })
+  const isRange = copies.min < copies.max
+  const cpu = change.cpu === undefined ? (isRange ? old.cpu : null) : change.cpu
+  if (copies.min < 1 || copies.min > copies.max)
+    throw refused('--copies takes a number from 1 on, or a range with the smaller number first, such as 2..5')
+  if (isOnce && copies.max > 1)
+    throw refused('a project with --once has one copy; deploy it with --no-once to have more')
+  if (isRange && cpu === null)
+    throw refused('a range of copies needs a load to scale towards, such as --cpu 70')
+  if (!isRange && cpu !== null) throw refused('--cpu needs a range of copies, such as --copies 2..5')
+  if (on.kind === 'nodes' && copies.max > on.nodes.length)
+    throw refused(
+      `each copy needs a host of its own, and --on names ${on.nodes.length}; name more, or deploy with --on any`,
+    )
+  return { on, copies, cpu, isOnce, failsBack }
+}
+
+/**
+ * Gives a project a placement that keeps it with its data. If all hosts are named, each of them is a home.
+ * @throws ProjectError `PRJ_REFUSED` if it would leave its data, or have copies that lack them
+ */
+export function withPlacement(project: Project, placement: Placement, cluster: Cluster): Project {
+  const next = { ...project, placement }
+  const homes = project.homes.map(({ node }) => node)
+  if (homes.length === 0) return next
+  const named = namedHosts(placement)
+  if (named?.some((node) => homes.includes(node))) return homedAt(next, named)
+  const where = `the data of "${project.name}" are on ${homes.join(', ')}`
+  if (named === null && homes.length > 1)
+    throw refused(`${where}, and each host has its own; name those that should run it with --on`)
+  if (named === null && placement.copies.max > 1)
+    throw refused(
+      `${where}, and another copy would begin empty; keep --copies 1, or first deploy a version that lists the data as shared or disposable under x-constellation`,
+    )
+  const { on } = placement
+  const isAllowed = (name: string): boolean => {
+    const node = nodeOf(cluster, name)
+    return on.kind === 'nodes' ? on.nodes.includes(name) : node === undefined || isAmong(on, node)
+  }
+  if (isDeepStrictEqual(on, project.placement.on) && named === null) return next
+  if (homes.every(isAllowed)) return next
+  throw refused(
+    `${where}, which --on leaves out; take them along with \`constellation projects move ${project.name} NODE\``,
+  )
+}
+
+/** @throws ProjectError `PRJ_REFUSED` if `--on` newly names a node that runs no projects */
+export function requireKnownHosts(placement: Placement, old: Placement, cluster: Cluster): void {
+  const before = old.on.kind === 'nodes' ? old.on.nodes : []
+  for (const name of placement.on.kind === 'nodes' ? placement.on.nodes : []) {
+    const node = nodeOf(cluster, name)
+    if (before.includes(name) || (node !== undefined && node.platform !== null)) continue
+    throw refused(
+      node === undefined
+        ? `there is no node "${name}"; \`constellation members\` lists them`
+        : `${whyDown(cluster, name)}; run \`sudo constellation setup --projects\` there, or leave it out of --on`,
+    )
+  }
+}
+
+/** Why each node that has no copy of a project cannot take one, in one line. */
+export function whyNoHost(project: Project, cluster: Cluster): string {
+  const { on } = project.placement
+  const allowed = cluster.nodes.filter(
+    (node) => isAmong(on, node) && (on.kind === 'nodes' || node.platform !== null),
+  )
+  if (allowed.length === 0)
+    return on.kind === 'any'
+      ? 'no host runs projects; run `sudo constellation setup --projects` on those that should'
+      : 'no host that runs projects matches --on'
+  const reasons = allowed.flatMap(({ name }) => whyNot(project, name, cluster) ?? [])
+  return reasons.length === 0 ? 'each of its hosts has a copy' : abridged(reasons, REASONS_SHOWN)
+}

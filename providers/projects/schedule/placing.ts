@@ -1,0 +1,144 @@
+import type { Assignment, Project } from '../project.ts'
+import { type Cluster, hasDone, isLost, nodeOf, serves, statusOf } from './cluster.ts'
+import { candidates, isAmong, ranked, whyNot } from './eligibility.ts'
+import {
+  copiesOf,
+  copiesWanted,
+  isGuarded,
+  isSingle,
+  newAssignment,
+  pinnedTo,
+  withAssignment,
+  without,
+} from './record.ts'
+
+const SPARES_MAX = 2
+
+/** Chooses the hosts of a project and their roles. What each of them then runs is up to `assign`. */
+export function place(project: Project, cluster: Cluster): Project {
+  const pinned = pinnedTo(project)
+  const placed = pinned === null ? placeFreely(project, cluster) : placeAt(project, pinned, cluster)
+  return withSpares(dismissLeaving(placed, cluster), cluster)
+}
+
+/** Gives a host a copy. */
+export function withCopy(
+  project: Project,
+  node: string,
+  nowMs: number,
+  marks: Partial<Assignment> = {},
+): Project {
+  const had = project.assignments.find((each) => each.node === node) ?? newAssignment(node, nowMs)
+  return withAssignment(project, {
+    ...without(had, 'role', 'replaces', 'isChosen'),
+    sinceMs: nowMs,
+    ...marks,
+  })
+}
+
+/** Lets a copy leave. */
+export function withLeaving(project: Project, copy: Assignment): Project {
+  return withAssignment(project, { ...copy, role: 'leaving' })
+}
+
+/** Whether a copy should go to another host if there is one. */
+export function isMisplaced(project: Project, copy: Assignment, cluster: Cluster): boolean {
+  const node = nodeOf(cluster, copy.node)
+  if (node?.status !== 'up') return isReplaceable(project, copy, cluster)
+  if (copy.version === null) return whyNot(project, copy.node, cluster) !== null
+  return node.isCordoned || !isAmong(project.placement.on, node)
+}
+
+/** Whether the copy of a host that is not up may be started elsewhere. */
+function isReplaceable(project: Project, copy: Assignment, cluster: Cluster): boolean {
+  if (!isSingle(project)) return isLost(cluster, copy.node)
+  if (copy.mayRunUnguarded) return statusOf(cluster, copy.node) === 'gone'
+  // The lease has waited for the host already, and is kept through a restart of its agent.
+  return cluster.isSettled && cluster.holderOf(project.name) !== copy.node
+}
+
+function placeAt(project: Project, nodes: readonly string[], cluster: Cluster): Project {
+  const copies = copiesOf(project)
+  let next = project
+  for (const copy of copies) if (!nodes.includes(copy.node)) next = withLeaving(next, copy)
+  for (const name of nodes)
+    if (!copies.some(({ node }) => node === name)) next = withCopy(next, name, cluster.nowMs)
+  return next
+}
+
+function placeFreely(project: Project, cluster: Cluster): Project {
+  const wanted = copiesWanted(project)
+  const isActive = project.wanted === 'running' && (project.current !== null || project.rollout !== null)
+  let next = project
+  for (const copy of bestFirst(project, copiesOf(project), cluster).slice(wanted))
+    next = withLeaving(next, copy)
+  if (!isActive) return next
+  for (const name of candidates(next, cluster).slice(0, wanted - copiesOf(next).length))
+    next = withCopy(next, name, cluster.nowMs)
+  // If hosts are scarce, a copy that is lost needs one more than a copy that only should not be where it is.
+  for (const copy of bestFirst(next, copiesOf(next), cluster).toReversed()) {
+    const [name] = isMisplaced(next, copy, cluster) ? candidates(next, cluster) : []
+    if (name === undefined) continue
+    const replaces = copy.replaces ?? copy.node
+    next = withCopy(withLeaving(next, copy), name, cluster.nowMs, replaces === name ? {} : { replaces })
+  }
+  return next
+}
+
+function bestFirst(project: Project, some: readonly Assignment[], cluster: Cluster): readonly Assignment[] {
+  const order = ranked(
+    project,
+    some.map(({ node }) => node),
+    cluster,
+  )
+  const flaw = (each: Assignment): number =>
+    statusOf(cluster, each.node) !== 'up' ? 2 : Number(isMisplaced(project, each, cluster))
+  return some.toSorted((a, b) => flaw(a) - flaw(b) || order.indexOf(a.node) - order.indexOf(b.node))
+}
+
+function dismissLeaving(project: Project, cluster: Cluster): Project {
+  const leaving = project.assignments.filter(({ role }) => role === 'leaving')
+  if (leaving.length === 0) return project
+  const lacking = copiesOf(project).filter((copy) => !serves(project, copy, cluster)).length
+  const running = leaving.filter(({ version }) => version !== null)
+  const kept = isSingle(project)
+    ? leaving.filter((each) => !hasStopped(project, each, cluster))
+    : bestFirst(project, running, cluster).slice(0, lacking)
+  return {
+    ...project,
+    assignments: project.assignments.filter((each) => each.role !== 'leaving' || kept.includes(each)),
+  }
+}
+
+/** Whether the leaving copy of a single project can no longer run beside its successor. */
+function hasStopped(project: Project, copy: Assignment, cluster: Cluster): boolean {
+  if (statusOf(cluster, copy.node) === 'gone') return true
+  if (copy.mayRunUnguarded || cluster.holderOf(project.name) === copy.node) return false
+  // Between two guarded copies the lease decides. An unguarded successor has only the word of this host.
+  if (isGuarded(project)) return copy.version === null || statusOf(cluster, copy.node) !== 'up'
+  return isLost(cluster, copy.node) || (copy.version === null && hasDone(project, copy, cluster))
+}
+
+function withSpares(project: Project, cluster: Cluster): Project {
+  // Before the first version is healthy, nobody knows whether the project has data and will never move.
+  const needsSpares = project.wanted === 'running' && project.current !== null && pinnedTo(project) === null
+  const isFit = (name: string): boolean =>
+    needsSpares && (statusOf(cluster, name) === 'away' || whyNot(project, name, cluster) === null)
+  const kept = project.assignments.filter(
+    ({ node, role }) => role !== 'spare' || node === project.move?.to || isFit(node),
+  )
+  const free = SPARES_MAX - kept.filter(({ role }) => role === 'spare').length
+  const added = (needsSpares && free > 0 ? candidates(project, cluster) : [])
+    .filter((name) => !kept.some(({ node }) => node === name))
+    .slice(0, free)
+    .map((name): Assignment => ({ ...newAssignment(name, cluster.nowMs), role: 'spare' }))
+  return { ...project, assignments: [...kept, ...added] }
+}
+
+/** Whether a host still serves a project that is about to leave it. One that is pinned, or has no other host, stays. */
+export function isLeaving(project: Project, name: string, cluster: Cluster): boolean {
+  const report = cluster.reportsOf(project.name).get(name)
+  const isWell = report?.state === 'ready' || report?.state === 'working'
+  if (statusOf(cluster, name) !== 'up' || !isWell || report.running === null) return false
+  return !copiesOf(place(project, cluster)).some(({ node }) => node === name)
+}

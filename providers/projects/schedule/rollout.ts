@@ -1,0 +1,185 @@
+import type { Assignment, Outcome, Project, Rollout } from '../project.ts'
+import {
+  answerTo,
+  type Cluster,
+  hasDone,
+  isLost,
+  serves,
+  statusOf,
+  troubleOf,
+  type Watched,
+} from './cluster.ts'
+import { homedAt, withHomes } from './homes.ts'
+import { copiesOf, versionOf, withOutcome, without } from './record.ts'
+
+/** A host says when it has failed. These limits are for one that is alive and says nothing. */
+const PREPARING_MS_MAX = 3_600_000
+const STARTING_SLACK_MS = 300_000
+
+/** Takes a rollout one step further, if the reports allow that. */
+export function advanceRollout(project: Project, cluster: Watched): Project {
+  const { rollout } = project
+  if (rollout === null || rollout.step === 'waiting') return project
+  // A host that is lost gets the result when it returns. One that is away for a moment is waited for.
+  const copies = copiesOf(project).filter(({ node }) => !isLost(cluster, node))
+  if (rollout.step === 'rolling-back') return rollBack(project, rollout, copies, cluster)
+  if (copies.length === 0) return project
+  return (rollout.step === 'preparing' ? prepare : update)(project, rollout, copies, cluster)
+}
+
+/** Turns a rollout around. While the hosts only prepare, that ends it. */
+export function abandoned(project: Project, rollout: Rollout, reason: string, nowMs: number): Project {
+  if (rollout.step === 'preparing')
+    return undone(project, { ...rollout, reason }, 'nothing has changed', nowMs)
+  return {
+    ...project,
+    rollout: { ...without(rollout, 'updated'), step: 'rolling-back', sinceMs: nowMs, reason },
+  }
+}
+
+/** The reason of a rollout that a user has ended begins with this. */
+export const GIVEN_UP = 'given up'
+
+/** Ends a rollout without its version. `rest` says what runs now. */
+export function undone(project: Project, rollout: Rollout, rest: string, nowMs: number): Project {
+  const isFreeAgain = rollout.homes === 'added' && rollout.from !== null
+  const next = isFreeAgain ? homedAt(project, []) : project
+  const placement = (next.homes.length === 0 && rollout.placementBefore) || next.placement
+  const isGivenUp = rollout.reason?.startsWith(GIVEN_UP) === true
+  const what = isGivenUp ? `was ${rollout.reason}` : `failed: ${rollout.reason}`
+  const outcome: Outcome = {
+    of: rollout.to,
+    result: isGivenUp ? 'given-up' : 'failed',
+    text: `version ${rollout.to} ${what}; ${rest}`,
+    atMs: nowMs,
+  }
+  // What was stopped before the deploy, and has not started since, stays stopped.
+  const wanted = rollout.wasStopped && next.wanted === 'running' ? 'stopped' : next.wanted
+  const failed = [...(next.failed ?? []), rollout.to].filter(
+    (number) => versionOf(next, number) !== undefined,
+  )
+  return withOutcome({ ...next, wanted, placement, failed, rollout: null }, outcome)
+}
+
+/** Whether a host has worked on one assignment for longer than any start may take. */
+export function isOverdue(project: Project, copy: Assignment, cluster: Watched): boolean {
+  const state = answerTo(project, copy, cluster)?.state ?? 'working'
+  if (state !== 'working' || statusOf(cluster, copy.node) !== 'up') return false
+  const prepared = cluster.reportsOf(project.name).get(copy.node)?.prepared
+  const isPreparing = copy.version === null || prepared?.includes(copy.version) === false
+  const services = versionOf(project, copy.version)?.shape.services.length ?? 1
+  const limitMs = isPreparing ? PREPARING_MS_MAX : services * project.healthyWithinMs + STARTING_SLACK_MS
+  return cluster.lasted(`working ${copy.node} ${copy.generation} ${isPreparing}`) >= limitMs
+}
+
+function prepare(
+  project: Project,
+  rollout: Rollout,
+  copies: readonly Assignment[],
+  cluster: Watched,
+): Project {
+  const hasPrepared = (copy: Assignment): boolean => {
+    const report = answerTo(project, copy, cluster)
+    return report?.state === 'ready' || report?.prepared?.includes(rollout.to) === true
+  }
+  const pending = copies.filter((copy) => !hasPrepared(copy))
+  for (const copy of pending) {
+    const report = answerTo(project, copy, cluster)
+    if (report?.state === 'failed' || report?.state === 'no-data')
+      return abandoned(project, rollout, `${copy.node}: ${report.text}`, cluster.nowMs)
+    if (cluster.lasted(`preparing ${copy.node} ${rollout.to}`) >= PREPARING_MS_MAX)
+      return abandoned(project, rollout, `${copy.node} has not prepared it within an hour`, cluster.nowMs)
+  }
+  if (pending.length > 0 || copies.some(({ node }) => statusOf(cluster, node) !== 'up')) return project
+  const items = [
+    ...(versionOf(project, rollout.to)?.shape.data ?? []),
+    ...copies.flatMap((copy) => answerTo(project, copy, cluster)?.data ?? []),
+  ]
+  const local = [...new Set(items.filter(({ scope }) => scope === 'local').map(({ key }) => key))]
+  const updating: Rollout = { ...rollout, step: 'updating', sinceMs: cluster.nowMs }
+  if (local.length > 0 === project.homes.length > 0) return { ...project, rollout: updating }
+  if (local.length === 0) return { ...project, rollout: { ...updating, homes: 'released' } }
+  const homed = withHomes({ ...project, placement: rollout.placementAfter ?? project.placement }, local)
+  if (typeof homed === 'string') return abandoned(project, rollout, homed, cluster.nowMs)
+  if (rollout.placementAfter !== undefined)
+    return abandoned(
+      project,
+      rollout,
+      'it adds both local data and copies; deploy it with one copy first',
+      cluster.nowMs,
+    )
+  return { ...homed, rollout: { ...updating, homes: 'added' } }
+}
+
+function update(
+  project: Project,
+  rollout: Rollout,
+  copies: readonly Assignment[],
+  cluster: Watched,
+): Project {
+  const { updated = [], phase, strategy } = rollout
+  const begun = copies.filter(({ node }) => phase === 'switched' || updated.includes(node))
+  for (const copy of begun) {
+    const trouble = isOverdue(project, copy, cluster)
+      ? 'it does not answer'
+      : troubleOf(project, copy, cluster)?.text
+    if (trouble !== undefined) return abandoned(project, rollout, `${copy.node}: ${trouble}`, cluster.nowMs)
+  }
+  if (!begun.every((copy) => serves(project, copy, cluster))) return project
+  const waiting = copies.filter((copy) => !begun.includes(copy))
+  // A copy that serves nobody costs nothing to update, and the others carry the load meanwhile.
+  const next = waiting.find((copy) => !serves(project, copy, cluster)) ?? waiting[0]
+  if (next !== undefined) return { ...project, rollout: { ...rollout, updated: [...updated, next.node] } }
+  if (strategy.kind === 'rolling' || phase === 'promoted') return done(project, rollout, copies, cluster)
+  const change: Partial<Rollout> =
+    strategy.kind === 'keep-old' && phase === undefined ? { phase: 'switched' } : { step: 'waiting' }
+  return { ...project, rollout: { ...without(rollout, 'updated'), ...change, sinceMs: cluster.nowMs } }
+}
+
+function done(project: Project, rollout: Rollout, copies: readonly Assignment[], cluster: Cluster): Project {
+  const downMs = Math.max(0, ...copies.map((copy) => answerTo(project, copy, cluster)?.downMs ?? 0))
+  const absent = copiesOf(project).filter((copy) => !copies.includes(copy))
+  const text = [
+    `version ${rollout.to} runs on ${namesOf(copies)}`,
+    ...(downMs > 0 && rollout.from !== null
+      ? [`it stopped first, and was down for ${(downMs / 1000).toFixed(1)} s`]
+      : []),
+    ...(absent.length > 0 ? [`${namesOf(absent)} will follow when back`] : []),
+  ].join('; ')
+  const next = rollout.homes === 'released' ? homedAt(project, []) : project
+  return withOutcome(
+    {
+      ...without(next, 'setbacks'),
+      current: rollout.to,
+      placement: rollout.placementAfter ?? next.placement,
+      rollout: null,
+    },
+    { of: rollout.to, result: 'done', text, atMs: cluster.nowMs },
+  )
+}
+
+function rollBack(
+  project: Project,
+  rollout: Rollout,
+  copies: readonly Assignment[],
+  cluster: Watched,
+): Project {
+  const others = copies.filter((copy) => !hasDone(project, copy, cluster))
+  const stuck = others.filter(
+    (copy) => isOverdue(project, copy, cluster) || troubleOf(project, copy, cluster),
+  )
+  if (stuck.length < others.length) return project
+  const rest =
+    rollout.from === null || rollout.wasStopped
+      ? 'nothing runs'
+      : copies.length === 0
+        ? `version ${rollout.from} will run again when its host is back`
+        : stuck.length === 0
+          ? `version ${rollout.from} runs again`
+          : `version ${rollout.from} is back, but not healthy on ${namesOf(stuck)}`
+  return undone(project, rollout, rest, cluster.nowMs)
+}
+
+function namesOf(copies: readonly Assignment[]): string {
+  return copies.map(({ node }) => node).join(', ')
+}

@@ -1,0 +1,38 @@
+import type { Project } from '../project.ts'
+import type { Watched } from './cluster.ts'
+import { candidates } from './eligibility.ts'
+import { isSteady } from './improving.ts'
+import { copiesOf, copiesWanted } from './record.ts'
+
+/**
+ * Copies are added above 110 % of the target, and one goes if the rest would stay below 80 %. The gap between the two keeps a steady
+ * load from doing both in turn.
+ */
+const UP = { share: 1.1, afterMs: 30_000 }
+const DOWN = { share: 0.8, afterMs: 180_000 }
+
+/** Whether the number of copies follows their load. */
+export function scalesByLoad({ wanted, placement: { cpu, copies } }: Project): boolean {
+  return wanted === 'running' && cpu !== null && copies.min < copies.max
+}
+
+/** Changes the number of copies once the load has asked for that long enough. Without the load of every copy it changes nothing. */
+export function scale(project: Project, cluster: Watched): Project {
+  const { cpu: target, copies: bounds } = project.placement
+  if (target === null || !scalesByLoad(project) || !isSteady(project, cluster)) return project
+  const loads = copiesOf(project).map(({ node }) => cluster.cpu.get(node) ?? Number.NaN)
+  const total = loads.reduce((sum, load) => sum + load, 0)
+  const count = loads.length
+  if (total > count * target * UP.share && cluster.lasted(`busy ${count}`) >= UP.afterMs) {
+    const scaledTo = Math.min(
+      bounds.max,
+      Math.ceil(total / target),
+      count + candidates(project, cluster).length,
+    )
+    return scaledTo > copiesWanted(project) ? { ...project, scaledTo } : project
+  }
+  const isIdle = count > bounds.min && total < (count - 1) * target * DOWN.share
+  return isIdle && cluster.lasted(`idle ${count}`) >= DOWN.afterMs
+    ? { ...project, scaledTo: count - 1 }
+    : project
+}

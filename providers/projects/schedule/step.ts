@@ -1,0 +1,53 @@
+import { isDeepStrictEqual } from 'node:util'
+import type { Project } from '../project.ts'
+import { assign } from './assigning.ts'
+import { answerTo, type Cluster, statusOf, type Watched } from './cluster.ts'
+import { recordPlaces } from './homes.ts'
+import { failBack, retry } from './improving.ts'
+import { advanceMove } from './moving.ts'
+import { place } from './placing.ts'
+import { isRemoved } from './record.ts'
+import { advanceRollout } from './rollout.ts'
+import { scale } from './scaling.ts'
+import { secretChanged } from './versions.ts'
+
+/** One decision makes room for the next, as when a finished rollout frees a spare. What is left follows in the next step. */
+const ROUNDS_MAX = 5
+
+/** What the scheduler makes of a project now: `project` itself if there is nothing to do, and null if its record is to go. */
+export function step(project: Project, cluster: Watched): Project | null {
+  let next = recordPlaces(project, cluster)
+  if (isRemoved(project)) {
+    next = retry(assign(next, cluster), cluster)
+    if (awaitedByRemoval(next, cluster).length === 0) return null
+  } else next = decide(next, cluster)
+  return isDeepStrictEqual(next, project) ? project : next
+}
+
+/** The hosts that may still have containers of a removed project, or data that are to go. */
+export function awaitedByRemoval(project: Project, cluster: Cluster): readonly string[] {
+  return project.assignments
+    .filter(
+      (each) =>
+        answerTo(project, each, cluster)?.state !== 'ready' && statusOf(cluster, each.node) !== 'gone',
+    )
+    .map(({ node }) => node)
+}
+
+function decide(project: Project, cluster: Watched): Project {
+  let next = project
+  for (let round = 0; round < ROUNDS_MAX; round++) {
+    const before = next
+    for (const decision of [place, advanceMove, advanceRollout, secretChanged, improve])
+      next = assign(decision(next, cluster), cluster)
+    if (isDeepStrictEqual(next, before)) break
+  }
+  return next
+}
+
+function improve(project: Project, cluster: Watched): Project {
+  const { rollout, move, current } = project
+  if (!cluster.isSettled || move !== null || current === null) return project
+  if (rollout !== null) return rollout.step === 'waiting' ? retry(project, cluster) : project
+  return failBack(scale(retry(project, cluster), cluster), cluster)
+}

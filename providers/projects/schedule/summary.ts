@@ -1,0 +1,181 @@
+import type { Assignment, Project, Rollout } from '../project.ts'
+import type { CopyReport } from '../report.ts'
+import { awaitedBy } from './assigning.ts'
+import { answerTo, type Cluster, hasDone, nodeOf, serves } from './cluster.ts'
+import { candidates, whyDown } from './eligibility.ts'
+import { whyNoHost } from './placement-change.ts'
+import { place } from './placing.ts'
+import { copiesOf, copiesWanted, isGuarded, isRemoved, pinnedTo } from './record.ts'
+import { awaitedByRemoval } from './step.ts'
+
+/** One host of a project, for people. */
+export interface CopySummary {
+  readonly node: string
+  readonly role: 'copy' | 'spare' | 'leaving'
+  readonly state: CopyReport['state'] | 'unreachable'
+  readonly text: string
+  readonly assignment: Assignment
+  /** Its latest, which may be about an earlier assignment. */
+  readonly report: CopyReport | null
+}
+
+/** A project for people. */
+export interface Summary {
+  /**
+   * `degraded`: some copies serve, and others have trouble or no host. `down`: none serves, and none is about to. `failed`: no version
+   * has ever got healthy. `waiting`: for `promote` or `rollback`.
+   */
+  readonly state:
+    | 'running'
+    | 'starting'
+    | 'degraded'
+    | 'down'
+    | 'failed'
+    | 'deploying'
+    | 'waiting'
+    | 'rolling-back'
+    | 'moving'
+    | 'stopping'
+    | 'stopped'
+    | 'removing'
+  /** One line. For trouble it says what can be done. */
+  readonly text: string
+  /** How many copies serve, and how many should. */
+  readonly ready: number
+  readonly wanted: number
+  /** Those that should run a copy. */
+  readonly hosts: readonly string[]
+  readonly copies: readonly CopySummary[]
+  /** Why fewer copies have a host than should; else null. */
+  readonly missing: string | null
+}
+
+type Verdict = Pick<Summary, 'state' | 'text'>
+
+/** How a project and each of its copies are doing. */
+export function summaryOf(project: Project, cluster: Cluster): Summary {
+  const copies = project.assignments.map((each) => copySummary(project, each, cluster))
+  const hosts = copiesOf(project).map(({ node }) => node)
+  const wanted = project.wanted === 'running' ? (pinnedTo(project)?.length ?? copiesWanted(project)) : 0
+  const ready = project.assignments.filter((each) => serves(project, each, cluster)).length
+  const lacksHost =
+    hosts.length < wanted && pinnedTo(project) === null && candidates(project, cluster).length === 0
+  const missing = lacksHost
+    ? `no host for ${hosts.length === 0 ? 'a' : 'another'} copy: ${whyNoHost(project, cluster)}`
+    : null
+  const facts = { ready, wanted, hosts, copies, missing }
+  return { ...(activity(project, facts, cluster) ?? health(project, facts, cluster)), ...facts }
+}
+
+/** Where the scheduler would put the copies of a record that a command has answered. */
+export function previewOf(project: Project, cluster: Cluster): Pick<Summary, 'hosts' | 'wanted' | 'missing'> {
+  const placement = project.rollout?.placementAfter ?? project.placement
+  const { hosts, wanted, missing } = summaryOf(place({ ...project, placement }, cluster), cluster)
+  return { hosts, wanted, missing }
+}
+
+function copySummary(project: Project, assignment: Assignment, cluster: Cluster): CopySummary {
+  const { node, role = 'copy' } = assignment
+  const base = { node, role, assignment, report: cluster.reportsOf(project.name).get(node) ?? null } as const
+  const down = whyDown(cluster, node)
+  if (down !== null) return { ...base, state: 'unreachable', text: down }
+  const answer = answerTo(project, assignment, cluster)
+  if (answer === null) return { ...base, state: 'working', text: 'has not answered yet' }
+  const isIdle = answer.state === 'ready' && assignment.version === null
+  const awaited =
+    isIdle && role === 'copy' && project.wanted === 'running' && awaitedBy(project, node, cluster)
+  if (awaited) return { ...base, state: 'working', text: `waits until ${awaited} has stopped it` }
+  const text = isIdle && role === 'spare' ? 'has the files and images ready' : answer.text
+  return { ...base, state: answer.state, text }
+}
+
+function activity(project: Project, facts: Omit<Summary, keyof Verdict>, cluster: Cluster): Verdict | null {
+  const { rollout, move } = project
+  if (isRemoved(project)) {
+    const awaited = awaitedByRemoval(project, cluster)
+    const copy = facts.copies.find(({ node }) => awaited.includes(node))
+    if (copy === undefined) return { state: 'removing', text: 'all hosts have removed it' }
+    const isAway = copy.state === 'unreachable' && nodeOf(cluster, copy.node)?.isAlive !== true
+    const way = isAway
+      ? `; if it is gone for good, run \`constellation force-leave --prune ${copy.node}\``
+      : ''
+    return { state: 'removing', text: `waits for ${awaited.join(', ')}: ${lineOf(copy)}${way}` }
+  }
+  if (move !== null) {
+    const report = cluster.moveOf(project.name)
+    const detail = move.step === 'copying' && report?.id === move.id ? report.text : move.step
+    return { state: 'moving', text: `from ${move.from} to ${move.to}: ${detail}` }
+  }
+  if (rollout !== null) return rolling(project, rollout, facts, cluster)
+  if (project.wanted === 'stopped') {
+    const busy = facts.copies.find(
+      ({ assignment }) => assignment.role !== 'spare' && !hasDone(project, assignment, cluster),
+    )
+    return busy
+      ? { state: 'stopping', text: lineOf(busy) }
+      : { state: 'stopped', text: 'nothing runs, and its data are kept' }
+  }
+  return project.current === null
+    ? { state: 'failed', text: project.outcomes.at(-1)?.text ?? 'nothing runs' }
+    : null
+}
+
+function rolling(
+  project: Project,
+  rollout: Rollout,
+  facts: Omit<Summary, keyof Verdict>,
+  cluster: Cluster,
+): Verdict {
+  const { to, from, step, strategy } = rollout
+  if (step === 'rolling-back') return { state: 'rolling-back', text: `version ${to}: ${rollout.reason}` }
+  const own = facts.copies.filter(({ role }) => role === 'copy')
+  // A pinned project would otherwise seem to be in good hands for as long as its host is away.
+  if (own.length > 0 && own.every(({ state }) => state === 'unreachable'))
+    return health(project, facts, cluster)
+  const busy = own.find(({ state }) => state !== 'ready')
+  if (step !== 'waiting') {
+    const detail = busy === undefined ? (own.length === 0 ? facts.missing : null) : lineOf(busy)
+    return { state: 'deploying', text: `version ${to}: ${detail ?? step}` }
+  }
+  const share =
+    strategy.kind === 'canary'
+      ? `gets ${strategy.percent} % of the requests`
+      : `serves, and version ${from} is kept`
+  const rest = busy === undefined ? 'promote it or roll it back' : lineOf(busy)
+  return { state: 'waiting', text: `version ${to} ${share}; ${rest}` }
+}
+
+function health(project: Project, facts: Omit<Summary, keyof Verdict>, cluster: Cluster): Verdict {
+  const own = facts.copies.filter(({ role }) => role === 'copy')
+  const troubled = own.find(({ state }) => state !== 'ready' && state !== 'working')
+  const trouble =
+    troubled === undefined ? facts.missing : lineOf(troubled) + adviceFor(project, troubled, cluster)
+  if (trouble !== null) {
+    if (facts.ready === 0) return { state: 'down', text: trouble }
+    return { state: 'degraded', text: `${facts.ready} of ${facts.wanted} copies serve; ${trouble}` }
+  }
+  const pending = own.find(({ assignment }) => !serves(project, assignment, cluster))
+  if (pending !== undefined || own.length < facts.wanted)
+    return {
+      state: 'starting',
+      text: pending?.state === 'working' ? lineOf(pending) : 'waits for the scheduler',
+    }
+  const note = project.homes.length > 0 ? ', where its data are' : isGuarded(project) ? ', only once' : ''
+  return { state: 'running', text: `version ${project.current} on ${facts.hosts.join(', ')}${note}` }
+}
+
+function adviceFor(project: Project, copy: CopySummary, cluster: Cluster): string {
+  if (copy.state !== 'unreachable') return ''
+  const move = `constellation projects move ${project.name} NODE${project.homes.length > 1 ? ` --from ${copy.node}` : ''}`
+  if (project.homes.length > 0)
+    return ` and has its data, so it starts nowhere else. Bring ${copy.node} back, or begin without the data: \`${move} --empty\``
+  if (pinnedTo(project) !== null) return `, and --on ties a copy to it. Bring it back, or run \`${move}\``
+  if (isGuarded(project) && copy.assignment.mayRunUnguarded)
+    return ` and may still run it without the guard. If it is off for good, run \`${move} --empty\``
+  if (cluster.holderOf(project.name) === copy.node) return ' and still holds its lease'
+  return candidates(project, cluster).length === 0 ? ', and no other host can take its copy' : ''
+}
+
+function lineOf({ node, state, text }: CopySummary): string {
+  return state === 'unreachable' ? text : `${node}: ${text}`
+}

@@ -1,0 +1,72 @@
+import { isDeepStrictEqual } from 'node:util'
+import type { Project, Rollout, Strategy } from '../project.ts'
+import type { Version } from '../version.ts'
+import type { Cluster } from './cluster.ts'
+import { versionOf, withVersion } from './record.ts'
+
+export const ROLLING: Strategy = { kind: 'rolling' }
+
+/** What tells one version from another. */
+export type Content = Pick<Version, 'bundle' | 'shape' | 'images' | 'secrets'>
+
+/** Adds a version, and begins to roll it out. */
+export function withRollout(
+  project: Project,
+  made: Omit<Version, 'number' | 'at'>,
+  strategy: Strategy,
+  cluster: Cluster,
+): Project {
+  const number = (project.versions.at(-1)?.number ?? 0) + 1
+  const wasStopped = project.wanted === 'stopped'
+  const rollout: Rollout = {
+    from: project.current,
+    to: number,
+    strategy: wasStopped || project.current === null ? ROLLING : strategy,
+    step: 'preparing',
+    sinceMs: cluster.nowMs,
+    reason: null,
+    ...(wasStopped && { wasStopped }),
+  }
+  const version = { number, ...made, at: new Date(cluster.nowMs).toISOString() }
+  return { ...withVersion(project, version), wanted: 'running', rollout }
+}
+
+/**
+ * Rolls out the present values of the secrets, if the current version has others. It does nothing while the project is busy or
+ * stopped, so the scheduler asks at each step. Values that were tried with these files and have failed are not tried again.
+ */
+export function secretChanged(project: Project, cluster: Cluster): Project {
+  const current = versionOf(project, project.current)
+  if (current === undefined || project.wanted !== 'running' || project.rollout || project.move) return project
+  const secrets = presentSecrets(current, cluster)
+  const content = { ...contentOf(current), secrets }
+  const since = project.versions.filter(({ number }) => number >= current.number)
+  if (since.some((version) => isSameContent(version, content))) return project
+  const changed = Object.keys(secrets).filter((name) => secrets[name] !== current.secrets[name])
+  const cause = `the secret${changed.length > 1 ? 's' : ''} ${changed.join(', ')} changed`
+  const by = cluster.secrets.get(changed[0] ?? '')?.by ?? current.by
+  return withRollout(project, { ...content, by, cause }, ROLLING, cluster)
+}
+
+/** The revisions that the secrets of a version have now. One that is gone keeps its old one. */
+export function presentSecrets({ secrets }: Version, cluster: Cluster): Version['secrets'] {
+  return Object.fromEntries(
+    Object.entries(secrets).map(([name, old]) => [name, cluster.secrets.get(name)?.revision ?? old]),
+  )
+}
+
+/** Whether hosts would run the same. It does not matter which of them had an image first. */
+export function isSameContent(a: Content, b: Content): boolean {
+  const essence = (content: Content): unknown => ({
+    ...contentOf(content),
+    images: Object.fromEntries(
+      Object.entries(content.images).map(([name, { reference }]) => [name, reference]),
+    ),
+  })
+  return isDeepStrictEqual(essence(a), essence(b))
+}
+
+/** As the record will have it, without fields that are undefined. */
+export function contentOf({ bundle, shape, images, secrets }: Content): Content {
+  return JSON.parse(JSON.stringify({ bundle, shape, images, secrets }))
+}
