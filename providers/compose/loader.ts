@@ -105,7 +105,7 @@ export class Loader {
       const items = itemsOf(list).map((item) => ({ ...item, scope }))
       entries.set(key, { kind: 'list', where: list.where, ...(list.tag && { tag: list.tag }), items })
     }
-    const own: Tree = { ...found, entries }
+    const own: Tree = { ...found, scope, entries }
     const extending = found.entries.get('extends')
     if (extending === undefined) return own
     if (chain.length > DEPTH_MAX) {

@@ -8,7 +8,7 @@ import { tightenYaml } from './loose-yaml.ts'
 export type Tree = {
   readonly where: string
   readonly tag?: '!reset' | '!override'
-  /** Only values that may name a path have one: the items of `volumes` and `env_file`, and secrets and configs. */
+  /** Only services, secrets and configs have one, and the items of `volumes` and `env_file`. */
   readonly scope?: Scope
 } & (
   | {

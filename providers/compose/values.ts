@@ -14,7 +14,9 @@ export function named(tree: Tree): Tree {
     const text = scalarText(item)
     const at = text.indexOf('=')
     const name = at < 0 ? text : text.slice(0, at)
-    entries.set(name, { kind: 'scalar', where: item.where, value: at < 0 ? null : text.slice(at + 1) })
+    const written = item.kind === 'scalar' ? item.written?.slice(item.written.indexOf('=') + 1) : undefined
+    const value = at < 0 ? null : text.slice(at + 1)
+    entries.set(name, { kind: 'scalar', where: item.where, value, ...(written !== undefined && { written }) })
   }
   return { kind: 'map', where: tree.where, entries }
 }

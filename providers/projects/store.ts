@@ -1,9 +1,10 @@
-import { brotliCompressSync, brotliDecompressSync, constants } from 'node:zlib'
+import { brotliDecompressSync } from 'node:zlib'
 import type { Logger } from 'pino'
 import type { CallOptions, ConsensusClient, KvEntry, KvOperation } from '../../consensus/client.ts'
 import { parseLike } from '../../consensus/records/json.ts'
 import { RecordMap } from '../../consensus/records/record-map.ts'
 import { Listeners } from '../../runtime/listeners.ts'
+import { packed } from './compose/bounds.ts'
 import { ProjectError } from './errors.ts'
 import type { Project } from './project.ts'
 import type { CopyReport, MoveReport } from './report.ts'
@@ -121,10 +122,10 @@ export class ProjectStore {
 
   /** The operation that stores a bundle, compressed and sealed. */
   storingBundle(id: string, bundle: Bundle): KvOperation {
-    const packed = brotliCompressSync(JSON.stringify(bundle), {
-      params: { [constants.BROTLI_PARAM_QUALITY]: 5 },
+    return this.#with.secrets.storing(SEALED.bundle + id, {
+      label: id,
+      text: packed(bundle).toString('base64'),
     })
-    return this.#with.secrets.storing(SEALED.bundle + id, { label: id, text: packed.toString('base64') })
   }
 
   /** Null while this node cannot read it. */

@@ -1,6 +1,6 @@
 import { brotliCompressSync, constants } from 'node:zlib'
 import type { Bundle } from '../version.ts'
-import { isReserved } from './variables.ts'
+import { isReserved } from './environment.ts'
 
 /** A bundle without what the registries want. */
 export type Sources = Omit<Bundle, 'logins'>

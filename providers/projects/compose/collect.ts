@@ -4,11 +4,11 @@ import { ComposeError } from '../../compose/errors.ts'
 import { excessOf, SHIP_LESS, type Sources } from './bounds.ts'
 import { discover } from './discover.ts'
 import { Gathering, holdsFiles, refusal } from './disk.ts'
+import { type Environment, offered } from './environment.ts'
 import { load, remarkOf } from './load.ts'
 import { inFolders, isOutside } from './mounts.ts'
 import { printable, type Remark, Remarks } from './remark.ts'
 import { secretsOf } from './secrets.ts'
-import { type Environment, offered } from './variables.ts'
 import { dataFolders, isRelative, type Volume, volumesOf } from './volumes.ts'
 
 /** What the caller says besides the path. */
@@ -107,6 +107,8 @@ function filled({ source, where, shown, isReadOnly }: Volume, folder: string): F
   // A link says that the data belong somewhere else, such as on a larger disk.
   if (!isFilled && !isLink(path)) return null
   const ship = isReadOnly ? 'move the writable folders out of it' : 'add :ro'
+  const first =
+    source === '.' ? 'use a named volume or a folder below this one' : `to ship the files, ${ship}`
   const keep = 'write its absolute path, and name the host that has it with --on'
   return {
     key: `folder:${source}`,
@@ -115,7 +117,7 @@ function filled({ source, where, shown, isReadOnly }: Volume, folder: string): F
     message: printable(
       `${shown} ${isFilled ? 'has files' : 'is a link'} here, but is data, which would begin empty on a host`,
     ),
-    remedy: isFilled ? `to ship the files, ${ship}; to keep them as data, ${keep}` : keep,
+    remedy: isFilled ? `${first}; to keep them as data, ${keep}` : keep,
   }
 }
 

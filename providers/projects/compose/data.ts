@@ -33,6 +33,11 @@ export function dataOf(
   const itemOf = new Map<Volume, Item>()
   for (const volume of volumes) {
     const { type, source, service, where, shown } = volume
+    if (type === 'bind' && source.endsWith('/docker.sock'))
+      remarks.note(
+        where,
+        `"${service}" can control Docker: containers and volumes that it makes are no part of the project`,
+      )
     const key = isRelative(volume) ? inFolders(source, folders)?.key : dataKey(volume)
     if (key === null || key === undefined) continue
     const isNamed = type === 'volume' && source !== ''

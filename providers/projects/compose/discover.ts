@@ -1,7 +1,7 @@
 import { dirname, join, resolve } from 'node:path'
 import { readEnvFile } from '../../compose/dotenv.ts'
 import { Gathering, refusal, statOf } from './disk.ts'
-import type { Environment } from './variables.ts'
+import type { Environment } from './environment.ts'
 
 /** In the order in which Compose prefers them. */
 const NAMES = ['compose.yaml', 'compose.yml', 'docker-compose.yml', 'docker-compose.yaml']

@@ -41,7 +41,9 @@ export class Gathering {
     // A folder .env is an environment of Python, which Compose passes over too.
     if (stats === null || stats.isDirectory()) return null
     try {
-      const text = decodeText(this.#take(file, stats, ''))
+      const saved = decodeText(this.#take(file, stats, ''))
+      // Compose would read an env file whose lines end with CR as one line.
+      const text = saved.includes('\n') ? saved : saved.replaceAll('\r', '\n')
       this.#files.set(file, { bytes: Buffer.from(text), isExecutable: false })
       return text
     } catch (error) {

@@ -7,9 +7,9 @@ import { type ComposeService, readService } from '../../compose/service.ts'
 import type { Tree, UnsetVariable } from '../../compose/tree.ts'
 import { entriesOf, fieldOf, itemsOf, scalarText } from '../../compose/values.ts'
 import { BOUNDS } from './bounds.ts'
+import type { Environment } from './environment.ts'
 import { tidy } from './mounts.ts'
 import type { Remark } from './remark.ts'
-import type { Environment } from './variables.ts'
 
 /** A service, and all that the files say about it. */
 export interface Service extends ComposeService {
@@ -57,8 +57,6 @@ export async function load(
   const unset = [...project.unset]
   const errors: ComposeError[] = []
   for (const service of services) {
-    for (const [name, value] of entriesOf(service.tree, 'environment'))
-      if (value.kind === 'scalar' && value.value === null) project.variables(name)
     try {
       for (const each of readEnvFiles(service, project, read)) unset.push(each)
     } catch (error) {
@@ -78,6 +76,7 @@ export function pathFrom({ scope }: Tree, path: string): string {
 export function remarkOf({ discreet }: ComposeError): Remark {
   const [, where = '', message = discreet] = /^(.+?:\d+|\S+): (.*)$/s.exec(discreet) ?? []
   if (/^the variable \w+ is required/.test(message)) return { where, message, remedy: 'set it in .env' }
+  if (message === '"<<" is given twice') return { where, message, remedy: 'write "<<: [*first, *second]"' }
   const [, missing] = /^the project has no file "(.*)"$/s.exec(message) ?? []
   return { where, message, remedy: missing === undefined ? '' : remedyForMissing(missing) }
 }
@@ -89,10 +88,20 @@ export function remedyForMissing(path: string): string {
     : 'create it, or correct the path'
 }
 
-function* readEnvFiles(service: Service, project: ComposeProject, read: ReadText): Iterable<UnsetVariable> {
-  const own = new Map(
-    [...entriesOf(service.tree, 'environment')].map(([name, tree]) => [name, scalarText(tree)]),
+/** The `environment` of a service. A name without a value takes that of the variable, and is undefined without one. */
+export function environmentOf({ tree }: Service, project: ComposeProject): Map<string, string | undefined> {
+  const entries = [...entriesOf(tree, 'environment')]
+  const { variables } = tree.scope ?? project
+  return new Map(
+    entries.map(([name, each]) => [
+      name,
+      each.kind === 'scalar' && each.value === null ? variables(name) : scalarText(each),
+    ]),
   )
+}
+
+function* readEnvFiles(service: Service, project: ComposeProject, read: ReadText): Iterable<UnsetVariable> {
+  const own = environmentOf(service, project)
   for (const item of itemsOf(fieldOf(service.tree, 'env_file'))) {
     const name = fieldOf(item, 'path') ?? item
     const path = pathFrom(item, scalarText(name))
@@ -100,8 +109,8 @@ function* readEnvFiles(service: Service, project: ComposeProject, read: ReadText
     const isOptional = scalarText(fieldOf(item, 'required')) === 'false' && !/^[/~]/.test(scalarText(name))
     if (text === null && !isOptional) throw missingFile('an env file is missing', name)
     if (text === null || scalarText(fieldOf(item, 'format')) === 'raw') continue
-    const variables = item.scope?.variables ?? project.variables
-    const file = readEnvFile(path, text, (each) => variables(each) ?? own.get(each))
+    // Unlike its Compose files, the env files of an included project do not see its own `.env`.
+    const file = readEnvFile(path, text, (each) => project.variables(each) ?? own.get(each))
     for (const [each, { value }] of file.values) if (!own.has(each)) own.set(each, value)
     yield* file.unset
   }

@@ -56,6 +56,11 @@ export function quoted(tree: Tree | undefined): string {
   return `"${shorten(writtenText(tree), 120)}"`
 }
 
+/** The key of an entry for a message. In a list of names, variables may have made it. */
+export function quotedKey(key: string, entry: Tree): string {
+  return entry.kind === 'scalar' && entry.written !== undefined ? quoted(entry) : `"${shorten(key, 120)}"`
+}
+
 /** Shortens a text, and replaces what would steer a terminal. */
 export function printable(text: string): string {
   return shorten(text, CHARS_MAX).replace(/[\p{Cc}\p{Cf}]/gu, '?')

@@ -35,7 +35,7 @@ export function secretsOf({ project, services }: Loaded, remarks: Remarks): Sour
         const text = scalarText(file)
         files.push({ path: pathFrom(tree, text.replace(/^~/, '/~')), name: file })
       } else if (variable !== undefined) {
-        if ((tree.scope ?? project).variables(scalarText(variable)) === undefined)
+        if (project.variables(scalarText(variable)) === undefined)
           remarks.refuse(
             variable.where,
             `the variable ${quoted(variable)} of ${what} is not set`,

@@ -1,12 +1,11 @@
-import { isIP } from 'node:net'
 import { formFindings } from '../../compose/form-findings.ts'
 import { entriesOf, fieldOf, itemsOf, scalarText } from '../../compose/values.ts'
-import { isEverywhere } from '../../docker/endpoints.ts'
 import type { ServiceShape } from '../version.ts'
+import { checkLabels } from './labels.ts'
 import type { Loaded, Service } from './load.ts'
-import { quoted, type Remarks } from './remark.ts'
+import { checkNetworks, checkPorts } from './networks.ts'
+import { quoted, quotedKey, type Remarks } from './remark.ts'
 import { isFixed, lenders } from './shape.ts'
-import { isExternal } from './volumes.ts'
 
 const HOOK = 'the agent starts and stops containers without Compose'
 
@@ -39,7 +38,6 @@ export function checkServices(loaded: Loaded, shapes: readonly ServiceShape[], r
   for (const service of services) {
     checkImage(service, remarks)
     checkWishes(service, remarks)
-    checkLabels(service, remarks)
     checkOthers(service, loaded, remarks)
     checkNetworks(service, loaded, remarks)
     for (const { severity, where, message } of formFindings(service.name, service.tree)) {
@@ -53,6 +51,7 @@ export function checkServices(loaded: Loaded, shapes: readonly ServiceShape[], r
     }
   }
   checkPorts(services, remarks)
+  checkLabels(loaded, remarks)
   noteRestarts(
     services.filter(({ name }) => !jobs.has(name)),
     remarks,
@@ -132,40 +131,21 @@ function checkWishes({ name, tree, replicas, containerName, ports, where }: Serv
   }
 }
 
-function checkLabels({ labels, swarmLabels }: Service, remarks: Remarks): void {
-  for (const [label, { where, value }] of labels) {
-    if (label.toLowerCase() === 'constellation.run-once' && !/^(false|no|off|0)$/i.test(value))
-      remarks.refuse(
-        where,
-        `${label} is for containers that you start yourself`,
-        'remove it, and deploy with --once',
-      )
-    if (/^(constellation\.project|com\.docker\.compose)(\.|$)/i.test(label))
-      remarks.refuse(where, `the label "${label}" is set for you`, 'remove it')
-  }
-  const [, lost] = [...swarmLabels].find(([label]) => /^(traefik|constellation)\./i.test(label)) ?? []
-  if (lost !== undefined)
-    remarks.refuse(
-      lost.where,
-      'no container gets deploy.labels, so these would route nothing',
-      'move them to "labels:"',
-    )
-}
-
 function checkOthers(service: Service, { project, services }: Loaded, remarks: Remarks): void {
   const { name, tree } = service
-  const needed = [...entriesOf(tree, 'depends_on')]
-    .filter(([, wish]) => scalarText(fieldOf(wish, 'required')) !== 'false')
-    .map(([other, { where }]) => [other, where] as const)
-  for (const [other, where] of [
-    ...needed,
-    ...lenders(service).map((each) => [each, service.where] as const),
-  ]) {
+  const needed = [...entriesOf(tree, 'depends_on')].filter(
+    ([, wish]) => scalarText(fieldOf(wish, 'required')) !== 'false',
+  )
+  for (const [other, entry] of [...needed, ...lenders(service)]) {
     if (services.has(other) || other.startsWith('container:')) continue
     const remedy = project.services.has(other)
       ? 'add its profile to COMPOSE_PROFILES in .env'
       : 'correct the name'
-    remarks.refuse(where, `"${name}" needs the service "${other}", which does not run`, remedy)
+    remarks.refuse(
+      entry.where,
+      `"${name}" needs the service ${quotedKey(other, entry)}, which does not run`,
+      remedy,
+    )
   }
   for (const item of itemsOf(fieldOf(tree, 'volumes_from'))) {
     if (scalarText(item).startsWith('container:'))
@@ -175,8 +155,8 @@ function checkOthers(service: Service, { project, services }: Loaded, remarks: R
         'name its volumes, as external ones',
       )
   }
-  const strangers = [...['network_mode', 'pid', 'ipc'].flatMap((key) => fieldOf(tree, key) ?? [])].filter(
-    (each) => scalarText(each).startsWith('container:'),
+  const strangers = [...lenders(service)].flatMap(([other, entry]) =>
+    other.startsWith('container:') ? [entry] : [],
   )
   for (const each of [...strangers, ...itemsOf(fieldOf(tree, 'external_links'))])
     remarks.note(
@@ -186,88 +166,9 @@ function checkOthers(service: Service, { project, services }: Loaded, remarks: R
     )
 }
 
-function checkNetworks({ tree }: Service, { project }: Loaded, remarks: Remarks): void {
-  const defined = entriesOf(project.root, 'networks')
-  const own = entriesOf(tree, 'networks')
-  const mode = fieldOf(tree, 'network_mode')
-  if (scalarText(mode) !== '' && own.size > 0)
-    remarks.refuse(
-      mode?.where ?? tree.where,
-      'network_mode and networks exclude each other',
-      'remove one of them',
-    )
-  for (const [key, { where }] of own.size > 0 || mode !== undefined ? own : [['default', tree] as const]) {
-    const network = defined.get(key)
-    if (network === undefined) {
-      if (key !== 'default')
-        remarks.refuse(
-          where,
-          `the network "${key}" is not defined`,
-          'add it below "networks:" at the top of the file',
-        )
-    } else if (isExternal(network)) {
-      const remedy =
-        'create it there with "docker network create"; Traefik needs no network in common with a project'
-      remarks.note(
-        network.where,
-        `the external network "${key}" must exist on each host of the project`,
-        remedy,
-      )
-    } else if (scalarText(fieldOf(network, 'driver')) === 'overlay') {
-      remarks.refuse(
-        network.where,
-        `the overlay network "${key}" needs a swarm`,
-        'remove its driver: all services of a copy run on one host',
-      )
-    }
-  }
-}
-
-function checkPorts(services: readonly Service[], remarks: Remarks): void {
-  const taken = new Map<string, { readonly name: string; readonly hostIp: string }[]>()
-  for (const { name, ports, problems, replicas } of services) {
-    for (const { where } of problems.filter(({ message }) => !message.includes('is left out')))
-      remarks.refuse(
-        where,
-        'this is no port',
-        'write PORT, HOST_PORT:PORT or ADDRESS:HOST_PORT:PORT, perhaps with /udp',
-      )
-    for (const { hostIp, where } of ports) {
-      if (isIP(hostIp) !== 0 && !isEverywhere(hostIp) && !/^(127\.|::1$)/.test(hostIp))
-        remarks.note(
-          where,
-          'this port is bound to an address that only one host may have',
-          'choose that host with --on',
-        )
-    }
-    for (const { published, protocol, hostIp, where } of replicas > 0 ? ports.filter(isFixed) : []) {
-      const others = taken.get(`${published}/${protocol}`) ?? []
-      const other = others.find(
-        (each) =>
-          each.name !== name && (isEverywhere(each.hostIp) || isEverywhere(hostIp) || each.hostIp === hostIp),
-      )
-      if (other !== undefined)
-        remarks.refuse(where, `"${other.name}" publishes this port too`, 'choose another port')
-      taken.set(`${published}/${protocol}`, [...others, { name, hostIp }])
-    }
-  }
-}
-
 function noteRestarts(services: readonly Service[], remarks: Remarks): void {
-  const policies = services.flatMap(({ name, tree }) => {
-    const policy = fieldOf(tree, 'deploy', 'restart_policy') ?? fieldOf(tree, 'restart')
-    return policy === undefined
-      ? []
-      : [{ name, where: policy.where, text: scalarText(fieldOf(policy, 'condition') ?? policy) }]
-  })
-  const mayEnd = policies.filter(({ text }) => /^(no|none|false|on-failure.*)$/.test(text))
-  for (const { name, where } of mayEnd)
-    remarks.note(
-      where,
-      `the agent starts "${name}" again whenever it ends`,
-      'if it is meant to end, list it in x-constellation.jobs',
-    )
-  const first = policies.find((each) => !mayEnd.includes(each))
-  if (first !== undefined)
-    remarks.note(first.where, 'the agent restarts the containers, in place of their restart policies')
+  const [first] = services.flatMap(
+    ({ tree }) => fieldOf(tree, 'deploy', 'restart_policy') ?? fieldOf(tree, 'restart') ?? [],
+  )
+  if (first !== undefined) remarks.note(first.where, 'the agent, not Docker, follows the restart policies')
 }

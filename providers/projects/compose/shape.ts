@@ -1,11 +1,12 @@
 import type { ComposePort } from '../../compose/ports.ts'
+import type { Tree } from '../../compose/tree.ts'
 import { entriesOf, fieldOf, itemsOf, scalarText } from '../../compose/values.ts'
 import { isBehindTraefik } from '../../docker/labels.ts'
 import type { MountShape, ServiceShape } from '../version.ts'
 import type { ProjectData } from './data.ts'
 import type { Loaded, Service } from './load.ts'
 import { pathBelow, tidy } from './mounts.ts'
-import { quoted, type Remarks } from './remark.ts'
+import { printable, quoted, type Remarks } from './remark.ts'
 import type { Volume } from './volumes.ts'
 
 /** Why two containers of a service cannot run on one host, and what would let them. */
@@ -48,8 +49,7 @@ export function shapesOf(context: Context, remarks: Remarks): readonly ServiceSh
 }
 
 function mountsOf({ name, tree }: Service, { volumes, data }: Context): readonly MountShape[] {
-  const tmpfs = fieldOf(tree, 'tmpfs')
-  const inMemory = (tmpfs?.kind === 'scalar' ? [tmpfs] : itemsOf(tmpfs)).map((item) => ({
+  const inMemory = itemsOf(fieldOf(tree, 'tmpfs')).map((item) => ({
     target: tidy(scalarText(item).replace(/:.*/, '')),
     key: null,
   }))
@@ -93,14 +93,14 @@ function* obstaclesOf(
   for (const volume of volumes.filter((each) => each.service === name && !each.isReadOnly)) {
     const item = data.itemOf.get(volume)
     const isItsOwn = item?.scope === 'disposable' && item.key.startsWith('anonymous:')
-    if (item !== undefined && !isItsOwn) yield lasting(`it writes to the volume ${volume.shown}`)
+    if (item !== undefined && !isItsOwn) yield lasting(`it keeps data in ${printable(volume.target)}`)
     if (volume.type === 'bind' && pathBelow('/dev', volume.source) !== null && volume.source !== '/dev/shm')
       yield lasting('it uses a device of the host')
   }
   if (itemsOf(fieldOf(tree, 'devices')).length > 0) yield lasting('it uses a device of the host')
   if (service.networkMode === 'host') yield lasting('it uses the network of the host')
-  if (lenders(service).length > 0) yield lasting('it shares a namespace or the volumes of another container')
-  const borrower = [...loaded.services.values()].find((each) => lenders(each).includes(name))
+  if (lenders(service).size > 0) yield lasting('it shares a namespace or the volumes of another container')
+  const borrower = [...loaded.services.values()].find((each) => lenders(each).has(name))
   if (borrower !== undefined) yield lasting(`"${borrower.name}" shares its namespace or its volumes`)
   const addresses = [tree, ...entriesOf(tree, 'networks').values()].flatMap((each) =>
     ['ipv4_address', 'ipv6_address', 'mac_address'].flatMap((key) => fieldOf(each, key) ?? []),
@@ -130,15 +130,13 @@ function* obstaclesOf(
   }
 }
 
-/** The services, and as `container:NAME` the other containers, whose namespaces or volumes a service uses. */
-export function lenders({ tree }: Service): readonly string[] {
-  const namespaces = NAMESPACES.map((key) => scalarText(fieldOf(tree, key))).filter((text) =>
-    /^(service|container):/.test(text),
+/** The services, and as `container:NAME` the other containers, whose namespaces or volumes a service uses; each with its value. */
+export function lenders({ tree }: Service): ReadonlyMap<string, Tree> {
+  const namespaces = NAMESPACES.flatMap((key) => fieldOf(tree, key) ?? []).filter((each) =>
+    /^(service|container):/.test(scalarText(each)),
   )
-  const volumes = itemsOf(fieldOf(tree, 'volumes_from')).map((item) =>
-    scalarText(item).replace(/:r[ow]$/, ''),
-  )
-  return [...namespaces, ...volumes].map((text) => text.replace(/^service:/, ''))
+  const all = [...namespaces, ...itemsOf(fieldOf(tree, 'volumes_from'))]
+  return new Map(all.map((each) => [scalarText(each).replace(/^service:|:r[ow]$/g, ''), each]))
 }
 
 /** Such as `8080/tcp`, or `49152-65535/udp` for a long range. */

@@ -1,41 +1,14 @@
 import { posix } from 'node:path'
+import { abridged } from '../../../runtime/text.ts'
 import type { Tree, UnsetVariable } from '../../compose/tree.ts'
-import { entriesOf } from '../../compose/values.ts'
-import type { Loaded } from './load.ts'
+import { fieldOf, writtenText } from '../../compose/values.ts'
+import { isReserved, OF_THE_USER, WRITE_IN_FULL } from './environment.ts'
+import { environmentOf, type Loaded } from './load.ts'
 import type { Remarks } from './remark.ts'
 
-/** Names and values; undefined = not set. */
-export type Environment = Readonly<Record<string, string | undefined>>
-
-/** `sudo` replaces these by those of root. */
-const OF_THE_USER = new Set(['HOME', 'USER', 'LOGNAME'])
-
-/** What to do about a path below a home folder that is not known. */
-export const WRITE_IN_FULL = 'write it out, such as /home/alice: under sudo it could mean either you or root'
-
-/** Whether a variable would steer the program that runs a project on a host, and not only fill in its files. */
-export function isReserved(name: string): boolean {
-  return (
-    name !== 'COMPOSE_PROFILES' &&
-    /^(PATH|(LD|DOCKER|COMPOSE|BUILDX|BUILDKIT)_.*)$/.test(name) &&
-    !isOwn(name)
-  )
-}
-
-/** People name variables of their own like this, such as DOCKER_DATA. */
-function isOwn(name: string): boolean {
-  const steering =
-    /^DOCKER_(HOST|CONTEXT|CONFIG|CERT_PATH|TLS.*|API_VERSION|DEFAULT_PLATFORM|CLI_.*|AUTH_CONFIG|CONTENT_TRUST.*|CUSTOM_HEADERS)$/
-  return name.startsWith('DOCKER_') && !steering.test(name)
-}
-
-/** The part of the caller's environment that the files of a project may use. */
-export function offered(env: Environment): Environment {
-  const isSudo = (env.SUDO_USER ?? 'root') !== 'root'
-  const kept = Object.entries(env).filter(([name]) => !isReserved(name) && !(isSudo && OF_THE_USER.has(name)))
-  // `${PWD}/data` means `./data`. The caller's own folder does not exist on the hosts.
-  return { ...Object.fromEntries(kept), PWD: '.' }
-}
+/** Compose has these on a host, where they would beat `.env` and defaults. */
+const OF_THE_HOST = ['PATH', 'DOCKER_HOST', 'DOCKER_CONFIG']
+const NAMES_SHOWN_MAX = 5
 
 /** Refuses variables that are not set where it matters: Compose would put nothing in their place, also in paths and passwords. */
 export function checkVariables({ project, services, unset }: Loaded, remarks: Remarks): void {
@@ -48,7 +21,13 @@ export function checkVariables({ project, services, unset }: Loaded, remarks: Re
       .map(([, tree]) => tree),
   ].flatMap((tree) => [...walk(tree)])
   for (const { where } of used) idle.delete(where)
-  const named = new Set<string>()
+  const named = new Set(OF_THE_HOST)
+  for (const name of OF_THE_HOST.filter((each) => project.asked.has(each))) {
+    const uses = new RegExp(`\\$\\{?${name}\\b|^${name}$`)
+    const where = used.find((tree) => uses.test(writtenText(tree).replaceAll('$$', '')))?.where ?? ''
+    const remedy = `give the variable another name; write $$${name} for that of the container`
+    remarks.refuse(where, `the files use the variable ${name}, which would get the agent's value`, remedy)
+  }
   const wanted = unset.filter(({ where }) => !idle.has(where))
   for (const each of wanted) {
     if (each.isInEnvFile || !named.has(each.name)) refuseUnset(each, remarks)
@@ -56,18 +35,17 @@ export function checkVariables({ project, services, unset }: Loaded, remarks: Re
   }
   for (const { where } of wanted) remarks.settle(where)
   notePwd(used, remarks)
-  for (const { name, tree } of services.values()) {
-    const empty = [...entriesOf(tree, 'environment')].filter(
-      ([key, value]) =>
-        value.kind === 'scalar' && value.value === null && project.variables(key) === undefined,
+  for (const service of services.values()) {
+    const empty = [...environmentOf(service, project)].flatMap(([name, value]) =>
+      value === undefined ? [name] : [],
     )
-    const names = empty.map(([key]) => key).join(', ')
-    if (empty[0] !== undefined)
-      remarks.note(
-        empty[0][1].where,
-        `"${name}" gets no value for ${names}`,
-        'if it needs one, set it in .env',
-      )
+    const where = fieldOf(service.tree, 'environment')?.where
+    if (where === undefined || empty.length === 0) continue
+    remarks.note(
+      where,
+      `"${service.name}" gets no value for ${abridged(empty, NAMES_SHOWN_MAX)}`,
+      'if it needs one, set it in .env',
+    )
   }
 }
 

@@ -2,10 +2,10 @@ import { posix } from 'node:path'
 import type { Variables } from '../../compose/interpolate.ts'
 import type { Tree } from '../../compose/tree.ts'
 import { fieldOf, itemsOf, scalarText } from '../../compose/values.ts'
+import { WRITE_IN_FULL } from './environment.ts'
 import { type Loaded, pathFrom } from './load.ts'
 import { type Mount, pathBelow, tidy } from './mounts.ts'
 import { quoted, type Remarks } from './remark.ts'
-import { WRITE_IN_FULL } from './variables.ts'
 
 /** An entry of a service's `volumes`. The source of a bind is tidy, and absolute or relative to the folder of the project. */
 export interface Volume extends Mount {

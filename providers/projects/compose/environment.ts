@@ -1,0 +1,25 @@
+/** Names and values; undefined = not set. */
+export type Environment = Readonly<Record<string, string | undefined>>
+
+/** `sudo` replaces these by those of root. */
+export const OF_THE_USER: ReadonlySet<string> = new Set(['HOME', 'USER', 'LOGNAME'])
+
+/** What to do about a path below a home folder that is not known. */
+export const WRITE_IN_FULL = 'write it out, such as /home/alice: under sudo it could mean either you or root'
+
+/** People also have names of their own such as DOCKER_DATA, so not all of Docker's prefix is among these. */
+const STEERING =
+  /^(PATH|(LD|COMPOSE|BUILDX|BUILDKIT)_.*|DOCKER_(HOST|CONTEXT|CONFIG|CERT_PATH|API_VERSION|DEFAULT_PLATFORM|AUTH_CONFIG|CUSTOM_HEADERS|(TLS|CLI_|CONTENT_TRUST).*))$/
+
+/** Whether a variable would steer the program that runs a project on a host, and not only fill in its files. */
+export function isReserved(name: string): boolean {
+  return name !== 'COMPOSE_PROFILES' && STEERING.test(name)
+}
+
+/** The part of the caller's environment that the files of a project may use. */
+export function offered(env: Environment): Environment {
+  const isSudo = (env.SUDO_USER ?? 'root') !== 'root'
+  const kept = Object.entries(env).filter(([name]) => !isReserved(name) && !(isSudo && OF_THE_USER.has(name)))
+  // `${PWD}/data` means `./data`. The caller's own folder does not exist on the hosts.
+  return { ...Object.fromEntries(kept), PWD: '.' }
+}
