@@ -1,0 +1,42 @@
+import { chmodSync, mkdirSync, writeFileSync } from 'node:fs'
+import { dirname, join } from 'node:path'
+import { type Analysis, analyse } from '../../../../providers/projects/compose/analyse.ts'
+import type { Sources } from '../../../../providers/projects/compose/bounds.ts'
+import { remarkLine } from '../../../../providers/projects/compose/remark.ts'
+
+/** The content of files, by their paths. A path that ends with a slash is an empty folder. */
+export type Files = Readonly<Record<string, string | Buffer>>
+
+/** A bundle of a `compose.yaml` and further files. */
+export function bundleOf(yaml: string, files: Files = {}, variables: Sources['variables'] = {}): Sources {
+  const all = Object.entries({ 'compose.yaml': yaml, ...files })
+  return {
+    composeFiles: ['compose.yaml'],
+    files: all.map(([path, content]) => ({ path, base64: Buffer.from(content).toString('base64') })),
+    variables,
+  }
+}
+
+/** The analysis of a bundle, with each remark as a line. */
+export async function read(
+  bundle: Sources,
+): Promise<{ shape: Analysis['shape']; refusals: string[]; notes: string[] }> {
+  const { shape, refusals, notes } = await analyse(bundle, 'shop')
+  return { shape, refusals: refusals.map(remarkLine), notes: notes.map(remarkLine) }
+}
+
+/** A file with the service `web`, whose own lines begin at line 4, and then `rest`. */
+export function web(lines: readonly string[], rest = ''): string {
+  return ['services:', '  web:', '    image: nginx', ...lines.map((line) => `    ${line}`), rest].join('\n')
+}
+
+/** Writes files below a folder, and answers that. Scripts become executable. */
+export function write(folder: string, files: Files): string {
+  for (const [path, content] of Object.entries(files)) {
+    const file = join(folder, path)
+    mkdirSync(path.endsWith('/') ? file : dirname(file), { recursive: true })
+    if (!path.endsWith('/')) writeFileSync(file, content)
+    if (path.endsWith('.sh')) chmodSync(file, 0o755)
+  }
+  return folder
+}
