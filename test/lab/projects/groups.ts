@@ -1,4 +1,5 @@
 import type { Scene } from '../scenes.ts'
+import { EXAMPLES } from './examples.ts'
 import { HTTPS, UPDATES } from './first.ts'
 import type { ProjectSite } from './site.ts'
 import { BESIDE_SWARM } from './swarm.ts'
@@ -18,5 +19,6 @@ export const GROUPS: readonly Group[] = [
     scenes: UPDATES,
   },
   { name: 'projects-swarm', what: 'updates and a lost copy, beside Docker swarm', scenes: BESIDE_SWARM },
+  { name: 'projects-examples', what: 'the five projects of examples/', scenes: EXAMPLES },
   { name: 'projects-https', what: 'one command for an HTTPS site, with pebble and BIND', scenes: HTTPS },
 ]

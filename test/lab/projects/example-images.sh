@@ -1,0 +1,57 @@
+#!/bin/sh
+# Makes the images of examples/ on one host from the programs of this machine, with the paths, users and volumes of the official ones.
+# The arguments are the words that run a program on that host.
+set -eu
+work=$(mktemp -d)
+trap 'rm -rf "$work"' EXIT
+
+# begin PROGRAM...: enters a new folder with BusyBox, the programs and their libraries.
+begin() {
+  cd "$(mktemp -d -p "$work")" && chmod 755 .
+  mkdir -p bin etc tmp && chmod 1777 tmp
+  cp /bin/busybox bin/
+  for applet in $(/bin/busybox --list); do [ -e "bin/$applet" ] || ln -s busybox "bin/$applet"; done
+  printf '%s\n' root:x:0:0::/root:/bin/sh nobody:x:65534:65534::/:/bin/false redis:x:999:999::/data:/bin/false \
+    postgres:x:70:70::/var/lib/postgresql:/bin/sh >etc/passwd
+  printf '%s\n' root:x:0: nogroup:x:65534: redis:x:999: postgres:x:70: >etc/group
+  [ $# = 0 ] || ldd "$@" | grep -o '[[:space:]]/[^ ]*' | sort -u | xargs cp -L --parents -t . "$@"
+}
+
+begin
+tar -c . | "$@" docker import -c 'ENV PATH=/bin' -c 'CMD ["sh"]' - busybox:stable
+
+begin /usr/bin/redis-server /usr/bin/redis-cli
+install -d -o 999 -g 999 data
+tar --numeric-owner -c . |
+  "$@" docker import -c 'ENV PATH=/usr/bin:/bin' -c 'WORKDIR /data' -c 'VOLUME /data' -c 'EXPOSE 6379' -c 'CMD ["redis-server"]' - redis:7-alpine
+
+pg=/usr/lib/postgresql/15
+begin $pg/bin/postgres $pg/bin/initdb $pg/bin/psql $pg/bin/pg_isready $pg/lib/plpgsql.so $pg/lib/dict_snowball.so
+cp -r --parents /usr/share/postgresql/15 /usr/share/zoneinfo/UTC /usr/share/zoneinfo/Etc .
+install -d -o 70 -g 70 var/lib/postgresql/data var/run/postgresql
+cat >entrypoint.sh <<'END'
+#!/bin/sh -e
+[ "$1" = postgres ] || exec "$@"
+if [ "$(id -u)" = 0 ]; then
+  chown postgres "$PGDATA" && chmod 700 "$PGDATA"
+  exec start-stop-daemon -S -c postgres:postgres -n none -a /entrypoint.sh -- "$@"
+fi
+if [ ! -s "$PGDATA/PG_VERSION" ]; then
+  initdb --no-sync --auth trust
+  echo "host all all all $POSTGRES_HOST_AUTH_METHOD" >>"$PGDATA/pg_hba.conf"
+fi
+exec postgres -c listen_addresses='*'
+END
+chmod 755 entrypoint.sh
+tar --numeric-owner -c . |
+  "$@" docker import -c "ENV PATH=$pg/bin:/bin PGDATA=/var/lib/postgresql/data" -c 'VOLUME /var/lib/postgresql/data' -c 'EXPOSE 5432' \
+    -c 'ENTRYPOINT ["/entrypoint.sh"]' -c 'CMD ["postgres"]' - postgres:15-alpine
+printf '%s\n' 'FROM postgres:15-alpine' 'STOPSIGNAL SIGINT' | "$@" docker build -q -t postgres:15-alpine -
+
+"$@" docker build -q -t nginx:stable-alpine - <<'END'
+FROM nginx
+RUN mkdir -p /etc/nginx/conf.d /usr/share/nginx/html /var/cache/nginx \
+ && echo 'Welcome to nginx!' >/usr/share/nginx/html/index.html \
+ && echo 'error_log stderr; events {} http { access_log off; include /etc/nginx/conf.d/*.conf; }' >/etc/nginx/nginx.conf \
+ && echo 'server { listen 80; root /usr/share/nginx/html; }' >/etc/nginx/conf.d/default.conf
+END

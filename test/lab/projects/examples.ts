@@ -1,0 +1,137 @@
+/* The projects of examples/, deployed by the commands in their own first lines. */
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { runCommand } from '../../real/command.ts'
+import type { Host } from '../../real/hosts/hosts.ts'
+import { asAdmin } from '../lab.ts'
+import { eventually, type Scene } from '../scenes.ts'
+import type { ProjectSite } from './site.ts'
+
+const EXAMPLES_FOLDER = join(import.meta.dirname, '../../../examples')
+
+export const EXAMPLES: readonly Scene<ProjectSite>[] = [
+  {
+    what: 'one host gets the examples and their images',
+    async play({ lab }) {
+      const [host] = lab.hosts
+      const copy = 'tar -c . | "$@" tar -xC /home/admin && "$@" chown -R admin /home/admin'
+      for (const words of [[join(import.meta.dirname, 'example-images.sh')], ['-ec', copy, 'sh']]) {
+        const options = { cwd: EXAMPLES_FOLDER, timeoutMs: 300_000 }
+        const { code, err } = await runCommand('sh', [...words, ...host.enter()], options)
+        if (code !== 0) throw new Error(err)
+      }
+    },
+  },
+  {
+    what: 'static-site serves its shipped folder from two hosts, and then a changed page',
+    async play(site) {
+      await type(site, 'static-site')
+      await hostsOf(site, 'static-site', 2)
+      await served(site, 'site', /Hello from two hosts/)
+      await site.write('static-site', { 'site/index.html': 'A new page' })
+      await type(site, 'static-site')
+      await served(site, 'site', /^A new page$/)
+    },
+  },
+  {
+    what: 'counter keeps its count when its secret changes',
+    async play(site) {
+      const [first] = site.lab.hosts
+      const count = async () => Number(/^Visit (\d+)$/m.exec(await page(first, 'counter'))?.[1])
+      await type(site, 'counter')
+      await served(site, 'counter', /^Visit \d+$/)
+      const before = await count()
+      const [host] = await hostsOf(site, 'counter', 1)
+      await asAdmin(first, 'printf another | sudo constellation secrets set counter_password')
+      const db =
+        'docker ps -q -f label=com.docker.compose.project=counter -f label=com.docker.compose.service=db'
+      await eventually('Redis takes the new password', () =>
+        host.must(`docker exec -e REDISCLI_AUTH=another $(${db}) redis-cli ping | grep PONG`),
+      )
+      const after = await eventually('it counts again', count)
+      if (!(after > before)) throw new Error(`the count was ${before}, and is ${after}`)
+    },
+  },
+  {
+    what: 'price-list shows what its job has migrated, and keeps it when a migration fails',
+    async play(site) {
+      await type(site, 'price-list')
+      await served(site, 'prices', /Coffee.*Tea/s)
+      await site.write('price-list', {
+        'migrations/002-cocoa.sql': "INSERT INTO prices VALUES ('Cocoa', 3);",
+      })
+      await type(site, 'price-list')
+      await served(site, 'prices', /Cocoa.*Coffee/s)
+      await site.write('price-list', { 'migrations/003-wrong.sql': 'DELETE FROM prices; SELECT 1/0;' })
+      const said = await type(site, 'price-list').then(
+        () => 'it was deployed',
+        (error: Error) => error.message,
+      )
+      if (!/rolled back/i.test(said)) throw new Error(`a failed migration is not rolled back: ${said}`)
+      await served(site, 'prices', /Cocoa.*Coffee/s)
+    },
+  },
+  {
+    what: 'cached-clock answers from the caches of two hosts, and of three when scaled',
+    async play(site) {
+      await type(site, 'cached-clock')
+      await hostsOf(site, 'cached-clock', 2)
+      await served(site, 'clock', /^X-Cache: HIT.*^\d\d:\d\d:\d\d in \w+$/ms, '-i')
+      await site.command('projects scale cached-clock 3')
+      await eventually('three copies answer', async () => {
+        const names = new Set<string | undefined>()
+        for (let i = 0; i < 9; i++) names.add(/ in (\w+)$/.exec(await page(site.lab.hosts[0], 'clock'))?.[1])
+        if (names.size !== 3) throw new Error(`${[...names]} answer`)
+      })
+    },
+  },
+  {
+    what: 'worker works on one host, and on another when that dies',
+    async play(site) {
+      const works = (host: Host) =>
+        host.must(
+          'docker logs $(docker ps -q -f label=com.docker.compose.project=worker) | grep "^working in"',
+        )
+      await type(site, 'worker')
+      const [first] = await hostsOf(site, 'worker', 1)
+      await eventually('it works', () => works(first))
+      await first.cutPower()
+      await eventually('it works elsewhere', async () => works((await hostsOf(site, 'worker', 1))[0]))
+      await site.mend()
+      await hostsOf(site, 'worker', 1)
+    },
+  },
+]
+
+/** Types the commands that the Compose file of an example names. @throws Error with the output of one that fails */
+async function type({ lab }: ProjectSite, example: string): Promise<void> {
+  const commands = readFileSync(join(EXAMPLES_FOLDER, example, 'compose.yaml'), 'utf8').match(
+    /(?<=^# +\$ ).+/gm,
+  )
+  if (commands === null) throw new Error(`${example} names no command`)
+  for (const command of commands) await asAdmin(lab.hosts[0], command)
+}
+
+/** The hosts that run containers of a project. @throws Error unless they are so many */
+async function hostsOf(site: ProjectSite, project: string, count: number): Promise<[Host, ...Host[]]> {
+  const running = await site.running(project)
+  const [first, ...others] = site.lab.hosts.filter(({ name }) => name in running)
+  if (first === undefined || others.length + 1 !== count)
+    throw new Error(`${project} runs on ${JSON.stringify(running)}, not on ${count} hosts`)
+  return [first, ...others]
+}
+
+/** What the Traefik of a host answers for NAME.example.com. @throws Error unless that is a success */
+function page(host: Host, name: string, flags = ''): Promise<string> {
+  return host.must(`curl -sSf -m 5 ${flags} -H 'Host: ${name}.example.com' http://${host.address}/`)
+}
+
+/** Waits until the Traefik of each host gives such a page. */
+async function served({ lab }: ProjectSite, name: string, wanted: RegExp, flags = ''): Promise<void> {
+  for (const host of lab.hosts) {
+    await eventually(`${host.name} serves ${name}`, async () => {
+      const text = await page(host, name, flags)
+      if (!wanted.test(text)) throw new Error(`it answers ${JSON.stringify(text)}`)
+    })
+  }
+}
