@@ -1,0 +1,32 @@
+/** Takes a stream apart into pieces of given lengths. It holds one chunk at a time. */
+export class ByteReader {
+  readonly #chunks: AsyncIterator<Buffer>
+  #rest: Buffer = Buffer.alloc(0)
+
+  constructor(stream: AsyncIterable<Buffer>) {
+    this.#chunks = stream[Symbol.asyncIterator]()
+  }
+
+  /** The next `length` bytes, as they arrive. @throws Error if the stream ends before; what the stream throws */
+  async *pieces(length: number): AsyncGenerator<Buffer> {
+    for (let missing = length; missing > 0; ) {
+      if (this.#rest.length === 0) {
+        const next = await this.#chunks.next()
+        if (next.done) throw new Error('the stream has ended too early')
+        this.#rest = next.value
+      }
+      const piece = this.#rest.subarray(0, missing)
+      this.#rest = this.#rest.subarray(piece.length)
+      missing -= piece.length
+      yield piece
+    }
+  }
+
+  /** The next `length` bytes in one piece. @throws as `pieces` */
+  async read(length: number): Promise<Buffer> {
+    if (length > this.#rest.length) return Buffer.concat(await Array.fromAsync(this.pieces(length)))
+    const piece = this.#rest.subarray(0, length)
+    this.#rest = this.#rest.subarray(length)
+    return piece
+  }
+}

@@ -1,0 +1,13 @@
+import type { Logger } from 'pino'
+import type { Marks } from './marks.ts'
+import type { Storage } from './storage.ts'
+
+/** A host that runs projects, as the keeper of their data. */
+export interface DataHost {
+  readonly node: string
+  /** `projects.data_dir`. */
+  readonly dataDir: () => string
+  readonly storage: Storage
+  readonly marks: Marks
+  readonly log: Logger
+}

@@ -1,0 +1,71 @@
+import { execFile } from 'node:child_process'
+import { realpath, stat, statfs } from 'node:fs/promises'
+import { posix } from 'node:path'
+import { promisify } from 'node:util'
+import { readOrEmpty } from '../../../runtime/read.ts'
+import { pathBelow, tidy } from '../compose/mounts.ts'
+import { ProjectError } from '../errors.ts'
+
+/** The mount points of a host. */
+export interface MountPoints {
+  readonly mounted: ReadonlySet<string>
+  /** Those of `mounted` that are not a part of the root file system, nor of the agent's sandbox. */
+  readonly disks: readonly string[]
+  /** Those in /etc/fstab. */
+  readonly expected: readonly string[]
+}
+
+const SYNC_MS = 10 * 60_000
+
+/** The mount points of this host, or those in the given texts. */
+export function mountPoints(
+  mountinfo = readOrEmpty('/proc/self/mountinfo'),
+  fstab = readOrEmpty('/etc/fstab'),
+): MountPoints {
+  const rows = (table: string) => table.split('\n').map((line) => line.trim().split(/\s+/))
+  const pathOf = (field = '') =>
+    tidy(field.replace(/\\([0-7]{3})/g, (_, code) => String.fromCharCode(Number.parseInt(code, 8))))
+  const mounts = rows(mountinfo).map(([, , device, root = '', at]) => ({ device, root, at: pathOf(at) }))
+  const rootDevice = mounts.findLast(({ at }) => at === '/')?.device
+  return {
+    mounted: new Set(mounts.map(({ at }) => at)),
+    disks: mounts
+      .filter(({ device, root, at }) => device !== rootDevice && at.startsWith('/') && !/systemd/.test(root))
+      .map(({ at }) => at),
+    // Without a list of what is mounted, everything would seem to be missing.
+    expected: (rootDevice === undefined ? [] : rows(fstab))
+      .filter(([device, at]) => !device?.startsWith('#') && at?.startsWith('/'))
+      .map(([, at]) => pathOf(at)),
+  }
+}
+
+/** The innermost of these mount points that a path lies on; null if it lies on none. */
+export async function mountPointOf(path: string, points: readonly string[]): Promise<string | null> {
+  const real = await realpath(path).catch(() => path)
+  const above = points.filter((point) => pathBelow(point, real) !== null)
+  return above.toSorted((a, b) => b.length - a.length)[0] ?? null
+}
+
+/** The file system that has a path or would get it, and its free bytes. Null if the agent may not see that. */
+export async function roomAt(
+  path: string,
+): Promise<{ readonly device: number; readonly bytes: number } | null> {
+  try {
+    const [{ dev }, { bavail, bsize }] = await Promise.all([stat(path), statfs(path)])
+    return { device: dev, bytes: bavail * bsize }
+  } catch (error) {
+    const isMissing = (error as NodeJS.ErrnoException).code === 'ENOENT'
+    return isMissing && path !== '/' ? roomAt(posix.dirname(path)) : null
+  }
+}
+
+/**
+ * Waits until all that was written on this host is on its disks. The engine never calls fsync for what it unpacks, and the agent
+ * may not open those files. @throws ProjectError `PRJ_FAILED`
+ */
+export async function syncDisks(signal: AbortSignal): Promise<void> {
+  await promisify(execFile)('sync', [], { signal, timeout: SYNC_MS }).catch((cause) => {
+    signal.throwIfAborted()
+    throw new ProjectError('PRJ_FAILED', 'the program "sync" has failed, or has not ended in time', { cause })
+  })
+}

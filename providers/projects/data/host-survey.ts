@@ -1,0 +1,142 @@
+import { posix } from 'node:path'
+import type Docker from 'dockerode'
+import { isSystemPath, tidy } from '../compose/mounts.ts'
+import { type DataPlace, LABELS } from '../project.ts'
+import type { DataItem, Shape } from '../version.ts'
+import type { DataHost } from './data-host.ts'
+import { usedPlace } from './local-data.ts'
+import { leftMarkOf } from './marks.ts'
+import { COMPOSE_LABELS, holds, nestedPlace, splitKey, usualPlace, withoutEnd } from './places.ts'
+import { demandMounted } from './presence.ts'
+import type { HostSurvey } from './survey.ts'
+
+/** What a survey asks a host. */
+export interface SurveyQuestion {
+  readonly name: string
+  readonly shape: Shape
+  /** Where the Compose file lies on this host, if the command runs here. */
+  readonly folder: string | null
+}
+
+/** A place that the project has had. `key` is null if no item of the new files takes it. */
+interface Trace {
+  readonly key: string | null
+  readonly place: DataPlace
+}
+
+const ANONYMOUS = /^[0-9a-f]{64}$/
+
+/**
+ * Finds the data that this host has for a project: what containers of that name mount, else what the project has used here, else
+ * what lies at the usual places. It changes nothing. @throws DockerError; ProjectError if a disk with its data is not mounted
+ */
+export async function surveyHost(
+  host: DataHost,
+  question: SurveyQuestion,
+  signal: AbortSignal,
+): Promise<HostSurvey> {
+  const { storage } = host
+  const { name, shape, folder } = question
+  const filters = { label: [`${COMPOSE_LABELS.project}=${name}`] }
+  const [listed, { Volumes }, marks] = await Promise.all([
+    storage.call(signal, (docker, abortSignal) => docker.listContainers({ all: true, filters, abortSignal })),
+    storage.call(signal, (docker, abortSignal) => docker.listVolumes({ filters, abortSignal })),
+    host.marks.alone(name, () => host.marks.read(name, signal)),
+  ])
+  const containers = listed
+    .filter(({ Labels }) => Labels[COMPOSE_LABELS.oneOff] !== 'True')
+    .sort((a, b) => Number(b.State === 'running') - Number(a.State === 'running') || b.Created - a.Created)
+  const used = marks.used?.places ?? {}
+  const ofImages = Object.keys(used).flatMap((key) => anonymousItem(key, shape) ?? [])
+  const traces: Trace[] = [
+    ...containers.flatMap((container) => tracesOf(container, shape)),
+    ...[...shape.data, ...ofImages].flatMap((item) => {
+      const nested = item.key in used ? null : nestedPlace(item.key, used)
+      const { kind, rest } = splitKey(item.key)
+      return [
+        usedPlace(item, marks),
+        nested === 'scattered' ? null : nested,
+        kind === 'path' || item.volume?.isExternal ? null : usualPlace(name, item, host.dataDir()),
+        kind === 'folder' && folder !== null ? { path: posix.resolve(folder, rest) } : null,
+      ].flatMap((place) => (place ? [{ key: item.key, place }] : []))
+    }),
+    ...[...Object.values(used), ...(Volumes ?? []).map(({ Name }) => ({ volume: Name }))].map((place) => ({
+      key: null,
+      place,
+    })),
+  ]
+
+  const places: Record<string, DataPlace> = {}
+  const outdated: Record<string, DataPlace> = {}
+  const others = new Map<string, DataPlace>()
+  const final = marks.left.filter(({ isFinal }) => isFinal)
+  const scopeOf = (key: string | null) => shape.data.find((item) => item.key === key)?.scope ?? 'local'
+  const ignored = [
+    ...traces.flatMap(({ key, place }) => (scopeOf(key) === 'local' ? [] : [place])),
+    ...marks.copies.flatMap((copy) => (copy.isEqual ? [] : Object.values(copy.places))),
+  ]
+  for (const { key, place } of traces) {
+    if (leftMarkOf(final, place) || ignored.some((each) => holds(each, place))) continue
+    if ('path' in place) await demandMounted(host, name, place.path, marks)
+    if (!(await storage.has(place, signal))) continue
+    if (key !== null && !(key in places)) places[key] = place
+    else others.set(JSON.stringify(place), place)
+  }
+  for (const [key, place] of final.flatMap((mark) => Object.entries(mark.places)))
+    if (await storage.has(place, signal)) outdated[key] = place
+
+  const isCertain = Object.keys(places).length > 0
+  const lacking: string[] = []
+  for (const item of shape.data.filter(({ key, volume }) => key.startsWith('path:') || volume?.isExternal)) {
+    const place = usualPlace(name, item, host.dataDir())
+    if (item.scope === 'disposable' || item.key in places) continue
+    const found =
+      'path' in place
+        ? await storage.look(place.path, signal)
+        : (await storage.has(place, signal))
+          ? 'filled'
+          : 'missing'
+    if (found === 'missing') lacking.push(item.key)
+    else if (found !== 'empty' && item.scope === 'local' && !leftMarkOf(final, place))
+      places[item.key] = place
+  }
+  const taken = Object.values(places)
+  const plain = containers.filter(({ Labels }) => !(LABELS.project in Labels))
+  return {
+    ...{ places, isCertain, outdated, lacking },
+    unused: [...others.values()].filter((place) => !taken.some((each) => holds(each, place))),
+    containers: plain.length,
+    running: plain.filter(({ State }) => State === 'running').length,
+  }
+}
+
+/** What a container mounts belongs to the item that the new files mount at the same target of the same service. */
+function tracesOf({ Labels, Mounts }: Docker.ContainerInfo, shape: Shape): readonly Trace[] {
+  const service = Labels[COMPOSE_LABELS.service] ?? ''
+  const mounts = shape.services.find(({ name }) => name === service)?.mounts ?? []
+  return Mounts.flatMap(({ Type, Name = '', Source, Destination, RW }): Trace[] => {
+    const target = tidy(Destination)
+    const mount = mounts.find((each) => each.target === target)
+    const item = shape.data.find(({ key }) => key === mount?.key) ?? null
+    if (Type === 'volume') {
+      const ofImage = ANONYMOUS.test(Name) ? anonymousItem(`anonymous:${service}:${target}`, shape) : null
+      const takes =
+        item !== null && /^(volume|anonymous):/.test(item.key) && (item.volume?.name ?? Name) === Name
+      return [{ key: takes ? item.key : (ofImage?.key ?? null), place: { volume: Name } }]
+    }
+    if (Type !== 'bind' || isSystemPath(tidy(Source)) || mount?.key === null) return []
+    const path = withoutEnd(tidy(Source), mount?.subpath ?? '')
+    if (path !== null && (item?.key.startsWith('folder:') || item?.key === `path:${path}`))
+      return [{ key: item.key, place: { path } }]
+    return RW ? [{ key: null, place: { path: tidy(Source) } }] : []
+  })
+}
+
+/** The item that the `VOLUME` of an image would be, if the new files have its service and mount nothing there. */
+function anonymousItem(key: string, shape: Shape): DataItem | null {
+  const { kind, rest } = splitKey(key)
+  const { kind: name, rest: target } = splitKey(rest)
+  const service = shape.services.find((each) => kind === 'anonymous' && each.name === name)
+  if (service === undefined || service.mounts?.some((mount) => mount.target === target)) return null
+  return { key, scope: 'local', services: [name] }
+}

@@ -1,0 +1,159 @@
+import { isDeepStrictEqual } from 'node:util'
+import type { DataPlace, Home, Project } from '../project.ts'
+import type { Data } from '../runner/collaborators.ts'
+import type { DataItem, Version } from '../version.ts'
+import { dataChanges } from './changes.ts'
+import type { DataHost } from './data-host.ts'
+import { mountPointOf, mountPoints } from './file-systems.ts'
+import { itemsOf } from './items.ts'
+import { leftMarkOf, type ProjectMarks } from './marks.ts'
+import { nestedPlace, type Places, shortHash, splitKey, usualPlace, volumeLabels } from './places.ts'
+import { demandCurrent, demandMounted, demandPresent, noData } from './presence.ts'
+import { removeData } from './removal.ts'
+import { homeOf, settle, usedMark } from './settle.ts'
+import { unlessStatus } from './storage.ts'
+
+/** Where an item lies, and what to do if nothing is there. */
+interface Choice {
+  readonly item: DataItem
+  readonly place: DataPlace
+  /** `leave`: Compose creates it as the file says. */
+  readonly ifMissing: 'refuse' | 'create' | 'leave'
+}
+
+/** The data of projects on this host. Docker makes an empty volume or folder for each one that it misses, so this looks first. */
+export class LocalData implements Data {
+  readonly #host: DataHost
+
+  constructor(host: DataHost) {
+    this.#host = host
+  }
+
+  itemsOf(version: Version, signal: AbortSignal): Promise<readonly DataItem[]> {
+    return itemsOf(this.#host.storage, version, signal)
+  }
+
+  async open(project: Project, version: Version, signal: AbortSignal): Promise<Places> {
+    const all = await this.itemsOf(version, signal)
+    const home = homeOf(project, this.#host.node)
+    const items = all.filter(({ key, scope }) => scope !== 'disposable' || key.startsWith('folder:'))
+    if (items.length === 0) return {}
+    if (home !== undefined) await this.#demandNoLoss(project, version, all, home, signal)
+    else if (items.some(({ scope }) => scope === 'local')) this.#demandNoHomeElsewhere(project)
+    return this.#host.marks.alone(project.name, () => this.#open(project, items, home, signal))
+  }
+
+  async remove(project: Project, signal: AbortSignal): Promise<void> {
+    if (project.wanted !== 'removed-with-data') return
+    await this.#host.marks.alone(project.name, () => removeData(this.#host, project, signal))
+  }
+
+  async #open(
+    project: Project,
+    items: readonly DataItem[],
+    home: Home | undefined,
+    signal: AbortSignal,
+  ): Promise<Places> {
+    const host = this.#host
+    const { name } = project
+    const marks = await settle(host, project, signal)
+    const places: Record<string, DataPlace> = {}
+    const fresh: Choice[] = []
+    for (const choice of items.map((item) => this.#choose(project, item, home, marks))) {
+      const { item, place, ifMissing } = choice
+      if ('path' in place) await demandMounted(host, name, place.path, marks)
+      const isThere = ifMissing === 'refuse' || (await host.storage.has(place, signal))
+      if (isThere && item.scope === 'local') demandCurrent(host, name, place, marks)
+      if (ifMissing === 'refuse') await demandPresent(host, project, item, place, marks, signal)
+      if (!isThere && ifMissing === 'create') fresh.push(choice)
+      if (isThere || ifMissing === 'create') places[item.key] = place
+    }
+    // Only now, so that a refusal leaves nothing behind.
+    for (const { item, place } of fresh)
+      await host.storage.create(place, volumeLabels(name, item.key), signal)
+    await host.marks.reuse(
+      name,
+      marks.left,
+      fresh.map(({ place }) => place),
+      signal,
+    )
+    await this.#remember(name, places, items, marks, signal)
+    return places
+  }
+
+  #choose(project: Project, item: DataItem, home: Home | undefined, marks: ProjectMarks): Choice {
+    const { key, scope, volume } = item
+    const usual = (suffix: string | null) => usualPlace(project.name, item, this.#host.dataDir(), suffix)
+    const recorded = home?.places[key]
+    if (recorded !== undefined && scope === 'local') return { item, place: recorded, ifMissing: 'refuse' }
+    if (key.startsWith('path:') || volume?.isExternal)
+      return { item, place: usual(null), ifMissing: 'refuse' }
+    if (volume?.hasDriver) return { item, place: usual(null), ifMissing: 'leave' }
+    const nested = nestedPlace(key, home?.places ?? {})
+    if (nested !== null && nested !== 'scattered') return { item, place: nested, ifMissing: 'create' }
+    // The user has asked for an empty start, whatever this host may have from earlier times.
+    if (home?.acceptedAt !== undefined && (!volume?.name || Object.keys(home.places).length === 0))
+      return { item, place: usual(shortHash(home.acceptedAt)), ifMissing: 'create' }
+    return { item, place: usedPlace(item, marks) ?? usual(null), ifMissing: 'create' }
+  }
+
+  async #remember(
+    project: string,
+    places: Places,
+    items: readonly DataItem[],
+    before: ProjectMarks,
+    signal: AbortSignal,
+  ): Promise<void> {
+    const { marks } = this.#host
+    // A volume of a driver that all hosts share is none of this host's business.
+    const own = items.filter(({ key, scope }) => scope !== 'shared' || splitKey(key).kind === 'path')
+    const kept = Object.entries(places).filter(([key]) => own.some((item) => item.key === key))
+    const used = usedMark(before.used, Object.fromEntries(kept), items)
+    if (kept.length > 0 && !isDeepStrictEqual(used, before.used))
+      await marks.write(project, 'used', used, signal)
+    const disks = { ...before.disks }
+    for (const place of Object.values(places)) {
+      if (!('path' in place)) continue
+      const disk = await mountPointOf(place.path, mountPoints().disks)
+      if (disk !== null) disks[place.path] = disk
+    }
+    if (!isDeepStrictEqual(disks, before.disks)) await marks.write(project, 'disks', { disks }, signal)
+  }
+
+  /** The plan has asked the same, but without the `VOLUME`s of images. */
+  async #demandNoLoss(
+    project: Project,
+    version: Version,
+    data: readonly DataItem[],
+    home: Home,
+    signal: AbortSignal,
+  ): Promise<void> {
+    const current = project.versions.find(({ number }) => number === project.current)
+    if (current === undefined || current.number === version.number) return
+    const known = await this.itemsOf(current, signal).catch(unlessStatus(404))
+    const anonymous = Object.keys(home.places).filter((key) => key.startsWith('anonymous:'))
+    const guessed = anonymous.map(
+      (key): DataItem => ({ key, scope: 'local', services: [splitKey(splitKey(key).rest).kind] }),
+    )
+    const before = { ...current.shape, data: known ?? [...current.shape.data, ...guessed] }
+    const [refusal] = dataChanges(before, { ...version.shape, data }, [home]).refusals
+    if (refusal !== undefined) throw noData(`${refusal.message}: ${refusal.remedy}`)
+  }
+
+  /** Only hosts that the user has named one by one get data of their own. */
+  #demandNoHomeElsewhere({ name, homes, placement: { on } }: Project): void {
+    const { node } = this.#host
+    if (homes.length === 0 || (on.kind === 'nodes' && on.nodes.length > 1 && on.nodes.includes(node))) return
+    const hosts = homes.map((home) => home.node).join(', ')
+    throw noData(
+      `the data are on ${hosts}, not on ${node}. "constellation projects move ${name}" brings them along`,
+    )
+  }
+}
+
+/** Where this host has last had an item, unless those data are outdated or the file now names another volume. */
+export function usedPlace({ key, volume }: DataItem, { used, left }: ProjectMarks): DataPlace | undefined {
+  const place = used?.places[key]
+  const isSame = (used?.names[key] ?? null) === (volume?.name ?? null)
+  return place !== undefined && isSame && !leftMarkOf(left, place)?.isFinal ? place : undefined
+}

@@ -1,0 +1,157 @@
+import { posix } from 'node:path'
+import { buffer } from 'node:stream/consumers'
+import { isObject, parseJson } from '../../../runtime/json.ts'
+import { SerialQueue } from '../../../runtime/serial-queue.ts'
+import type { DataPlace } from '../project.ts'
+import { holds, type Places } from './places.ts'
+import { isMissingPath, type Storage, TOP } from './storage.ts'
+import { entriesOf, TYPES, tarOf } from './tar.ts'
+
+/** The places that a project has used on this host. With it a deploy after `remove` finds them. */
+export interface UsedMark {
+  /** When it last got another place. ISO 8601, as all times of marks. */
+  readonly at: string
+  readonly places: Places
+  /** The names that the files gave to volumes, by key. */
+  readonly names: Readonly<Record<string, string>>
+  /** The keys of external and shared items, which are never deleted. */
+  readonly foreign: readonly string[]
+}
+
+/** The mount points that folders lay on, by their paths. */
+export interface DisksMark {
+  readonly disks: Readonly<Record<string, string>>
+}
+
+/** Data that are outdated, since the project has gone on elsewhere. */
+export interface LeftMark {
+  /** Of the move. */
+  readonly id: string
+  readonly at: string
+  readonly to: string
+  readonly places: Places
+  /** False until this host has seen that the move was not given up. */
+  readonly isFinal: boolean
+}
+
+/** What this host has made as the target of a move. */
+export interface CopyMark {
+  readonly id: string
+  readonly places: Places
+  /** The comparison has passed, so the project may have started on them. */
+  readonly isEqual: boolean
+}
+
+/** All marks of one project on this host. */
+export interface ProjectMarks {
+  readonly used: UsedMark | null
+  readonly disks: DisksMark['disks']
+  readonly left: readonly LeftMark[]
+  readonly copies: readonly CopyMark[]
+}
+
+type Mark = UsedMark | DisksMark | LeftMark | CopyMark
+type MarkName = 'used' | 'disks' | `left-${string}` | `copy-${string}`
+
+/** No project has a dot in its name. */
+const FOLDER = '.marks'
+const MARK_BYTES_MAX = 1024 * 1024
+
+/**
+ * What a host knows about its own data, as small files below `projects.data_dir`. They outlast the record of a project, a restore,
+ * the agent's own folder and `docker system prune`. All methods throw DockerError.
+ */
+export class Marks {
+  readonly #storage: Storage
+  readonly #dataDir: () => string
+  readonly #queues = new Map<string, SerialQueue>()
+
+  constructor(storage: Storage, dataDir: () => string) {
+    this.#storage = storage
+    this.#dataDir = dataDir
+  }
+
+  /** Runs `work` while no other such work runs for this project. */
+  async alone<T>(project: string, work: () => Promise<T>): Promise<T> {
+    const queue = this.#queues.getOrInsertComputed(project, () => new SerialQueue())
+    const done = queue.run(work)
+    const { idle } = queue
+    return done.finally(() => {
+      if (queue.idle === idle) this.#queues.delete(project)
+    })
+  }
+
+  async read(project: string, signal: AbortSignal): Promise<ProjectMarks> {
+    const files = new Map<string, Readonly<Record<string, unknown>>>()
+    const collect = async (tar: AsyncIterable<Buffer>) => {
+      for await (const { name, type, size, content } of entriesOf(tar)) {
+        if (type !== TYPES.file || size > MARK_BYTES_MAX) continue
+        const mark = parseJson((await buffer(content)).toString())
+        if (isObject(mark) && isObject(mark.places ?? mark.disks)) files.set(posix.basename(name), mark)
+      }
+    }
+    await this.#storage.read({ path: this.#folderOf(project) }, TOP, signal, collect).catch((error) => {
+      if (!isMissingPath(error)) throw error
+    })
+    const named = <T extends Mark>(start: string) =>
+      [...files].flatMap(([name, mark]) => (name.startsWith(start) ? [mark as unknown as T] : []))
+    return {
+      used: named<UsedMark>('used.')[0] ?? null,
+      disks: named<DisksMark>('disks.')[0]?.disks ?? {},
+      left: named<LeftMark>('left-'),
+      copies: named<CopyMark>('copy-'),
+    }
+  }
+
+  /** It is on the disk only after `syncDisks`. */
+  async write(project: string, name: MarkName, mark: Mark, signal: AbortSignal): Promise<void> {
+    const path = this.#folderOf(project)
+    const tar = tarOf(fileOf(name), Buffer.from(`${JSON.stringify(mark)}\n`))
+    await this.#storage.writeInto(path, tar, signal).catch(async (error) => {
+      if (!isMissingPath(error)) throw error
+      await this.#storage.create({ path }, {}, signal)
+      await this.#storage.writeInto(path, tar, signal)
+    })
+  }
+
+  erase(project: string, name: MarkName, signal: AbortSignal): Promise<void> {
+    return this.#storage.deletePath(this.#folderOf(project), fileOf(name), signal)
+  }
+
+  /** Takes places out of the marks of outdated data, once those data are gone or the user has chosen them. */
+  async reuse(
+    project: string,
+    left: readonly LeftMark[],
+    places: readonly DataPlace[],
+    signal: AbortSignal,
+  ): Promise<void> {
+    for (const mark of left) {
+      const all = Object.entries(mark.places)
+      const rest = all.filter(([, old]) => !places.some((place) => holds(place, old) || holds(old, place)))
+      if (rest.length === 0) await this.erase(project, `left-${mark.id}`, signal)
+      else if (rest.length < all.length)
+        await this.write(project, `left-${mark.id}`, { ...mark, places: Object.fromEntries(rest) }, signal)
+    }
+  }
+
+  /** For messages. */
+  pathOf(project: string, name: MarkName): string {
+    return posix.join(this.#folderOf(project), fileOf(name))
+  }
+
+  #folderOf(project: string): string {
+    if (!/^\w[\w-]*$/.test(project)) throw new Error('that is no name of a project')
+    return posix.join(this.#dataDir(), FOLDER, project)
+  }
+}
+
+/** The mark which says that the data at a place, or some of them, are outdated. */
+export function leftMarkOf(left: readonly LeftMark[], place: DataPlace): LeftMark | undefined {
+  return left.find(({ places }) =>
+    Object.values(places).some((old) => holds(old, place) || holds(place, old)),
+  )
+}
+
+function fileOf(name: MarkName): string {
+  return `${name.replace(/[^\w-]/g, '')}.json`
+}

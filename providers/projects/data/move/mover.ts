@@ -1,0 +1,185 @@
+import { messageOf } from '../../../../runtime/errors.ts'
+import { Loop } from '../../../../runtime/loop.ts'
+import { shorten } from '../../../../runtime/text.ts'
+import { pause } from '../../../../runtime/wait.ts'
+import type { Move, Project } from '../../project.ts'
+import type { ProjectStore } from '../../store.ts'
+import type { DataHost } from '../data-host.ts'
+import { settle } from '../settle.ts'
+import { MoveTarget, type Progress, type TargetCollaborators } from './target.ts'
+import { isLasting } from './wire.ts'
+
+interface MoverCollaborators extends Pick<TargetCollaborators, 'connect'> {
+  readonly store: Pick<ProjectStore, 'projects' | 'moves' | 'refresh' | 'onChange'>
+}
+
+/** In milliseconds. */
+interface MoverTimes {
+  readonly retryMs: number
+  /** For how long after its first failure a step is tried again. The project is stopped while it is copied. */
+  readonly patienceMs: Readonly<Record<'preparing' | 'copying', number>>
+}
+
+/** What this host does for one project. It ends when the record asks for something else. */
+interface Task {
+  readonly purpose: string
+  readonly abort: AbortController
+  readonly ended: Promise<void>
+}
+
+const TIMES: MoverTimes = { retryMs: 1_000, patienceMs: { preparing: 20_000, copying: 120_000 } }
+const ATTEMPTS_MIN = 4
+const CALL_MS = 10_000
+const PROGRESS_MS = 3_000
+const SETTLE_RETRY_MS = 10_000
+
+/** Follows the moves of all projects: it fetches the data of those that come here, and tidies up after those that have ended. */
+export class Mover {
+  readonly #host: DataHost
+  readonly #with: MoverCollaborators
+  readonly #times: MoverTimes
+  readonly #tasks = new Map<string, Task>()
+  readonly #loop: Loop
+
+  constructor(host: DataHost, collaborators: MoverCollaborators, times = TIMES) {
+    this.#host = host
+    this.#with = collaborators
+    this.#times = times
+    this.#loop = new Loop(
+      { retryMs: times.retryMs },
+      {
+        step: () => this.#follow(),
+        failed: (err) => host.log.warn({ err }, 'moves of data cannot be followed'),
+        watch: (wake) => [collaborators.store.onChange(wake)],
+      },
+    )
+  }
+
+  async start(): Promise<void> {
+    this.#loop.start()
+  }
+
+  async stop(): Promise<void> {
+    await this.#loop.stop()
+    const tasks = [...this.#tasks.values()]
+    this.#tasks.clear()
+    for (const { abort } of tasks) abort.abort()
+    await Promise.all(tasks.map(({ ended }) => ended))
+  }
+
+  #follow(): number {
+    const projects = this.#with.store.projects.values
+    for (const name of new Set([...projects.keys(), ...this.#tasks.keys()])) {
+      const project = projects.get(name)
+      const purpose = project === undefined ? '' : this.#purposeOf(project)
+      const before = this.#tasks.get(name)
+      if (purpose === (before?.purpose ?? '')) continue
+      before?.abort.abort()
+      const abort = new AbortController()
+      const ended: Promise<void> = Promise.resolve(before?.ended).then(async () => {
+        if (project !== undefined && purpose !== '') await this.#work(project, abort.signal)
+        else if (this.#tasks.get(name)?.ended === ended) this.#tasks.delete(name)
+      })
+      this.#tasks.set(name, { purpose, abort, ended })
+    }
+    return Infinity
+  }
+
+  /** Changes whenever there is something new to do; "" for a project whose data have never changed their host. */
+  #purposeOf(project: Project): string {
+    const { move, outcomes, homes } = project
+    if (move !== null && this.#stepOf(move) !== null) return `${move.step} ${move.id}`
+    const ended = outcomes.flatMap(({ of }) => (typeof of === 'string' ? [of] : []))
+    const starting = move?.step === 'starting' ? [`starting ${move.id}`] : []
+    return [...ended, ...starting, ...homes.flatMap(({ acceptedAt }) => acceptedAt ?? [])].join()
+  }
+
+  #stepOf({ to, step }: Move): keyof MoverTimes['patienceMs'] | null {
+    return to === this.#host.node && (step === 'preparing' || step === 'copying') ? step : null
+  }
+
+  /** Never rejects. */
+  async #work(project: Project, signal: AbortSignal): Promise<void> {
+    const host = this.#host
+    const { name, move } = project
+    const step = move && this.#stepOf(move)
+    while (!signal.aborted) {
+      try {
+        if (move && step) await this.#takeStep(project, move, step, signal)
+        else await host.marks.alone(name, () => settle(host, project, signal))
+        return
+      } catch (err) {
+        if (!signal.aborted) host.log.warn({ err, project: name }, `a move of "${name}" has to wait`)
+        await pause(step ? this.#times.retryMs : SETTLE_RETRY_MS, signal)
+      }
+    }
+  }
+
+  async #takeStep(
+    project: Project,
+    move: Move,
+    step: 'preparing' | 'copying',
+    signal: AbortSignal,
+  ): Promise<void> {
+    const { store } = this.#with
+    const call = () => ({ signal: AbortSignal.any([signal, AbortSignal.timeout(CALL_MS)]) })
+    // After a start this node replays old records.
+    await store.refresh(call())
+    const isCurrent = () => {
+      const now = store.projects.values.get(project.name)?.move
+      return now?.id === move.id && now.step === step
+    }
+    const isAnswered = (report = store.moves.values.get(project.name)) =>
+      report?.id === move.id && ['failed', step === 'preparing' ? 'checked' : 'equal'].includes(report.state)
+    if (!isCurrent() || isAnswered()) return
+    // By compare-and-set, so that a late write of progress never replaces the answer.
+    const write = (progress: Progress) =>
+      store.moves
+        .at(project.name)
+        .update(
+          ({ value }) =>
+            !isCurrent() || (value && isAnswered(value)) ? undefined : { id: move.id, ...progress },
+          call(),
+        )
+    let told = { state: '', atMs: 0 }
+    const tell = (progress: Progress) => {
+      if (progress.state === told.state && performance.now() - told.atMs < PROGRESS_MS) return
+      told = { state: progress.state, atMs: performance.now() }
+      write(progress).catch(() => {})
+    }
+    const answer = await this.#attempts(project, move, step, tell, signal)
+    while (!signal.aborted && !(await write(answer).catch(() => false)))
+      await pause(this.#times.retryMs, signal)
+  }
+
+  async #attempts(
+    project: Project,
+    move: Move,
+    step: 'preparing' | 'copying',
+    tell: (progress: Progress) => void,
+    signal: AbortSignal,
+  ): Promise<Progress> {
+    let failedAtMs: number | undefined
+    for (let attempt = 1; ; attempt++) {
+      const target = new MoveTarget(this.#host, { connect: this.#with.connect, tell }, project, move, signal)
+      try {
+        return await (step === 'preparing' ? target.check() : target.copy())
+      } catch (err) {
+        signal.throwIfAborted()
+        const text = shorten(messageOf(err), 1_000)
+        failedAtMs ??= performance.now()
+        const isLate =
+          attempt >= ATTEMPTS_MIN && performance.now() - failedAtMs > this.#times.patienceMs[step]
+        if (isLasting(err) || isLate) return { state: 'failed', text, bytes: 0, places: {} }
+        if (attempt <= ATTEMPTS_MIN)
+          this.#host.log.warn(
+            { err, project: project.name },
+            `a step of the move of "${project.name}" starts over`,
+          )
+        if (step === 'copying')
+          tell({ state: 'copying', text: `starting over: ${text}`, bytes: 0, places: {} })
+        await pause(this.#times.retryMs, signal)
+      }
+    }
+  }
+}

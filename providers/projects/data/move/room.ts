@@ -1,0 +1,44 @@
+import type { DataPlace } from '../../project.ts'
+import type { DataHost } from '../data-host.ts'
+import { roomAt } from '../file-systems.ts'
+import { placeText } from '../places.ts'
+import { refusal } from './source.ts'
+
+/** What a move leaves free. The log of Raft may lie on the same disk. */
+const RESERVE_BYTES = 128 * 2 ** 20
+
+/**
+ * Checks the file systems that the agent may see; it trusts the others.
+ * @throws ProjectError `PRJ_REFUSED` unless each has room for its share of `needs`; DockerError
+ */
+export async function demandRoom(
+  { storage, node }: DataHost,
+  needs: readonly { readonly place: DataPlace; readonly bytes: number }[],
+  signal: AbortSignal,
+): Promise<void> {
+  const { DockerRootDir } = await storage.call(signal, (docker, abortSignal) =>
+    (docker as unknown as InfoClient).info({ abortSignal }),
+  )
+  const needed = new Map<number, number>()
+  for (const { place, bytes } of needs) {
+    const room = await roomAt('path' in place ? place.path : DockerRootDir)
+    if (room === null) continue
+    const sum = (needed.get(room.device) ?? RESERVE_BYTES) + bytes
+    needed.set(room.device, sum)
+    if (sum > room.bytes)
+      throw refusal(
+        `${node} has ${sizeText(room.bytes)} free for ${placeText(place)}, and needs at least ${sizeText(sum)}. Make room there`,
+      )
+  }
+}
+
+/** The types of dockerode lack the options of this call. */
+interface InfoClient {
+  info(options: { readonly abortSignal: AbortSignal }): Promise<{ readonly DockerRootDir: string }>
+}
+
+/** Such as `1.2 GB`. */
+export function sizeText(bytes: number): string {
+  if (bytes >= 1e9) return `${(bytes / 1e9).toFixed(1)} GB`
+  return bytes >= 1e6 ? `${Math.round(bytes / 1e6)} MB` : `${Math.ceil(bytes / 1e3)} kB`
+}

@@ -1,0 +1,205 @@
+import type { Socket } from 'node:net'
+import { posix } from 'node:path'
+import { fieldsOf } from '../../../../runtime/json.ts'
+import { pathBelow } from '../../compose/mounts.ts'
+import { ProjectError } from '../../errors.ts'
+import { type DataPlace, LABELS, type Move, type Project } from '../../project.ts'
+import type { ProjectStore } from '../../store.ts'
+import { itemText } from '../changes.ts'
+import type { DataHost } from '../data-host.ts'
+import { syncDisks } from '../file-systems.ts'
+import { itemsOf } from '../items.ts'
+import { COMPOSE_LABELS, holds, placeText, splitKey } from '../places.ts'
+import { demandCurrent, demandMounted, demandPresent } from '../presence.ts'
+import { homeOf, settle } from '../settle.ts'
+import { TOP, unlessStatus } from '../storage.ts'
+import { digestOf } from '../tar.ts'
+import { FRAMES, type Part, type Request, type Results, Wire } from './wire.ts'
+
+interface SourceCollaborators {
+  readonly store: Pick<ProjectStore, 'projects' | 'refresh'>
+  /** The name of a member; null if it is none. */
+  readonly nameOf: (peer: string) => string | null
+}
+
+const READ_MS = 10_000
+/** Counting means reading everything, so large data are counted only in part. */
+const MEASURE_MS = 15_000
+const SIGN_OF_LIFE_MS = 5_000
+
+/** The host that a project leaves. It gives its data only for a move that the replicated state names, and only to its target. */
+export class MoveSource {
+  readonly #host: DataHost
+  readonly #with: SourceCollaborators
+
+  constructor(host: DataHost, collaborators: SourceCollaborators) {
+    this.#host = host
+    this.#with = collaborators
+  }
+
+  /** Answers the one request of a socket. Never rejects. */
+  async serve(from: string, socket: Socket): Promise<void> {
+    const wire = new Wire(socket)
+    const closed = new AbortController()
+    socket.once('close', () => closed.abort())
+    let timer: NodeJS.Timeout | undefined
+    try {
+      const request = fieldsOf(await wire.readJson()) as unknown as Request
+      // Each step of the other requests has a limit of its own.
+      if (request.kind !== 'send')
+        timer = setInterval(() => wire.write(FRAMES.data, Buffer.alloc(0)).catch(() => {}), SIGN_OF_LIFE_MS)
+      await wire.writeJson(FRAMES.result, await this.#answer(from, request, wire, closed.signal))
+    } catch (error) {
+      await wire.writeError(error).catch(() => {})
+    } finally {
+      clearInterval(timer)
+      socket.end()
+    }
+  }
+
+  async #answer(
+    from: string,
+    request: Request,
+    wire: Wire,
+    signal: AbortSignal,
+  ): Promise<Results[keyof Results]> {
+    const { storage, marks } = this.#host
+    await this.#with.store.refresh({ signal: AbortSignal.any([signal, AbortSignal.timeout(READ_MS)]) })
+    const { project, move } = this.#moveOf(from, request)
+    const parts = await this.#partsOf(project, move, signal)
+    await this.#demandRest(project.name, parts, request.kind === 'measure', signal)
+    if (request.kind === 'measure') return this.#measured(parts, signal)
+    if (request.kind === 'list') return parts
+    if (request.kind === 'leave') {
+      const places = Object.fromEntries(parts.map(({ key, place }) => [key, place]))
+      const mark = { id: move.id, at: new Date().toISOString(), to: move.to, places, isFinal: false }
+      await marks.alone(project.name, async () => {
+        // Once the move has been given up, the project may run here again, and nothing would lift the mark.
+        this.#moveOf(from, request)
+        await marks.write(project.name, `left-${move.id}`, mark, signal)
+      })
+      await syncDisks(signal)
+      return null
+    }
+    const part = parts.find(({ key }) => key === request.key)
+    if (part === undefined) throw refusal('the move has no such data')
+    if (request.kind === 'digest') return storage.read(part.place, topOf(part), signal, digestOf)
+    return storage.read(part.place, topOf(part), signal, async (tar) => {
+      for await (const chunk of tar) await wire.write(FRAMES.data, chunk)
+      return null
+    })
+  }
+
+  #moveOf(from: string, { project: name, id, kind }: Request): { project: Project; move: Move } {
+    const project = this.#with.store.projects.values.get(name)
+    const move = project?.move
+    const steps = kind === 'measure' ? ['preparing', 'stopping', 'copying'] : ['copying']
+    const isOurs = move?.id === id && move?.from === this.#host.node && move.to === this.#with.nameOf(from)
+    if (!project || !move || !isOurs || !steps.includes(move.step))
+      throw refusal(`${this.#host.node} knows of no such move`)
+    return { project, move }
+  }
+
+  /** The local data, which must all be here. Those that the version no longer uses go along, since a rollback may want them. */
+  async #partsOf(project: Project, move: Move, signal: AbortSignal): Promise<readonly Part[]> {
+    const host = this.#host
+    const { name } = project
+    const all = await host.marks.alone(name, () => settle(host, project, signal))
+    const marks = { ...all, left: all.left.filter(({ id, isFinal }) => isFinal || id !== move.id) }
+    const version =
+      project.versions.find(({ number }) => number === project.current) ?? project.versions.at(-1)
+    // Without its images, every anonymous volume may be in use.
+    const exact = version && (await itemsOf(host.storage, version, signal).catch(unlessStatus(404)))
+    const items = exact ?? version?.shape.data ?? []
+    const local = items.filter(({ scope }) => scope === 'local')
+    const ofDriver = local.find(({ volume }) => volume?.hasDriver)
+    if (ofDriver !== undefined)
+      throw refusal(
+        `${itemText(ofDriver.key)} has a driver or driver_opts, so it cannot be copied. If all hosts reach its data, list it in x-constellation.shared`,
+      )
+    // The record learns of a new place a moment after this host has made it.
+    const recent = Object.entries(marks.used?.places ?? {}).filter(([key]) =>
+      local.some((item) => item.key === key),
+    )
+    const parts: Part[] = []
+    for (const [key, place] of new Map([
+      ...recent,
+      ...Object.entries(homeOf(project, host.node)?.places ?? {}),
+    ])) {
+      const item = items.find((each) => each.key === key)
+      if (item !== undefined && item.scope !== 'local') continue
+      const isUsed = item !== undefined || (!exact && key.startsWith('anonymous:'))
+      if (!isUsed && (key.startsWith('path:') || !(await host.storage.has(place, signal)))) continue
+      demandCurrent(host, name, place, marks)
+      if ('path' in place) await demandMounted(host, name, place.path, marks)
+      await demandPresent(host, project, { key, scope: 'local' }, place, marks, signal)
+      const isFile = 'path' in place && (await host.storage.look(place.path, signal)) === 'file'
+      parts.push({ key, place, isFile, bytes: 0, within: null })
+    }
+    return parts.map((part) => ({ ...part, within: outerOf(part, parts) }))
+  }
+
+  /** Nothing may write to the data. Before the project has stopped, only the containers of others count. */
+  async #demandRest(
+    name: string,
+    parts: readonly Part[],
+    mayRun: boolean,
+    signal: AbortSignal,
+  ): Promise<void> {
+    const { storage, node } = this.#host
+    const running = await storage.call(signal, (docker, abortSignal) =>
+      docker.listContainers({ abortSignal }),
+    )
+    for (const { Names, Labels, Mounts } of running) {
+      const container = `the container ${JSON.stringify(Names[0]?.slice(1))} on ${node}`
+      if (Labels[LABELS.project] === name || Labels[COMPOSE_LABELS.project] === name) {
+        if (mayRun) continue
+        throw new ProjectError('PRJ_FAILED', `${container} still runs`)
+      }
+      const written = Mounts.filter(({ RW }) => RW).map(
+        ({ Type, Name = '', Source }): DataPlace => (Type === 'volume' ? { volume: Name } : { path: Source }),
+      )
+      const part = parts.find(({ place }) => written.some((each) => holds(place, each)))
+      if (part !== undefined)
+        throw refusal(`${container} can write to ${placeText(part.place)}. Stop it first`)
+    }
+  }
+
+  async #measured(parts: readonly Part[], signal: AbortSignal): Promise<readonly Part[]> {
+    const until = performance.now() + MEASURE_MS
+    const count = async (tar: AsyncIterable<Buffer>): Promise<number> => {
+      let bytes = 0
+      for await (const chunk of tar) {
+        bytes += chunk.length
+        if (performance.now() > until) break
+      }
+      return bytes
+    }
+    const measured: Part[] = []
+    for (const part of parts) {
+      const bytes = part.within ? 0 : await this.#host.storage.read(part.place, TOP, signal, count)
+      measured.push({ ...part, bytes })
+    }
+    return measured
+  }
+}
+
+/** The name of the top entry in the tar of a part. A file is unpacked beside others, so it needs its own. */
+export function topOf({ key, isFile }: Part): string {
+  return isFile ? posix.basename(splitKey(key).rest) : TOP
+}
+
+/** The outermost other part of the same kind that holds this one. */
+function outerOf({ key, place }: Part, parts: readonly Part[]): Part['within'] {
+  const ways = parts.flatMap((outer) => {
+    const isAlike = splitKey(outer.key).kind === splitKey(key).kind
+    const subpath =
+      isAlike && 'path' in place && 'path' in outer.place && pathBelow(outer.place.path, place.path)
+    return subpath ? [{ key: outer.key, subpath }] : []
+  })
+  return ways.toSorted((a, b) => b.subpath.length - a.subpath.length)[0] ?? null
+}
+
+export function refusal(message: string): ProjectError {
+  return new ProjectError('PRJ_REFUSED', message)
+}

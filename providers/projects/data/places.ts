@@ -1,0 +1,113 @@
+import { createHash } from 'node:crypto'
+import { posix } from 'node:path'
+import { shellQuote } from '../../../runtime/shell-quote.ts'
+import { abridged } from '../../../runtime/text.ts'
+import { pathBelow } from '../compose/mounts.ts'
+import type { DataPlace } from '../project.ts'
+import type { DataItem } from '../version.ts'
+
+/** By the key of the data item. */
+export type Places = Readonly<Record<string, DataPlace>>
+
+export const COMPOSE_LABELS = {
+  project: 'com.docker.compose.project',
+  service: 'com.docker.compose.service',
+  volume: 'com.docker.compose.volume',
+  oneOff: 'com.docker.compose.oneoff',
+} as const
+
+/** The parts of the key of a data item. */
+export function splitKey(key: string): { readonly kind: string; readonly rest: string } {
+  const colon = key.indexOf(':')
+  return { kind: key.slice(0, colon), rest: key.slice(colon + 1) }
+}
+
+/**
+ * Where an item lies unless something else is known. Without a `suffix` a named volume is the one that plain Compose would use.
+ * With one the place has never been used, except for an absolute path, which is always itself.
+ */
+export function usualPlace(
+  project: string,
+  item: Pick<DataItem, 'key' | 'volume'>,
+  dataDir: string,
+  suffix: string | null = null,
+): DataPlace {
+  const { kind, rest } = splitKey(item.key)
+  const word = suffix?.replace(/[^\w-]/g, '') ?? null
+  if (kind === 'path') return { path: rest }
+  if (kind === 'folder') {
+    const below = rest.split('/').map((part) => (part === '..' ? '_parent' : part))
+    return { path: posix.join(dataDir, word === null ? project : `${project}.${word}`, ...below) }
+  }
+  if (word === null && item.volume?.name) return { volume: item.volume.name }
+  // Several targets may give the same readable part.
+  const name = kind === 'volume' ? rest : `${rest.replace(/[^\w.]+/g, '-').slice(0, 80)}-${shortHash(rest)}`
+  return { volume: [project, name, ...(word === null ? [] : [word])].join('_') }
+}
+
+/** The labels of a volume that we make. With them plain Compose takes it for its own, too. */
+export function volumeLabels(project: string, key: string): Record<string, string> {
+  const { kind, rest } = splitKey(key)
+  return {
+    [COMPOSE_LABELS.project]: project,
+    ...(kind === 'volume' ? { [COMPOSE_LABELS.volume]: rest } : {}),
+  }
+}
+
+/**
+ * Where a folder of the project lies, if it is within or around others whose places are known: a version that binds `./data/db`
+ * goes on with what another one has written to `./data`. Null if it is neither; `scattered` if those within it lie apart.
+ */
+export function nestedPlace(key: string, known: Places): DataPlace | 'scattered' | null {
+  const own = splitKey(key)
+  const implied = new Set<string | null>()
+  for (const [each, place] of Object.entries(known)) {
+    const { kind, rest } = splitKey(each)
+    if (own.kind !== 'folder' || kind !== 'folder' || !('path' in place)) continue
+    const inward = pathBelow(rest, own.rest)
+    if (inward !== null) return { path: posix.join(place.path, inward) }
+    const outward = pathBelow(own.rest, rest)
+    if (outward !== null) implied.add(withoutEnd(place.path, outward))
+  }
+  const [path, other] = implied
+  if (path === undefined) return null
+  return path === null || other !== undefined ? 'scattered' : { path }
+}
+
+/** The folder in which `subpath` leads to `path`; null if there is none. */
+export function withoutEnd(path: string, subpath: string): string | null {
+  if (subpath === '') return path
+  return path.endsWith(`/${subpath}`) ? path.slice(0, -subpath.length - 1) || '/' : null
+}
+
+/** Whether `outer` is the same place as `inner`, or a folder above it. */
+export function holds(outer: DataPlace, inner: DataPlace): boolean {
+  if ('volume' in outer) return 'volume' in inner && inner.volume === outer.volume
+  return 'path' in inner && pathBelow(outer.path, inner.path) !== null
+}
+
+/** Such as `the volume "shop_db"`. */
+export function placeText(place: DataPlace): string {
+  return 'volume' in place ? `the volume ${JSON.stringify(place.volume)}` : JSON.stringify(place.path)
+}
+
+/** Says where the data lie that a move has left on a host, and how to delete them. */
+export function leftBehindText(node: string, places: Places): string {
+  const all = Object.values(places)
+  const volumes = all.flatMap((place) => ('volume' in place ? [shellQuote(place.volume)] : []))
+  const paths = all.flatMap((place) => ('path' in place ? [shellQuote(place.path)] : []))
+  const commands = [
+    ...(volumes.length > 0 ? [`docker volume rm ${volumes.join(' ')}`] : []),
+    ...(paths.length > 0 ? [`sudo rm -r ${paths.join(' ')}`] : []),
+  ]
+  if (commands.length === 0) return `${node} had no data`
+  // A command that is cut short could delete a folder further up.
+  if (commands.join().length > 2_000)
+    return `the old data stay on ${node}: ${abridged(all.map(placeText), 5)}`
+  return `the old data stay on ${node}; once nothing needs them, delete them there with: ${commands.join('; ')}`
+}
+
+/** Six hexadecimal digits. */
+export function shortHash(text: string): string {
+  return createHash('sha256').update(text).digest('hex').slice(0, 6)
+}

@@ -1,0 +1,260 @@
+import { randomBytes } from 'node:crypto'
+import type { IncomingMessage } from 'node:http'
+import { posix } from 'node:path'
+import { Readable } from 'node:stream'
+import { text } from 'node:stream/consumers'
+import type Docker from 'dockerode'
+import { DockerRefusal } from '../../../discovery/health/probes/docker-refusal.ts'
+import { messageOf } from '../../../runtime/errors.ts'
+import type { DockerEngine } from '../../docker/docker-engine.ts'
+import { DockerError } from '../../docker/errors.ts'
+import { ProjectError } from '../errors.ts'
+import type { DataPlace } from '../project.ts'
+import { EMPTY_TAR, entriesOf, isLostAndFound, TYPES, tarOf } from './tar.ts'
+
+/** What lies at a path of the host. */
+export type Found = 'missing' | 'empty' | 'filled' | 'file'
+
+/** How long a transfer may stand still. */
+export const STALL_MS = 60_000
+/** The name of the top entry in what `read` gives and `write` takes, unless it is a single file. */
+export const TOP = 'data'
+
+const IMAGE = { repo: 'localhost/constellation-empty', tag: '1' }
+/** Its value is the name of the node. */
+const LABEL = 'constellation.data-access'
+const CALL_MS = 60_000
+const DELETE_MS = 30 * 60_000
+
+/**
+ * The volumes and folders of this host. The agent may not open them, but the engine's archive API reads and writes whatever is
+ * mounted into a container, even into one of an empty image that never starts. All methods throw DockerError.
+ */
+export class Storage {
+  readonly #engine: Pick<DockerEngine, 'use'>
+  readonly #node: string
+  /** The names of the containers that are in use. */
+  readonly #inUse = new Set<string>()
+  #mayHaveLeftovers = true
+
+  constructor(engine: Pick<DockerEngine, 'use'>, node: string) {
+    this.#engine = engine
+    this.#node = node
+  }
+
+  /** Any call of the engine. It may be slow, since data are being written. */
+  call<T>(signal: AbortSignal, call: (docker: Docker, abortSignal: AbortSignal) => Promise<T>): Promise<T> {
+    return this.#engine.use(signal, call, CALL_MS)
+  }
+
+  /** Null if there is none. */
+  volume(name: string, signal: AbortSignal): Promise<Docker.VolumeInspectInfo | null> {
+    return this.call(signal, (docker, abortSignal) =>
+      docker.getVolume(encodeURIComponent(name)).inspect({ abortSignal }),
+    ).catch(unlessStatus(404))
+  }
+
+  async has(place: DataPlace, signal: AbortSignal): Promise<boolean> {
+    if ('volume' in place) return (await this.volume(place.volume, signal)) !== null
+    return (await this.look(place.path, signal)) !== 'missing'
+  }
+
+  async look(path: string, signal: AbortSignal): Promise<Found> {
+    return this.read({ path }, TOP, signal, async (tar): Promise<Found> => {
+      let found: Found = 'file'
+      for await (const entry of entriesOf(tar)) {
+        if (entry.name !== TOP && !isLostAndFound(entry)) return 'filled'
+        if (entry.type !== TYPES.folder) return 'file'
+        found = 'empty'
+      }
+      return found
+    }).catch((error) => (isMissingPath(error) ? 'missing' : Promise.reject(error)))
+  }
+
+  /** Makes a volume with these labels, or a folder with those above it. What exists stays as it is. */
+  async create(place: DataPlace, labels: Record<string, string>, signal: AbortSignal): Promise<void> {
+    if ('volume' in place) {
+      const volume = { Name: place.volume, Labels: labels }
+      await this.call(signal, (docker, abortSignal) => docker.createVolume({ ...volume, abortSignal }))
+      return
+    }
+    // Only this older form of a mount makes its source, and only once something mounts it.
+    await this.#mounting({ Binds: [`${place.path}:/${TOP}`] }, signal, (id) =>
+      this.call(signal, async (docker, abortSignal) => {
+        const answer = await docker.getContainer(id).infoArchive({ path: `/${TOP}`, abortSignal })
+        ;(answer as IncomingMessage).resume()
+      }),
+    )
+  }
+
+  /** Gives `use` a place as a tar whose top entry is called `top`. A missing volume would be created, so ask `has` first. */
+  read<T>(
+    place: DataPlace,
+    top: string,
+    signal: AbortSignal,
+    use: (tar: AsyncIterable<Buffer>) => Promise<T>,
+  ): Promise<T> {
+    const path = `/in/${top}`
+    return this.#mounting(mountOf(place, path, true), signal, (id) =>
+      this.#transfer(signal, async (watched, until) => {
+        const ask = (docker: Docker, abortSignal: AbortSignal) =>
+          docker.getContainer(id).getArchive({ path, abortSignal })
+        return use(watched((await this.#engine.use(until, ask, Infinity)) as IncomingMessage))
+      }),
+    )
+  }
+
+  /** Unpacks what `read` has given for a folder over a place that exists. The place gets the owner and the mode of the top entry. */
+  write(place: DataPlace, tar: AsyncIterable<Buffer>, signal: AbortSignal): Promise<void> {
+    return this.#unpack(mountOf(place, `/in/${TOP}`, false), tar, signal, STALL_MS)
+  }
+
+  /** Unpacks a tar into a folder that exists. An entry replaces what has its name, unless both are folders. */
+  writeInto(folder: string, tar: AsyncIterable<Buffer> | Buffer, signal: AbortSignal): Promise<void> {
+    return this.#unpack(mountOf({ path: folder }, '/in', false), tar, signal, STALL_MS)
+  }
+
+  /** Deletes a volume. False if a container uses it. */
+  async deleteVolume(name: string, signal: AbortSignal): Promise<boolean> {
+    await this.#sweep(signal)
+    const remove = (docker: Docker, abortSignal: AbortSignal) =>
+      docker.getVolume(encodeURIComponent(name)).remove({ abortSignal })
+    const done = this.#engine.use(signal, remove, DELETE_MS).catch(unlessStatus(404))
+    return (await done.then(() => true, unlessStatus(409))) !== null
+  }
+
+  /** Deletes a file, or a folder with all in it. No link on the way from `root` to it leads out of `root`. */
+  async deletePath(root: string, relative: string, signal: AbortSignal): Promise<void> {
+    const path = posix.join(root, relative)
+    if ((await this.look(path, signal)) === 'missing') return
+    const put = (tar: Buffer) => this.#unpack(mountOf({ path: root }, '/in', false), tar, signal, DELETE_MS)
+    // The API has no call that deletes. But it clears the way for an entry first, also for a link that it then cannot make.
+    await put(tarOf(relative, Buffer.alloc(0)))
+    await put(tarOf(relative, { linkTo: `.${randomBytes(8).toString('hex')}` })).catch((error) => {
+      if (!(error instanceof DockerError && error.code === 'DKR_REFUSED')) throw error
+    })
+  }
+
+  #unpack(
+    mounts: Docker.HostConfig,
+    tar: AsyncIterable<Buffer> | Buffer,
+    signal: AbortSignal,
+    stallMs: number,
+  ): Promise<void> {
+    const put = (id: string) => async (watched: Watch, until: AbortSignal) => {
+      const body = Buffer.isBuffer(tar) ? tar : Readable.from(watched(tar), { objectMode: false })
+      const send = (docker: Docker, abortSignal: AbortSignal) =>
+        docker.getContainer(id).putArchive(body, { path: '/in', abortSignal })
+      await this.#engine.use(until, send, Infinity).catch((error) => {
+        // The engine is not to blame for a stream that broke on its way here.
+        throw (body instanceof Readable && body.errored) || error
+      })
+    }
+    return this.#mounting(mounts, signal, (id) => this.#transfer(signal, put(id), stallMs))
+  }
+
+  /** The signal of `work` aborts when no chunk has passed `watched` for `stallMs`, and when the work has ended. */
+  async #transfer<T>(
+    signal: AbortSignal,
+    work: (watched: Watch, until: AbortSignal) => Promise<T>,
+    stallMs = STALL_MS,
+  ): Promise<T> {
+    const end = new AbortController()
+    const stalled = () => new ProjectError('PRJ_FAILED', `no byte has moved for ${stallMs / 1000} s`)
+    const timer = setTimeout(() => end.abort(stalled()), stallMs)
+    async function* watched(stream: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
+      for await (const chunk of stream) {
+        timer.refresh()
+        yield chunk
+      }
+    }
+    try {
+      return await work(watched, AbortSignal.any([signal, end.signal]))
+    } catch (error) {
+      end.signal.throwIfAborted()
+      throw error
+    } finally {
+      clearTimeout(timer)
+      end.abort()
+    }
+  }
+
+  async #mounting<T>(
+    mounts: Docker.HostConfig,
+    signal: AbortSignal,
+    use: (id: string) => Promise<T>,
+  ): Promise<T> {
+    await this.#sweep(signal)
+    const name = `constellation-data-${randomBytes(6).toString('hex')}`
+    const options = {
+      name,
+      Image: `${IMAGE.repo}:${IMAGE.tag}`,
+      Cmd: ['/never-started'],
+      Labels: { [LABEL]: this.#node },
+      HostConfig: { ...mounts, NetworkMode: 'none' },
+    }
+    const create = () =>
+      this.call(signal, (docker, abortSignal) => docker.createContainer({ ...options, abortSignal }))
+    this.#inUse.add(name)
+    try {
+      if ((await create().catch(unlessStatus(404))) === null) {
+        await this.call(signal, async (docker, abortSignal) =>
+          text(await docker.importImage(Readable.from([EMPTY_TAR]), { ...IMAGE, abortSignal })),
+        )
+        await create()
+      }
+      return await use(name)
+    } finally {
+      // Also after an abort: the container would keep its volume from being deleted.
+      await this.#remove(name, AbortSignal.timeout(signal.aborted ? 2_000 : CALL_MS)).catch(() => {
+        this.#mayHaveLeftovers = true
+      })
+      this.#inUse.delete(name)
+    }
+  }
+
+  /** Removes the containers of an agent that was killed. The engine first ends what they were writing. */
+  async #sweep(signal: AbortSignal): Promise<void> {
+    if (!this.#mayHaveLeftovers) return
+    const filters = { label: [`${LABEL}=${this.#node}`] }
+    const all = await this.call(signal, (docker, abortSignal) =>
+      docker.listContainers({ all: true, filters, abortSignal }),
+    )
+    for (const { Id, Names } of all)
+      if (!this.#inUse.has(Names[0]?.slice(1) ?? '')) await this.#remove(Id, signal).catch(unlessStatus(409))
+    this.#mayHaveLeftovers = false
+  }
+
+  async #remove(id: string, signal: AbortSignal): Promise<void> {
+    await this.call(signal, (docker, abortSignal) =>
+      docker.getContainer(id).remove({ force: true, abortSignal } as Docker.ContainerRemoveOptions),
+    ).catch(unlessStatus(404))
+  }
+}
+
+type Watch = (stream: AsyncIterable<Buffer>) => AsyncIterable<Buffer>
+
+/** Whether the engine has refused a mount because nothing lies at its source. */
+export function isMissingPath(error: unknown): boolean {
+  return statusOf(error) === 400 && /source path does not exist|not a directory/.test(messageOf(error))
+}
+
+/** For `catch`: null if the engine has answered with this status. */
+export function unlessStatus(status: number): (error: unknown) => null {
+  return (error) => {
+    if (statusOf(error) !== status) throw error
+    return null
+  }
+}
+
+function statusOf(error: unknown): number | null {
+  return error instanceof DockerError && error.cause instanceof DockerRefusal ? error.cause.status : null
+}
+
+function mountOf(place: DataPlace, Target: string, ReadOnly: boolean): Docker.HostConfig {
+  const source =
+    'volume' in place
+      ? { Type: 'volume' as const, Source: place.volume }
+      : { Type: 'bind' as const, Source: place.path }
+  return { Mounts: [{ ...source, Target, ReadOnly }] }
+}

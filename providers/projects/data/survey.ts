@@ -1,0 +1,50 @@
+import type { DataPlace, Home } from '../project.ts'
+import type { Places } from './places.ts'
+
+/** What one host has of a project that has no record. */
+export interface HostSurvey {
+  /** Of local items. */
+  readonly places: Places
+  /** Whether the project has had any of them here. Otherwise the host just has a path or an external volume of that name. */
+  readonly isCertain: boolean
+  /** How many containers plain Compose has of it, and how many of those run. */
+  readonly containers: number
+  readonly running: number
+  readonly unused: readonly DataPlace[]
+  readonly outdated: Places
+  readonly lacking: readonly string[]
+}
+
+/** What the hosts have of a project that has no record. All lists are in the order of the hosts' names. */
+export interface Survey {
+  /** The hosts with data for it. If there are several, the user must choose. */
+  readonly homes: readonly Home[]
+  /** The hosts where plain Compose has containers of it. */
+  readonly plain: readonly { readonly node: string; readonly containers: number; readonly running: number }[]
+  /** Data that it has had, and that the new files do not mount. */
+  readonly unused: readonly { readonly node: string; readonly place: DataPlace }[]
+  /** Data that a move has left behind. They never count, but say that there were newer ones. */
+  readonly outdated: readonly Home[]
+  /** The hosts that lack absolute paths or external volumes, with the keys of those items. */
+  readonly lacking: readonly { readonly node: string; readonly keys: readonly string[] }[]
+  /** The hosts that did not answer, and so may have data. */
+  readonly silent: readonly string[]
+}
+
+/** Puts the answers together. @param answers by the name of the host */
+export function surveyOf(answers: ReadonlyMap<string, HostSurvey>, silent: readonly string[]): Survey {
+  const hosts = [...answers.keys()].sort().map((node) => ({ node, ...(answers.get(node) as HostSurvey) }))
+  const isFilled = (places: Places) => Object.keys(places).length > 0
+  const withData = hosts.filter(({ places }) => isFilled(places))
+  const certain = withData.filter(({ isCertain }) => isCertain)
+  return {
+    homes: (certain.length > 0 ? certain : withData).map(({ node, places }) => ({ node, places })),
+    plain: hosts.flatMap(({ node, containers, running }) =>
+      containers > 0 ? [{ node, containers, running }] : [],
+    ),
+    unused: hosts.flatMap(({ node, unused }) => unused.map((place) => ({ node, place }))),
+    outdated: hosts.flatMap(({ node, outdated }) => (isFilled(outdated) ? [{ node, places: outdated }] : [])),
+    lacking: hosts.flatMap(({ node, lacking }) => (lacking.length > 0 ? [{ node, keys: lacking }] : [])),
+    silent: silent.toSorted(),
+  }
+}

@@ -1,0 +1,131 @@
+import { createHash } from 'node:crypto'
+import { ByteReader } from './byte-reader.ts'
+
+/*
+ * As much of tar as the engine's archive API needs. A comparison must not decode names, which may be no UTF-8, and must not take an
+ * archive that breaks off between two files for a whole one. tar-stream, which dockerode brings, does both.
+ */
+
+/** A file, a folder, a link or a device. Its texts have one character for each byte. */
+export interface TarEntry {
+  /** Without a slash at its end. */
+  readonly name: string
+  /** One of `TYPES`, or another type flag of POSIX. */
+  readonly type: string
+  readonly size: number
+  /** Mode, owner, group, the target of a link, the numbers of a device, and capabilities. */
+  readonly attributes: readonly (string | number)[]
+  /** Read it whole, or not at all. */
+  readonly content: AsyncIterable<Buffer>
+}
+
+export const TYPES = { file: '0', hardLink: '1', folder: '5' } as const
+
+const BLOCK = 512
+const EXTENSION_BYTES_MAX = 1024 * 1024
+const ZEROS = Buffer.alloc(BLOCK)
+export const EMPTY_TAR = Buffer.alloc(2 * BLOCK)
+
+/** The entries of an archive. @throws Error if it lacks its end or is garbled; what the stream throws */
+export async function* entriesOf(stream: AsyncIterable<Buffer>): AsyncGenerator<TarEntry> {
+  const reader = new ByteReader(stream)
+  let extended = new Map<string, string>()
+  for (let block = await reader.read(BLOCK); !block.equals(ZEROS); block = await reader.read(BLOCK)) {
+    const type = textAt(block, 156, 1) || TYPES.file
+    if ('xLK'.includes(type)) {
+      const size = numberAt(block, 124, 12)
+      if (size > EXTENSION_BYTES_MAX) throw new Error('the archive is garbled')
+      const body = (await reader.read(size + paddingOf(size))).subarray(0, size)
+      if (type === 'x') readRecords(body.toString('latin1'), extended)
+      else extended.set(type === 'L' ? 'path' : 'linkpath', textAt(body, 0, size))
+      continue
+    }
+    const number = (key: string, at: number, length: number) =>
+      Number(extended.get(key) ?? numberAt(block, at, length))
+    const prefix = textAt(block, 257, 6) === 'ustar' ? textAt(block, 345, 155) : ''
+    const name = extended.get('path') ?? (prefix && `${prefix}/`) + textAt(block, 0, 100)
+    const size = number('size', 124, 12)
+    const attributes = [
+      ...[numberAt(block, 100, 8) & 0o7777, number('uid', 108, 8), number('gid', 116, 8)],
+      ...[
+        extended.get('linkpath') ?? textAt(block, 157, 100),
+        numberAt(block, 329, 8),
+        numberAt(block, 337, 8),
+      ],
+      extended.get('SCHILY.xattr.security.capability') ?? '',
+    ]
+    const content = reader.pieces(size)
+    yield { name: name.replace(/\/$/, ''), type, size, attributes, content }
+    for await (const _unread of content);
+    await reader.read(paddingOf(size))
+    extended = new Map()
+  }
+}
+
+/** Whether an entry is the folder that `mkfs` leaves at the top of a disk. */
+export function isLostAndFound({ name, type }: TarEntry): boolean {
+  return type === TYPES.folder && /^[^/]+\/lost\+found$/.test(name)
+}
+
+/** SHA-256 of the names, types, attributes and contents in an archive. Times do not count. @throws as `entriesOf` */
+export async function digestOf(stream: AsyncIterable<Buffer>): Promise<string> {
+  const hash = createHash('sha256')
+  for await (const entry of entriesOf(stream)) {
+    if (isLostAndFound(entry)) continue
+    hash.update(JSON.stringify([entry.name, entry.type, entry.size, entry.attributes]))
+    for await (const piece of entry.content) hash.update(piece)
+  }
+  return hash.digest('hex')
+}
+
+/** An archive of one file that belongs to root, or of one hard link. */
+export function tarOf(name: string, body: Buffer | { readonly linkTo: string }): Buffer {
+  const record = ` path=${name}\n`
+  let length = Buffer.byteLength(record)
+  while (length !== Buffer.byteLength(length + record)) length++
+  const entry = Buffer.isBuffer(body)
+    ? blocksOf(TYPES.file, body)
+    : blocksOf(TYPES.hardLink, Buffer.alloc(0), body.linkTo)
+  return Buffer.concat([blocksOf('x', Buffer.from(length + record)), entry, EMPTY_TAR])
+}
+
+function blocksOf(type: string, body: Buffer, linkTo = ''): Buffer {
+  const block = Buffer.alloc(BLOCK)
+  const octal = (value: number, at: number, length: number) =>
+    block.write(value.toString(8).padStart(length - 1, '0'), at)
+  block.write('entry')
+  octal(0o644, 100, 8)
+  octal(body.length, 124, 12)
+  octal(Math.floor(Date.now() / 1000), 136, 12)
+  block.write(`        ${type}${linkTo}`, 148)
+  block.write('ustar\u000000', 257)
+  const checksum = block.reduce((sum, byte) => sum + byte, 0)
+  octal(checksum, 148, 8)
+  return Buffer.concat([block, body, Buffer.alloc(paddingOf(body.length))])
+}
+
+/** Each record is `LENGTH KEY=VALUE\n`, and a value may hold any bytes. */
+function readRecords(text: string, into: Map<string, string>): void {
+  for (let rest = text; rest !== ''; ) {
+    const [start = '', length = '0', key = ''] = /^(\d+) ([^=]+)=/.exec(rest) ?? []
+    if (Number(length) <= start.length) throw new Error('the archive is garbled')
+    into.set(key, rest.slice(start.length, Number(length) - 1))
+    rest = rest.slice(Number(length))
+  }
+}
+
+function textAt(block: Buffer, at: number, length: number): string {
+  const end = block.indexOf(0, at)
+  return block.toString('latin1', at, end < 0 ? at + length : Math.min(end, at + length))
+}
+
+/** Octal, or binary after a first byte of 0x80. */
+function numberAt(block: Buffer, at: number, length: number): number {
+  if (block[at] === 0x80)
+    return block.subarray(at + 1, at + length).reduce((sum, byte) => sum * 256 + byte, 0)
+  return Number.parseInt(textAt(block, at, length), 8) || 0
+}
+
+function paddingOf(size: number): number {
+  return (BLOCK - (size % BLOCK)) % BLOCK
+}
