@@ -1,5 +1,6 @@
 import { ProjectStore } from '../../../providers/projects/store.ts'
 import type { Host } from '../../contract/host.ts'
+import { setUpData } from './data.ts'
 import { setUpImages } from './images.ts'
 import { setUpLogs } from './logs/part.ts'
 import { setUpScheduling } from './scheduling.ts'
@@ -11,5 +12,6 @@ export function setUp(host: Host<ProjectsOptions>): void {
   host.run('the records of projects', store)
   setUpScheduling(host, store)
   setUpImages(host, store)
+  setUpData(host, store)
   setUpLogs(host, store)
 }
