@@ -115,6 +115,7 @@ export const LABELS: Readonly<Record<string, Reader>> = {
   // The agent sets these on the containers of a project.
   project: nonEmpty,
   'project.version': nonEmpty,
+  'project.inputs': nonEmpty,
   ...DNS_LABELS,
   ...ROLE_LABELS,
   ...REACH_LABELS,

@@ -142,4 +142,8 @@ export interface Project {
 export const RUNS_PROJECTS = 'projects'
 
 /** The labels of a project's containers, besides those of Compose. */
-export const LABELS = { project: 'constellation.project', version: 'constellation.project.version' } as const
+export const LABELS = {
+  project: 'constellation.project',
+  version: 'constellation.project.version',
+  inputs: 'constellation.project.inputs',
+} as const

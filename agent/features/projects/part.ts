@@ -3,6 +3,7 @@ import type { Host } from '../../contract/host.ts'
 import { setUpData } from './data.ts'
 import { setUpImages } from './images.ts'
 import { setUpLogs } from './logs/part.ts'
+import { setUpRunning } from './running.ts'
 import { setUpScheduling } from './scheduling.ts'
 import type { ProjectsOptions } from './settings.ts'
 
@@ -11,7 +12,8 @@ export function setUp(host: Host<ProjectsOptions>): void {
   const store = new ProjectStore(host)
   host.run('the records of projects', store)
   setUpScheduling(host, store)
-  setUpImages(host, store)
-  setUpData(host, store)
+  const images = setUpImages(host, store)
+  const data = setUpData(host, store)
+  setUpRunning(host, store, images, data.local)
   setUpLogs(host, store)
 }

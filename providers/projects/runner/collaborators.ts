@@ -1,6 +1,12 @@
+import type { Logger } from 'pino'
+import type { Timers } from '../../../runtime/clock.ts'
+import type { DockerEngine } from '../../docker/docker-engine.ts'
 import type { Share } from '../../docker/shares.ts'
+import type { Fence } from '../../guard/fence.ts'
 import type { DataPlace, Project } from '../project.ts'
+import type { ProjectStore } from '../store.ts'
 import type { DataItem, Login, Version } from '../version.ts'
+import type { Compose } from './compose-program.ts'
 
 /** The images of this host. */
 export interface Images {
@@ -40,4 +46,20 @@ export interface Traffic {
   applied(containers: readonly string[], signal: AbortSignal): Promise<void>
   /** Why the checks of a container keep requests from it, whatever its share; null if they pass, or if it runs and is no service. */
   problemOf(container: string): string | null
+}
+
+/** What all copies of a host work with. */
+export interface RunnerCollaborators {
+  readonly engine: Pick<DockerEngine, 'use' | 'start' | 'stop'>
+  /** Null while this host has none. */
+  readonly compose: () => Compose | null
+  readonly store: Pick<ProjectStore, 'bundle' | 'secretValue'>
+  readonly images: Images
+  readonly data: Data
+  readonly traffic: Traffic
+  readonly fence: Fence
+  /** Whether a copy on another host can take all requests now. */
+  readonly isServedElsewhere: (project: Project) => boolean
+  readonly timers: Timers
+  readonly log: Logger
 }

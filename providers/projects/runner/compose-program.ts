@@ -11,7 +11,7 @@ export interface ComposeProgram {
   readonly program: string
   /** What comes before the flags of Compose. */
   readonly args: readonly string[]
-  /** Such as `2.29.7`. */
+  /** Such as `2.29.7`, or `dev` for some builds. */
   readonly version: string
 }
 
@@ -48,8 +48,8 @@ export async function findCompose(signal: AbortSignal): Promise<ComposeProgram |
     const call = { args: [...args, 'version', '--short'], cwd: '/' }
     const result = await run(program, call, {}, signal).catch(() => null)
     signal.throwIfAborted()
-    const version = /^v?(\d+\.\S+)/.exec(result?.isOk ? result.out : '')?.[1]
-    if (version !== undefined && Number.parseInt(version, 10) >= 2) return { program, args, version }
+    const version = result?.isOk ? result.out.trim().replace(/^v/, '') : ''
+    if (version !== '' && !/^[01]\./.test(version)) return { program, args, version }
   }
   return null
 }

@@ -1,0 +1,149 @@
+import { Readable } from 'node:stream'
+import type Docker from 'dockerode'
+import { DockerRefusal } from '../../../discovery/health/probes/docker-refusal.ts'
+import { compareText } from '../../../runtime/text.ts'
+import { type Container, readContainer } from '../../docker/container.ts'
+import type { DockerEngine } from '../../docker/docker-engine.ts'
+import { type Stamped, stampedLines } from '../../docker/log-frames.ts'
+import { stopMs } from '../../docker/stops.ts'
+import { LABELS } from '../project.ts'
+
+/** A container of a Compose project. */
+export interface ProjectContainer extends Container {
+  readonly service: string
+  /** Null if plain Compose has made it. */
+  readonly inputs: string | null
+  readonly createdAt: string
+  /** It has processes, or the engine is about to give it some. */
+  readonly isUp: boolean
+  readonly isOutOfMemory: boolean
+  /** The paths of the host that it mounts, also those of volumes. */
+  readonly mounts: readonly { readonly source: string; readonly isWritable: boolean }[]
+  /** The ids of the containers whose namespaces it shares. */
+  readonly joins: readonly string[]
+  /** As the engine takes it. */
+  readonly policy: object
+}
+
+/** A network of the engine. */
+export interface Network {
+  readonly name: string
+  /** Compose has made it for this project. */
+  readonly isOwn: boolean
+}
+
+/** The label by which Compose knows the containers and networks of a project. */
+export const COMPOSE_PROJECT = 'com.docker.compose.project'
+const COMPOSE_SERVICE = 'com.docker.compose.service'
+const REMOVAL_MS = 120_000
+const LOG_LINES = 200
+
+/** The containers and networks of one Compose project in the engine. Every method throws DockerError. */
+export class Containers {
+  readonly #project: string
+  readonly #engine: Pick<DockerEngine, 'use' | 'start' | 'stop'>
+
+  constructor(project: string, engine: Pick<DockerEngine, 'use' | 'start' | 'stop'>) {
+    this.#project = project
+    this.#engine = engine
+  }
+
+  /** Oldest first, and without those of `docker compose run`. */
+  async list(signal: AbortSignal): Promise<ProjectContainer[]> {
+    const filters = { label: [`${COMPOSE_PROJECT}=${this.#project}`, 'com.docker.compose.oneoff=False'] }
+    const listed = await this.#engine.use(signal, (client, abortSignal) =>
+      client.listContainers({ all: true, filters, abortSignal }),
+    )
+    const found = await Promise.all(listed.map(({ Id }) => this.inspect(Id, signal)))
+    return found.filter((each) => each !== null).sort((a, b) => compareText(a.createdAt, b.createdAt))
+  }
+
+  /** Null if it is gone. */
+  inspect(id: string, signal: AbortSignal): Promise<ProjectContainer | null> {
+    return this.#engine.use(signal, (client, abortSignal) =>
+      unlessGone(client.getContainer(id).inspect({ abortSignal }).then(read)),
+    )
+  }
+
+  start({ id }: Container, signal: AbortSignal): Promise<void> {
+    return this.#engine.start(id, signal)
+  }
+
+  /** @param graceSeconds null for its own */
+  async stop(container: Container, graceSeconds: number | null, signal: AbortSignal): Promise<void> {
+    await this.#engine.stop(container.id, graceSeconds, signal, stopMs(container)).catch(async (error) => {
+      if ((await this.inspect(container.id, signal))?.isUp) throw error
+    })
+  }
+
+  /** Removes one that is stopped, and leaves all its volumes. */
+  async remove({ id }: Container, signal: AbortSignal): Promise<void> {
+    const call = (client: Docker, abortSignal: AbortSignal) =>
+      unlessGone(client.getContainer(id).remove({ v: false, abortSignal } as object))
+    await this.#engine.use(signal, call, REMOVAL_MS)
+  }
+
+  async rename({ id }: Container, name: string, signal: AbortSignal): Promise<void> {
+    await this.#engine.use(signal, (client, abortSignal) =>
+      client.getContainer(id).rename({ name, abortSignal }),
+    )
+  }
+
+  async setPolicy({ id }: Container, RestartPolicy: object, signal: AbortSignal): Promise<void> {
+    await this.#engine.use(signal, (client, abortSignal) =>
+      client.getContainer(id).update({ RestartPolicy, abortSignal }),
+    )
+  }
+
+  /** The end of what it has printed. */
+  async lastLines({ id }: Container, signal: AbortSignal): Promise<Stamped[]> {
+    const options = { stdout: true, stderr: true, timestamps: true, tail: LOG_LINES, follow: false } as const
+    const body = await this.#engine.use(signal, (client, abortSignal) =>
+      client.getContainer(id).logs({ ...options, abortSignal }),
+    )
+    return Array.fromAsync(stampedLines(Readable.from([Buffer.from(body)])))
+  }
+
+  async networks(signal: AbortSignal): Promise<Network[]> {
+    const all = await this.#engine.use(signal, (client, abortSignal) => client.listNetworks({ abortSignal }))
+    return all.map(({ Name, Labels }) => ({ name: Name, isOwn: Labels?.[COMPOSE_PROJECT] === this.#project }))
+  }
+
+  /** The ids of the running containers in a network, of any project. */
+  async membersOf(network: string, signal: AbortSignal): Promise<string[]> {
+    const listed = await this.#engine.use(signal, (client, abortSignal) =>
+      client.listContainers({ filters: { network: [network] }, abortSignal }),
+    )
+    return listed.map(({ Id }) => Id)
+  }
+
+  async removeNetwork(name: string, signal: AbortSignal): Promise<void> {
+    await this.#engine.use(signal, (client, abortSignal) =>
+      unlessGone(client.getNetwork(encodeURIComponent(name)).remove({ abortSignal })),
+    )
+  }
+}
+
+function read(inspection: Docker.ContainerInspectInfo): ProjectContainer {
+  const container = readContainer(inspection)
+  const { HostConfig, Mounts, Created, State } = inspection
+  const spaces = [HostConfig.NetworkMode, HostConfig.PidMode, HostConfig.IpcMode]
+  return {
+    ...container,
+    service: container.labels[COMPOSE_SERVICE] ?? '',
+    inputs: container.labels[LABELS.inputs] ?? null,
+    createdAt: Created,
+    isUp: ['running', 'paused', 'restarting'].includes(container.state),
+    isOutOfMemory: State.OOMKilled,
+    mounts: (Mounts ?? []).map(({ Source, RW }) => ({ source: Source, isWritable: RW })),
+    joins: spaces.flatMap((mode) => /^container:(.+)/.exec(mode ?? '')?.[1] ?? []),
+    policy: HostConfig.RestartPolicy ?? {},
+  }
+}
+
+function unlessGone<T>(call: Promise<T>): Promise<T | null> {
+  return call.catch((error: unknown) => {
+    if (error instanceof DockerRefusal && error.status === 404) return null
+    throw error
+  })
+}

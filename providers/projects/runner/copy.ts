@@ -1,0 +1,198 @@
+import { backoffMs } from '../../../runtime/backoff.ts'
+import { messageOf } from '../../../runtime/errors.ts'
+import { Loop } from '../../../runtime/loop.ts'
+import { ProjectError } from '../errors.ts'
+import type { Project } from '../project.ts'
+import type { CopyReport } from '../report.ts'
+import type { RunnerCollaborators } from './collaborators.ts'
+import { fencingOf } from './fencing.ts'
+import { type Condition, Keeper } from './keeper.ts'
+import { dropPlain } from './retreat.ts'
+import { isPassing, NoData } from './setbacks.ts'
+import { Site, type SiteOptions } from './site.ts'
+import { perform, taskOf } from './task.ts'
+
+const RETRY = { firstMs: 500, maxMs: 15_000 }
+
+/** The copy of one project on this host: it performs each task that the record gives it, and says how it does. */
+export class Copy {
+  readonly #site: Site
+  readonly #node: string
+  readonly #onChange: () => void
+  readonly #lifetime = new AbortController()
+  readonly #loop: Loop
+  readonly #keeper: Keeper
+  readonly #fencing: Loop
+  #task: string
+  #attempt = new AbortController()
+  /** This run of the agent has compared the containers with the task. */
+  #isChecked = false
+  #failures = 0
+  #doing = 'preparing'
+  /** Why the last attempt has come to nothing, if another follows. */
+  #setback: Condition | null = null
+
+  /** @param onChange hears that `report`, `claims` or `isOver` may have changed */
+  constructor(
+    options: Omit<SiteOptions, 'lifetime'>,
+    collaborators: RunnerCollaborators,
+    onChange: () => void,
+  ) {
+    const { timers, log } = collaborators
+    this.#site = new Site({ ...options, lifetime: this.#lifetime.signal }, collaborators)
+    this.#node = options.node
+    this.#onChange = onChange
+    this.#task = taskOf(this.#site)
+    const failed = (err: unknown): void => log.warn({ err }, `cannot run the project "${this.#site.name}"`)
+    this.#loop = new Loop({ retryMs: RETRY.maxMs }, { timers, step: (signal) => this.#step(signal), failed })
+    const onLoss = (): void => {
+      if (!this.#isChecked) return
+      this.#isChecked = false
+      this.#loop.wake()
+    }
+    this.#keeper = new Keeper(this.#site, { onChange, onLoss })
+    this.#fencing = fencingOf(this.#site, () => {
+      this.#keeper.forgetRuns()
+      this.#attempt.abort()
+    })
+  }
+
+  start(): void {
+    this.#loop.start()
+    this.#keeper.start()
+    this.#fencing.start()
+  }
+
+  /** Leaves all containers as they are. */
+  async stop(): Promise<void> {
+    const stopped = Promise.all([this.#loop.stop(), this.#keeper.stop(), this.#fencing.stop()])
+    this.#lifetime.abort()
+    await stopped
+  }
+
+  /** Takes a record that a leader has confirmed. */
+  take(project: Project): void {
+    const { memory } = this.#site
+    const hadCurrent = memory.now.project.current !== null
+    // The file logs its errors, and the next step meets them again.
+    memory.change({ project }).catch(() => {})
+    const task = taskOf(this.#site)
+    if (task !== this.#task) {
+      this.#task = task
+      this.#isChecked = false
+      this.#failures = 0
+      this.#doing = 'preparing'
+      this.#setback = null
+      this.#attempt.abort()
+      this.#loop.wake()
+    } else if (this.#isChecked && !hadCurrent) this.#loop.wake()
+  }
+
+  /** Call it when its containers may have changed. @param hasEngineChanged the engine has gone or come back */
+  containersChanged(hasEngineChanged: boolean): void {
+    if (hasEngineChanged) this.#keeper.forgetRuns()
+    else this.#keeper.wake()
+    this.#fencing.wake()
+    if (hasEngineChanged && this.#setback !== null) this.#loop.wake()
+  }
+
+  /** Whether this host wants the lease. One that it holds is kept while its containers drain. */
+  get claims(): boolean {
+    const { isGuarded, memory, name } = this.#site
+    return isGuarded || (memory.now.isFenced && this.#site.with.fence.standing(name) === 'may-run')
+  }
+
+  /** It has no assignment, and nothing is left of it but its files. */
+  get isOver(): boolean {
+    return this.#site.assignment === undefined && this.#isChecked
+  }
+
+  /** It has done its task, and has no containers. */
+  get isIdle(): boolean {
+    const { reached, failed, containers } = this.#site.memory.now
+    return [reached, failed?.task].includes(this.#task) && Object.keys(containers).length === 0
+  }
+
+  /** Null while there is nothing to say: without an assignment, and until a restarted agent has looked. */
+  get report(): CopyReport | null {
+    const { assignment, name, memory } = this.#site
+    const condition = this.#condition()
+    if (assignment === undefined || condition === null) return null
+    const { running, prepared, data, places, downMs } = memory.now
+    const isFencedOff = this.#site.isGuarded && this.#site.with.fence.standing(name) === 'must-stop'
+    const facts = { running: isFencedOff ? null : running, prepared, data, places, downMs }
+    return { project: name, node: this.#node, generation: assignment.generation, ...condition, ...facts }
+  }
+
+  #condition(): Condition | null {
+    const { reached, failed } = this.#site.memory.now
+    if (failed?.task === this.#task) return { state: 'failed', text: failed.text }
+    if (reached !== this.#task) return this.#setback ?? { state: 'working', text: this.#doing }
+    return (this.#setback?.state === 'working' ? null : this.#setback) ?? this.#keeper.condition
+  }
+
+  async #step(stopping: AbortSignal): Promise<number> {
+    const site = this.#site
+    const { memory } = site
+    const task = this.#task
+    const isRepair = memory.now.reached === task
+    this.#attempt = new AbortController()
+    const signal = AbortSignal.any([stopping, this.#attempt.signal])
+    if (memory.now.failed?.task === task) return Number.POSITIVE_INFINITY
+    try {
+      if (!this.#isChecked) await this.#perform(task, isRepair, signal)
+      if (site.project.current !== null) await dropPlain(site, signal)
+      return Number.POSITIVE_INFINITY
+    } catch (error) {
+      return signal.aborted ? 0 : await this.#failed(error, task, isRepair)
+    } finally {
+      this.#keeper.wake()
+      this.#onChange()
+    }
+  }
+
+  async #perform(task: string, isRepair: boolean, signal: AbortSignal): Promise<void> {
+    const site = this.#site
+    const { memory } = site
+    await memory.change({
+      failed: null,
+      reached: isRepair ? task : null,
+      isFenced: memory.now.isFenced || site.isGuarded,
+    })
+    this.#fencing.wake()
+    const tell = (text: string): void => {
+      if (signal.aborted) return
+      this.#doing = text
+      // The next attempt has got further than the last.
+      if (this.#setback?.state === 'working') this.#setback = null
+      this.#onChange()
+    }
+    await perform(site, { isRepair, tell, onChange: this.#onChange, signal })
+    signal.throwIfAborted()
+    this.#setback = null
+    this.#failures = 0
+    this.#isChecked = true
+    if (isRepair) return
+    this.#keeper.condition = { state: 'ready', text: '' }
+    await memory.change({ reached: task })
+  }
+
+  async #failed(error: unknown, task: string, isRepair: boolean): Promise<number> {
+    const {
+      name,
+      memory,
+      versions,
+      assignment,
+      with: { log },
+    } = this.#site
+    const isOurs = error instanceof ProjectError || error instanceof NoData
+    const text = isOurs ? error.message : versions.redact(messageOf(error))
+    if (text !== this.#setback?.text)
+      log[isPassing(error) ? 'debug' : 'warn']({ project: name }, `the project "${name}": ${text}`)
+    if (error instanceof NoData) this.#setback = { state: 'no-data', text }
+    else if (isPassing(error) || assignment === undefined) this.#setback = { state: 'working', text }
+    else if (isRepair) this.#setback = { state: 'sick', text }
+    else await memory.change({ failed: { task, text } })
+    return backoffMs(RETRY, this.#failures++)
+  }
+}

@@ -1,0 +1,112 @@
+import { createHash } from 'node:crypto'
+import { chmod, mkdir, readdir, rename, rm, writeFile } from 'node:fs/promises'
+import { dirname, join } from 'node:path'
+import { exists, syncPath } from '../../../runtime/atomic-file.ts'
+import { pathBelow } from '../compose/mounts.ts'
+import { ProjectError } from '../errors.ts'
+import type { ProjectFile } from '../version.ts'
+
+/** Where the agent keeps files for its projects. The engine must see both under the same paths. */
+export interface Roots {
+  readonly durable: string
+  /** In memory where the host offers that. It may be empty after each start of the agent. */
+  readonly volatile: string
+}
+
+/** A file, or a folder with its files, under a path that changes whenever the content does. */
+export interface Placed {
+  readonly path: string
+  /** By their paths below `path`; "" is the file itself. */
+  readonly files: readonly ProjectFile[]
+}
+
+/** In the folder of a project: the last lines of the container that has last failed, as lines of JSON. */
+export const FAILED_LOG = 'failed.log'
+
+/** A short name for anything that JSON can hold. */
+export function digestOf(...parts: readonly unknown[]): string {
+  return createHash('sha256').update(JSON.stringify(parts)).digest('hex').slice(0, 32)
+}
+
+/**
+ * The files of one project on this host. What containers mount is readable by all, so that a container of any user can read it.
+ * The folders above it admit only the agent, so no other user of the host can.
+ */
+export class Folders {
+  readonly home: string
+  /** Where the files of a version lie while Compose reads them. It is the same for all versions, and so are the paths in the model. */
+  readonly source: string
+  readonly shipped: string
+  readonly secrets: string
+  readonly #volatile: string
+
+  constructor(roots: Roots, project: string) {
+    this.home = join(roots.durable, project)
+    this.#volatile = join(roots.volatile, project)
+    this.shipped = join(this.home, 'files')
+    this.source = join(this.#volatile, 'source')
+    this.secrets = join(this.#volatile, 'secrets')
+  }
+
+  async make(): Promise<void> {
+    for (const path of [this.shipped, this.secrets]) await mkdir(path, { recursive: true, mode: 0o700 })
+  }
+
+  /** Writes what is not there yet, all or nothing. */
+  async place({ path, files }: Placed): Promise<void> {
+    if (await exists(path)) return
+    const temporary = `${path}.tmp`
+    await write(temporary, files, true)
+    await rename(temporary, path)
+    await syncPath(dirname(path))
+  }
+
+  /** Has the files lie below `source` during `use`. */
+  async withSource<T>(files: readonly ProjectFile[], use: () => Promise<T>): Promise<T> {
+    try {
+      await write(this.source, files, false)
+      return await use()
+    } finally {
+      await rm(this.source, { recursive: true, force: true })
+    }
+  }
+
+  /** Removes what was placed, except for these paths. */
+  async sweep(needed: ReadonlySet<string>): Promise<void> {
+    for (const folder of [this.shipped, this.secrets]) {
+      for (const name of await readdir(folder).catch(() => [])) {
+        const path = join(folder, name)
+        // A container may have left files there that the agent cannot remove.
+        if (!needed.has(path)) await rm(path, { recursive: true, force: true }).catch(() => {})
+      }
+    }
+  }
+
+  /** @param keepsLog leaves the log of the last failure, if there is one. Answers whether it has */
+  async remove(keepsLog: boolean): Promise<boolean> {
+    const isKept = keepsLog && (await exists(join(this.home, FAILED_LOG)))
+    const others = isKept ? (await readdir(this.home)).filter((name) => name !== FAILED_LOG) : ['']
+    for (const path of [this.#volatile, ...others.map((name) => join(this.home, name))])
+      await rm(path, { recursive: true, force: true })
+    return isKept
+  }
+}
+
+async function write(root: string, files: readonly ProjectFile[], isDurable: boolean): Promise<void> {
+  await rm(root, { recursive: true, force: true })
+  const folders = new Set(files.some(({ path }) => path === '') ? [] : [root])
+  for (const { path } of files) {
+    if (pathBelow(root, join(root, path)) === null)
+      throw new ProjectError('PRJ_REFUSED', `the file ${JSON.stringify(path)} lies outside the project`)
+    for (let above = dirname(join(root, path)); above.length > root.length; above = dirname(above))
+      folders.add(above)
+  }
+  // The umask of the unit would leave everything to the agent alone.
+  for (const folder of folders) await mkdir(folder, { recursive: true })
+  for (const folder of folders) await chmod(folder, 0o755)
+  for (const { path, base64, isExecutable } of files) {
+    await writeFile(join(root, path), Buffer.from(base64, 'base64'), { flush: isDurable })
+    await chmod(join(root, path), isExecutable ? 0o755 : 0o644)
+  }
+  if (isDurable) for (const folder of folders) await syncPath(folder)
+}

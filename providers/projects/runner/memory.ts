@@ -1,0 +1,123 @@
+import { join } from 'node:path'
+import type { Logger } from 'pino'
+import { KeptFile } from '../../../runtime/kept-file.ts'
+import type { Project } from '../project.ts'
+import type { CopyReport } from '../report.ts'
+import type { Share } from './collaborators.ts'
+import type { Dependency, Restart } from './plan.ts'
+
+/** What the engine cannot tell about a container. */
+export interface Tracked {
+  /** It should run, so it is started again when it ends. */
+  readonly isKept: boolean
+  /** It has been healthy once, so it comes back if its successor fails. */
+  readonly isProven: boolean
+  /** It has ended, and its restart policy leaves it at that. */
+  readonly isFinished: boolean
+  /** Null: what its labels say. */
+  readonly share: Share | null
+  /** The newest version that it serves for; null if that is not known. */
+  readonly version: number | null
+  readonly restart: Restart
+  readonly after: readonly Dependency[]
+  readonly rank: number
+  /** For one that plain Compose has started: the restart policy that it had in the engine. */
+  readonly plainPolicy?: object
+}
+
+/** What a host knows about its copy of a project. It holds no secret. */
+export interface Remembered extends Pick<CopyReport, 'running' | 'data' | 'places' | 'downMs'> {
+  /** The last record that a leader has confirmed. */
+  readonly project: Project
+  /** By id. */
+  readonly containers: Readonly<Record<string, Tracked>>
+  /** The task that was last completed, and the one that has failed. */
+  readonly reached: string | null
+  readonly failed: { readonly task: string; readonly text: string } | null
+  readonly prepared: readonly number[]
+  /** The `inputs` of each service, by version. They are kept because another release of Compose may print another model. */
+  readonly inputs: Readonly<Record<string, Readonly<Record<string, string>>>>
+  /** The inputs of the jobs that have succeeded. */
+  readonly done: readonly string[]
+  /** The digest of the definition that each network was made from, by its name. */
+  readonly networks: Readonly<Record<string, string>>
+  /** Containers with the labels of the fence may exist. */
+  readonly isFenced: boolean
+}
+
+const UNKNOWN: Tracked = {
+  isKept: false,
+  isProven: false,
+  isFinished: false,
+  share: null,
+  version: null,
+  restart: { when: 'unset', attemptsMax: null },
+  after: [],
+  rank: 0,
+}
+const BLANK: Omit<Remembered, 'project'> = {
+  containers: {},
+  reached: null,
+  failed: null,
+  prepared: [],
+  inputs: {},
+  done: [],
+  networks: {},
+  isFenced: false,
+  running: null,
+  data: [],
+  places: {},
+  downMs: null,
+}
+
+/** The memory of a copy, which outlasts the agent. A change counts at once, and its promise resolves when it is on the disk. */
+export class Memory {
+  readonly #file: KeptFile
+  #now: Remembered
+
+  constructor(folder: string, known: Pick<Remembered, 'project'>, log: Logger) {
+    this.#file = fileIn(folder, log)
+    this.#now = { ...BLANK, ...known }
+  }
+
+  /** Null if the folder has none. */
+  static async load(folder: string, log: Logger): Promise<Memory | null> {
+    let memory: Memory | null = null
+    await fileIn(folder, log).load((text) => {
+      const known: Remembered = JSON.parse(text)
+      if (!Array.isArray(known.project.assignments)) throw new Error('it holds no record')
+      memory = new Memory(folder, known, log)
+    }, 'what this host knew about a project is damaged; it waits for a leader')
+    return memory
+  }
+
+  get now(): Remembered {
+    return this.#now
+  }
+
+  /** @throws the error of the file system */
+  async change(fields: Partial<Remembered>): Promise<void> {
+    this.#now = { ...this.#now, ...fields }
+    this.#file.save(() => JSON.stringify(this.#now))
+    await this.#file.flush()
+  }
+
+  /** Changes what is known about these containers. @throws the error of the file system */
+  async track(containers: readonly { readonly id: string }[], fields: Partial<Tracked>): Promise<void> {
+    if (containers.length === 0) return
+    const known = this.#now.containers
+    const changed = containers.map(({ id }) => [id, { ...UNKNOWN, ...known[id], ...fields }])
+    await this.change({ containers: { ...known, ...Object.fromEntries(changed) } })
+  }
+
+  /** @throws the error of the file system */
+  async forget(ids: readonly string[]): Promise<void> {
+    if (ids.length === 0) return
+    const others = Object.entries(this.#now.containers).filter(([id]) => !ids.includes(id))
+    await this.change({ containers: Object.fromEntries(others) })
+  }
+}
+
+function fileIn(folder: string, log: Logger): KeptFile {
+  return new KeptFile({ path: join(folder, 'copy.json'), throttleMs: 0 }, { log })
+}

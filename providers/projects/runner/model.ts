@@ -1,0 +1,85 @@
+/** An entry of a service's `volumes`. */
+export interface ModelMount {
+  readonly type: string
+  readonly source?: string
+  readonly target: string
+  readonly read_only?: boolean
+  readonly bind?: Readonly<Record<string, unknown>>
+  readonly volume?: Readonly<Record<string, unknown>>
+}
+
+/** An entry of a service's `secrets` or `configs`. */
+export interface ModelGrant {
+  readonly source: string
+  readonly target?: string
+  /** Newer releases write it as an octal text. */
+  readonly mode?: number | string
+}
+
+/** An entry of the top-level `secrets` or `configs`. */
+export interface ModelFile {
+  readonly name?: string
+  readonly external?: boolean
+  readonly file?: string
+  readonly content?: string
+  readonly environment?: string
+}
+
+/** An entry of the top-level `networks` or `volumes`. */
+export interface ModelResource {
+  readonly name?: string
+  readonly external?: boolean
+}
+
+/** The fields of a service that the runner reads or changes. All others pass through. */
+export interface ModelService {
+  readonly image?: string
+  readonly container_name?: string
+  readonly restart?: string
+  readonly scale?: number
+  readonly deploy?: {
+    readonly replicas?: number
+    readonly restart_policy?: { readonly condition?: string; readonly max_attempts?: number }
+  }
+  readonly depends_on?: Readonly<Record<string, { readonly condition?: string; readonly restart?: boolean }>>
+  readonly environment?: Readonly<Record<string, string | null>>
+  readonly labels?: Readonly<Record<string, string>>
+  readonly volumes?: readonly ModelMount[]
+  readonly secrets?: readonly ModelGrant[]
+  readonly configs?: readonly ModelGrant[]
+  readonly networks?: Readonly<Record<string, { readonly aliases?: readonly string[] } | null>>
+  readonly links?: readonly string[]
+  readonly external_links?: readonly string[]
+  readonly volumes_from?: readonly string[]
+  readonly network_mode?: string
+  readonly pid?: string
+  readonly ipc?: string
+  readonly [field: string]: unknown
+}
+
+/** What `docker compose config --format json` prints. It holds secrets. */
+export interface Model {
+  readonly services: Readonly<Record<string, ModelService>>
+  readonly networks?: Readonly<Record<string, ModelResource>>
+  readonly volumes?: Readonly<Record<string, ModelResource>>
+  readonly secrets?: Readonly<Record<string, ModelFile>>
+  readonly configs?: Readonly<Record<string, ModelFile>>
+  readonly [field: string]: unknown
+}
+
+/** Reads the output of Compose, which doubles each `$`. @throws SyntaxError, whose message may quote the text */
+export function parseModel(text: string): Model {
+  return { services: {}, ...JSON.parse(text.replaceAll('$$', '$')) }
+}
+
+/** A file that Compose reads as exactly this model. */
+export function modelText(model: Model): string {
+  const escaped = JSON.stringify(model, (_key, value: unknown) =>
+    typeof value === 'string' ? value.replaceAll('$', () => '$$') : value,
+  )
+  // JSON allows these in a string, and YAML takes them for line breaks or refuses them.
+  return escaped.replace(
+    /[\u007f-\u009f\u2028\u2029\ufeff\ufffe\uffff]/g,
+    (char) => `\\u${char.charCodeAt(0).toString(16).padStart(4, '0')}`,
+  )
+}

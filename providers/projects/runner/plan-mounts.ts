@@ -1,0 +1,89 @@
+import { join, posix } from 'node:path'
+import { pathBelow, useOf } from '../compose/mounts.ts'
+import { ProjectError } from '../errors.ts'
+import type { Bundle, ProjectFile, Version } from '../version.ts'
+import { digestOf, type Folders, type Placed } from './folders.ts'
+import type { Model, ModelGrant, ModelMount } from './model.ts'
+
+/** A mount whose source is known only when the data are opened. */
+export interface DataMount {
+  readonly key: string
+  readonly subpath: string
+  /** As the file has it. */
+  readonly mount: ModelMount
+}
+
+/** Where the content of mounted files comes from, and where it goes. */
+export interface MountSources {
+  readonly bundle: Bundle
+  readonly folders: Pick<Folders, 'source' | 'shipped' | 'secrets'>
+  /** The values of the cluster's secrets, by name. */
+  readonly secrets: ReadonlyMap<string, Buffer>
+  /** The values of the variables that `secrets` and `configs` name with `environment`. */
+  readonly variables: Readonly<Record<string, string>>
+}
+
+interface Mounts {
+  readonly mounts: ModelMount[]
+  readonly data: DataMount[]
+  readonly placed: Placed[]
+}
+
+/** Sorts the volumes, secrets and configs of a service into data, and mounts of files that are yet to be placed. */
+export function mountsOf(service: string, model: Model, version: Version, sources: MountSources): Mounts {
+  const { bundle, folders } = sources
+  const result: Mounts = { mounts: [], data: [], placed: [] }
+  const add = (placed: Placed, mount: ModelMount): void => {
+    result.placed.push(placed)
+    // Otherwise the engine would put an empty folder in the place of a secret that is not written yet.
+    result.mounts.push({ ...mount, source: placed.path, bind: { ...mount.bind, create_host_path: false } })
+  }
+  const layout = { root: folders.source, composeFiles: bundle.composeFiles, data: version.shape.data }
+  const useOfMount = ({ type, source = '', target }: ModelMount) =>
+    useOf({ service, type, source, target }, layout)
+  const { volumes = [], secrets = [], configs = [] } = model.services[service] ?? {}
+  for (const mount of volumes) {
+    const use = useOfMount(mount)
+    if (use.kind === 'system') result.mounts.push(mount)
+    else if (use.kind === 'data') result.data.push({ key: use.key, subpath: use.subpath, mount })
+    else add(placedIn(folders.shipped, use.path, filesAt(use.path, bundle)), mount)
+  }
+  const grant = (kind: 'secrets' | 'configs', given: ModelGrant): void => {
+    const { name = given.source, external, file, content, environment } = model[kind]?.[given.source] ?? {}
+    const target = posix.resolve(kind === 'secrets' ? '/run/secrets' : '/', given.target ?? given.source)
+    const mount = { type: 'bind', target, read_only: true }
+    const folder = kind === 'secrets' || file === undefined ? folders.secrets : folders.shipped
+    if (file !== undefined) {
+      const use = useOfMount({ ...mount, source: file })
+      if (use.kind === 'shipped') add(placedIn(folder, use.path, filesAt(use.path, bundle)), mount)
+      else if (use.kind === 'data') result.data.push({ ...use, mount: { ...mount, source: file } })
+      else result.mounts.push({ ...mount, source: file })
+      return
+    }
+    const value = external ? sources.secrets.get(name) : (content ?? sources.variables[environment ?? ''])
+    if (value === undefined)
+      throw new ProjectError('PRJ_REFUSED', `${kind}.${given.source} has no value; give it one, or remove it`)
+    const files = [{ path: '', base64: Buffer.from(value).toString('base64'), ...modeOf(given) }]
+    // Paths show in `docker inspect`, so that of a secret of the cluster is no hash of its value.
+    if (external) add({ path: join(folder, digestOf(version.secrets[name], modeOf(given))), files }, mount)
+    else add(placedIn(folder, given.source, files), mount)
+  }
+  for (const secret of secrets) grant('secrets', secret)
+  for (const config of configs) grant('configs', config)
+  return result
+}
+
+function placedIn(folder: string, name: string, files: readonly ProjectFile[]): Placed {
+  return { path: join(folder, digestOf(name, files)), files }
+}
+
+function filesAt(path: string, { files }: Bundle): ProjectFile[] {
+  return files.flatMap((file) => {
+    const below = pathBelow(path, file.path)
+    return below === null ? [] : [{ ...file, path: below }]
+  })
+}
+
+function modeOf({ mode = 0 }: ModelGrant): Pick<ProjectFile, 'isExecutable'> {
+  return (typeof mode === 'string' ? Number.parseInt(mode, 8) : mode) & 0o111 ? { isExecutable: true } : {}
+}

@@ -1,0 +1,53 @@
+import { isDeepStrictEqual } from 'node:util'
+import type { Logger } from 'pino'
+import type { ConsensusClient } from '../../../consensus/client.ts'
+import type { Timers } from '../../../runtime/clock.ts'
+import { Loop } from '../../../runtime/loop.ts'
+import type { CopyReport } from '../report.ts'
+import type { ProjectStore } from '../store.ts'
+
+interface ReportingCollaborators {
+  /** By project; null to delete its report. */
+  readonly reports: () => ReadonlyMap<string, CopyReport | null>
+  readonly store: Pick<ProjectStore, 'copies' | 'prefixes' | 'onChange'>
+  readonly client: Pick<ConsensusClient, 'propose'>
+  readonly timers: Timers
+  readonly log: Logger
+}
+
+const RETRY_MS = 500
+/** A pull tells its progress often, and each report goes through the log to every node. */
+const TEXT_PAUSE_MS = 1_000
+
+/** Writes the reports of this host where the replicated state has others. Wake it when one may have changed. */
+export function reportingOf(
+  node: string,
+  { reports, store, client, timers, log }: ReportingCollaborators,
+): Loop {
+  let writtenMs = Number.NEGATIVE_INFINITY
+  const step = async (signal: AbortSignal): Promise<number> => {
+    let nextMs = Number.POSITIVE_INFINITY
+    for (const project of reports().keys()) {
+      const name = `${project}/${node}`
+      const [report, stored = null] = [reports().get(project), store.copies.values.get(name)]
+      if (report === undefined || isDeepStrictEqual(JSON.parse(JSON.stringify(report)), stored)) continue
+      const restMs = writtenMs + TEXT_PAUSE_MS - timers.now()
+      if (restMs > 0 && isDeepStrictEqual({ ...report, text: '' }, { ...stored, text: '' })) {
+        nextMs = restMs
+        continue
+      }
+      if (report !== null) await store.copies.at(name).write(report, { signal })
+      else
+        await client.propose(
+          { type: 'kv.txn', operations: [{ verb: 'delete', key: store.prefixes.copies + name }] },
+          { signal },
+        )
+      writtenMs = timers.now()
+      // Otherwise the next step could compare with the report before this one.
+      await store.copies.refresh('default', { signal })
+    }
+    return nextMs
+  }
+  const failed = (err: unknown): void => log.debug({ err }, 'cannot report on the projects of this host yet')
+  return new Loop({ retryMs: RETRY_MS }, { timers, step, failed, watch: (wake) => [store.onChange(wake)] })
+}

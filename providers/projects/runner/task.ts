@@ -1,0 +1,152 @@
+import { abortable } from '../../../runtime/wait.ts'
+import type { Assignment } from '../project.ts'
+import type { DataItem } from '../version.ts'
+import { digestOf } from './folders.ts'
+import type { Plan } from './plan.ts'
+import { retreat, withdraw } from './retreat.ts'
+import { isPassing, NoData, NotYet } from './setbacks.ts'
+import type { Site } from './site.ts'
+import { type Opened, Update } from './update.ts'
+import { idOf } from './versions.ts'
+
+/** One attempt at a task. */
+export interface Attempt {
+  /** The task was completed before, perhaps by an earlier run of the agent. */
+  readonly isRepair: boolean
+  /** Hears what it does, in words. */
+  readonly tell: (text: string) => void
+  /** The memory has changed in a way that shows in the report or in the claims. */
+  readonly onChange: () => void
+  readonly signal: AbortSignal
+}
+
+interface Prepared {
+  readonly plan: Plan
+  readonly data: readonly DataItem[]
+}
+
+/** Names what the record asks of this host. When the name changes, the host drops what it does and begins anew. */
+export function taskOf({ assignment, project }: Pick<Site, 'assignment' | 'project'>): string {
+  if (assignment === undefined) return 'none'
+  const { generation, version, beside, isGuarded } = assignment
+  const versions = project.versions.filter(({ number }) => numbersIn(assignment).includes(number))
+  return digestOf(
+    generation,
+    version,
+    beside,
+    isGuarded,
+    versions.map(idOf),
+    project.wanted === 'removed-with-data',
+  )
+}
+
+/** Does what the assignment asks. @throws NoData, NotYet, ProjectError, DockerError; then what ran before runs on if it can */
+export async function perform(site: Site, attempt: Attempt): Promise<void> {
+  const { assignment, project, memory } = site
+  const numbers = assignment === undefined ? [] : numbersIn(assignment)
+  const versions = numbers.map((number) => site.version(number))
+  const stillPrepared = versions.filter(
+    (version) => memory.now.prepared.includes(version.number) && idOf(version) in memory.now.inputs,
+  )
+  await memory.change({ prepared: stillPrepared.map(({ number }) => number) })
+  // A version that is broken, or slow to pull, must not hold up another.
+  const prepared = new Map(numbers.map((number) => [number, prepare(site, number, attempt)]))
+  const running = assignment?.version == null ? rest(site, attempt) : run(site, assignment, prepared, attempt)
+  for (const result of await Promise.allSettled([running, ...prepared.values()]))
+    if (result.status === 'rejected') throw result.reason
+  const mounts = (await site.containers.list(attempt.signal)).flatMap((each) => each.mounts)
+  await site.versions.keepOnly(
+    versions,
+    mounts.map(({ source }) => source),
+  )
+  if (project.wanted === 'removed-with-data' && !attempt.isRepair && assignment?.version == null) {
+    attempt.tell('deleting the data')
+    await site.with.data.remove(project, attempt.signal)
+  }
+}
+
+function numbersIn({ version, beside, prepare }: Assignment): number[] {
+  return [...new Set([version ?? [], beside?.version ?? [], prepare].flat())]
+}
+
+async function prepare(site: Site, number: number, { tell, onChange, signal }: Attempt): Promise<Prepared> {
+  const { memory, versions } = site
+  const version = site.version(number)
+  const plan = await versions.open(version, signal)
+  await site.with.images.fetch(version, versions.bundleOf(version).logins, tell, signal)
+  const data = await site.with.data.itemsOf(version, signal)
+  signal.throwIfAborted()
+  const prepared = [...new Set([...memory.now.prepared, number])].sort((a, b) => a - b)
+  await memory.change({ prepared, ...(number === prepared.at(-1) && { data }) })
+  onChange()
+  return { plan, data }
+}
+
+async function rest(site: Site, attempt: Attempt): Promise<void> {
+  if (site.memory.now.running !== null) attempt.tell('draining and stopping')
+  await withdraw(site, attempt.signal)
+  await site.memory.change({ running: null, places: {}, downMs: null })
+  await unfence(site, attempt)
+}
+
+async function run(
+  site: Site,
+  { version, beside }: Assignment,
+  prepared: ReadonlyMap<number, Promise<Prepared>>,
+  attempt: Attempt,
+): Promise<void> {
+  const { memory } = site
+  const { isRepair, tell, onChange, signal } = attempt
+  const [first, second] = await Promise.all([prepared.get(version ?? 0), prepared.get(beside?.version ?? 0)])
+  if (first === undefined) return
+  if (site.isGuarded) await awaitLease(site, attempt)
+  const open = async (each: Prepared): Promise<Opened> => ({
+    ...each,
+    places: await site.openData(each.plan.version, signal),
+  })
+  const main = await open(first)
+  const isLocal = (key: string): boolean =>
+    main.data.some((item) => item.key === key && item.scope === 'local')
+  await memory.change({
+    places: Object.fromEntries(Object.entries(main.places).filter(([key]) => isLocal(key))),
+  })
+  onChange()
+  const other = beside && second ? { ...(await open(second)), percent: beside.percent } : null
+  const update = new Update(site, { main, beside: other, isRepair, tell })
+  try {
+    await update.run(signal)
+  } catch (error) {
+    if (signal.aborted || isPassing(error) || error instanceof NoData) throw error
+    // The guard has killed what has just ended, which says nothing about the version.
+    if (site.isGuarded && site.with.fence.standing(site.name) !== 'may-run')
+      throw new NotYet(site.with.fence.note(site.name))
+    await retreat(site, signal)
+    const serving = Object.values(memory.now.containers).filter(
+      ({ isKept, share }) => isKept && share === null,
+    )
+    const isWhole = serving.length > 0 && !update.hasSwitched
+    await memory.change({ running: isWhole ? memory.now.running : null })
+    throw error
+  }
+  const isSame = memory.now.running === version && !update.hasSwitched
+  await memory.change({ running: version, downMs: update.downMs ?? (isSame ? memory.now.downMs : null) })
+  if (!site.isGuarded) await unfence(site, attempt)
+}
+
+async function awaitLease(site: Site, { tell, signal }: Attempt): Promise<void> {
+  const { fence } = site.with
+  const held = Promise.withResolvers<void>()
+  const look = (): void =>
+    fence.standing(site.name) === 'may-run' ? held.resolve() : tell(fence.note(site.name))
+  const unsubscribe = fence.onChange(look)
+  look()
+  await abortable(held.promise, signal).finally(unsubscribe)
+}
+
+/** Gives the lease back. No container with the labels of the fence is left by now. */
+async function unfence(site: Site, { onChange }: Attempt): Promise<void> {
+  if (!site.memory.now.isFenced || site.isGuarded) return
+  await site.memory.change({ isFenced: false })
+  onChange()
+  if (!site.isGuarded) site.with.fence.release(site.name)
+}

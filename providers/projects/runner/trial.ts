@@ -1,0 +1,110 @@
+import { join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { replaceFile } from '../../../runtime/atomic-file.ts'
+import { formatGoDuration } from '../../../runtime/duration.ts'
+import { ProjectError } from '../errors.ts'
+import { LABELS } from '../project.ts'
+import type { ProjectContainer } from './containers.ts'
+import { restartPauseMs, troubleOf, verdictOn } from './decisions.ts'
+import { FAILED_LOG } from './folders.ts'
+import type { ServicePlan } from './plan.ts'
+import { NotYet } from './setbacks.ts'
+import type { Site } from './site.ts'
+
+/** The circumstances of a container's first run. */
+export interface Trial {
+  readonly service: ServicePlan
+  /** A container of its service was running, and waits to be replaced or to come back. */
+  readonly replaces: boolean
+  /** Other services start as well. It may need one of them without saying so, and count on its restart policy for that. */
+  readonly hasCompany: () => boolean
+}
+
+const LOOK_MS = 200
+/** With their pauses they span 15 s. */
+const RESTARTS_MAX = 5
+
+/**
+ * Waits until a container that has been started is healthy, or has done its work. Answers which, and since when on the clock of the
+ * timers. @throws ProjectError if it ends, is unhealthy or is too late; DockerError
+ */
+export async function prove(
+  site: Site,
+  { id }: ProjectContainer,
+  { service, replaces, hasCompany }: Trial,
+  signal: AbortSignal,
+): Promise<{ readonly isFinished: boolean; readonly sinceMs: number }> {
+  const { timers, traffic } = site.with
+  const { healthyWithinMs } = site.project
+  const deadlineMs = timers.now() + healthyWithinMs
+  let startedMs = timers.now()
+  let servingMs: number | null = null
+  for (let attempts = 0; ; await sleep(LOOK_MS, null, { signal })) {
+    const container = await site.containers.inspect(id, signal)
+    if (container === null)
+      throw new ProjectError('PRJ_FAILED', `"${service.name}" was removed while it started`)
+    const nowMs = timers.now()
+    const verdict = verdictOn(container, service, {
+      problem: traffic.problemOf(id),
+      upMs: nowMs - startedMs,
+      replaces,
+    })
+    if (!('text' in verdict)) return { isFinished: verdict.kind === 'finished', sinceMs: servingMs ?? nowMs }
+    servingMs = verdict.kind === 'serving' ? (servingMs ?? nowMs) : null
+    const isLate = nowMs > deadlineMs
+    if (verdict.kind === 'ended') {
+      const mayRetry = service.restart.when === 'always' || service.restart.when === 'on-failure'
+      const attemptsMax = Math.min(RESTARTS_MAX, service.restart.attemptsMax ?? RESTARTS_MAX)
+      if (isLate || !mayRetry || !hasCompany() || attempts >= attemptsMax)
+        throw await failure(site, container, verdict.text, signal)
+      await sleep(restartPauseMs(attempts++), null, { signal })
+      await site.start(container, signal)
+      startedMs = timers.now()
+    } else if (verdict.kind === 'unhealthy') {
+      // With nothing to go back to, a slow first start has all its time.
+      if (replaces || isLate) throw await failure(site, container, verdict.text, signal)
+    } else if (verdict.kind === 'starting' && isLate) {
+      const text = `is not ready within ${formatGoDuration(healthyWithinMs)}: ${verdict.text}`
+      throw await failure(site, container, text, signal)
+    }
+  }
+}
+
+/**
+ * Waits until containers that the agent keeps running are healthy, or have done their work. One that ends gets its restarts.
+ * @throws ProjectError if one is not in time; DockerError
+ */
+export async function awaitKept(site: Site, ids: readonly string[], signal: AbortSignal): Promise<void> {
+  const { timers, traffic } = site.with
+  const deadlineMs = timers.now() + site.project.healthyWithinMs
+  for (const id of ids) {
+    for (; ; await sleep(LOOK_MS, null, { signal })) {
+      const container = await site.containers.inspect(id, signal)
+      if (container === null) throw new NotYet('a container was removed by hand')
+      const isFinished = site.tracked(container)?.isFinished === true
+      const trouble = troubleOf(container, isFinished, traffic.problemOf(id))
+      if (trouble === null) break
+      if (isFinished || timers.now() > deadlineMs)
+        throw new ProjectError('PRJ_FAILED', `"${container.service}" ${site.versions.redact(trouble)}`)
+    }
+  }
+}
+
+/** The container is about to be removed, so what it has printed is kept for the user. */
+async function failure(
+  site: Site,
+  container: ProjectContainer,
+  text: string,
+  signal: AbortSignal,
+): Promise<Error> {
+  const { id, service, labels } = container
+  try {
+    const about = { service, container: id, version: Number(labels[LABELS.version]) }
+    const lines = await site.containers.lastLines(container, signal)
+    const json = lines.map((line) => `${JSON.stringify({ ...about, ...line })}\n`)
+    await replaceFile(join(site.folders.home, FAILED_LOG), json.join(''))
+  } catch (err) {
+    site.with.log.debug({ err }, 'cannot keep the log of a container that has failed')
+  }
+  return new ProjectError('PRJ_FAILED', `"${service}" ${site.versions.redact(text)}`)
+}
