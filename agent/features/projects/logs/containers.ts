@@ -91,7 +91,7 @@ class ContainerLogs implements Sources {
       if (now.state !== 'created' && now.startedAt !== finishedRun && this.#host.source.standing.connected) {
         const read = yield* this.#lines(now, { since: next, tail: CATCH_UP_LINES, follow: true })
         next = read.next ?? next
-        if (read.isRefused || now.state === 'exited') finishedRun = now.startedAt
+        if (read.isRefused || (now.state !== 'running' && now.state !== 'paused')) finishedRun = now.startedAt
       }
       await pause(LOOK_AGAIN_MS, this.#signal)
     }

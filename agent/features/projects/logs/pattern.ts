@@ -3,8 +3,12 @@ import { messageOf } from '../../../../runtime/errors.ts'
 import { badRequest } from '../../../http/base/errors.ts'
 
 const CHARS_MAX = 256
-/** A match cannot be interrupted, and takes time in proportion to this and to the length of the line. */
 const INSTRUCTIONS_MAX = 256
+/**
+ * A match cannot be interrupted, and takes time in proportion to the instructions of the pattern times the length of the line. So
+ * a pattern of more than 64 instructions searches only the beginning of a long line: at least 4,096 characters.
+ */
+const STEPS_MAX = 2 ** 20
 
 /** A test whether a regular expression (RE2) matches anywhere in a line. @throws HttpError 400 */
 export function patternTest(pattern: string): (text: string) => boolean {
@@ -17,5 +21,6 @@ export function patternTest(pattern: string): (text: string) => boolean {
   }
   if (compiled.programSize() > INSTRUCTIONS_MAX)
     throw badRequest('grep is too complex; use a shorter pattern')
-  return (text) => compiled.test(text)
+  const charsMax = Math.floor(STEPS_MAX / compiled.programSize())
+  return (text) => compiled.test(text.slice(0, charsMax))
 }

@@ -1,0 +1,153 @@
+import t from 'tap'
+import { ApiClient } from '../../../../../agent/cli/api-client.ts'
+import type { ProjectDetail } from '../../../../../agent/features/projects/api/answers.ts'
+import { goalAfter, secretGoal } from '../../../../../agent/features/projects/cli/goals.ts'
+import { Progress } from '../../../../../agent/features/projects/cli/progress.ts'
+import { watch } from '../../../../../agent/features/projects/cli/watch.ts'
+import { copy, ended, Reply, refusal, rolling, scriptedAgent, shop, version } from './scripted.ts'
+
+const PATIENCE = { pollMs: 1, awayMs: 60_000, doubtMs: 60_000 }
+
+async function watching(
+  first: ProjectDetail,
+  script: Parameters<typeof scriptedAgent>[1],
+  patience = PATIENCE,
+  stop = new AbortController(),
+) {
+  const { address } = await scriptedAgent(t, script)
+  const told: string[] = []
+  const api = new ApiClient(address, 'test')
+  const watched = await watch(
+    api,
+    first,
+    goalAfter(first),
+    (lines) => told.push(...lines),
+    stop.signal,
+    patience,
+  )
+  return { ...watched, told }
+}
+
+t.test(
+  'watching outlasts a restart of the agent, and believes nothing that it says without a leader',
+  async (t) => {
+    const { result, told } = await watching(rolling('preparing'), {
+      'GET projects/shop': [
+        new Reply(0),
+        new Reply(500),
+        refusal(404, 'PRJ_NOT_FOUND', 'none'),
+        { ...ended('failed', 'of long ago'), mayBeStale: true },
+        rolling('updating'),
+        ended('done', 'version 2 runs'),
+      ],
+      'GET projects': [{ projects: [], hosts: [], mayBeStale: true }],
+    })
+    t.equal(result, 'done')
+    t.same(told, [
+      'Preparing version 2',
+      'the agent does not answer; still watching',
+      'the agent has no leader; still watching',
+      'Updating to version 2',
+    ])
+  },
+)
+
+t.test(
+  'watching ends without a result when the agent stays away, the user stops it, or the token ends',
+  async (t) => {
+    const first = rolling('updating')
+    t.match(await watching(first, { 'GET projects/shop': [new Reply(0)] }, { ...PATIENCE, awayMs: 20 }), {
+      result: 'open',
+      text: /does not answer/,
+    })
+    const stop = new AbortController()
+    stop.abort()
+    t.match(await watching(first, {}, PATIENCE, stop), {
+      result: 'open',
+      text: /only the watching has stopped, and the cluster goes on/,
+    })
+    await t.rejects(
+      watching(first, { 'GET projects/shop': [new Reply(403, 'ACL not found')] }),
+      /the cluster goes on/,
+    )
+  },
+)
+
+t.test('a copy without a host counts only when that lasts', async (t) => {
+  const short = shop({}, { state: 'degraded', text: 'no host for another copy' })
+  t.equal((await watching(short, { 'GET projects/shop': [short, short, shop()] })).result, 'done')
+  t.match(await watching(short, { 'GET projects/shop': [short] }, { ...PATIENCE, doubtMs: 20 }), {
+    result: 'open',
+    text: /no host/,
+  })
+})
+
+t.test('only the change that was asked for is done', async (t) => {
+  const move = { id: 'm', from: 'n1', to: 'n3', step: 'copying', text: '', bytes: 0, since: '' } as const
+  const stopping = shop(
+    { copies: [copy('n1', 'working', 'stops')] },
+    { wanted: 'stopped', state: 'stopping' },
+  )
+  const removing = shop(
+    { copies: [copy('n1', 'working', 'stops')] },
+    { wanted: 'removed', state: 'removing' },
+  )
+  const cases: readonly (readonly [
+    what: string,
+    asked: ProjectDetail,
+    now: ProjectDetail | null,
+    result?: string,
+  ])[] = [
+    ['an old state', rolling('preparing'), shop()],
+    ['the outcome of another version', rolling('preparing'), ended('done', '', 1)],
+    ['a rollback under way', rolling('preparing'), rolling('rolling-back')],
+    ['a failure', rolling('preparing'), ended('failed', ''), 'failed'],
+    ["somebody's rollback", rolling('preparing'), ended('given-up', ''), 'failed'],
+    ['our rollback', rolling('rolling-back'), ended('given-up', ''), 'done'],
+    ['a canary', rolling('preparing'), rolling('waiting'), 'waiting'],
+    ['a newer deploy', rolling('preparing'), shop({ history: [version(3)] }, { version: 3 }), 'failed'],
+    ['a removal meanwhile', rolling('preparing'), null, 'failed'],
+    ['another move', shop({ move }), ended('done', '', 'x')],
+    ['our move', shop({ move }), ended('done', '', 'm'), 'done'],
+    ['a move given up', shop({ move }), ended('given-up', '', 'm'), 'failed'],
+    [
+      'a copy that still leaves',
+      shop(),
+      shop({ copies: [copy('n3', 'working', 'drains', { role: 'leaving' })] }),
+    ],
+    ['a surplus copy', shop(), shop({}, { hosts: ['n1', 'n2', 'n3'] }), 'open'],
+    ['missing data', shop(), shop({ copies: [copy('n1', 'no-data', '')] }, { state: 'down' }), 'failed'],
+    ['a stop under way', stopping, stopping],
+    ['a stop with a host away', stopping, { ...stopping, copies: [copy('n1', 'unreachable', '')] }, 'open'],
+    ['a stop', stopping, shop({}, { wanted: 'stopped', state: 'stopped' }), 'done'],
+    ['a start meanwhile', stopping, shop(), 'failed'],
+    ['a removal under way', removing, removing],
+    ['a removal', removing, null, 'done'],
+  ]
+  for (const [what, asked, now, result] of cases) t.equal(goalAfter(asked)(now)?.result, result, what)
+})
+
+t.test('a secret is done with the version that it has caused', async (t) => {
+  const history = [version(1), version(2), version(3, 'the secret pw changed')]
+  const before = ended('done', 'the deploy before')
+  t.equal(secretGoal(2)(rolling('updating')), null)
+  t.match(secretGoal(2)(before), { result: 'open', isDoubtful: true })
+  t.match(secretGoal(2)(rolling('waiting')), { result: 'open', text: /promote/ })
+  t.equal(secretGoal(2)({ ...ended('failed', '', 3), history })?.result, 'failed')
+  t.equal(secretGoal(2)({ ...ended('done', '', 3), history })?.result, 'done')
+})
+
+t.test('a line that only counts comes every five seconds', async (t) => {
+  const pulling = (text: string) => shop({ copies: [copy('n1', 'working', text)] })
+  const progress = new Progress(shop())
+  const lines = [
+    ['pulls 1 MB', 0],
+    ['pulls 20 MB', 1000],
+    ['pulls 90 MB', 5000],
+    ['starts web', 5001],
+  ] as const
+  t.same(
+    lines.flatMap(([text, ms]) => progress.news(pulling(text), ms)),
+    ['  n1  pulls 1 MB', '  n1  pulls 90 MB', '  n1  starts web'],
+  )
+})
