@@ -1,6 +1,7 @@
 import { gunzipSync } from 'node:zlib'
 import type { FastifyReply, FastifyRequest } from 'fastify'
 import { sendEventStream } from '../http/base/event-stream.ts'
+import { callerOf } from '../http/base/permissions.ts'
 import type { HttpContext } from '../http/collaborators.ts'
 import type { RouteTable } from '../http/route-table.ts'
 import type { BuiltPage } from './bundle.ts'
@@ -39,7 +40,10 @@ export function addPageRoutes(routes: RouteTable, context: HttpContext): void {
       200: { description: 'Events', media: 'text/event-stream' },
       429: 'Too many streams are open on this node',
     },
-    handler: (_request, reply) => sendEventStream(reply, context.parking, (signal) => feed.texts(signal)),
+    handler: (request, reply) =>
+      sendEventStream(reply, context.parking, (signal) =>
+        feed.texts(signal, () => callerOf(request).may('project:read')),
+      ),
   })
   addStoreRoutes(routes, context)
 }

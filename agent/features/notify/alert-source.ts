@@ -13,6 +13,7 @@ import { idOfAll } from '../../findings/copies.ts'
 import type { Diagnosis } from '../../findings/diagnosis.ts'
 import type { Finding } from '../../findings/finding.ts'
 import type { Findings } from '../../findings/findings.ts'
+import { shownTo } from '../../findings/readers.ts'
 import { counted, listed } from '../../findings/words.ts'
 import { visible } from '../../visible-text.ts'
 
@@ -38,7 +39,8 @@ export function alertSource(cluster: Cluster, toldBefore: readonly Told[] | null
   return {
     watch: (listener) =>
       cluster.findings.subscribe((diagnosis) => {
-        latest = diagnosis
+        // Readers of the outbox need no right on projects.
+        latest = shownTo(diagnosis, false)
         listener()
       }),
     situation() {

@@ -2,12 +2,14 @@ import type { Feature } from '../../contract/feature.ts'
 import { deployCommand } from './cli/deploy-command.ts'
 import { projectsCommand } from './cli/projects-command.ts'
 import { secretsCommand } from './cli/secrets-command.ts'
+import { PROJECT_CODES } from './codes.ts'
 import { PROJECTS_SETTINGS, type ProjectsOptions } from './settings.ts'
 
 /** Compose projects that the cluster places, updates and moves, and their secrets. */
 export const PROJECTS: Feature<ProjectsOptions> = {
   name: 'projects',
   settings: PROJECTS_SETTINGS,
+  codes: PROJECT_CODES,
   commands: [
     {
       group: 'Services',

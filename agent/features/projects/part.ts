@@ -1,8 +1,10 @@
 import { ProjectStore } from '../../../providers/projects/store.ts'
 import type { Host } from '../../contract/host.ts'
 import { setUpData } from './data.ts'
+import { setUpFindings } from './findings.ts'
 import { setUpImages } from './images.ts'
 import { setUpLogs } from './logs/part.ts'
+import { setUpMetrics } from './metrics.ts'
 import { setUpRunning } from './running.ts'
 import { setUpScheduling } from './scheduling.ts'
 import type { ProjectsOptions } from './settings.ts'
@@ -11,9 +13,11 @@ import type { ProjectsOptions } from './settings.ts'
 export function setUp(host: Host<ProjectsOptions>): void {
   const store = new ProjectStore(host)
   host.run('the records of projects', store)
-  setUpScheduling(host, store)
+  const scheduling = setUpScheduling(host, store)
   const images = setUpImages(host, store)
   const data = setUpData(host, store)
   setUpRunning(host, store, images, data.local)
   setUpLogs(host, store)
+  setUpFindings(host, store, scheduling.clusterOf)
+  setUpMetrics(host, store, scheduling.clusterOf)
 }

@@ -1,6 +1,9 @@
+import type { FastifyRequest } from 'fastify'
 import { Type } from 'typebox'
+import { shownTo } from '../../findings/readers.ts'
 import { badRequest } from '../base/errors.ts'
 import { eventText, KEEP_ALIVE_MS, KEEP_ALIVE_TEXT, sendEventStream, WakeUp } from '../base/event-stream.ts'
+import { callerOf } from '../base/permissions.ts'
 import { firstParam, parseBoolean } from '../base/query.ts'
 import { nullable } from '../base/schemas.ts'
 import type { HttpContext } from '../collaborators.ts'
@@ -50,10 +53,10 @@ export function addFindingRoutes(routes: RouteTable, context: HttpContext): void
       ),
     }),
     responses: { 200: { description: 'OK', json: FindingsSchema }, 400: 'A parameter is wrong' },
-    answer: (request) => {
+    answer: async (request) => {
       const probe = parseBoolean((firstParam(request.query, 'probe') ?? 'false') || 'true')
       if (probe === null) throw badRequest('probe must be true or false')
-      return context.findings.examine({ probe })
+      return shownTo(await context.findings.examine({ probe }), callerOf(request).may('project:read'))
     },
   })
   routes.add({
@@ -65,16 +68,21 @@ export function addFindingRoutes(routes: RouteTable, context: HttpContext): void
       200: { description: 'Events', media: 'text/event-stream' },
       429: 'Too many streams are open on this node',
     },
-    handler: (_request, reply) =>
-      sendEventStream(reply, context.parking, (signal) => findingTexts(context, signal)),
+    handler: (request, reply) =>
+      sendEventStream(reply, context.parking, (signal) => findingTexts(context, request, signal)),
   })
 }
 
 /** Each event holds the whole state, so a slow client gets only the latest. */
-async function* findingTexts({ findings }: HttpContext, signal: AbortSignal): AsyncGenerator<string> {
+async function* findingTexts(
+  { findings }: HttpContext,
+  request: FastifyRequest,
+  signal: AbortSignal,
+): AsyncGenerator<string> {
   const wakeUp = new WakeUp()
   let next = KEEP_ALIVE_TEXT
-  const stop = findings.subscribe((data) => {
+  const stop = findings.subscribe((diagnosis) => {
+    const data = shownTo(diagnosis, callerOf(request).may('project:read'))
     next = eventText({ event: 'findings', data })
     wakeUp.wake()
   })

@@ -1,3 +1,4 @@
+import { shownTo } from '../../findings/readers.ts'
 import { raftJson } from '../../http/api/raft.ts'
 import { WakeUp } from '../../http/base/event-stream.ts'
 import type { HttpContext } from '../../http/collaborators.ts'
@@ -28,7 +29,7 @@ export class OverviewFeed {
   }
 
   /** Server-sent events, each with an `Update`, until `signal` aborts. A slow reader skips states, so nothing queues. */
-  async *texts(signal: AbortSignal): AsyncGenerator<string> {
+  async *texts(signal: AbortSignal, mayReadProjects: () => boolean): AsyncGenerator<string> {
     const { catalog, membership, clusterEvents } = this.#context
     const change = new WakeUp()
     let findings: Overview['findings'] = null
@@ -38,7 +39,7 @@ export class OverviewFeed {
       membership.onChange(change.wake),
       clusterEvents.onEvent(change.wake),
       this.#context.findings.subscribe((diagnosis) => {
-        findings = diagnosis.findings
+        findings = shownTo(diagnosis, mayReadProjects()).findings
         change.wake()
       }),
     ]

@@ -1,0 +1,91 @@
+import { findingsOf } from '../../findings/finding.ts'
+
+/** Without a quorum the records do not change, and a host that seems away may only be on the other side. */
+const STALE = ['no-quorum'] as const
+
+/** What can be wrong with projects, and with the hosts that run them. */
+export const PROJECT_CODES = {
+  'compose-missing': {
+    check: 'projects',
+    severity: 'fail',
+    afterMs: 5000,
+    dependsOn: ['docker-forbidden', 'docker-missing'],
+    meaning:
+      '`providers.docker.projects` is on, and the agent finds no Compose 2 or newer. The host gets no copies.',
+    remedy:
+      "Install Compose for all users, for example Docker's package `docker-compose-plugin`; the agent notices it by itself. Or set `providers.docker.projects: false`.",
+  },
+  'project-host-away': {
+    check: 'projects',
+    severity: 'fail',
+    dependsOn: STALE,
+    meaning:
+      'A project is tied to a host by its data or by `--on`, and that host is away or runs no projects. Nothing starts elsewhere. This is a warning while other copies serve.',
+    remedy:
+      'Bring the host back. If it is lost for good, the finding has the `constellation projects move` that starts the project on another host.',
+  },
+  'project-no-data': {
+    check: 'projects',
+    severity: 'fail',
+    meaning:
+      'A host does not start its copy, because data that it should have are missing, or were left behind by a move.',
+    remedy:
+      'Put the data back; `constellation projects NAME` names them. The copy then starts by itself. To begin without them: `sudo constellation projects move NAME HOST --empty`.',
+  },
+  'project-copies-missing': {
+    check: 'projects',
+    severity: 'warn',
+    afterMs: 20_000,
+    dependsOn: STALE,
+    meaning:
+      'Fewer copies of a project run than should, and no host takes the others. This is a failure if none serves.',
+    remedy:
+      'Bring a host back, end its cordon, or add one with `sudo constellation setup --projects`. Or ask for fewer copies with `constellation projects scale`.',
+  },
+  'project-copy-sick': {
+    check: 'projects',
+    severity: 'warn',
+    afterMs: 10_000,
+    dependsOn: ['docker-forbidden', 'docker-missing'],
+    meaning:
+      'A container of a copy is unhealthy or keeps ending, a copy could not start, or a spare host could not get the images. The host goes on trying. This is a failure if no copy serves.',
+    remedy:
+      '`constellation projects NAME` says what is wrong, and `sudo constellation projects logs NAME` what the containers print.',
+  },
+  'project-version-failed': {
+    check: 'projects',
+    severity: 'warn',
+    meaning:
+      'The newest version of a project did not get healthy, and was rolled back. This is told until the next version, and for a day at most, unless a changed secret is still not in use. It is a failure if no version has ever run.',
+    remedy: 'Read why in `constellation projects history NAME`, correct that, and deploy again.',
+  },
+  'project-stuck': {
+    check: 'projects',
+    severity: 'warn',
+    dependsOn: STALE,
+    meaning:
+      'A step of a rollout or a move takes far longer than it should, or a removal waits for a host that is away.',
+    remedy:
+      '`constellation projects NAME` shows which host it waits for. The finding says how to give it up.',
+  },
+  'project-unpromoted': {
+    check: 'projects',
+    severity: 'warn',
+    meaning:
+      'A deploy with `--canary` or `--keep-old` has waited for a day. Until it ends there is no other deploy, and no changed secret arrives.',
+    remedy: 'Run `sudo constellation projects promote NAME` or `sudo constellation projects rollback NAME`.',
+  },
+  'project-unknown': {
+    check: 'projects',
+    severity: 'warn',
+    afterMs: 30_000,
+    dependsOn: [...STALE, 'catching-up', 'no-leader'],
+    meaning:
+      'A host runs containers of a project that the cluster has no record of, as after the restore of an older snapshot. They are left running, and nothing replaces or updates them.',
+    remedy:
+      'Deploy the project again, which takes over its containers and data. Or end it on that host with `docker compose -p NAME down`, which keeps its volumes.',
+  },
+} as const
+
+/** Makes a finding with one of these codes. */
+export const finding = findingsOf(PROJECT_CODES)

@@ -1,0 +1,103 @@
+import type { DockerSource } from '../../../providers/docker/source.ts'
+import { LABELS, type Project, RUNS_PROJECTS } from '../../../providers/projects/project.ts'
+import { findCompose } from '../../../providers/projects/runner/compose-program.ts'
+import type { Cluster } from '../../../providers/projects/schedule/cluster.ts'
+import { summaryOf } from '../../../providers/projects/schedule/summary.ts'
+import type { ProjectStore } from '../../../providers/projects/store.ts'
+import { optionsOf } from '../../config/feature-settings.ts'
+import type { Host } from '../../contract/host.ts'
+import { type Finding, ok } from '../../findings/finding.ts'
+import type { FindingSource } from '../../findings/source.ts'
+import { argument, counted } from '../../findings/words.ts'
+import { DOCKER_SETTINGS } from '../docker/settings.ts'
+import { finding } from './codes.ts'
+import { failedVersion, stuckMove, stuckRemoval, stuckRollout } from './rules/changes.ts'
+import { awayHosts, missingCopies, troubledCopies } from './rules/copies.ts'
+
+const COMPOSE_LOOK_MS = 10_000
+
+/** Adds what is wrong with projects, and with this host if it runs them. */
+export function setUpFindings(host: Host, store: ProjectStore, clusterOf: () => Cluster): void {
+  const { projects } = store
+  host.findings.add({
+    isShared: true,
+    find: () => {
+      if (projects.values.size === 0) return []
+      const cluster = clusterOf()
+      return cluster.projects.flatMap((project) => projectFindings(project, cluster))
+    },
+    summaries: () =>
+      projects.values.size === 0 ? [] : [ok('projects', counted(projects.values.size, 'project'))],
+    onChange: (listener) => store.onChange(listener),
+  })
+  const source = host.views.containers?.source
+  if (source === undefined || !optionsOf(host.config(), DOCKER_SETTINGS)?.projects) return
+  host.findings.add(composeSource(host, source))
+  host.findings.add({
+    find: () => {
+      const containers = source.fates().map(({ translation }) => translation.container)
+      const isKnown = (name: string): boolean => projects.values.has(name)
+      return clusterOf().isSettled ? unknownProjects(host.node, containers, isKnown) : []
+    },
+  })
+}
+
+/** What is wrong with one project. What a user has asked for is no finding. */
+export function projectFindings(project: Project, cluster: Cluster): readonly Finding[] {
+  const facts = { project, summary: summaryOf(project, cluster), cluster }
+  const isWanted = project.wanted === 'running'
+  const shouldRun = isWanted && (project.current !== null || project.rollout !== null)
+  return [
+    ...(shouldRun ? [awayHosts, missingCopies, troubledCopies] : []),
+    ...(isWanted ? [failedVersion] : []),
+    ...[stuckRemoval, stuckMove, stuckRollout],
+  ].flatMap((rule) => rule(facts).map((each) => withNames(each, project.name)))
+}
+
+/** The projects that have running containers on a host, and no record. */
+export function unknownProjects(
+  node: string,
+  containers: readonly { readonly state: string; readonly labels: Readonly<Record<string, string>> }[],
+  isKnown: (project: string) => boolean,
+): readonly Finding[] {
+  const names = containers.flatMap(
+    ({ state, labels }) => (state === 'running' && labels[LABELS.project]) || [],
+  )
+  return [...new Set(names)]
+    .filter((name) => !isKnown(name))
+    .map((name) => {
+      const seen = `${node} runs containers of the project "${name}", of which the cluster has no record`
+      return withNames(finding('project-unknown', { node, subject: name, seen }), name)
+    })
+}
+
+/** A host announces that it runs projects once it has Compose and an engine, so only one that does not is looked at. */
+function composeSource({ node, membership, clock }: Host, source: DockerSource): FindingSource {
+  let look = { at: Number.NEGATIVE_INFINITY, isMissing: Promise.resolve(false) }
+  return {
+    find: async () => {
+      if (!source.standing.connected || membership.local().meta[RUNS_PROJECTS] !== undefined) return []
+      if (clock.now() - look.at >= COMPOSE_LOOK_MS) {
+        const found = findCompose(AbortSignal.timeout(2500))
+        // A Compose that is slow to answer is not missing.
+        look = {
+          at: clock.now(),
+          isMissing: found.then(
+            (program) => program === null,
+            () => false,
+          ),
+        }
+      }
+      const seen = `${node} is set to run projects, and has no Docker Compose 2 or newer`
+      return (await look.isMissing) ? [finding('compose-missing', { node, seen })] : []
+    },
+  }
+}
+
+/** Puts names in the place of NAME and HOST, so that the commands of the remedy can be pasted. */
+function withNames(found: Finding, project: string): Finding {
+  const remedy = found.remedy.replace(/(?<= )(NAME|HOST)(?=[ `])/g, (word) =>
+    argument(word === 'NAME' ? project : (found.node ?? word), word),
+  )
+  return { ...found, remedy }
+}

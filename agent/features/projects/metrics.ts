@@ -1,0 +1,64 @@
+import type { Outcome } from '../../../providers/projects/project.ts'
+import type { Cluster } from '../../../providers/projects/schedule/cluster.ts'
+import { type Summary, summaryOf } from '../../../providers/projects/schedule/summary.ts'
+import type { ProjectStore } from '../../../providers/projects/store.ts'
+import { MetricGroup, type Series } from '../../../runtime/metrics.ts'
+import type { Host } from '../../contract/host.ts'
+
+const RESULTS: readonly Outcome['result'][] = ['done', 'failed', 'given-up']
+
+/** Publishes how the projects of the cluster are doing. Every node shows the same gauges. */
+export function setUpMetrics(
+  host: Pick<Host, 'metrics' | 'clock' | 'isAccessOff'>,
+  store: Pick<ProjectStore, 'onChange'> & { readonly projects: Pick<ProjectStore['projects'], 'values'> },
+  clusterOf: () => Cluster,
+): void {
+  const group = new MetricGroup(host.metrics, 'constellation_')
+  /** Series with the same label add up. */
+  const summed = (seriesOf: (summary: Summary, name: string) => Series) => (): readonly Series[] => {
+    if (store.projects.values.size === 0) return []
+    const cluster = clusterOf()
+    return cluster.projects.map((each) =>
+      seriesOf(summaryOf(each, cluster), host.isAccessOff() ? each.name : ''),
+    )
+  }
+  const unnamed = 'With access control the label is empty, and the value is the sum.'
+  group.readGauges(
+    'projects',
+    'Projects, by the state that `constellation projects` shows.',
+    ['state'],
+    summed(({ state }) => [state, 1]),
+  )
+  group.readGauges(
+    'project_copies_wanted',
+    `Copies that should run. ${unnamed}`,
+    ['project'],
+    summed(({ wanted }, name) => [name, wanted]),
+  )
+  group.readGauges(
+    'project_copies_ready',
+    `Copies that are healthy and serve. ${unnamed}`,
+    ['project'],
+    summed(({ ready }, name) => [name, ready]),
+  )
+
+  const rollouts = group.counter(
+    'project_rollouts_total',
+    'Rollouts that have ended since this agent started: done, failed or given-up.',
+    ['result'],
+  )
+  for (const result of RESULTS) rollouts.inc({ result }, 0)
+  const startedMs = host.clock.wall()
+  // The latest that was counted, by project. A restore or a replay of the log brings back earlier ones.
+  let counted = new Map<string, number>()
+  store.onChange(() => {
+    const before = counted
+    counted = new Map()
+    for (const { name, outcomes } of store.projects.values.values()) {
+      const sinceMs = before.get(name) ?? startedMs
+      const fresh = outcomes.filter(({ of, atMs }) => typeof of === 'number' && atMs > sinceMs)
+      for (const { result } of fresh) rollouts.inc({ result })
+      counted.set(name, Math.max(sinceMs, ...fresh.map(({ atMs }) => atMs)))
+    }
+  })
+}
