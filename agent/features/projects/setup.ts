@@ -9,7 +9,6 @@ import { DOCKER_SETTINGS } from '../docker/settings.ts'
 const SETTING = 'providers.docker.projects'
 /** Where systemd looks for programs. */
 const UNIT_PATH = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin'
-const COMPOSE_MAJOR_MIN = 2
 
 export async function present(config: Config): Promise<SetupChoices> {
   return runsProjects(config) ? { projects: true } : {}
@@ -43,14 +42,15 @@ async function checkCompose(user: string): Promise<void> {
   for (const compose of [['docker', 'compose'], ['docker-compose']]) {
     try {
       const { out } = await runProgram([...asAgent, ...compose, 'version', '--short'], (reason) => reason)
-      const [version, major] = /(\d+)\.\d+[.\d]*/.exec(out) ?? []
-      if (Number(major) >= COMPOSE_MAJOR_MIN) return
-      if (version !== undefined) found = `finds only Compose ${version}`
+      // Some builds call themselves `dev`.
+      const [old] = /^v?[01]\.[.\d]+/.exec(out) ?? []
+      if (old === undefined) return
+      found = `finds only Compose ${old}`
     } catch (error) {
       if (!(error instanceof JoinError)) throw error
     }
   }
   throw refusal(
-    `projects need Docker Compose ${COMPOSE_MAJOR_MIN} or newer, and the user ${user} ${found}. Install it for all users (Docker's package is docker-compose-plugin), or leave --projects out`,
+    `projects need Docker Compose 2 or newer, and the user ${user} ${found}. Install it for all users (Docker's package is docker-compose-plugin), or leave --projects out`,
   )
 }
