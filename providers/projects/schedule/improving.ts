@@ -68,7 +68,11 @@ export function isSteady(project: Project, cluster: Watched): boolean {
 
 function isDue(project: Project, each: Assignment, setbacks: number, cluster: Watched): boolean {
   if (each.role === 'leaving' || statusOf(cluster, each.node) !== 'up') return false
-  const state = isOverdue(project, each, cluster) ? 'failed' : troubleOf(project, each, cluster)?.state
+  // A host that answers gossip but cannot reach the leader loses its lease, and cannot report that.
+  const isFenced =
+    each.isGuarded && serves(project, each, cluster) && cluster.holderOf(project.name) !== each.node
+  const state =
+    isFenced || isOverdue(project, each, cluster) ? 'failed' : troubleOf(project, each, cluster)?.state
   if (state === undefined) return false
   const patienceMs = PATIENCE_MS[state === 'sick' ? 'sick' : 'failed'] * 2 ** setbacks
   const limitMs = each.role === 'spare' ? SPARE_RETRY_MS : Math.min(PATIENCE_MS_MAX, patienceMs)

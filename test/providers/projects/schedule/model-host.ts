@@ -1,0 +1,142 @@
+import type { Assignment, Project } from '../../../../providers/projects/project.ts'
+import type { CopyReport } from '../../../../providers/projects/report.ts'
+import { versionOf } from '../../../../providers/projects/schedule/record.ts'
+import type { DataItem } from '../../../../providers/projects/version.ts'
+
+/** `restarting`: only its agent is away, and has said so. `cut`: it runs on without a network. `off`: it has no power. `astray`: gossip reaches it, and the leader does not. */
+export type Condition = 'up' | 'restarting' | 'cut' | 'off' | 'astray'
+
+/** What only hosts see of a bundle with `image-volume` in its name. */
+export const IMAGE_VOLUME: DataItem = { key: 'anonymous:web:/var/db', scope: 'local', services: ['web'] }
+
+/**
+ * A host with its runner, for one project. The name of a bundle says how its version behaves: `unpullable` cannot be prepared, and
+ * `unhealthy` starts and fails.
+ */
+export class ModelHost {
+  readonly name: string
+  condition: Condition = 'up'
+  conditionSinceMs = 0
+  meta: Record<string, string> = { projects: 'linux/amd64' }
+  isCordoned = false
+  /** Makes every start on this host fail, makes what runs sick, or keeps the runner from ever finishing. */
+  fault: 'failed' | 'sick' | 'hangs' | null = null
+  /** How many writes its data hold; null without data. */
+  data: number | null = null
+  running: number | null = null
+  starts = 0
+  report: CopyReport | null = null
+  #project: Project | null = null
+  #assignment: Assignment | undefined
+  #dueMs = 0
+  #isDone = false
+  #accepted: string | undefined
+
+  constructor(name: string) {
+    this.name = name
+  }
+
+  /** Whether it asks for the lease. */
+  get claims(): boolean {
+    return this.#assignment?.isGuarded === true && this.#assignment.version !== null
+  }
+
+  /** Whether what runs writes local data. */
+  get writes(): boolean {
+    return this.running !== null && this.#itemsOf(this.running).some(({ scope }) => scope === 'local')
+  }
+
+  /** Hears of the record. It acts on a new assignment at `dueMs`. */
+  hear(project: Project | null, dueMs: number): void {
+    if (project === null) return
+    const assignment = project.assignments.find(({ node }) => node === this.name)
+    const isNew = assignment?.generation !== this.#assignment?.generation
+    this.#project = project
+    this.#assignment = assignment
+    if (isNew) this.#again(dueMs)
+  }
+
+  /** Its containers end, by a power cut or by the guard. It starts them again from `dueMs` on, if it may. */
+  kill(dueMs: number): void {
+    this.running = null
+    this.#again(dueMs)
+  }
+
+  work(nowMs: number, holdsLease: boolean): void {
+    if (this.#project === null || nowMs < this.#dueMs || this.fault === 'hangs') return
+    if (!this.#isDone) this.#isDone = this.#reach(this.#project, holdsLease)
+    if (this.running === null || (this.report?.state !== 'ready' && this.report?.state !== 'sick')) return
+    const isSick = this.fault === 'sick'
+    this.report = {
+      ...this.report,
+      state: isSick ? 'sick' : 'ready',
+      text: isSick ? 'web is unhealthy' : 'runs',
+    }
+  }
+
+  #again(dueMs: number): void {
+    this.#isDone = false
+    this.#dueMs = dueMs
+    if (this.#project !== null)
+      this.#say(
+        'working',
+        'works',
+        this.report?.prepared?.filter((n) => this.#assignment?.prepare.includes(n)) ?? [],
+      )
+  }
+
+  #reach(project: Project, holdsLease: boolean): boolean {
+    const { version = null, prepare = [], beside = null } = this.#assignment ?? {}
+    const is = (number: number | undefined, word: string): boolean =>
+      versionOf(project, number ?? null)?.bundle.includes(word) === true
+    const prepared = prepare.filter((number) => !is(number, 'unpullable'))
+    if (version === null) this.running = null
+    if (project.wanted === 'removed-with-data') this.data = null
+    if (prepared.length < prepare.length) return this.#say('failed', 'cannot pull', prepared)
+    if (version === null) return this.#say('ready', 'nothing runs', prepared)
+    if (this.claims && !holdsLease) {
+      this.running = null
+      return false
+    }
+    if (!this.#open(project, version)) return this.#say('no-data', 'a volume is missing', prepared)
+    if (this.fault === 'failed' || is(version, 'unhealthy') || is(beside?.version, 'unhealthy'))
+      return this.#say('failed', 'web did not get healthy', prepared)
+    if (this.running !== version) this.starts++
+    this.running = version
+    return this.#say('ready', 'runs', prepared)
+  }
+
+  #open(project: Project, version: number): boolean {
+    if (!this.#itemsOf(version).some(({ scope }) => scope === 'local')) return true
+    const home = project.homes.find(({ node }) => node === this.name)
+    const isListed = Object.keys(home?.places ?? {}).length > 0
+    if (home?.acceptedAt !== this.#accepted && !isListed) this.data = null
+    this.#accepted = home?.acceptedAt
+    if (!isListed) this.data ??= 0
+    return this.data !== null
+  }
+
+  #itemsOf(number: number | null): readonly DataItem[] {
+    const version = this.#project === null ? undefined : versionOf(this.#project, number)
+    return [
+      ...(version?.shape.data ?? []),
+      ...(version?.bundle.includes('image-volume') ? [IMAGE_VOLUME] : []),
+    ]
+  }
+
+  #say(state: CopyReport['state'], text: string, prepared: readonly number[]): true {
+    const data = this.#itemsOf(prepared.length === 0 ? null : Math.max(...prepared))
+    const local =
+      this.data === null
+        ? []
+        : this.#itemsOf(this.#assignment?.version ?? null).filter(({ scope }) => scope === 'local')
+    this.report = {
+      ...{ project: this.#project?.name ?? '', node: this.name, state, text, prepared, data },
+      generation: this.#assignment?.generation ?? 0,
+      running: this.running,
+      places: Object.fromEntries(local.map(({ key }) => [key, { volume: `${key} of ${this.name}` }])),
+      downMs: local.length > 0 && this.starts > 1 ? 1500 : null,
+    }
+    return true
+  }
+}

@@ -1,0 +1,231 @@
+import type { Member } from '../../../../discovery/membership/types.ts'
+import type { Project } from '../../../../providers/projects/project.ts'
+import type { CopyReport, MoveReport } from '../../../../providers/projects/report.ts'
+import type { Cluster } from '../../../../providers/projects/schedule/cluster.ts'
+import { type Deploy, deployed } from '../../../../providers/projects/schedule/deploy.ts'
+import { Presence } from '../../../../providers/projects/schedule/presence.ts'
+import { step } from '../../../../providers/projects/schedule/step.ts'
+import { Stopwatch } from '../../../../providers/projects/schedule/stopwatch.ts'
+import { type Summary, summaryOf } from '../../../../providers/projects/schedule/summary.ts'
+import type { Content } from '../../../../providers/projects/schedule/versions.ts'
+import type { SecretRecord } from '../../../../providers/projects/store.ts'
+import type { DataItem, ServiceShape } from '../../../../providers/projects/version.ts'
+import { type Condition, ModelHost } from './model-host.ts'
+
+const TICK_MS = 500
+/** When the others suspect a silent host, give it up, and end its lease. */
+const SILENCE_MS = { suspect: 1500, failed: 5500, lease: 12_000 }
+/** For how long an agent that restarts keeps its lease. */
+const ABSENCE_MS = 30_000
+
+export const VOLUME: DataItem = { key: 'volume:db', scope: 'local', services: ['web'] }
+export const SHARED: DataItem = { key: 'path:/mnt/nfs', scope: 'shared', services: ['web'] }
+
+interface Traits extends Partial<ServiceShape> {
+  readonly data?: readonly DataItem[]
+  readonly secrets?: Readonly<Record<string, string>>
+  readonly platforms?: readonly string[]
+}
+
+/** A version with one routed service. */
+export function content(
+  bundle: string,
+  { data = [], secrets = {}, platforms = [], ...service }: Traits = {},
+): Content {
+  const web = {
+    name: 'web',
+    image: 'web',
+    stopsFirst: null,
+    isRouted: true,
+    isJob: false,
+    ports: [],
+    mounts: [],
+    ...service,
+  }
+  return {
+    bundle,
+    shape: { services: [web], data, secrets: Object.keys(secrets) },
+    images: { web: { reference: 'web:1', platforms } },
+    secrets,
+  }
+}
+
+/** The scheduler and some hosts with the project `shop`, in virtual time. */
+export class Model {
+  readonly hosts: ModelHost[]
+  readonly secrets = new Map<string, SecretRecord>()
+  readonly reports = new Map<string, CopyReport>()
+  project: Project | null = null
+  others: readonly Project[] = []
+  /** The load of all copies together, in percent of a core; null if the hosts do not tell. */
+  load: number | null = null
+  holder: string | null = null
+  move: MoveReport | null = null
+  moveFails = false
+  nowMs = 0
+  /** How often the scheduler has written. */
+  writes = 0
+  /** Called after each tick. */
+  observe = (): void => {}
+  readonly #random: () => number
+  #presence = new Presence()
+  #stopwatch = new Stopwatch()
+
+  constructor(size = 3, random = (): number => 0.5) {
+    this.#random = random
+    this.hosts = Array.from({ length: size }, (_, index) => new ModelHost(`n${index + 1}`))
+    this.#presence.seeLeader(true, -60_000)
+  }
+
+  host(name: string): ModelHost {
+    const host = this.hosts.find((each) => each.name === name)
+    if (host === undefined) throw new Error(`no host ${name}`)
+    return host
+  }
+
+  get record(): Project {
+    if (this.project === null) throw new Error('there is no project')
+    return this.project
+  }
+
+  get summary(): Summary {
+    return summaryOf(this.record, this.cluster)
+  }
+
+  /** What really runs, such as `n1:2`. */
+  get running(): readonly string[] {
+    return this.hosts
+      .filter(({ running }) => running !== null)
+      .map(({ name, running }) => `${name}:${running}`)
+  }
+
+  get cluster(): Cluster {
+    const members = this.hosts.map((host) => ({ ...host, status: this.#statusOf(host) }))
+    return {
+      nowMs: this.nowMs,
+      nodes: this.#presence.nodes(members, ({ isCordoned }) => isCordoned, this.nowMs),
+      isSettled: this.#presence.isSettled(this.nowMs),
+      projects: [...this.others, ...(this.project === null ? [] : [this.project])],
+      secrets: this.secrets,
+      reportsOf: (name) => (name === 'shop' ? this.reports : new Map()),
+      moveOf: () => this.move,
+      holderOf: () => this.holder,
+    }
+  }
+
+  deploy(version: Content, flags: Partial<Deploy> = {}): this {
+    return this.#store(
+      deployed(this.project, { name: 'shop', content: version, by: 'ann', ...flags }, this.cluster),
+    )
+  }
+
+  command(change: (project: Project, cluster: Cluster) => Project): this {
+    return this.#store(change(this.record, this.cluster))
+  }
+
+  set(name: string, condition: Condition): this {
+    const host = this.host(name)
+    if (host.condition === 'off' || condition === 'off') host.kill(this.nowMs + 2000)
+    // A host that goes from one fault to the next has been silent all along.
+    if (host.condition === 'up' || condition === 'up') host.conditionSinceMs = this.nowMs
+    host.condition = condition
+    return this
+  }
+
+  /** Another node takes over. With `hasBooted` it knows nothing of the past. */
+  newScheduler(hasBooted: boolean): this {
+    this.#stopwatch = new Stopwatch()
+    if (!hasBooted) return this
+    this.#presence = new Presence()
+    this.#presence.seeLeader(true, this.nowMs)
+    return this
+  }
+
+  pass(seconds: number): this {
+    for (const end = this.nowMs + seconds * 1000; this.nowMs < end; ) this.#tick()
+    return this
+  }
+
+  /** Lets time pass until something holds, and answers the seconds that took. */
+  until(isReached: () => boolean, secondsMax = 600): number {
+    const begun = this.nowMs
+    while (!isReached()) {
+      if (this.nowMs - begun > secondsMax * 1000)
+        throw new Error(
+          `not reached: ${isReached}\n${JSON.stringify({ ...this.project, versions: undefined })}`,
+        )
+      this.#tick()
+    }
+    return (this.nowMs - begun) / 1000
+  }
+
+  #store(project: Project | null): this {
+    this.project = JSON.parse(JSON.stringify(project))
+    if (project === null) this.reports.clear()
+    return this
+  }
+
+  #tick(): void {
+    this.nowMs += TICK_MS
+    this.#keepLease()
+    for (const host of this.hosts) {
+      const isHeard = host.condition === 'up' && this.#random() < 0.8
+      if (isHeard) host.hear(this.project, this.nowMs + this.#random() * 3000)
+      if (host.condition === 'up' || host.condition === 'cut')
+        host.work(this.nowMs, this.holder === host.name)
+      if (isHeard && host.report !== null && this.project !== null) this.reports.set(host.name, host.report)
+    }
+    this.#copyData()
+    if (this.project !== null) {
+      const running = this.hosts.filter((host) => host.running !== null)
+      const cpu = new Map(
+        this.load === null ? [] : running.map(({ name }) => [name, (this.load ?? 0) / running.length]),
+      )
+      const next = step(this.project, { ...this.cluster, lasted: this.#stopwatch.lap(this.nowMs), cpu })
+      if (next !== this.project) this.#store(next).writes++
+    }
+    this.observe()
+  }
+
+  #keepLease(): void {
+    const holder = this.hosts.find(({ name }) => name === this.holder)
+    if (holder === undefined) {
+      const taker = this.hosts.find(({ claims, condition }) => claims && condition === 'up')
+      // A host learns from the log that it has the lease, so it has heard of the record by then.
+      taker?.hear(this.project, this.nowMs + TICK_MS)
+      this.holder = taker?.name ?? null
+    } else if (holder.condition === 'up') {
+      if (!holder.claims && (holder.running === null || holder.report?.state === 'ready')) this.holder = null
+    } else if (
+      this.nowMs - holder.conditionSinceMs >=
+      (holder.condition === 'restarting' ? ABSENCE_MS : SILENCE_MS.lease)
+    ) {
+      holder.kill(this.nowMs)
+      this.holder = null
+    }
+  }
+
+  #copyData(): void {
+    const { id, from = '', to = '', step: at } = this.project?.move ?? {}
+    if (id === undefined || at === 'starting' || at === 'stopping' || this.#random() > 0.5) return
+    const [source, target] = [this.host(from), this.host(to)]
+    if (source.condition !== 'up' || target.condition !== 'up') return
+    const state = at === 'preparing' ? 'checked' : this.moveFails ? 'failed' : 'equal'
+    if (state === 'equal') target.data = source.data
+    const keys = Object.keys(this.record.homes.find(({ node }) => node === from)?.places ?? {})
+    const places = Object.fromEntries(keys.map((key) => [key, { volume: `${key} of ${id}` }]))
+    this.move = {
+      id,
+      state,
+      text: state === 'failed' ? 'the disk is full' : `${from} keeps the old data`,
+      bytes: 1,
+      places,
+    }
+  }
+
+  #statusOf({ condition, conditionSinceMs }: ModelHost): Member['status'] {
+    if (condition === 'restarting') return 'left'
+    const silentMs = condition === 'up' || condition === 'astray' ? 0 : this.nowMs - conditionSinceMs
+    return silentMs >= SILENCE_MS.failed ? 'failed' : silentMs >= SILENCE_MS.suspect ? 'suspect' : 'alive'
+  }
+}

@@ -1,0 +1,203 @@
+import { ProjectError } from '../../../../providers/projects/errors.ts'
+import type { Placement, Strategy } from '../../../../providers/projects/project.ts'
+import {
+  promoted,
+  removed,
+  scaled,
+  started,
+  stopped,
+} from '../../../../providers/projects/schedule/commands.ts'
+import { rolledBack } from '../../../../providers/projects/schedule/deploy.ts'
+import { moved } from '../../../../providers/projects/schedule/move-command.ts'
+import { copiesWanted, versionOf } from '../../../../providers/projects/schedule/record.ts'
+import type { DataItem } from '../../../../providers/projects/version.ts'
+import { content, Model, SHARED, VOLUME } from './model.ts'
+
+interface Kind {
+  readonly placement: Partial<Placement>
+  readonly data?: readonly DataItem[]
+  readonly word?: string
+  readonly isSingle?: true
+}
+
+const ON_N1 = { kind: 'nodes', nodes: ['n1'] } as const
+const KINDS: readonly Kind[] = [
+  { placement: { copies: { min: 2, max: 2 }, failsBack: true } },
+  { placement: { copies: { min: 1, max: 3 }, cpu: 50 } },
+  { placement: { on: { kind: 'nodes', nodes: ['n1', 'n2'] } } },
+  { placement: { isOnce: true, failsBack: true }, isSingle: true },
+  { placement: { isOnce: true, on: ON_N1 }, isSingle: true },
+  { placement: {}, data: [SHARED], isSingle: true },
+  { placement: {}, data: [VOLUME], isSingle: true },
+  { placement: {}, word: 'image-volume', isSingle: true },
+]
+const STRATEGIES: readonly Strategy[] = [
+  { kind: 'rolling' },
+  { kind: 'canary', percent: 10 },
+  { kind: 'keep-old' },
+]
+const EVENTS = 40
+
+/** One project under random faults and commands, and then at peace. */
+export class Simulation {
+  readonly #random: () => number
+  readonly #model: Model
+  readonly #kind: Kind
+  readonly #history: string[] = []
+  /** How many writes the newest data hold. */
+  #written = 0
+  #count = 0
+
+  constructor(seed: number, random: () => number) {
+    this.#random = random
+    this.#kind = KINDS[seed % KINDS.length] as Kind
+    this.#model = new Model(4, random)
+    this.#model.observe = () => this.#check()
+    this.#setSecret()
+  }
+
+  /** Answers the first invariant that breaks, with what led there; null if none does. */
+  run(): string | null {
+    try {
+      this.#deploy('good', this.#kind.placement)
+      for (let event = 0; event < EVENTS; event++) {
+        this.#act()
+        this.#model.pass(this.#pick([0.5, 1, 2, 4, 8, 15, 40]))
+      }
+      this.#heal()
+      return null
+    } catch (error) {
+      const record = JSON.stringify({ ...this.#model.project, versions: undefined })
+      return [(error as Error).stack, ...this.#history, record].join('\n')
+    }
+  }
+
+  #pick<T>(items: readonly T[]): T {
+    return items[Math.floor(this.#random() * items.length)] as T
+  }
+
+  #deploy(quality: string, placement: Partial<Placement> = {}, strategy = STRATEGIES[0]): void {
+    const { data = [], word = '' } = this.#kind
+    const secrets = { password: this.#model.secrets.get('password')?.revision ?? '' }
+    this.#model.deploy(content(`${quality} ${word} ${this.#count++}`, { data, secrets }), {
+      placement,
+      strategy,
+    })
+  }
+
+  #setSecret(): void {
+    this.#model.secrets.set('password', { revision: `r${this.#count++}`, at: '', by: 'bob' })
+  }
+
+  #act(): void {
+    const model = this.#model
+    const { name } = this.#pick(model.hosts)
+    const host = model.host(name)
+    const copies = this.#kind.isSingle ? 1 : this.#pick([1, 2, 3])
+    const from = model.project && this.#pick(model.summary.hosts)
+    const actions: Record<string, () => unknown> = {
+      'fault of': () => model.set(name, this.#pick(['restarting', 'cut', 'off'] as const)),
+      'return of': () => model.set(name, 'up'),
+      'all return': () => model.hosts.map((each) => model.set(each.name, 'up')),
+      'cordon of': () => Object.assign(host, { isCordoned: !host.isCordoned }),
+      'trouble on': () => Object.assign(host, { fault: this.#pick(['sick', 'failed', null, null] as const) }),
+      'new scheduler': () => model.newScheduler(this.#random() < 0.5),
+      load: () => Object.assign(model, { load: this.#random() * 200, moveFails: this.#random() < 0.3 }),
+      secret: () => this.#setSecret(),
+      deploy: () =>
+        this.#deploy(
+          this.#pick(['good', 'good', 'unhealthy', 'unpullable']),
+          model.project ? {} : this.#kind.placement,
+          this.#pick(STRATEGIES),
+        ),
+      rollback: () => model.command((project, cluster) => rolledBack(project, { by: 'ann' }, cluster)),
+      promote: () => model.command(promoted),
+      'stop or start': () => model.command(this.#pick([stopped, started, started])),
+      scale: () =>
+        model.command((project, cluster) =>
+          scaled(project, { copies: { min: copies, max: copies } }, cluster),
+        ),
+      'hosts anywhere or': () =>
+        model.command((project, cluster) =>
+          scaled(
+            project,
+            { on: this.#pick([{ kind: 'any' }, { kind: 'nodes', nodes: [name] }] as const) },
+            cluster,
+          ),
+        ),
+      'move to': () =>
+        model.command((project, cluster) =>
+          moved(project, { id: `m${this.#count++}`, to: name, from: from ?? undefined }, cluster),
+        ),
+    }
+    const [what, action] = this.#pick(Object.entries(actions))
+    try {
+      action()
+      this.#history.push(
+        `${model.nowMs / 1000} s: ${what} ${name} (${host.condition}): ${model.summary.text}`,
+      )
+    } catch (error) {
+      if (!(error instanceof ProjectError)) throw error
+    }
+  }
+
+  #check(): void {
+    const { project, hosts, running } = this.#model
+    if (project === null) return
+    const assigned = project.assignments.filter(({ version }) => version !== null)
+    if (this.#kind.isSingle && assigned.length > 1)
+      throw new Error('two hosts are told to run a single project')
+    if (this.#kind.isSingle && running.length > 1)
+      throw new Error(`two copies of a single project run: ${running}`)
+    const named = project.assignments.flatMap(({ version, prepare, beside }) => [
+      version,
+      beside?.version,
+      ...prepare,
+    ])
+    if (named.some((number) => typeof number === 'number' && versionOf(project, number) === undefined))
+      throw new Error('an assignment names a version that is gone')
+    if (project.versions.length > 10) throw new Error('more than ten versions are kept')
+    for (const host of hosts.filter(({ writes }) => writes)) {
+      if (!project.homes.some(({ node }) => node === host.name))
+        throw new Error(`${host.name} runs it and is no home`)
+      if (host.data !== this.#written)
+        throw new Error(`${host.name} runs on ${host.data} of ${this.#written} writes`)
+      host.data = ++this.#written
+    }
+  }
+
+  #heal(): void {
+    const model = this.#model
+    this.#history.push(`${model.nowMs / 1000} s: peace`)
+    for (const host of model.hosts)
+      Object.assign(model.set(host.name, 'up').host(host.name), { fault: null, isCordoned: false })
+    const isIdle = (): boolean =>
+      model.record.move === null && (model.record.rollout?.step ?? 'waiting') === 'waiting'
+    model.until(isIdle)
+    if (model.record.rollout !== null) model.command(promoted).until(isIdle)
+    if (model.record.current === null) this.#deploy('good')
+    else model.command(started)
+    model.pass(30).until(() => model.summary.state === 'running', 4000)
+    // Enough for the way down from three copies, or for the end of setbacks and the failback after it.
+    model.pass(model.record.placement.failsBack || model.record.placement.cpu ? 800 : 10)
+    const { writes, record } = model
+    const starts = model.hosts.map((host) => host.starts).join()
+    model.pass(200)
+    if (model.hosts.map((host) => host.starts).join() !== starts || model.writes > writes + 1)
+      throw new Error('it does not come to rest')
+    const expected = model.summary.hosts.map((name) => `${name}:${record.current}`).toSorted()
+    if (expected.length !== copiesWanted(record) || expected.join() !== model.running.join())
+      throw new Error(`${model.running} run, and not ${copiesWanted(record)} copies of ${record.current}`)
+    const revision = model.secrets.get('password')?.revision
+    if (
+      !record.versions.some(
+        ({ number, secrets }) => number >= (record.current ?? 0) && secrets.password === revision,
+      )
+    )
+      throw new Error('the last value of the secret was never tried')
+    model
+      .command((project, cluster) => removed(project, { withData: false }, cluster))
+      .until(() => model.project === null)
+    if (model.running.length > 0) throw new Error(`${model.running} outlast the record`)
+  }
+}
