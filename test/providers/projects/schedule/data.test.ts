@@ -113,7 +113,7 @@ t.test('a move that fails, loses its target or is given up leaves the project wh
     t.throws(() => model.deploy(content('b')), { code: 'PRJ_BUSY', message: 'projects move shop n1' })
     model.until(() => model.record.move?.step === 'copying')
     t.same(end(model).pass(70).running, ['n1:1'])
-    t.has(model.record.outcomes.at(-1), { of: 'ton2', text })
+    t.match(model.record.outcomes.at(-1), { of: 'ton2', text })
   }
 })
 
