@@ -4,6 +4,7 @@ import type { Clock } from '../../runtime/clock.ts'
 import { Loop } from '../../runtime/loop.ts'
 import { CORDONS, type ConsensusClient, type LeaseInfo, type StateView } from '../client.ts'
 import { CLAIM_PREFIX, keyToText, textToKey } from '../state/keys.ts'
+import { LeaseAbsence } from './lease-absence.ts'
 import { LeaseLocks } from './lease-locks.ts'
 import { LeaseSession } from './lease-session.ts'
 import { claimSessionName } from './session-names.ts'
@@ -23,13 +24,14 @@ export interface LeaseClaimsOptions {
   readonly prefix: string
   /** The session of a silent holder ends after this time. Default 10,000. */
   readonly ttlMs?: number
-  /** After the end of that session, its leases are granted to nobody for this long. Default 15,000. */
-  readonly lockDelayMs?: number
-  /**
-   * How old a claim must be before its node takes the lease, so that nodes that start together see each other. Default
-   * 2,000.
-   */
-  readonly settleMs?: number
+  /** The holder stops acting this long before its session can end. Default: a fifth of the TTL. */
+  readonly safetyMs?: number
+  /** Renews this often, also through other nodes if the leader does not answer. Default: three times in a TTL, and only directly. */
+  readonly renewMs?: number
+  /** After the end of that session, its leases are granted to nobody for this long. */
+  readonly lockDelayMs: number
+  /** How old a claim must be before its node takes the lease, so that nodes that start together see each other. */
+  readonly settleMs: number
   /**
    * How many of these nodes (ids) are preferred over this one. This node leaves a free lease to each of them for a
    * moment.
@@ -37,20 +39,30 @@ export interface LeaseClaimsOptions {
   readonly rank: (claimants: readonly string[]) => number
   /** Whether this node may take a lease that these nodes (ids) claim. */
   readonly mayHold: (claimants: readonly string[]) => boolean
+  /**
+   * These leases are about to return from an absence, which may free them sooner. Whatever relies on the absence must count on
+   * `validForMs` at most before this resolves.
+   */
+  readonly beforeReturn?: (names: readonly string[]) => Promise<void>
+}
+
+/** Leases that stay with this node while its agent is away. */
+export interface Absence {
+  readonly names: readonly string[]
+  /** As `LeaseClaims.validForMs`. */
+  validForMs(): number
 }
 
 const CLAIM_TTL_MS = 10_000
-/** Time for the work of a holder to end. The holder begins to stop a fifth of the TTL before its session ends. */
-const CLAIM_LOCK_DELAY_MS = 15_000
-const SETTLE_MS = 2_000
 const RETRY_MS = 500
 /** After an attempt to take a lease, the next one waits this long: the lease may be delayed, or taken. */
 const AGAIN_MS = 1_000
 /** How often a node checks who may hold what: others may have come and gone. */
 const LOOK_MS = 1_000
-/** Pause between rounds while nothing is claimed. */
+/** Pause between rounds while nothing is claimed, and how long the session is then kept. */
 const IDLE_MS = 60_000
 const GIVE_BACK_MS_MAX = 2_000
+const ABSENCE_MS_MAX = 4_000
 /** Head start that each preferred node gets for a free lease, and the maximum for all of them together. */
 const HEAD_START_MS = 300
 const HEAD_START_MS_MAX = 2_000
@@ -62,12 +74,13 @@ const HEAD_START_MS_MAX = 2_000
  * work.
  */
 export class LeaseClaims {
-  readonly #options: Required<LeaseClaimsOptions>
+  readonly #options: LeaseClaimsOptions
   readonly #client: ConsensusClient
   readonly #clock: Clock
   readonly #log: Logger
   readonly #session: LeaseSession
   readonly #locks: LeaseLocks
+  readonly #absence: LeaseAbsence
   readonly #listeners = new Set<() => void>()
   /** When this node first saw each of its claims committed. */
   readonly #claimedAt = new Map<string, number>()
@@ -79,6 +92,7 @@ export class LeaseClaims {
   #leases = new Map<string, Omit<ClaimedLease, 'heldBySelf'>>()
   #held = new Set<string>()
   #known = false
+  #usedAt = 0
   #expiry: NodeJS.Timeout | undefined
   readonly #loop: Loop
 
@@ -86,16 +100,18 @@ export class LeaseClaims {
     options: LeaseClaimsOptions,
     collaborators: { client: ConsensusClient; clock: Clock; log: Logger },
   ) {
-    const { node, nodeId, prefix, ttlMs = CLAIM_TTL_MS, lockDelayMs = CLAIM_LOCK_DELAY_MS } = options
-    this.#options = { ...options, ttlMs, lockDelayMs, settleMs: options.settleMs ?? SETTLE_MS }
+    const { node, nodeId, prefix, ttlMs = CLAIM_TTL_MS, renewMs } = options
+    this.#options = options
     this.#client = collaborators.client
     this.#clock = collaborators.clock
     this.#log = collaborators.log
     // The name holds the node's id, so that only this node finds the session that it left behind in a crash.
     const name = claimSessionName(prefix, nodeId)
     const behavior = 'delete'
-    this.#session = new LeaseSession({ node, name, ttlMs, behavior, lockDelayMs, adopt: true }, collaborators)
+    this.#session = new LeaseSession({ ...options, name, ttlMs, behavior, adopt: true }, collaborators)
+    if (renewMs !== undefined) this.#session.renewUrgently(renewMs)
     this.#locks = new LeaseLocks({ node, prefix }, { client: this.#client, session: this.#session })
+    this.#absence = new LeaseAbsence(options, { ...collaborators, locks: this.#locks })
     this.#loop = new Loop(
       { retryMs: RETRY_MS },
       {
@@ -125,10 +141,11 @@ export class LeaseClaims {
     await this.#loop.stop()
     // Only now: the last round may have set it.
     clearTimeout(this.#expiry)
-    const { size } = this.#held
+    // The work of an earlier run may rely on a session that was adopted and not yet looked at.
+    const isReliedOn = this.#held.size > 0 || !this.#known
     this.#held = new Set()
     this.#known = false
-    if (size > 0) return this.#session.forget()
+    if (isReliedOn) return this.#session.forget()
     try {
       // Ending the session alone would make the others wait for the delay.
       await this.#giveBack(AbortSignal.timeout(GIVE_BACK_MS_MAX))
@@ -136,6 +153,34 @@ export class LeaseClaims {
       this.#log.warn({ err: error }, 'the leases could not be given back; they end with their session')
     }
     await this.#session.end()
+  }
+
+  /**
+   * Stops, and keeps the leases of this node for `ttlMs`, in which its next run can go on with them. Null if that was not committed:
+   * they then last as after `stop`. Never rejects.
+   */
+  async leave(ttlMs: number): Promise<Absence | null> {
+    await this.#loop.stop()
+    clearTimeout(this.#expiry)
+    const [names, from] = [[...this.#held], this.#session.id ?? '']
+    const signal = AbortSignal.timeout(ABSENCE_MS_MAX)
+    try {
+      const session = await this.#absence.begin(names.map(encodeURIComponent), from, ttlMs, signal)
+      await this.#giveBack(signal).catch(() => {})
+      return session && { names, validForMs: () => session.validForMs }
+    } catch (error) {
+      this.#log.warn({ err: error }, 'the absence of this agent could not be announced')
+      return null
+    } finally {
+      this.#held = new Set()
+      this.#known = false
+      this.#session.forget()
+    }
+  }
+
+  /** Milliseconds for which this node may act on its leases, even if no renewal succeeds. */
+  get validForMs(): number {
+    return this.#session.validForMs
   }
 
   /** True once this node has a session and has then read who holds what. */
@@ -184,6 +229,12 @@ export class LeaseClaims {
   /** One round. Answers after how many milliseconds the next one is due. */
   async #step(signal: AbortSignal): Promise<number> {
     if (this.#wanted.size === 0 && this.#session.id === null) return IDLE_MS
+    if (this.#wanted.size + this.#held.size + this.#releasing.size > 0) this.#usedAt = this.#clock.now()
+    else if (this.#clock.now() - this.#usedAt >= IDLE_MS) {
+      await this.#session.end()
+      this.#leases = new Map()
+      return IDLE_MS
+    }
     if (!(await this.#session.keep(signal))) {
       this.#held = new Set()
       this.#loop.wake()
@@ -191,6 +242,14 @@ export class LeaseClaims {
     }
     this.#tellExpiry()
     const { view } = await this.#client.read('stale')
+    const away = this.#absence.find(view)
+    if (away !== null) {
+      await this.#options.beforeReturn?.(away.names.map(decoded))
+      await this.#locks.pass(away.names, away.session, this.#session.id ?? '', signal)
+      // This node's copy of the state may show that late.
+      await this.#client.read('default', this.#session.callOptions(signal))
+      return 0
+    }
     const claimed = this.#refresh(view)
     this.#known = true
     this.#tell()

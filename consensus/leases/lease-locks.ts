@@ -73,6 +73,23 @@ export class LeaseLocks {
     await this.#client.propose({ type: 'kv.txn', operations }, this.#session.callOptions(signal))
   }
 
+  /**
+   * Passes leases from one session of this node to another, all or none, with no moment in which they are free. Their fencing tokens
+   * grow. False if `from` does not hold them all.
+   * @throws ConsensusError
+   */
+  async pass(names: readonly string[], from: string, to: string, signal: AbortSignal): Promise<boolean> {
+    const value = new TextEncoder().encode(this.#node)
+    const operations = names.flatMap((name) => {
+      const key = this.#key(name)
+      return [
+        { verb: 'unlock', key, value, flags: 0n, session: from } as const,
+        { verb: 'lock', key, value, flags: 0n, session: to } as const,
+      ]
+    })
+    return (await this.#client.propose({ type: 'kv.txn', operations }, this.#session.callOptions(signal))).ok
+  }
+
   #key(name: string): ByteKey {
     return textToKey(this.#prefix + name)
   }

@@ -10,6 +10,14 @@ import { silent, TestCluster } from '../cluster.ts'
 const NAME = 'shop floor/1'
 const TTL_MS = 1000
 const LOCK_DELAY_MS = 2500
+const ALONE = {
+  node: 'a',
+  nodeId: 'a',
+  prefix: 'x/',
+  lockDelayMs: LOCK_DELAY_MS,
+  rank: () => 0,
+  mayHold: () => true,
+}
 
 /** `settleMs`: how long claimants wait for each other. `step`: by how many ranks each is preferred over the next. */
 interface Pace {
@@ -172,9 +180,8 @@ t.test('the end of what it may do is told, also when timers are early', async (t
   // Node's timers count from the beginning of a turn of the event loop, so they may fire before their time on the
   // clock.
   const clock = { now: () => systemClock.now() * 0.9, wall: () => systemClock.wall() * 0.9 }
-  const options = { node: 'a', nodeId: 'a', prefix: 'x/', rank: () => 0, mayHold: () => true }
   const claims = new LeaseClaims(
-    { ...options, ttlMs: TTL_MS, settleMs: 0 },
+    { ...ALONE, ttlMs: TTL_MS, settleMs: 0 },
     { client: cluster.client('a'), clock, log: silent },
   )
   let told = false
@@ -195,8 +202,10 @@ t.test('the end of what it may do is told, also when timers are early', async (t
 t.test('what nobody claims costs no session', async (t) => {
   const cluster = new TestCluster()
   await cluster.found(1)
-  const options = { node: 'a', nodeId: 'a', prefix: 'x/', rank: () => 0, mayHold: () => true }
-  const claims = new LeaseClaims(options, { client: cluster.client('a'), clock: systemClock, log: silent })
+  const claims = new LeaseClaims(
+    { ...ALONE, settleMs: 2000 },
+    { client: cluster.client('a'), clock: systemClock, log: silent },
+  )
   t.teardown(async () => {
     await claims.stop()
     await cluster.close()
@@ -227,7 +236,6 @@ function withCall<K extends keyof ConsensusClient>(
 t.test('many leases whose commits together take longer than the session lasts are all got', async (t) => {
   const cluster = new TestCluster()
   await cluster.found(1)
-  const options = { node: 'a', nodeId: 'a', prefix: 'x/', rank: () => 0, mayHold: () => true }
   const client = cluster.client('a')
   const slow = withCall(client, 'propose', async (command, callOptions) => {
     const result = await client.propose(command, callOptions)
@@ -235,7 +243,7 @@ t.test('many leases whose commits together take longer than the session lasts ar
     return result
   })
   const claims = new LeaseClaims(
-    { ...options, ttlMs: TTL_MS, settleMs: 0 },
+    { ...ALONE, ttlMs: TTL_MS, settleMs: 0 },
     { client: slow, clock: systemClock, log: silent },
   )
   t.teardown(async () => {
@@ -251,7 +259,6 @@ t.test('many leases whose commits together take longer than the session lasts ar
 t.test('a lease that was granted is not asked for again before the own state may say so', async (t) => {
   const cluster = new TestCluster()
   await cluster.found(1)
-  const options = { node: 'a', nodeId: 'a', prefix: 'x/', rank: () => 0, mayHold: () => true }
   const client = cluster.client('a')
   const asked: number[] = []
   const late = withCall(client, 'propose', async (command, callOptions) => {
@@ -262,7 +269,7 @@ t.test('a lease that was granted is not asked for again before the own state may
     return client.propose(command, callOptions)
   })
   const claims = new LeaseClaims(
-    { ...options, ttlMs: 10 * TTL_MS, settleMs: 0 },
+    { ...ALONE, ttlMs: 10 * TTL_MS, settleMs: 0 },
     { client: late, clock: systemClock, log: silent },
   )
   t.teardown(async () => {
@@ -280,7 +287,6 @@ t.test('a lease that was granted is not asked for again before the own state may
 t.test('nothing is told any more after it was stopped in the middle of a step', async (t) => {
   const cluster = new TestCluster()
   await cluster.found(1)
-  const options = { node: 'a', nodeId: 'a', prefix: 'x/', rank: () => 0, mayHold: () => true }
   const client = cluster.client('a')
   let stopped: Promise<void> | null = null
   const ttlMs = 300
@@ -292,7 +298,7 @@ t.test('nothing is told any more after it was stopped in the middle of a step', 
     return client.propose(command, callOptions)
   })
   const claims = new LeaseClaims(
-    { ...options, ttlMs, settleMs: 0 },
+    { ...ALONE, ttlMs, settleMs: 0 },
     { client: stopping, clock: systemClock, log: silent },
   )
   t.teardown(() => cluster.close())
