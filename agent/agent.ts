@@ -143,6 +143,7 @@ export class Agent {
       traceRequests: tracing?.traceRequests,
       reload: onReload,
       leave: () => {
+        core.readiness.isLeaving = true
         onLeave()
         return this.#left.promise
       },

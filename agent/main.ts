@@ -1,5 +1,6 @@
 // First, before anything needs a thread.
 import './process/thread-pool.ts'
+import { GUARD_ARGUMENT } from '../providers/guard/invocation.ts'
 import { runCli } from './cli/run-cli.ts'
 
 // The reader of a pipe may leave early (`constellation kv list | head`). That is no failure.
@@ -16,6 +17,8 @@ const io = {
     return process.stdin
   },
 }
-runCli(process.argv.slice(2), io).then((exitCode) => {
-  process.exitCode = exitCode
-})
+if (process.argv[2] === GUARD_ARGUMENT) void import('../providers/guard/main.ts')
+else
+  runCli(process.argv.slice(2), io).then((exitCode) => {
+    process.exitCode = exitCode
+  })

@@ -35,6 +35,8 @@ export class AgentReadiness {
   #caughtUpIndex: number | null = null
   #complete = false
   #stopping = false
+  /** Somebody has asked the agent to leave, so no restart follows its stop. */
+  isLeaving = false
 
   constructor(collaborators: {
     consensus: ConsensusClient

@@ -16,6 +16,8 @@ export interface RunOnceSituation {
   readonly engineUp: boolean
   /** This host may act as the holder of the lease now. */
   readonly holds: boolean
+  /** The guard knows the containers, or this host can have none. */
+  readonly mayStart: boolean
   /** Name of the node that holds the lease, as far as is known. */
   readonly holder: string | null
   /** The agent has just started and does not know yet whether it holds the lease. */
@@ -24,7 +26,7 @@ export interface RunOnceSituation {
   readonly mayKeep: boolean
   /** Another host could run it. */
   readonly othersCan: boolean
-  /** The agent is stopping. */
+  /** The agent is stopping, and hands its copies over. */
   readonly leaving: boolean
   /**
    * Why the copy could not be started, or had to be stopped, since this host holds the lease; null if nothing failed. If a
@@ -125,6 +127,7 @@ function held(situation: RunOnceSituation, up: readonly Candidate[]): RunOnceDec
   }
   const next = candidates.find(({ state }) => state === 'down')
   if (next === undefined) return release(false, 'there is no container that could be started')
+  if (!situation.mayStart) return decision({ kind: 'none' }, true, 'it waits for the guard')
   return decision({ kind: 'start', id: next.id }, true, 'started, as this node holds the lease')
 }
 

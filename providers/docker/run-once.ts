@@ -19,6 +19,8 @@ export interface RunOnceLeases {
   claim(services: ReadonlySet<string>): void
   /** Services whose lease this node holds and may act on. */
   held(): readonly string[]
+  /** False while the guard does not know the containers of a service yet. True if this host can have no guard. */
+  mayStart(service: string): boolean
   /** Name of the node that holds the lease, as far as is known. */
   holder(service: string): string | null
   /** False if this node must give up the lease, even if no other host can take it. */
@@ -134,6 +136,17 @@ export class DockerRunOnce {
     return this.#stopping
   }
 
+  /** Ends the work of this object, and leaves copies and leases as they are. */
+  async detach(): Promise<void> {
+    this.#running = false
+    for (const unsubscribe of this.#unsubscribe) unsubscribe()
+    this.#timer?.cancel()
+    for (const { busy } of this.#standings.values()) busy?.abort.abort()
+    await Promise.all(this.#work)
+    this.#standings.clear()
+    this.#leaving = null
+  }
+
   /** The state of the service on this host and the reason for it, in words; null if this host has no copy. */
   note(service: string): string | null {
     return this.#standings.get(service)?.note ?? null
@@ -143,13 +156,7 @@ export class DockerRunOnce {
     if (!this.#running) return
     const isDone = await this.#leave(LEAVE_MS_MAX, false)
     if (!isDone) await this.#leave(FENCE_MS_MAX, true)
-    this.#running = false
-    for (const unsubscribe of this.#unsubscribe) unsubscribe()
-    this.#timer?.cancel()
-    for (const { busy } of this.#standings.values()) busy?.abort.abort()
-    await Promise.all(this.#work)
-    this.#standings.clear()
-    this.#leaving = null
+    await this.detach()
   }
 
   /** Stops everything. Answers false if that took too long. */
@@ -262,6 +269,7 @@ export class DockerRunOnce {
       candidates,
       engineUp: source.standing.connected,
       holds,
+      mayStart: leases.mayStart(service),
       holder: leases.holder(service),
       isNew: !leases.known && now - this.#startedMs < NEW_MS,
       mayKeep: leases.mayKeep(service),

@@ -48,6 +48,16 @@ export const DOCKER_CODES = {
       'A container is announced at an address that on another host leads into a bridge of that host. The Traefik there does not get this server. On a host without a Traefik this is a warning.',
     remedy: PUBLISH,
   },
+  'guard-missing': {
+    check: 'docker',
+    severity: 'warn',
+    afterMs: 5000,
+    dependsOn: ['docker-forbidden', 'docker-missing'],
+    meaning:
+      'A host has no guard, the container that stops copies when their agent cannot. A run-once service still runs there, but a second copy starts if that agent freezes or stays dead, and each restart of the agent stops the copy. A project that needs the guard does not start there, which is a failure.',
+    remedy:
+      'Give the agent the Unix socket of a Docker that runs as root, without a proxy. An agent in a container also needs `data_dir` in a volume.',
+  },
   'container-label': {
     check: 'docker',
     severity: 'warn',

@@ -9,11 +9,12 @@ import { DockerSource, forgetContainers } from '../../../providers/docker/source
 import { optionsOf } from '../../config/feature-settings.ts'
 import type { Host } from '../../contract/host.ts'
 import { skipped } from '../../findings/finding.ts'
-import type { Part } from '../../process/parts.ts'
 import type { ClusterEventType } from '../../telemetry/cluster-events/event-types.ts'
 import { REACH_SETTINGS } from '../reach/settings.ts'
 import { addressSources } from './address-findings.ts'
 import { engineSource } from './findings.ts'
+import { ProjectFence } from './guard/project-fence.ts'
+import { setUpGuard } from './guard/set-up.ts'
 import { addDockerRoutes } from './routes.ts'
 import { ClusterRunOnceLeases } from './run-once-leases.ts'
 import type { DockerConfig } from './settings.ts'
@@ -84,32 +85,25 @@ function followEngine(host: Host, settings: DockerConfig): () => DockerReport {
     const brake = new ClusterRestartBrake({ node }, { client })
     host.run('restarts of containers', new DockerRestarter({ ownContainer }, { ...means, brake }))
   }
+  const guarding = setUpGuard(host, settings, { engine, source, ownContainer })
   const leases = new ClusterRunOnceLeases(
-    { node, nodeId: host.mesh.id },
-    { membership, status: () => client.status(), client, clock, log },
+    { node, nodeId: host.mesh.id, ownContainer },
+    { ...guarding, membership, status: () => client.status() },
   )
   const runner = new DockerRunOnce({ ownContainer }, { ...means, leases })
   if (settings.runOnce) {
-    host.run('what runs once', withLeases(runner, leases), { handsOver: true, yields: true })
+    host.run('what runs once', leases.around(runner), { handsOver: true, yields: true })
     host.leases.annotate((lease) => leases.annotate(lease))
+  }
+  if (settings.projects) {
+    const fence = new ProjectFence({ node, nodeId: host.mesh.id }, guarding)
+    host.views.fence = fence
+    host.run('the leases of projects', fence, { handsOver: true, yields: true })
+    host.leases.annotate((lease) => fence.annotate(lease))
   }
   return () =>
     dockerReport(source, settings.socket, clock.now(), (service) => ({
       holder: leases.holder(service),
       note: runner.note(service),
     }))
-}
-
-/** The runner and its leases as one part. The leases stop last, so that they end after the containers. */
-function withLeases(runner: DockerRunOnce, leases: ClusterRunOnceLeases): Part {
-  return {
-    start: async () => {
-      await leases.claims.start()
-      await runner.start()
-    },
-    stop: async () => {
-      await runner.stop()
-      await leases.claims.stop()
-    },
-  }
 }

@@ -1,12 +1,15 @@
 import type { LeaseInfo } from '../../../consensus/client.ts'
-import { LeaseClaims, type LeaseClaimsOptions } from '../../../consensus/leases/lease-claims.ts'
-import type { RunOnceLeases } from '../../../providers/docker/run-once.ts'
+import type { LeaseClaims } from '../../../consensus/leases/lease-claims.ts'
+import type { DockerRunOnce, RunOnceLeases } from '../../../providers/docker/run-once.ts'
+import { type LeaseTiming, RUN_ONCE_TIMING } from '../../../providers/guard/timing.ts'
 import {
   canHoldInstead,
   type EligibilityCollaborators,
   leaseRank,
   mayHoldLeases,
 } from '../../cluster/lease-eligibility/eligibility.ts'
+import type { Part } from '../../process/parts.ts'
+import { type GuardedCollaborators, GuardedLeases } from './guard/guarded-leases.ts'
 
 /**
  * The lease of a run-once service, of which one copy runs in the cluster, is the key
@@ -14,73 +17,110 @@ import {
  */
 const RUN_ONCE_PREFIX = 'run-once/'
 
-type RunOnceLeasesCollaborators = EligibilityCollaborators & ConstructorParameters<typeof LeaseClaims>[1]
-
-/** The identity of this node, and how long leases last. The defaults are those of `LeaseClaims`. */
-type RunOnceLeasesOptions = Pick<LeaseClaimsOptions, 'node' | 'nodeId' | 'ttlMs' | 'lockDelayMs' | 'settleMs'>
+interface RunOnceLeasesOptions {
+  readonly node: string
+  readonly nodeId: string
+  /** Id of the agent's container, or its beginning; empty if it runs in none. */
+  readonly ownContainer: string
+  readonly timing?: LeaseTiming
+}
 
 /**
  * The leases of run-once services. Only nodes that have a copy of a service claim its lease, so a node ranks only among
- * them.
+ * them. A host that can have no guard runs its copy without one.
  */
 export class ClusterRunOnceLeases implements RunOnceLeases {
-  readonly claims: LeaseClaims
-  readonly #eligibility: EligibilityCollaborators
+  readonly #ownContainer: string
+  readonly #with: EligibilityCollaborators & GuardedCollaborators
+  readonly #leases: GuardedLeases
+  readonly #claims: LeaseClaims
 
-  constructor(options: RunOnceLeasesOptions, collaborators: RunOnceLeasesCollaborators) {
-    const { membership, status } = collaborators
-    const eligibility = { membership, status }
-    this.#eligibility = eligibility
-    this.claims = new LeaseClaims(
+  constructor(options: RunOnceLeasesOptions, collaborators: EligibilityCollaborators & GuardedCollaborators) {
+    this.#ownContainer = options.ownContainer
+    this.#with = collaborators
+    this.#leases = new GuardedLeases(
       {
+        timing: RUN_ONCE_TIMING,
         ...options,
         prefix: RUN_ONCE_PREFIX,
-        rank: (claimants) => leaseRank(eligibility, new Set(claimants)),
-        mayHold: (claimants) => mayHoldLeases(eligibility, new Set(claimants)),
+        rank: (claimants) => leaseRank(collaborators, new Set(claimants)),
+        mayHold: (claimants) => mayHoldLeases(collaborators, new Set(claimants)),
+        containersOf: (service) => this.#containersOf(service),
       },
       collaborators,
     )
+    this.#claims = this.#leases.claims
+  }
+
+  /** The runner and these leases as one part. If copies are handed over, the leases end after their containers. */
+  around(runner: Pick<DockerRunOnce, 'start' | 'stop' | 'detach'>): Part {
+    let stopping: Promise<void> | null = null
+    const stop = async (): Promise<void> => {
+      const canLeave = await this.#leases.canLeave()
+      await (canLeave ? runner.detach() : runner.stop())
+      await (canLeave ? this.#leases.leave() : this.#leases.stop())
+    }
+    return {
+      start: async () => {
+        stopping = null
+        await this.#leases.start()
+        await runner.start()
+      },
+      stop: () => (stopping ??= stop()),
+    }
   }
 
   get known(): boolean {
-    return this.claims.known
+    return this.#claims.known
   }
 
-  /** Sets `heldBySelf` in a lease of the cluster's list if this node holds it, which the keeper does not know. */
   annotate(lease: LeaseInfo): LeaseInfo {
-    const isHeld = this.claims.list().some((own) => own.heldBySelf && own.fencingToken === lease.fencingToken)
-    return isHeld ? { ...lease, heldBySelf: true } : lease
+    return this.#leases.annotate(lease)
   }
 
   claim(services: ReadonlySet<string>): void {
-    this.claims.claim(services)
+    this.#claims.claim(services)
   }
 
   held(): readonly string[] {
-    return this.claims.list().flatMap(({ name, heldBySelf }) => (heldBySelf ? [name] : []))
+    return this.#leases.held()
+  }
+
+  mayStart(service: string): boolean {
+    const { guard } = this.#with
+    return this.#leases.isCovered(service) || guard.problem !== null || guard.isLost
   }
 
   holder(service: string): string | null {
-    return this.claims.get(service)?.holder ?? null
+    return this.#claims.get(service)?.holder ?? null
   }
 
   mayKeep(service: string): boolean {
-    return mayHoldLeases(this.#eligibility, this.#claimants(service))
+    return mayHoldLeases(this.#with, this.#claimants(service))
   }
 
   othersCan(service: string): boolean {
-    return canHoldInstead(this.#eligibility, this.#claimants(service))
+    return canHoldInstead(this.#with, this.#claimants(service))
   }
 
   release(service: string): void {
-    this.claims.release(service)
+    this.#leases.release(service)
   }
 
   onChange(listener: () => void): () => void {
-    return this.claims.onChange(listener)
+    return this.#leases.onChange(listener)
   }
 
   #claimants(service: string): ReadonlySet<string> {
-    return new Set(this.claims.get(service)?.claimants)
+    return new Set(this.#claims.get(service)?.claimants)
+  }
+
+  #containersOf(service: string): readonly string[] | null {
+    const { source } = this.#with
+    if (!source.standing.connected) return null
+    return source.fates().flatMap(({ translation: { runOnce, container } }) => {
+      const isOwn = this.#ownContainer !== '' && container.id.startsWith(this.#ownContainer)
+      return runOnce === service && !isOwn ? [container.id, `/${container.name}`] : []
+    })
   }
 }

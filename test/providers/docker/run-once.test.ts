@@ -17,6 +17,7 @@ class Leases implements RunOnceLeases {
   readonly claimed: string[] = []
   readonly released: string[] = []
   holderElsewhere: string | null = null
+  isGuarded = true
   keep = true
   others = true
   #listener = () => {}
@@ -32,6 +33,10 @@ class Leases implements RunOnceLeases {
 
   holder(service: string): string | null {
     return this.own.has(service) ? 'n1' : this.holderElsewhere
+  }
+
+  mayStart(): boolean {
+    return this.isGuarded
   }
 
   mayKeep(): boolean {

@@ -1,20 +1,23 @@
 import { createServer, type IncomingMessage, request, type ServerResponse } from 'node:http'
 import { join } from 'node:path'
+import { GUARD_LABELS } from '../../../providers/guard/definition.ts'
 import type { RealEngine } from './engine.ts'
 
+type Labels = Readonly<Record<string, string>> | undefined
+
 /**
- * Shows one host its part of a shared engine: the containers whose names begin with the name of the host. So the agents of
- * several hosts can share an engine.
+ * Shows one host its part of a shared engine: the containers whose names begin with the name of the host, and its guard. So
+ * the agents of several hosts can share an engine.
  */
 export class HostProxy {
   readonly socket: string
   readonly #engine: RealEngine
-  readonly #prefix: string
+  readonly #host: string
   readonly #server = createServer((incoming, outgoing) => void this.#serve(incoming, outgoing))
 
   constructor(engine: RealEngine, host: string) {
     this.#engine = engine
-    this.#prefix = `/${host}-`
+    this.#host = host
     this.socket = join(engine.folder, `${host}.sock`)
   }
 
@@ -35,14 +38,14 @@ export class HostProxy {
     try {
       if (path === '/containers/json') {
         const [status, body] = await this.#fetch(incoming)
-        const all = JSON.parse(body) as { Names: string[] }[]
-        const own = all.filter(({ Names }) => Names.some((name) => name.startsWith(this.#prefix)))
+        const all = JSON.parse(body) as { Names: string[]; Labels: Labels }[]
+        const own = all.filter(({ Names, Labels }) => Names.some((name) => this.#isOwn(name, Labels)))
         return void outgoing.writeHead(status).end(JSON.stringify(own))
       }
       if (/^\/containers\/[^/]+\/json$/.test(path)) {
         const [status, body] = await this.#fetch(incoming)
-        const { Name = '' } = JSON.parse(body) as { Name?: string }
-        if (status === 200 && !Name.startsWith(this.#prefix)) {
+        const { Name = '', Config } = JSON.parse(body) as { Name?: string; Config?: { Labels: Labels } }
+        if (status === 200 && !this.#isOwn(Name, Config?.Labels)) {
           return void outgoing.writeHead(404).end('{"message":"on another host"}')
         }
         return void outgoing.writeHead(status).end(body)
@@ -51,6 +54,10 @@ export class HostProxy {
     } catch {
       outgoing.destroy()
     }
+  }
+
+  #isOwn(name: string, labels: Labels): boolean {
+    return name.startsWith(`/${this.#host}-`) || labels?.[GUARD_LABELS.node] === this.#host
   }
 
   #pass(incoming: IncomingMessage, outgoing: ServerResponse): void {

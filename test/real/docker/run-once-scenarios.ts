@@ -12,7 +12,7 @@ const LABELS = {
 }
 const HOSTS = ['n1', 'n2', 'n3']
 const MOVE_MS = 40_000
-/** The death of a host takes long, because its lease must expire first. It is tested only if this variable is set. */
+/** The death of an agent takes long, because its lease must expire first. It is tested only if this variable is set. */
 const WITH_HOST_DEATH = process.env.CONSTELLATION_TEST_HOST_DEATH === '1'
 
 t.test('of three containers on three hosts one runs', { timeout: 240_000 }, async (t) => {
@@ -124,9 +124,11 @@ t.test('of three containers on three hosts one runs', { timeout: 240_000 }, asyn
   agentOf(fourth).start()
   await cluster.settled()
   t.equal(await runsOn('an agent that was killed and is back', () => true), fourth)
-  const tellsNote = async () =>
-    (await agentOf(fourth).json<{ containers: readonly { runOnce: { note: string } }[] }>('/api/v1/docker'))
-      .containers[0]?.runOnce.note
+  const tellsNote = async () => {
+    type Report = { containers: readonly { runOnce: { note: string } | null }[] }
+    const { containers } = await agentOf(fourth).json<Report>('/api/v1/docker')
+    return containers.find(({ runOnce }) => runOnce !== null)?.runOnce?.note
+  }
   await until(async () => (await tellsNote()) === 'this node holds the lease', {
     within: 20_000,
     why: () => ['the agent goes on with its lease', state()],
@@ -134,16 +136,24 @@ t.test('of three containers on three hosts one runs', { timeout: 240_000 }, asyn
   t.equal((await engine.stateOf(`${fourth}-job`)).StartedAt, StartedAt, 'its container ran on')
 
   await agentOf(fourth).stop()
-  const fifth = await runsOn('an agent that is stopped gives it up', (host) => host !== fourth)
+  agentOf(fourth).start()
+  await cluster.settled()
+  await until(async () => (await tellsNote()) === 'this node holds the lease', {
+    within: 20_000,
+    why: () => ['the agent is back from its absence', state()],
+  })
+  t.equal((await engine.stateOf(`${fourth}-job`)).StartedAt, StartedAt, 'a restart stops nothing')
+
+  await agentOf(fourth).ask('/v1/agent/leave', { method: 'PUT' })
+  await agentOf(fourth).stop()
+  const fifth = await runsOn('an agent that leaves gives it up', (host) => host !== fourth)
   t.notOk((await engine.stateOf(`${fourth}-job`)).Running)
   agentOf(fourth).start()
   await cluster.settled()
 
   if (WITH_HOST_DEATH) {
-    // A host that dies takes its agent and its container with it.
     await agentOf(fifth).kill()
-    await engine.ask(`POST /containers/${fifth}-job/kill`)
-    await runsOn('the host dies', (host) => host !== fifth)
+    await runsOn('the agent stays dead, and its guard stops the copy', (host) => host !== fifth)
   }
   isOver = true
   await watched

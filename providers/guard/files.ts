@@ -1,0 +1,94 @@
+/*
+ * What the agent and the guard tell each other, through a folder that both see. The guard of one release reads what the agent of
+ * the next one writes, so fields may only be added.
+ */
+
+import { constants } from 'node:fs'
+import { open, readFile } from 'node:fs/promises'
+import { crc32 } from 'node:zlib'
+import { fieldsOf, isObject, parseJson } from '../../runtime/json.ts'
+
+/** The label whose value names the lease of a container. Without a deadline for that lease, the container may not run. */
+export const LEASE_LABEL = 'io.constellation.lease'
+export const DEADLINES_FILE = 'deadlines'
+/** Each guard writes the file that has its name and this ending. */
+export const HEARTBEAT_ENDING = '.heartbeat'
+
+/** A moment on the guard's clock, which counts the time in which the host was suspended. */
+export interface GuardTime {
+  readonly bootId: string
+  readonly uptimeMs: number
+}
+
+/** When the containers of a lease must end, as uptimes. One of another boot has passed. */
+export interface Deadline {
+  readonly bootId: string
+  readonly stopAtMs: number
+  readonly killAtMs: number
+  /** Ids, and names behind a slash, of containers that belong to the lease without having `LEASE_LABEL`. */
+  readonly containers: readonly string[]
+}
+
+/** What the agent writes. */
+export interface Deadlines {
+  /** Differs in each write, so the guard can tell that there still is an agent. */
+  readonly serial: number
+  readonly leases: Readonly<Record<string, Deadline>>
+}
+
+/** What a guard writes, four times a second. */
+export interface Heartbeat extends GuardTime {
+  /** Why it cannot use the engine; null if it can. */
+  readonly problem: string | null
+}
+
+/**
+ * Overwrites the beginning of a file with a checksum and a line of JSON. Unlike a rename, that waits for no disk, needs no free
+ * space, and wears out no memory card. A reader may see half of it, which the checksum shows.
+ * @param mode for a file of the caller's own, which is then created if need be
+ */
+export async function writeRecord(
+  path: string,
+  record: Deadlines | Heartbeat | null,
+  { mode, isDurable = false }: { readonly mode?: number; readonly isDurable?: boolean } = {},
+): Promise<void> {
+  const json = JSON.stringify(record)
+  const file = await open(path, constants.O_WRONLY | (mode === undefined ? 0 : constants.O_CREAT))
+  try {
+    await file.writeFile(`${crc32(json)} ${json}\n`)
+    if (mode !== undefined && ((await file.stat()).mode & 0o777) !== mode) await file.chmod(mode)
+    if (isDurable) await file.datasync()
+  } finally {
+    await file.close()
+  }
+}
+
+/** Null if the file is missing or damaged. */
+export async function readDeadlines(path: string): Promise<Deadlines | null> {
+  const { serial, leases } = await readRecord(path)
+  if (typeof serial !== 'number' || !isObject(leases) || !Object.values(leases).every(isDeadline)) return null
+  return { serial, leases: leases as Deadlines['leases'] }
+}
+
+/** Null if the file is missing or damaged, or its guard has not started yet. */
+export async function readHeartbeat(path: string): Promise<Heartbeat | null> {
+  const { bootId, uptimeMs, problem } = await readRecord(path)
+  if (typeof bootId !== 'string' || typeof uptimeMs !== 'number') return null
+  return { bootId, uptimeMs, problem: typeof problem === 'string' ? problem : null }
+}
+
+async function readRecord(path: string): Promise<Readonly<Record<string, unknown>>> {
+  const text = await readFile(path, 'utf8').catch(() => '')
+  const [, sum, json = ''] = /^(\d+) ([^\n]*)\n/.exec(text) ?? []
+  return fieldsOf(sum === String(crc32(json)) ? parseJson(json) : null)
+}
+
+function isDeadline(value: unknown): boolean {
+  const { bootId, stopAtMs, killAtMs, containers } = fieldsOf(value)
+  return (
+    typeof bootId === 'string' &&
+    typeof stopAtMs === 'number' &&
+    typeof killAtMs === 'number' &&
+    Array.isArray(containers)
+  )
+}
