@@ -43,10 +43,15 @@ function restoreCommand(io: CliIo): Command {
     .addOption(choice('--settings', 'keep the settings of the cluster, or restore those of the file'))
     .addOption(choice('--access', 'the same for tokens, policies and roles'))
     .addOption(choice('--tls-root', 'the same for the certificate authority'))
-    .addOption(choice('--secrets', 'the same for certificates (default: add those that the cluster lacks)'))
+    .addOption(
+      choice(
+        '--secrets',
+        'the same for certificates, and for the files and secrets of projects (default: add those that the cluster lacks)',
+      ),
+    )
     .option(
       '--old-key-file <file>',
-      'cluster key from the time of the snapshot; only opens its TLS root and certificates',
+      'cluster key from the time of the snapshot; only opens its TLS root, certificates and projects',
     )
     .option('--json', 'print what the snapshot holds, and what came back, as JSON')
     .addHelpText(

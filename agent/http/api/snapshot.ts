@@ -31,7 +31,8 @@ export const RESTORE_ROUTE = {
     settings: 'keep: the settings of the cluster stay; restore: those of the archive count',
     access: 'keep or restore, for tokens, policies and roles',
     'tls-root': 'keep or restore, for the certificate authority',
-    secrets: 'keep or restore, for certificates; without it the cluster gains only those that it lacks',
+    secrets:
+      'keep or restore, for certificates and for the files and secrets of projects; without it the cluster gains only those that it lacks',
   }),
   bodyLimit: ARCHIVE_BYTES_MAX,
   streamsBody: true,

@@ -8,7 +8,8 @@ const OR_KEEP = 'or go on without them with --secrets keep (?secrets=keep over H
 
 /**
  * Decides which secrets of `SealedMap` the cluster has after a restore. It keeps its own and gains those that it lacks: an old
- * snapshot must not replace a renewed certificate by an expired one. With `restore`, those of the snapshot win.
+ * snapshot must not replace a renewed certificate by an expired one. With `restore`, those of the snapshot win. The files and
+ * secrets of projects never change under their names, so for them both ways end the same.
  */
 export function decideSecrets(
   saved: readonly KeyRecord[],
@@ -18,43 +19,60 @@ export function decideSecrets(
   const { secrets: choice, oldKey } = choices
   const present = view.kvList(SECRETS_PREFIX)
   if (saved.length === 0) return { outcome: 'absent', detail: '', records: present }
-  if (choice === 'keep')
-    return { outcome: 'kept', detail: 'those of the snapshot are dropped', records: present }
+  if (choice === 'keep') {
+    const own = new Set(present.map(({ key }) => key))
+    const lacksProjects = saved.some(({ key }) => nameOf(key).startsWith('project-') && !own.has(key))
+    const advice = lacksProjects ? '; set the secrets of its projects and deploy them again' : ''
+    return { outcome: 'kept', detail: `those of the snapshot are dropped${advice}`, records: present }
+  }
   const readable = new Set(present.filter((each) => open(each, ring.keys()) !== null).map(({ key }) => key))
   const wanted = saved.filter(({ key }) => choice === 'restore' || !readable.has(key))
   if (wanted.length > 0 && ring.keys().length === 0)
     return {
-      refusal: `the snapshot has certificates, which need a cluster key here; set cluster.key_file, ${OR_KEEP}`,
+      refusal: `the snapshot has sealed values, such as certificates or projects, which need a cluster key here; set cluster.key_file, ${OR_KEEP}`,
     }
 
   const keys = oldKey === undefined ? ring.keys() : [...ring.keys(), oldKey]
   const records = new Map<string, KeyRecord>(present.map((each) => [each.key, each]))
-  let locked = 0
+  const locked: KeyRecord[] = []
   for (const record of wanted) {
     const kind = kindOf(nameOf(record.key))
     const secret = open(record, keys)
-    if (secret === null) locked += 1
+    if (secret === null) locked.push(record)
     // It is sealed anew, because the versions of another keyring mean nothing here.
     else records.set(record.key, { ...record, value: encodeSealed(kind, seal(kind, secret, ring)) })
   }
   // This cluster has given up both those secrets and their key, as one does after a leak.
   const wereRetired = isOwn && choice === undefined && oldKey === undefined
-  if (locked > 0 && !wereRetired) {
+  if (locked.length > 0 && !wereRetired) {
     const tried = oldKey === undefined ? 'no key of this cluster opens' : 'the given key does not open'
     return {
-      refusal: `${tried} ${counted(locked, 'private key')} of the snapshot's certificates; name the cluster key of that time with --old-key-file FILE, ${OR_KEEP}`,
+      refusal: `${tried} ${amounts(locked)} of the snapshot; name the cluster key of that time with --old-key-file FILE, ${OR_KEEP}`,
     }
   }
-  const restored = wanted.length - locked
+  const unopened = new Set(locked)
+  const restored = wanted.filter((record) => !unopened.has(record))
   const remarks = [
-    `${counted(restored, 'private key')} of certificates and ACME accounts`,
+    ...(restored.length > 0 ? [amounts(restored)] : []),
     ...(wanted.length < saved.length
-      ? [`this cluster keeps its own for ${saved.length - wanted.length} more`]
+      ? [`this cluster keeps its own for ${amounts(saved.filter(({ key }) => readable.has(key)))}`]
       : []),
-    ...(locked > 0 ? [`${locked} more would need --old-key-file`] : []),
+    ...(locked.length > 0 ? [`${amounts(locked)} would need --old-key-file`] : []),
   ]
-  const outcome = restored === 0 ? 'kept' : 'restored'
+  const outcome = restored.length === 0 ? 'kept' : 'restored'
   return { outcome, detail: remarks.join('; '), records: [...records.values()] }
+}
+
+/** Says what these values are, by the words with which their features begin their names. */
+function amounts(records: readonly KeyRecord[]): string {
+  const count = (prefix: string): number => records.filter(({ key }) => nameOf(key).startsWith(prefix)).length
+  const [bundles, secrets] = [count('project-bundle/'), count('project-secret/')]
+  const keys = records.length - bundles - secrets
+  return [
+    ...(keys > 0 ? [`${counted(keys, 'private key')} of certificates and ACME accounts`] : []),
+    ...(bundles > 0 ? [`the files of ${counted(bundles, 'version')} of projects`] : []),
+    ...(secrets > 0 ? [`${counted(secrets, 'secret')} of projects`] : []),
+  ].join(', ')
 }
 
 function open({ key, value }: KeyRecord, clusterKeys: readonly Uint8Array[]): Secret | null {

@@ -31,6 +31,8 @@ interface Stored {
 }
 
 const RESEAL_BATCH = 32
+/** A batch ends once it has so many characters: the files of a project are a thousand times as long as a private key. */
+const RESEAL_CHARS = 512 * 1024
 /** After a change of keys the other nodes leave the work to the leader, until it gets nothing done for one to two times this long. */
 const PATIENCE_MS = 1000
 
@@ -199,9 +201,13 @@ export class SealedMap {
       this.#awaited = due.length
       return PATIENCE_MS * (1 + Math.random())
     }
-    const operations = due
-      .slice(0, RESEAL_BATCH)
-      .map(({ name, secret, index }): KvOperation => ({ ...this.storing(name, secret), verb: 'cas', index }))
+    const operations: KvOperation[] = []
+    let chars = 0
+    for (const { name, secret, index } of due.slice(0, RESEAL_BATCH)) {
+      operations.push({ ...this.storing(name, secret), verb: 'cas', index })
+      chars += secret.text.length
+      if (chars >= RESEAL_CHARS) break
+    }
     const { ok } = await client.propose({ type: 'kv.txn', operations }, call)
     // Whoever has won a batch goes on, and the others wait again.
     this.#awaited = ok ? 0 : null

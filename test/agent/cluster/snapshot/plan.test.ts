@@ -141,16 +141,29 @@ t.test('a restore adds the secrets that the cluster lacks, and replaces none unl
   const present = [secret('a', 'renewed a'), secret('c', 'later c')]
   t.match(after(saved, { present, oldKey }), [
     'renewed a, later c, old b',
-    /^restored: 1 private key .* own for 1 more/,
+    /^restored: 1 private key .* own for 1 private key/,
   ])
   t.match(after(saved, { present, oldKey, secrets: 'restore' }), ['old a, later c, old b', /^restored: 2 /])
   t.match(after(saved, { present, secrets: 'keep' }), ['renewed a, later c', /^kept/])
   t.match(after(saved, { present, isOwn: true }), [
     'renewed a, later c',
-    /^kept.*1 more would need --old-key-file/,
+    /^kept.*1 private key .* would need --old-key-file/,
   ])
   t.same(after([], { present }), ['renewed a, later c'], 'a snapshot from before the first certificate')
   t.equal(after(saved, { present: saved, oldKey })[0], 'old a, old b', 'what no key opens here is replaced')
   t.throws(() => plan(saved), /opens 2 private keys .*--old-key-file.*--secrets keep/)
   t.throws(() => plan(saved, { isOwn: true, oldKey: randomBytes(32) }), /the given key does not open/)
+
+  const projects = ['project-bundle/1', 'project-bundle/2', 'project-secret/3'].map((name) =>
+    secret(name, 'x', oldKey),
+  )
+  t.equal(
+    after(projects, { oldKey })[1],
+    'restored: the files of 2 versions of projects, 1 secret of projects',
+  )
+  t.throws(
+    () => plan(projects),
+    /opens the files of 2 versions of projects, 1 secret of projects of the snapshot/,
+  )
+  t.match(after(projects, { secrets: 'keep' }), ['', /set the secrets of its projects and deploy them again/])
 })
