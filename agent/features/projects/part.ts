@@ -1,5 +1,6 @@
 import { ProjectStore } from '../../../providers/projects/store.ts'
 import type { Host } from '../../contract/host.ts'
+import { setUpApi } from './api/set-up.ts'
 import { setUpData } from './data.ts'
 import { setUpFindings } from './findings.ts'
 import { setUpImages } from './images.ts'
@@ -17,6 +18,7 @@ export function setUp(host: Host<ProjectsOptions>): void {
   const images = setUpImages(host, store)
   const data = setUpData(host, store)
   setUpRunning(host, store, images, data.local)
+  setUpApi(host, store, { clusterOf: scheduling.clusterOf, pin: images.pin, survey: data.survey })
   setUpLogs(host, store)
   setUpFindings(host, store, scheduling.clusterOf)
   setUpMetrics(host, store, scheduling.clusterOf)

@@ -17,6 +17,7 @@ import { addManageRoutes } from '../../../agent/features/certificates/manage/rou
 import { addOrderingRoutes } from '../../../agent/features/certificates/ordering/routes.ts'
 import { addDockerRoutes } from '../../../agent/features/docker/routes.ts'
 import { addNotifyRoutes } from '../../../agent/features/notify/routes.ts'
+import { addApiRoutes } from '../../../agent/features/projects/api/routes.ts'
 import { addDnsRoutes } from '../../../agent/features/public-dns/routes.ts'
 import { addBridgeRoute } from '../../../agent/features/reach/bridge/survey.ts'
 import { addReachRoute } from '../../../agent/features/reach/report/route.ts'
@@ -34,6 +35,7 @@ import { AccessControl } from '../../../agent/security/access/access-control.ts'
 import { AuditLog } from '../../../agent/security/audit/audit-log.ts'
 import { RequestLimits } from '../../../agent/security/limits/request-limits.ts'
 import { ClusterEventLog } from '../../../agent/telemetry/cluster-events/event-log.ts'
+import type { ConsensusClient } from '../../../consensus/client.ts'
 import { KeyBackup } from '../../../consensus/forwarding/key-backup.ts'
 import type { Catalog } from '../../../discovery/catalog/types.ts'
 import { GossipEvents } from '../../../discovery/events/gossip-events.ts'
@@ -44,6 +46,7 @@ import { HeldPolls } from '../../../providers/traefik/held-polls.ts'
 import { systemClock } from '../../../runtime/clock.ts'
 import { FakeNetwork } from '../../discovery/fake-mesh.ts'
 import { managedInMemory } from '../features/certificates/managed.ts'
+import { projectsOver } from '../features/projects/api/fixtures.ts'
 import { loadConfig } from '../tables.ts'
 import { FakeConsensus } from './fake-consensus.ts'
 import { FakeCatalog, FakeHealth, FakeMembership } from './fake-discovery.ts'
@@ -110,13 +113,23 @@ interface FeatureFakes {
   readonly certificates?: Parameters<typeof addManageRoutes>[1]
   readonly certificateHealth?: HealthAnswer
   readonly ordering?: Parameters<typeof addOrderingRoutes>[1]
+  readonly projects?: Parameters<typeof addApiRoutes>[1]
   readonly docker?: Parameters<typeof addDockerRoutes>[1]
   readonly publicDns?: Parameters<typeof addDnsRoutes>[1]
 }
 
 function featuresOver(
-  { traefik: given, docker = null, publicDns, certificates, certificateHealth, ordering }: FeatureFakes,
+  {
+    traefik: given,
+    docker = null,
+    publicDns,
+    certificates,
+    certificateHealth,
+    ordering,
+    projects,
+  }: FeatureFakes,
   catalog: Catalog,
+  consensus: ConsensusClient,
 ): FeatureInterfaces {
   const own = new OwnTraefik(
     { dataDir: tmpdir(), bootId: null },
@@ -135,6 +148,7 @@ function featuresOver(
     ordering: { trial: async () => [] },
   })
   addOrderingRoutes(routes, ordering ?? { order: async () => [], renew: async () => [] })
+  addApiRoutes(routes, projects ?? projectsOver(consensus).context)
   addDockerRoutes(routes, docker)
   addTraefikRoutes(routes, 'n1', traefik)
   addReachRoute(routes, {
@@ -243,7 +257,7 @@ export function harness(
       revocations: { list: () => [], revoke: async (id) => ({ id, name: id, unconfirmed: [] }) },
       migration: { run: async () => ({ outcome: 'already', pauseMs: 0, absent: [] }) },
       leaseMoves: { move: () => Promise.reject(new Error('there is no lease')), history: async () => [] },
-      features: featuresOver(overrides, catalog),
+      features: featuresOver(overrides, catalog, overrides.consensus ?? consensus),
       readiness: {
         ready: () => true,
         reasons: () => [],

@@ -57,7 +57,11 @@ const BundleSchema = typed<Bundle>(
       ),
       variables: Type.Record(Type.String(), Type.String()),
       logins: Type.Array(
-        Type.Object({ registry: Type.String(), username: Type.String(), password: Type.String() }, exactly),
+        Type.Object(
+          { registry: Type.String(), username: Type.String(), password: Type.String({ maxLength: 16_384 }) },
+          exactly,
+        ),
+        { maxItems: 100 },
       ),
     },
     exactly,
@@ -91,6 +95,12 @@ export const DeployRequest = Type.Object(
       Type.Array(Type.Object({ key: text('Of its data item'), ...Refusal.properties }), {
         description:
           "Folders that are bound writable and have files on the caller's side. Each is refused unless a host has it",
+      }),
+    ),
+    folder: Type.Optional(
+      Type.String({
+        maxLength: 4096,
+        description: 'Where the files lie on the host of this agent, to find data beside them',
       }),
     ),
     placement: Type.Optional(
@@ -246,9 +256,15 @@ export const ProjectDetail = Type.Object({
 })
 export type ProjectDetail = Static<typeof ProjectDetail>
 
-/** `project` is null after a dry run. A deploy with refusals answers 422 with this and `error`. */
+/** `project` is null after a dry run. */
 export const DeployAnswer = Type.Object({ plan: Plan, project: nullable(ProjectDetail) })
 export type DeployAnswer = Static<typeof DeployAnswer>
+
+export const DeployRefusal = Type.Object({
+  error: Type.Object({ code: Type.String(), message: Type.String() }),
+  plan: Plan,
+})
+export type DeployRefusal = Static<typeof DeployRefusal>
 
 export const RollbackRequest = Type.Object({ to: Type.Optional(VersionNumber) }, exactly)
 export type RollbackRequest = Static<typeof RollbackRequest>
@@ -264,6 +280,9 @@ export const MoveRequest = Type.Object(
     to: Type.String(),
     from: Type.Optional(text('Needed if there are several copies')),
     empty: Type.Optional(flag('Begin there without the data, which are lost or missing')),
+    existing: Type.Optional(
+      flag('Copy nothing, and go on with the data that it has, such as a restored backup'),
+    ),
   },
   exactly,
 )

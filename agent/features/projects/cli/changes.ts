@@ -17,6 +17,7 @@ export interface ScaleOptions extends WatchOptions {
 export interface MoveOptions extends WatchOptions {
   readonly from?: string
   readonly empty?: boolean
+  readonly existing?: boolean
   readonly yes?: boolean
 }
 
@@ -75,6 +76,7 @@ export async function runMove(io: CliIo, name: string, to: string, options: Move
     to,
     ...(from === undefined ? {} : { from }),
     ...(empty ? { empty } : {}),
+    ...(options.existing === true ? { existing: true } : {}),
   })
 }
 

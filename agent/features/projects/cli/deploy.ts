@@ -58,7 +58,7 @@ async function requestOf(
   options: DeployOptions,
 ): Promise<{ readonly name: string; readonly request: DeployRequest }> {
   const { env } = io
-  const { name, bundle, filledFolders } = await collect(path, {
+  const { name, folder, bundle, filledFolders } = await collect(path, {
     env,
     files: options.file,
     profiles: options.profile,
@@ -73,6 +73,7 @@ async function requestOf(
   const { on, copies, cpu, once: isOnce, failback: failsBack } = options
   const request: DeployRequest = {
     bundle: { ...bundle, logins },
+    folder,
     filledFolders: [...filledFolders],
     placement: given({ on, copies, cpu, isOnce, failsBack }),
     strategy: strategyOf(options),

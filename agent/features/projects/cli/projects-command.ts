@@ -138,6 +138,10 @@ function moveCommand(io: CliIo): Command {
     .argument('<to>', 'the new host', nonEmpty)
     .option('--from <node>', 'the host that it leaves, if there are several copies', nonEmpty)
     .option('--empty', 'start there without the data, as when their host is lost for good')
+    .option(
+      '--existing',
+      'start there with the data that it has, such as a restored backup, as when their host is lost',
+    )
     .option(...YES_OPTION)
     .action(async (name: string, to: string, options: MoveOptions) =>
       (await changes()).runMove(io, name, to, options),

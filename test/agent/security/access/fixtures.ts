@@ -1,5 +1,9 @@
+import { once } from 'node:events'
 import { mkdtempSync, rmSync } from 'node:fs'
+import { request } from 'node:http'
+import { createServer } from 'node:net'
 import { join } from 'node:path'
+import { text } from 'node:stream/consumers'
 import type { FastifyInstance } from 'fastify'
 import type { Test } from 'tap'
 import type { HttpCollaborators } from '../../../../agent/http/collaborators.ts'
@@ -67,6 +71,32 @@ export function clientOf(app: FastifyInstance, secret: string | null) {
       payload,
       headers: secret === null ? {} : { 'x-consul-token': secret },
     })
+  }
+}
+
+/** As `clientOf`, through a unix socket, where the caller is root. */
+export async function asRoot(t: Test, app: FastifyInstance) {
+  const folder = mkdtempSync(join(MEMORY_DIR, 'socket-'))
+  const socketPath = join(folder, 'agent.sock')
+  await app.ready()
+  const server = createServer((socket) => {
+    app.access.vouch(socket, { name: 'unix:operator', roles: [], isOperator: true })
+    app.server.emit('connection', socket)
+  })
+  await once(server.listen(socketPath), 'listening')
+  t.teardown(() => {
+    server.close()
+    rmSync(folder, { recursive: true })
+  })
+  return async (line: string, sent?: unknown) => {
+    const [method, path] = line.split(' ')
+    const payload = typeof sent === 'string' || Buffer.isBuffer(sent) ? sent : JSON.stringify(sent)
+    const [response] = await once(
+      request({ socketPath, method, path, agent: false }).end(payload),
+      'response',
+    )
+    const body = await text(response)
+    return { statusCode: response.statusCode as number, body, json: () => JSON.parse(body) }
   }
 }
 

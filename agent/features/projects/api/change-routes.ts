@@ -1,0 +1,159 @@
+import { randomBytes } from 'node:crypto'
+import { isDeepStrictEqual } from 'node:util'
+import type { FastifyReply, FastifyRequest } from 'fastify'
+import { type Static, type TSchema, Type } from 'typebox'
+import { dataChanges } from '../../../../providers/projects/data/changes.ts'
+import { ProjectError } from '../../../../providers/projects/errors.ts'
+import type { Project } from '../../../../providers/projects/project.ts'
+import type { Cluster } from '../../../../providers/projects/schedule/cluster.ts'
+import {
+  promoted,
+  removed,
+  scaled,
+  started,
+  stopped,
+} from '../../../../providers/projects/schedule/commands.ts'
+import { rolledBack } from '../../../../providers/projects/schedule/deploy.ts'
+import { type MoveOrder, moved } from '../../../../providers/projects/schedule/move-command.ts'
+import { liveVersions, versionOf } from '../../../../providers/projects/schedule/record.ts'
+import { badRequest } from '../../../http/base/errors.ts'
+import { leaderCall, operationCall } from '../../../http/base/leader-call.ts'
+import { firstParam } from '../../../http/base/query.ts'
+import { clientSignal } from '../../../http/base/replies.ts'
+import { query } from '../../../http/base/schemas.ts'
+import type { Routes } from '../../../http/route-table.ts'
+import { MoveRequest, ProjectDetail, RollbackRequest, ScaleRequest } from './answers.ts'
+import type { Context } from './context.ts'
+import { detailOf, projectAt } from './project-routes.ts'
+import { commit, refresh } from './records.ts'
+import { answering, authorOf, bodyOf, nameIn, refuseIf } from './requests.ts'
+
+/** Makes the new record. It is called again after a lost race. */
+type Command = (project: Project, cluster: Cluster) => Project
+
+const NOTHING = Type.Object({}, { additionalProperties: false })
+const RESPONSES = {
+  200: {
+    description: 'The project just after the change, which the hosts then carry out',
+    json: ProjectDetail,
+  },
+  400: 'The request is wrong',
+  404: 'There is no such project or version',
+  409: 'A rollout or a move is under way, or data are out of reach',
+  422: 'It cannot be done; the text says why',
+}
+
+/** The routes that change a project that exists. */
+export function addChangeRoutes(routes: Routes, context: Context): void {
+  const add = <Schema extends TSchema>(
+    verb: string,
+    summary: string,
+    body: Schema,
+    commandFor: (body: Static<Schema>, reply: FastifyReply) => Command | Promise<Command>,
+  ): void =>
+    routes.add({
+      method: ['POST'],
+      url: `/api/v1/projects/:name/${verb}`,
+      permission: 'project:write',
+      summary,
+      ...((body as TSchema) !== NOTHING && { body }),
+      responses: RESPONSES,
+      answer: answering(async (request, reply) =>
+        change(context, reply, await commandFor(await bodyOf(request, body), reply)),
+      ),
+    })
+  add(
+    'rollback',
+    'End a rollout, or deploy an earlier version with the present secrets.',
+    RollbackRequest,
+    ({ to }, { request }) =>
+      (project, cluster) =>
+        requireRunnable(context, project, rolledBack(project, { to, by: authorOf(request) }, cluster)),
+  )
+  add(
+    'promote',
+    'Give all requests to the version that waits, and remove the old one.',
+    NOTHING,
+    () => promoted,
+  )
+  add(
+    'scale',
+    'Change the number of copies.',
+    ScaleRequest,
+    (body) => (project, cluster) => scaled(project, body, cluster),
+  )
+  add('move', 'Move a copy to another host, with its local data.', MoveRequest, async (body, reply) => {
+    const order = {
+      id: randomBytes(4).toString('hex'),
+      to: body.to,
+      from: body.from,
+      data: await dataFor(context, body, reply),
+    }
+    return (project, cluster) => moved(project, order, cluster)
+  })
+  add('stop', 'Stop all copies, and keep their data.', NOTHING, () => stopped)
+  add('start', 'Start a stopped project, or have copies that have failed try again.', NOTHING, () => started)
+  routes.add({
+    method: 'DELETE',
+    url: '/api/v1/projects/:name',
+    permission: 'project:write',
+    summary: 'Remove a project from all hosts. Its data stay.',
+    query: query({ volumes: 'With the value true: also delete its volumes and folders, for good' }),
+    responses: RESPONSES,
+    answer: answering((request, reply) => {
+      const withData = deletesVolumes(request)
+      return change(context, reply, (project, cluster) => removed(project, { withData }, cluster))
+    }),
+  })
+}
+
+async function change(context: Context, reply: FastifyReply, command: Command): Promise<ProjectDetail> {
+  const name = nameIn(reply.request)
+  const decide = () => {
+    const old = projectAt(context, name)
+    const project = command(old, context.clusterOf())
+    return isDeepStrictEqual(project, old) ? { answer: old } : { answer: project, project }
+  }
+  return detailOf(context, await commit(context, name, decide, operationCall(reply)))
+}
+
+/** Elsewhere a parameter counts by its presence. Here `?volumes=false` must not delete them. */
+function deletesVolumes(request: FastifyRequest): boolean {
+  const value = firstParam(request.query, 'volumes') ?? 'false'
+  if (value !== 'true' && value !== 'false') throw badRequest('?volumes must be true or false')
+  return value === 'true'
+}
+
+/** An earlier version must pass the checks of a deploy that depend on what has happened since. */
+function requireRunnable({ store }: Context, old: Project, next: Project): Project {
+  const [before, version] = [versionOf(old, old.current), next.versions.at(-1)]
+  if (version === undefined || version.number === old.versions.at(-1)?.number) return next
+  if (store.bundle(version.bundle) === null)
+    throw new ProjectError(
+      'PRJ_REFUSED',
+      'no key of this cluster opens the files of that version; deploy them again',
+    )
+  refuseIf((before && dataChanges(before.shape, version.shape, old.homes).refusals[0]) ?? null)
+  return next
+}
+
+async function dataFor(
+  context: Context,
+  { to, empty, existing }: MoveRequest,
+  reply: FastifyReply,
+): Promise<MoveOrder['data']> {
+  if (empty && existing) throw badRequest('empty and existing exclude each other')
+  if (!existing) return empty ? 'empty' : undefined
+  await refresh(context, leaderCall(reply))
+  const project = projectAt(context, nameIn(reply.request))
+  const { shape = { services: [], data: [], secrets: [] } } = liveVersions(project)[0] ?? {}
+  const { homes, outdated, silent } = await context.survey(project.name, shape, {
+    signal: clientSignal(reply),
+  })
+  const found = [...homes, ...outdated].find(({ node }) => node === to)
+  if (found !== undefined) return { places: found.places }
+  const why = silent.includes(to)
+    ? 'does not answer; try again'
+    : `has no data of "${project.name}"; put them there, or begin without them with --empty`
+  throw new ProjectError('PRJ_NO_DATA', `${JSON.stringify(to)} ${why}`)
+}

@@ -1,0 +1,73 @@
+import { abridged } from '../../../../runtime/text.ts'
+import type { Refusal } from './answers.ts'
+import type { Context } from './context.ts'
+import type { Inquiry } from './inquiry.ts'
+import { keyRefusal } from './sealed.ts'
+
+const NAMED_MAX = 5
+
+/** What keeps a deploy from being done wherever its copies would run. */
+export function refusalsOf(context: Context, inquiry: Inquiry): readonly Refusal[] {
+  return [
+    ...inquiry.analysis.refusals.map((each) => ({ ...each, where: each.where || null })),
+    ...unreachable(context, inquiry),
+    ...missingSecrets(context, inquiry),
+    ...inquiry.pinned.refusals.map(({ image, message, remedy }) => {
+      const service = inquiry.analysis.shape.services.find((each) => each.image === image)
+      return { where: inquiry.outlines.get(service?.name ?? '')?.where ?? null, message, remedy }
+    }),
+    ...ofCluster(context),
+  ]
+}
+
+/** Whether any member has said that it runs projects. */
+export function hasHosts({ clusterOf }: Context): boolean {
+  return clusterOf().nodes.some(({ platform }) => platform !== null)
+}
+
+function* ofCluster(context: Context): Iterable<Refusal> {
+  if (!hasHosts(context)) {
+    yield {
+      where: null,
+      message: 'no host runs projects',
+      remedy:
+        'run `sudo constellation setup --projects` on each host that should; if you have, `constellation doctor` says what it lacks',
+    }
+  }
+  const withoutKey = keyRefusal(context)
+  if (withoutKey !== null) yield withoutKey
+  const older = context.unprotectedNodes()
+  if (older.length > 0) {
+    yield {
+      where: null,
+      message: `nodes of 0.1.0 would let others change projects, and so become root: ${abridged(older, NAMED_MAX)}`,
+      remedy:
+        'upgrade them, or take them out with `constellation force-leave` and `constellation raft remove`',
+    }
+  }
+}
+
+function* missingSecrets({ store }: Context, { analysis, outlines }: Inquiry): Iterable<Refusal> {
+  for (const name of analysis.shape.secrets) {
+    const record = store.secrets.values.get(name)
+    if (record !== undefined && store.secretValue(record.revision) !== null) continue
+    yield {
+      where: outlines.values().find(({ secrets }) => secrets.includes(name))?.where ?? null,
+      message: `the secret ${JSON.stringify(name)} ${record === undefined ? 'is not set' : 'has a value that no key of this cluster opens'}`,
+      remedy: `run \`constellation secrets set ${/^[\w.-]+$/.test(name) ? name : 'NAME'}\``,
+    }
+  }
+}
+
+function* unreachable(context: Context, { analysis, outlines }: Inquiry): Iterable<Refusal> {
+  for (const { name, isRouted } of analysis.shape.services) {
+    const { where = null, reach = 'own' } = outlines.get(name) ?? {}
+    if (!isRouted || reach === 'own' || (reach === 'setting' && context.reachesUnpublished())) continue
+    const tunnels = ', or turn tunnels on: `sudo constellation settings set providers.reach.tunnels true`'
+    yield {
+      where,
+      message: `no Traefik could reach ${JSON.stringify(name)}: it publishes no port and gets no tunnel`,
+      remedy: `publish the port of its container, as in ports: ["80"]${reach === 'setting' ? tunnels : ''}`,
+    }
+  }
+}

@@ -1,0 +1,23 @@
+import type { Survey } from '../../../../providers/projects/data/survey.ts'
+import type { Pinner } from '../../../../providers/projects/images/pin.ts'
+import type { Cluster } from '../../../../providers/projects/schedule/cluster.ts'
+import type { Shape } from '../../../../providers/projects/version.ts'
+import type { Records } from './records.ts'
+
+/** What stands behind the routes of projects. */
+export interface Context extends Records, Pick<Pinner, 'pin'> {
+  /** The cluster as this node sees it now. It needs no leader. */
+  clusterOf(): Cluster
+  /** Asks all hosts what they have of a project. */
+  survey(
+    name: string,
+    shape: Shape,
+    options: { readonly signal: AbortSignal; readonly folder?: string },
+  ): Promise<Survey>
+  /** Where visitors find a project. */
+  urlsOf(name: string): string[]
+  /** Whether Traefik reaches a container that publishes no port. */
+  reachesUnpublished(): boolean
+  /** The names of the members whose release lets anybody write the records of projects. */
+  unprotectedNodes(): readonly string[]
+}

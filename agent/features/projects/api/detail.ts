@@ -1,0 +1,91 @@
+import type { DataPlace, Project } from '../../../../providers/projects/project.ts'
+import type { Cluster } from '../../../../providers/projects/schedule/cluster.ts'
+import { liveVersions } from '../../../../providers/projects/schedule/record.ts'
+import { type Summary, summaryOf } from '../../../../providers/projects/schedule/summary.ts'
+import type { DataItem } from '../../../../providers/projects/version.ts'
+import { compareText } from '../../../../runtime/text.ts'
+import type { ProjectDetail, ProjectSummary } from './answers.ts'
+
+const time = (ms: number): string => new Date(ms).toISOString()
+
+/** A project in one line of a list. */
+export function projectSummary(project: Project, { state, text, ready, hosts }: Summary): ProjectSummary {
+  const { name, wanted, current: version, placement } = project
+  return { name, state, text, wanted, version, placement, ready, hosts: hosts.toSorted() }
+}
+
+/** All that a reader of projects may know about one. */
+export function projectDetail(
+  project: Project,
+  cluster: Cluster,
+): Omit<ProjectDetail, 'urls' | 'mayBeStale'> {
+  const summary = summaryOf(project, cluster)
+  const { rollout, move, versions, current } = project
+  const moving = cluster.moveOf(project.name)
+  const progress = moving?.id === move?.id ? moving : null
+  const services = liveVersions(project).at(-1)?.shape.services ?? []
+  return {
+    summary: projectSummary(project, summary),
+    copies: summary.copies
+      .map(({ node, role, state, text, assignment: { version, beside, isGuarded, sinceMs }, report }) => ({
+        ...{ node, role, state, text, version, beside, isGuarded },
+        running: report?.running ?? null,
+        downMs: report?.downMs ?? null,
+        since: time(sinceMs),
+      }))
+      .sort((a, b) => compareText(a.role, b.role) || compareText(a.node, b.node)),
+    rollout: rollout && {
+      ...{ from: rollout.from, to: rollout.to, strategy: rollout.strategy, step: rollout.step },
+      reason: rollout.reason,
+      since: time(rollout.sinceMs),
+    },
+    move: move && {
+      ...{ id: move.id, from: move.from, to: move.to, step: move.step },
+      text: progress?.text ?? '',
+      bytes: progress?.bytes ?? 0,
+      since: time(move.sinceMs),
+    },
+    services: services.map(({ name, image, stopsFirst, isRouted, isJob }) => ({
+      name,
+      image,
+      stopsFirst,
+      isRouted,
+      isJob,
+    })),
+    data: dataOf(project, cluster),
+    history: versions.map(({ number, at, by, cause, images, secrets }) => ({
+      ...{ number, at, by, cause },
+      isCurrent: number === current,
+      images: Object.fromEntries(
+        Object.entries(images).map(([name, { digest, reference }]) => [name, digest ?? reference]),
+      ),
+      secrets: Object.keys(secrets),
+    })),
+    outcomes: project.outcomes.map(({ of, result, text, atMs }) => ({ of, result, text, at: time(atMs) })),
+  }
+}
+
+/** The name of a volume, or a path. */
+export function placeName(place: DataPlace): string {
+  return 'volume' in place ? place.volume : place.path
+}
+
+/** Only hosts see the volumes of images. What an earlier version has left is still there, and still ties the project to its host. */
+function dataOf(project: Project, cluster: Cluster): ProjectDetail['data'] {
+  const left = project.homes.flatMap(({ places }) => Object.keys(places))
+  const items: readonly DataItem[] = [
+    ...left.map((key): DataItem => ({ key, scope: 'local', services: [] })),
+    ...[...cluster.reportsOf(project.name).values()].flatMap(({ data }) => data),
+    ...liveVersions(project).flatMap(({ shape }) => shape.data),
+  ]
+  return [...new Map(items.map((item) => [item.key, item])).values()]
+    .map(({ key, scope, services }) => ({
+      key,
+      scope,
+      services: [...services],
+      places: project.homes.flatMap(({ node, places }) =>
+        places[key] ? { node, place: placeName(places[key]) } : [],
+      ),
+    }))
+    .sort((a, b) => compareText(a.key, b.key))
+}

@@ -1,0 +1,108 @@
+import type { Project } from '../../../../providers/projects/project.ts'
+import type { Cluster } from '../../../../providers/projects/schedule/cluster.ts'
+import { isGuarded, versionOf } from '../../../../providers/projects/schedule/record.ts'
+import type { DataItem, ServiceShape, Version } from '../../../../providers/projects/version.ts'
+import type { Plan } from './answers.ts'
+import { placeName } from './detail.ts'
+import type { Inquiry } from './inquiry.ts'
+
+type Effect = Omit<Plan['services'][number], 'name'>
+
+/** A deploy, as the records before and after it. */
+export interface Change {
+  readonly old: Project | null
+  readonly next: Project
+  /** The one that will run. */
+  readonly version: Version
+  readonly hosts: readonly string[]
+}
+
+/** What happens to each service. */
+export function serviceEffects(inquiry: Inquiry, change: Change, cluster: Cluster): Plan['services'] {
+  const { old, next, version, hosts } = change
+  const running = old?.wanted === 'running' ? versionOf(old, old.current) : undefined
+  const changed = running && changedServices(inquiry, running, version)
+  const reports = [...cluster.reportsOf(next.name).values()].flatMap(({ downMs }) => downMs ?? [])
+  const downMs = reports.length === 0 ? null : Math.round(Math.max(...reports))
+  const isAdopted =
+    running === undefined && inquiry.survey?.plain.some((each) => each.running && hosts.includes(each.node))
+  const effectOf = ({ name, isJob, stopsFirst }: ServiceShape): Effect => {
+    const before = running?.shape.services.find((each) => each.name === name)
+    if (running?.number === version.number) return effect('unchanged', 'keeps running')
+    if (isJob) return effect('run', 'runs to its end on each host')
+    if (before === undefined && !isAdopted) return effect('start', 'starts')
+    const why = before === undefined ? 'plain Compose runs it now' : changed?.get(name)
+    if (why === undefined) return effect('unchanged', 'keeps running')
+    const obstacle =
+      stopsFirst ?? (next.placement.isOnce || isGuarded(next) ? 'the project runs only once' : null)
+    if (obstacle === null)
+      return effect('side-by-side', `${why}; the new container gets healthy before the old one stops`)
+    const others = hosts.length > 1 ? ', on one host after the other' : ''
+    return { action: 'stop-first', text: `${why}; it stops first${others}, since ${obstacle}`, downMs }
+  }
+  const { services } = version.shape
+  const gone = (running?.shape.services ?? []).filter(
+    ({ name }) => !services.some((each) => each.name === name),
+  )
+  return [
+    ...services.map((service) => ({ name: service.name, ...effectOf(service) })),
+    ...gone.map(({ name }) => ({
+      name,
+      ...effect('remove', 'is no longer in the files; its data are kept'),
+    })),
+  ]
+}
+
+function effect(action: Effect['action'], text: string): Effect {
+  return { action, text, downMs: null }
+}
+
+/** Why each service needs new containers. Hosts decide that by themselves, so in doubt it is among them. */
+function changedServices(
+  { outlines, before }: Inquiry,
+  running: Version,
+  next: Version,
+): ReadonlyMap<string, string> {
+  const earlier = before?.bundle === running.bundle ? before.outlines : undefined
+  const imageOf = ({ shape, images }: Version, name: string) =>
+    images[shape.services.find((each) => each.name === name)?.image ?? '']?.reference
+  const changed = new Map<string, string>()
+  for (const [name, { fingerprint, secrets }] of outlines) {
+    const secret = secrets.find((each) => running.secrets[each] !== next.secrets[each])
+    if (imageOf(running, name) !== imageOf(next, name)) changed.set(name, 'its image has changed')
+    else if (earlier?.get(name)?.fingerprint !== fingerprint)
+      changed.set(name, 'its settings or files have changed')
+    else if (secret !== undefined) changed.set(name, `the secret "${secret}" has changed`)
+  }
+  // The loop also meets the entries that it adds.
+  for (const other of changed.keys()) {
+    for (const [name, { follows }] of outlines)
+      if (follows.includes(other) && !changed.has(name)) changed.set(name, `it is tied to "${other}"`)
+  }
+  return changed
+}
+
+/** Where each data item is or will be. */
+export function dataEffects({ old, next, version, hosts }: Change): Plan['data'] {
+  const { data } = version.shape
+  const found = new Set(next.homes.flatMap(({ places }) => Object.keys(places)))
+  const others = [...found].filter((key) => !data.some((item) => item.key === key))
+  const items = [...data, ...others.map((key): DataItem => ({ key, scope: 'local', services: [] }))]
+  const isKnown = (node: string, key: string) =>
+    old?.current != null && old.homes.some((home) => home.node === node && Object.hasOwn(home.places, key))
+  const onHost = (node: string, { key, volume }: DataItem): string => {
+    const place = next.homes.find((home) => home.node === node)?.places[key]
+    if (place !== undefined)
+      return `${isKnown(node, key) ? 'stays' : 'is taken over as it is'} on ${node} ("${placeName(place)}")`
+    return key.startsWith('path:') || volume?.isExternal
+      ? `is what ${node} has there`
+      : `begins empty on ${node}`
+  }
+  const textOf = (item: DataItem): string => {
+    if (item.scope === 'shared') return 'is declared the same on all hosts, so the project may move'
+    if (item.scope === 'disposable') return 'is declared disposable, so it begins empty on another host'
+    const places = hosts.map((node) => onHost(node, item)).join(', ')
+    return `${places}; ${hosts.length > 1 ? 'each copy has its own, and stays with its host' : 'the project stays with that host'}`
+  }
+  return items.map((item) => ({ key: item.key, scope: item.scope, text: textOf(item) }))
+}

@@ -1,0 +1,124 @@
+import type { FastifyReply, FastifyRequest } from 'fastify'
+import { ProjectError } from '../../../../providers/projects/errors.ts'
+import type { Project } from '../../../../providers/projects/project.ts'
+import { summaryOf } from '../../../../providers/projects/schedule/summary.ts'
+import { suggest } from '../../../../runtime/suggest.ts'
+import { byName } from '../../../../runtime/text.ts'
+import { badRequest, HttpError } from '../../../http/base/errors.ts'
+import { leaderCall, operationCall } from '../../../http/base/leader-call.ts'
+import { admitted } from '../../../http/base/permissions.ts'
+import { clientSignal } from '../../../http/base/replies.ts'
+import type { Routes } from '../../../http/route-table.ts'
+import { DeployAnswer, DeployRefusal, DeployRequest, ProjectDetail, ProjectList } from './answers.ts'
+import type { Context } from './context.ts'
+import { projectDetail, projectSummary } from './detail.ts'
+import { commit, isCurrent, refresh } from './records.ts'
+import { answering, authorOf, bodyOf, nameIn, refusalText } from './requests.ts'
+
+/** The largest files of a project in Base64, with their paths. */
+const BODY_BYTES_MAX = 4 << 20
+/** What Compose allows, and short enough for the names of containers and volumes that begin with it. */
+const NAME = /^[a-z0-9][a-z0-9_-]{0,62}$/
+
+/** The routes that show projects, and the one that deploys. */
+export function addProjectRoutes(routes: Routes, context: Context): void {
+  routes.add({
+    method: 'GET',
+    url: '/api/v1/projects',
+    permission: 'project:read',
+    summary: 'The Compose projects of the cluster, and how they are doing.',
+    responses: { 200: { description: 'OK', json: ProjectList } },
+    async answer(_request, reply): Promise<ProjectList> {
+      const mayBeStale = !(await isCurrent(context, leaderCall(reply)))
+      const cluster = context.clusterOf()
+      const projects = cluster.projects.map((project) => projectSummary(project, summaryOf(project, cluster)))
+      const hosts = cluster.nodes.filter(({ status }) => status === 'up').map(({ name }) => name)
+      return { projects: projects.sort(byName), hosts: hosts.sort(), mayBeStale }
+    },
+  })
+  routes.add({
+    method: 'GET',
+    url: '/api/v1/projects/:name',
+    permission: 'project:read',
+    summary: 'One project with its copies, data and history.',
+    responses: { 200: { description: 'OK', json: ProjectDetail }, 404: 'There is no such project' },
+    answer: answering(async (request, reply) => {
+      const mayBeStale = !(await isCurrent(context, leaderCall(reply)))
+      return detailOf(context, projectAt(context, nameIn(request), mayBeStale), mayBeStale)
+    }),
+  })
+  routes.add({
+    method: 'PUT',
+    url: '/api/v1/projects/:name',
+    permission: 'project:write',
+    summary: 'Deploy a project, or only plan that. It answers when the rollout has begun.',
+    body: DeployRequest,
+    bodyLimit: BODY_BYTES_MAX,
+    responses: {
+      200: { description: 'The plan, and unless it was a dry run the project', json: DeployAnswer },
+      400: 'The name or the body is wrong',
+      409: 'The plan is no longer the confirmed one',
+      413: 'The body is too large',
+      422: { description: 'The plan has refusals, and nothing has changed', json: DeployRefusal },
+    },
+    answer: answering((request, reply) => deploy(context, request, reply)),
+  })
+}
+
+/** The record of a project. @throws ProjectError `PRJ_NOT_FOUND` */
+export function projectAt({ store }: Context, name: string, mayBeStale = false): Project {
+  const project = store.projects.values.get(name)
+  if (project !== undefined) return project
+  const meant = suggest(name, [...store.projects.values.keys()])
+  const what = NAME.test(name) ? `project "${name}"` : 'such project'
+  throw new ProjectError(
+    'PRJ_NOT_FOUND',
+    mayBeStale
+      ? `this node knows no ${what}, but it has no leader and may have missed it`
+      : `there is no ${what}; ${meant ? `did you mean "${meant}"?` : '`constellation projects` lists them'}`,
+  )
+}
+
+/** The answer about one project. */
+export function detailOf(context: Context, project: Project, mayBeStale = false): ProjectDetail {
+  return { ...projectDetail(project, context.clusterOf()), urls: context.urlsOf(project.name), mayBeStale }
+}
+
+async function deploy(
+  context: Context,
+  request: FastifyRequest,
+  reply: FastifyReply,
+): Promise<DeployAnswer | DeployRefusal> {
+  const name = nameIn(request)
+  if (!NAME.test(name))
+    throw badRequest(
+      'the name of a project has up to 63 small letters, digits, - and _, and begins with a letter or digit',
+    )
+  const body = await bodyOf(request, DeployRequest)
+  // The readers of Compose files are of no use to an agent that never gets a deploy.
+  const [{ inquire }, { planOf }] = await Promise.all([import('./inquiry.ts'), import('./plan.ts')])
+  await refresh(context, leaderCall(reply))
+  const inquiry = await inquire(context, name, body, {
+    projectHosts: request.server.access.projectHosts,
+    signal: clientSignal(reply),
+  })
+  // Registries and hosts may have taken long enough for the token to be revoked.
+  await admitted(request)
+  const decide = () => {
+    const decision = planOf(context, inquiry, authorOf(request))
+    const { answer: plan, project = context.store.projects.values.get(name) } = decision
+    if (body.dryRun === true) return { answer: { plan, project: undefined } }
+    if (body.confirmation && plan.confirmation && body.confirmation.digest !== plan.confirmation.digest) {
+      const text = `the project or the cluster has changed since that plan, so nothing was deployed; deploy again to see the new plan`
+      throw new HttpError<'PRJ_PLAN_CHANGED'>('PRJ_PLAN_CHANGED', 409, text)
+    }
+    return { ...decision, answer: { plan, project } }
+  }
+  const { plan, project } = await commit(context, name, decide, operationCall(reply))
+  const [first, ...more] = plan.refusals
+  if (first === undefined || body.dryRun === true)
+    return { plan, project: project ? detailOf(context, project) : null }
+  reply.code(422)
+  const message = refusalText(first) + (more.length > 0 ? ` (and ${more.length} more in the plan)` : '')
+  return { error: { code: 'PRJ_REFUSED', message }, plan }
+}

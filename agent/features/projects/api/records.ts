@@ -1,0 +1,79 @@
+import { randomUUID } from 'node:crypto'
+import type { CallOptions, KvOperation } from '../../../../consensus/client.ts'
+import { ProjectError } from '../../../../providers/projects/errors.ts'
+import type { Project } from '../../../../providers/projects/project.ts'
+import type { ProjectStore } from '../../../../providers/projects/store.ts'
+import type { Host } from '../../../contract/host.ts'
+
+const ATTEMPTS_MAX = 20
+
+/** The replicated state of projects and secrets. */
+export interface Records extends Pick<Host, 'keys'> {
+  readonly store: ProjectStore
+  readonly client: Pick<Host['client'], 'read' | 'propose' | 'status'>
+  readonly secrets: Pick<Host['secrets'], 'values' | 'locked' | 'refresh' | 'storing' | 'removing'>
+}
+
+/** What a write has decided: its answer, and what must commit for that to be true. */
+export interface Decision<Answer> {
+  readonly answer: Answer
+  /** The new record of the project that the write is about. */
+  readonly project?: Project
+  readonly operations?: readonly KvOperation[]
+}
+
+/**
+ * Commits what `decide` makes of the newest state, and resolves when this node shows it. `decide` is called again after each
+ * lost race.
+ *
+ * These writes follow one another, because each changes one shared key by compare-and-set. So a deploy never names a secret or a
+ * bundle that is being removed, and two deploys cannot pass a bound together. The scheduler only competes for the key of `project`.
+ * @throws ProjectError `PRJ_BUSY`; ConsensusError as `read` and `propose`; what `decide` throws
+ */
+export async function commit<Answer>(
+  records: Records,
+  project: string | null,
+  decide: () => Decision<Answer>,
+  call: CallOptions,
+): Promise<Answer> {
+  const { client, store, keys } = records
+  const [revisionKey, projectKey] = [`${keys.backedUp}revision`, store.prefixes.projects + project]
+  for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
+    const { view } = await client.read('consistent', call)
+    const [revisionIndex = 0, projectIndex = 0] = [revisionKey, projectKey].map(
+      (key) => view.kvGet(key)?.modifyIndex,
+    )
+    await refresh(records, call)
+    const decision = decide()
+    const operations = [
+      ...(decision.project ? [swap(projectKey, projectIndex, JSON.stringify(decision.project))] : []),
+      ...(decision.operations ?? []),
+    ]
+    if (operations.length === 0) return decision.answer
+    operations.unshift(swap(revisionKey, revisionIndex, randomUUID()))
+    if (!(await client.propose({ type: 'kv.txn', operations }, call)).ok) continue
+    await refresh(records, call).catch(() => {
+      // The write has committed, whatever has become of the leader since.
+    })
+    return decision.answer
+  }
+  throw new ProjectError('PRJ_BUSY', 'others keep changing projects or secrets; try again')
+}
+
+/** Resolves when records and sealed values show every write that has ended. @throws ConsensusError as `read` */
+export async function refresh({ store, secrets }: Records, call: CallOptions): Promise<void> {
+  await Promise.all([store.refresh(call), secrets.refresh(call)])
+}
+
+/** Waits briefly for the newest state. False if this node has to go on with what it has. */
+export async function isCurrent(records: Records, call: CallOptions): Promise<boolean> {
+  if (records.client.status().leader === null) return false
+  return records.store.refresh(call).then(
+    () => true,
+    () => false,
+  )
+}
+
+function swap(key: string, index: number, text: string): KvOperation {
+  return { verb: 'cas', key, index, value: Buffer.from(text), flags: 0n }
+}

@@ -1,0 +1,134 @@
+import { randomUUID, timingSafeEqual } from 'node:crypto'
+import type { CallOptions } from '../../../../consensus/client.ts'
+import { ProjectError } from '../../../../providers/projects/errors.ts'
+import type { Project } from '../../../../providers/projects/project.ts'
+import type { SecretRecord } from '../../../../providers/projects/store.ts'
+import { byName } from '../../../../runtime/text.ts'
+import { bodyBytes } from '../../../http/base/body.ts'
+import { badRequest } from '../../../http/base/errors.ts'
+import { leaderCall, operationCall } from '../../../http/base/leader-call.ts'
+import type { Routes } from '../../../http/route-table.ts'
+import { SecretAnswer, SecretList } from './answers.ts'
+import { commit, type Decision, isCurrent, type Records } from './records.ts'
+import { answering, authorOf, nameIn, refuseIf } from './requests.ts'
+import { bytesOf, keyRefusal, namesInUse, roomRefusal } from './sealed.ts'
+
+const VALUE_BYTES_MAX = 256 * 1024
+const SECRETS_MAX = 1000
+/** What Compose allows, so that it is also the name of a file. */
+const NAME = /^\w[\w.-]{0,127}$/
+
+/** /api/v1/secrets. No route answers a value. `wall`: Unix milliseconds. */
+export function addSecretRoutes(routes: Routes, records: Records, wall: () => number): void {
+  const url = '/api/v1/secrets/:name'
+  routes.add({
+    method: 'GET',
+    url: '/api/v1/secrets',
+    permission: 'project:read',
+    summary: 'The names of the secrets of projects, and which projects use them.',
+    responses: { 200: { description: 'OK', json: SecretList } },
+    async answer(_request, reply): Promise<SecretList> {
+      const mayBeStale = !(await isCurrent(records, leaderCall(reply)))
+      const secrets = [...records.store.secrets.values].map(([name, { at, by }]) => {
+        return { name, at, by, usedBy: usersOf(records, name).map((project) => project.name) }
+      })
+      return { secrets: secrets.sort(byName), mayBeStale }
+    },
+  })
+  routes.add({
+    method: 'PUT',
+    url,
+    permission: 'project:write',
+    summary: `Set a secret, and update the projects that use it. The body is the value, at most ${VALUE_BYTES_MAX / 1024} KiB.`,
+    bodyLimit: VALUE_BYTES_MAX,
+    responses: {
+      200: { description: 'It is stored', json: SecretAnswer },
+      400: 'That is no name of a secret, or the value is empty',
+      409: 'Others keep writing',
+      413: 'The value is too large',
+      422: 'There is no room, or no cluster key',
+    },
+    answer: answering((request, reply) => {
+      const [name, value] = [nameIn(request), bodyBytes(request)]
+      if (!NAME.test(name))
+        throw badRequest(
+          'the name of a secret has up to 128 letters, digits, _, . and -, and does not begin with . or -',
+        )
+      // A command that failed before a pipe must not roll every project to an empty password.
+      if (value.length === 0) throw badRequest('the value is empty; a secret needs at least one byte')
+      const record = { revision: randomUUID(), at: new Date(wall()).toISOString(), by: authorOf(request) }
+      return commit(records, null, () => setting(records, name, value, record), operationCall(reply))
+    }),
+  })
+  routes.add({
+    method: 'DELETE',
+    url,
+    permission: 'project:write',
+    summary: 'Remove a secret that no project uses.',
+    responses: {
+      200: { description: 'It is removed' },
+      404: 'There is no such secret',
+      409: 'Others keep writing',
+      422: 'A project uses it',
+    },
+    answer: answering((request, reply) => remove(records, nameIn(request), operationCall(reply))),
+  })
+}
+
+/** The scheduler compares each project with the record of the secret, so nothing else has to survive this write. */
+function setting(
+  records: Records,
+  name: string,
+  value: Buffer,
+  record: SecretRecord,
+): Decision<SecretAnswer> {
+  const { store } = records
+  const old = store.secrets.values.get(name)
+  const oldValue = old && store.secretValue(old.revision)
+  if (oldValue?.length === value.length && timingSafeEqual(oldValue, value))
+    return { answer: { name, isChanged: false, rolls: [] } }
+  if (old === undefined && store.secrets.values.size >= SECRETS_MAX)
+    throw new ProjectError(
+      'PRJ_REFUSED',
+      `the cluster holds at most ${SECRETS_MAX} secrets; remove one first`,
+    )
+  refuseIf(keyRefusal(records) ?? roomRefusal(bytesOf(records, namesInUse(records)) + value.length))
+  const key = store.prefixes.secrets + name
+  return {
+    answer: { name, isChanged: true, rolls: usersOf(records, name).map((project) => project.name) },
+    operations: [
+      store.storingSecret(record.revision, value),
+      { verb: 'set', key, value: Buffer.from(JSON.stringify(record)), flags: 0n },
+    ],
+  }
+}
+
+function remove(records: Records, name: string, call: CallOptions): Promise<undefined> {
+  const { store } = records
+  const decide = (): Decision<undefined> => {
+    if (!store.secrets.values.has(name))
+      throw new ProjectError(
+        'PRJ_NOT_FOUND',
+        'there is no such secret; `constellation secrets list` shows them',
+      )
+    const users = usersOf(records, name).map((project) => `"${project.name}"`)
+    if (users.length > 0) {
+      const remedy = 'deploy a version without it, or remove the project'
+      throw new ProjectError('PRJ_REFUSED', `the secret "${name}" is used by ${users.join(', ')}; ${remedy}`)
+    }
+    return { answer: undefined, operations: [{ verb: 'delete', key: store.prefixes.secrets + name }] }
+  }
+  return commit(records, null, decide, call)
+}
+
+/** The projects that run a version with this secret, or are about to. Their history does not count. */
+function usersOf({ store }: Records, secret: string): readonly Project[] {
+  const uses = ({ wanted, versions, current, rollout }: Project): boolean => {
+    const live = [current ?? versions.at(-1)?.number, rollout?.from, rollout?.to]
+    const isUsed = versions.some(
+      ({ number, secrets }) => live.includes(number) && Object.hasOwn(secrets, secret),
+    )
+    return isUsed && !wanted.startsWith('removed')
+  }
+  return [...store.projects.values.values()].filter(uses).sort(byName)
+}

@@ -1,0 +1,38 @@
+import type { ProjectStore } from '../../../../providers/projects/store.ts'
+import { optionsOf } from '../../../config/feature-settings.ts'
+import type { Host } from '../../../contract/host.ts'
+import { expectedMembers } from '../../../security/access/announcement.ts'
+import { DOCKER_SETTINGS } from '../../docker/settings.ts'
+import { REACH_SETTINGS } from '../../reach/settings.ts'
+import type { Context } from './context.ts'
+import { addApiRoutes } from './routes.ts'
+import { sweepLoop } from './sealed.ts'
+import { urlsOf } from './urls.ts'
+
+/** Every node answers about projects and takes their commands, whether it runs any or not. */
+export function setUpApi(
+  host: Host,
+  store: ProjectStore,
+  parts: Pick<Context, 'clusterOf' | 'pin' | 'survey'>,
+): void {
+  const { client, secrets, keys, membership } = host
+  const docker = () => optionsOf(host.config(), DOCKER_SETTINGS)
+  if (docker()?.projects) host.declareProjectHost()
+  const context: Context = {
+    ...{ client, secrets, keys, store },
+    ...parts,
+    urlsOf: (name) => urlsOf(host, name),
+    reachesUnpublished: () =>
+      optionsOf(host.config(), REACH_SETTINGS).tunnels || (docker()?.routableNetworks.length ?? 0) > 0,
+    unprotectedNodes: () =>
+      expectedMembers(membership, client.status())
+        .filter(({ meta }) => meta.version === '0.1.0')
+        .map(({ name }) => name),
+  }
+  addApiRoutes(host.routes, context)
+  const sweeping = sweepLoop(context, host)
+  host.run('the sealed values of projects', {
+    start: async () => sweeping.start(),
+    stop: () => sweeping.stop(),
+  })
+}

@@ -1,0 +1,97 @@
+import type { Context } from '../../../../../agent/features/projects/api/context.ts'
+import type { ConsensusClient } from '../../../../../consensus/client.ts'
+import { type Survey, surveyOf } from '../../../../../providers/projects/data/survey.ts'
+import type { Node } from '../../../../../providers/projects/schedule/cluster.ts'
+import { ProjectStore } from '../../../../../providers/projects/store.ts'
+import { silent } from '../../../../consensus/cluster.ts'
+
+const KEYS = {
+  backedUp: 'constellation/feature-state/projects/',
+  transient: 'constellation/claim/feature-state/projects/',
+}
+const SEALED_PREFIX = 'constellation/feature-state/secrets/'
+
+/** A host that runs projects. */
+export function host(name: string, more: Partial<Node> = {}): Node {
+  return {
+    name,
+    status: 'up',
+    isAlive: true,
+    platform: 'linux/amd64',
+    priority: 100,
+    meta: {},
+    isCordoned: false,
+    ...more,
+  }
+}
+
+/** What stands behind the routes of projects: real records in `client`, without encryption. A test changes `world`. */
+export function projectsOver(client: ConsensusClient) {
+  const world = {
+    nodes: ['n1', 'n2', 'n3'].map((name) => host(name)),
+    survey: {} as Partial<Survey>,
+    /** What each name of an image means now; null for one that does not exist. */
+    tags: {} as Record<string, string | null>,
+    pins: 0,
+    hasKey: true,
+    hasTunnels: true,
+    older: [] as string[],
+  }
+  const values = new Map<string, { readonly label: string; readonly text: string }>()
+  const secrets = {
+    values,
+    locked: new Set<string>(),
+    async refresh() {
+      const { view } = await client.read('stale')
+      values.clear()
+      for (const { key, value } of view.kvList(SEALED_PREFIX))
+        values.set(key.slice(SEALED_PREFIX.length), JSON.parse(Buffer.from(value).toString()))
+    },
+    storing(name: string, secret: object) {
+      if (!world.hasKey) throw new Error('this node has no cluster key')
+      return {
+        verb: 'set',
+        key: SEALED_PREFIX + name,
+        value: Buffer.from(JSON.stringify(secret)),
+        flags: 0n,
+      } as const
+    },
+    removing: (name: string) => ({ verb: 'delete', key: SEALED_PREFIX + name }) as const,
+    onChange: () => () => {},
+  }
+  const store = new ProjectStore({ client, keys: KEYS, secrets, log: silent })
+  const context: Context = {
+    ...{ client, keys: KEYS, secrets, store },
+    clusterOf: () => ({
+      nowMs: Date.now(),
+      nodes: world.nodes,
+      isSettled: true,
+      projects: [...store.projects.values.values()],
+      secrets: store.secrets.values,
+      reportsOf: (name) => store.reportsOf(name),
+      moveOf: (name) => store.moves.values.get(name) ?? null,
+      holderOf: () => null,
+    }),
+    async pin(names) {
+      world.pins++
+      const found = names.filter((name) => world.tags[name] !== null)
+      return {
+        images: Object.fromEntries(
+          found.map((name) => [
+            name,
+            { reference: `constellation.invalid/${world.tags[name] ?? name}`, platforms: [] },
+          ]),
+        ),
+        texts: Object.fromEntries(found.map((name) => [name, 'from its registry'])),
+        refusals: names.flatMap((image) =>
+          found.includes(image) ? [] : { image, message: `"${image}" does not exist`, remedy: 'push it' },
+        ),
+      }
+    },
+    survey: async () => ({ ...surveyOf(new Map(), []), ...world.survey }),
+    urlsOf: () => [],
+    reachesUnpublished: () => world.hasTunnels,
+    unprotectedNodes: () => world.older,
+  }
+  return { context, world }
+}
