@@ -65,7 +65,7 @@ export interface Host<Options = unknown> {
   /** Has the agent start and stop a part. Parts start in the order of these calls, and stop in reverse. */
   run(name: string, part: Part, schedule?: Schedule): void
   readonly routes: Routes
-  readonly findings: Pick<Findings, 'add' | 'subscribe'>
+  readonly findings: Pick<Findings, 'add' | 'excuse' | 'subscribe'>
   readonly leases: ClusterLeases
   /** Adds a field to /api/v1/status. */
   readonly status: { add(field: StatusField): void }

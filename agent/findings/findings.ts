@@ -36,6 +36,7 @@ export class Findings {
   readonly #node: string
   readonly #with: FindingsCollaborators
   readonly #sources: FindingSource[] = []
+  readonly #excuses: ((finding: Finding) => boolean)[] = []
   readonly #subscriptions: Subscriptions
   readonly #probing = new Map<FindingSource, Promise<readonly Finding[]>>()
 
@@ -64,6 +65,11 @@ export class Findings {
   /** Adds a source. Call it while the agent is put together. */
   add(source: FindingSource): void {
     this.#sources.push(source)
+  }
+
+  /** Leaves out the findings, of any source, for which `isExpected` is true: a feature causes them on purpose, and tells if it fails. */
+  excuse(isExpected: (finding: Finding) => boolean): void {
+    this.#excuses.push(isExpected)
   }
 
   /** Looks now, and asks the other nodes. With `probe` that takes seconds if something does not answer. Never rejects. */
@@ -103,7 +109,7 @@ export class Findings {
     const found = await Promise.all(
       sources.map((source) => this.#attempt(FIND_MS_MAX, () => source.find?.(views))),
     )
-    return [...found, ...[...views.values()].map((view) => view?.findings ?? [])].flat()
+    return this.#unexcused([...found, ...[...views.values()].map((view) => view?.findings ?? [])].flat())
   }
 
   /** Callers share a probe that is under way, so many requests cause no more dials and writes than one. */
@@ -115,7 +121,11 @@ export class Findings {
       this.#probing.set(source, running)
       return running
     })
-    return (await Promise.all(probes)).flat()
+    return this.#unexcused((await Promise.all(probes)).flat())
+  }
+
+  #unexcused(found: readonly Finding[]): readonly Finding[] {
+    return found.filter((each) => !this.#excuses.some((isExpected) => isExpected(each)))
   }
 
   #attempt(ms: number, look: Look<Finding>): Promise<readonly Finding[]> {

@@ -13,6 +13,7 @@ import { DOCKER_SETTINGS } from '../docker/settings.ts'
 import { finding } from './codes.ts'
 import { failedVersion, stuckMove, stuckRemoval, stuckRollout } from './rules/changes.ts'
 import { awayHosts, missingCopies, troubledCopies } from './rules/copies.ts'
+import { isExpected } from './rules/expected.ts'
 
 const COMPOSE_LOOK_MS = 10_000
 
@@ -30,6 +31,11 @@ export function setUpFindings(host: Host, store: ProjectStore, clusterOf: () => 
       projects.values.size === 0 ? [] : [ok('projects', counted(projects.values.size, 'project'))],
     onChange: (listener) => store.onChange(listener),
   })
+  host.findings.excuse(
+    (found) =>
+      projects.values.size > 0 &&
+      isExpected(found, (service) => host.catalog.store.instances(service), clusterOf),
+  )
   const source = host.views.containers?.source
   if (source === undefined || !optionsOf(host.config(), DOCKER_SETTINGS)?.projects) return
   host.findings.add(composeSource(host, source))

@@ -23,6 +23,8 @@ export function emptyRouteFindings(contributions: readonly Contribution[]): read
       const copies = all.filter(({ declared }) => declared.length > 0)
       // A service under a new name may have taken the routes over.
       if (!copies.every(isWithdrawn) || copies.flatMap(rulesOf).every((rule) => served.has(rule))) return []
+      // A project is stopped and moved on purpose, and has findings of its own when a host is away.
+      if (copies.every(({ gone, labels }) => gone && labels.has('constellation.project'))) return []
       const nodes = listed([...new Set(copies.map(({ instance }) => instance.node.record.name))])
       const why = copies.some(({ gone }) => gone)
         ? `it has ended or was removed on ${nodes}, or the agent there has stopped`

@@ -129,3 +129,14 @@ t.test('callers share a probe, and one that hangs is a finding beside the others
     )
   t.equal(probes, 1)
 })
+
+t.test('what a feature excuses is left out, whoever has found it', async (t) => {
+  const { findings, state } = bench()
+  findings.add({ probe: async () => [on('mtu', 'n3')] })
+  state.found = [on('mtu', 'n1'), on('port-closed', 'n4')]
+  state.view = { findings: [on('mtu', 'n2')], wallMs: 0 }
+  const nodes = async () => (await findings.examine({ probe: true })).findings.map(({ node }) => node).sort()
+  t.same(await nodes(), ['n1', 'n2', 'n3', 'n4'])
+  findings.excuse(({ code }) => code === 'mtu')
+  t.same(await nodes(), ['n4'])
+})

@@ -2,8 +2,11 @@ import { Registry } from 'prom-client'
 import t from 'tap'
 import { projectFindings, unknownProjects } from '../../../../agent/features/projects/findings.ts'
 import { setUpMetrics } from '../../../../agent/features/projects/metrics.ts'
+import { isExpected } from '../../../../agent/features/projects/rules/expected.ts'
 import type { Finding } from '../../../../agent/findings/finding.ts'
+import { finding } from '../../../../agent/findings/finding.ts'
 import { shownTo } from '../../../../agent/findings/readers.ts'
+import type { CatalogInstance } from '../../../../discovery/catalog/types.ts'
 import type { Project } from '../../../../providers/projects/project.ts'
 import type { CopyReport, MoveReport } from '../../../../providers/projects/report.ts'
 import type { Node, Watched } from '../../../../providers/projects/schedule/cluster.ts'
@@ -260,6 +263,30 @@ t.test('what does not end', async (t) => {
   db.set('n1', LOST).do((it, cluster) => removed(it, { withData: false }, cluster))
   t.match(db.findings, [{ seen: /removal .* waits: n1 is away/ }])
   t.equal(db.remedy().state, 'gone')
+})
+
+t.test('a container that its host is just starting or stopping is no failing service', async (t) => {
+  const world = new World().deploy('1', copies(2))
+  const on = (name: string, project = 'shop') =>
+    ({
+      node: { record: { name } },
+      service: { labels: { 'constellation.project': project } },
+    }) as unknown as CatalogInstance
+  const failing = finding('check-failing', { node: 'n1', service: 'web', seen: '' })
+  const is = (found: Finding, ...instances: CatalogInstance[]) =>
+    isExpected(
+      found,
+      () => instances,
+      () => world.cluster,
+    )
+  t.equal(is(failing, on('n1')), false, 'the copy was ready')
+  world.stateOf = (node, version) => (node === 'n1' && version === 2 ? 'working' : 'ready')
+  world.deploy('2')
+  t.equal(is(failing, on('n1'), on('n2')), true)
+  t.equal(is({ ...failing, node: 'n2' }, on('n1'), on('n2')), false, 'another host')
+  t.equal(is(failing, on('n1'), on('n1', 'unknown')), false, 'another container')
+  t.equal(is({ ...failing, code: 'port-not-published' }, on('n1')), false, 'a mistake that lasts')
+  t.equal(is({ ...failing, code: 'no-server', node: null }), false, 'no instance')
 })
 
 t.test('running containers of a project without a record', async (t) => {

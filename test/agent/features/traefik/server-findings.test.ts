@@ -119,6 +119,8 @@ t.test('routes without a server are named if every copy was taken out', async (t
   t.same(seen(copy({ status: 'critical' })), [], 'its check is the finding')
   t.same(seen(out, copy({ service: 'web2' })), [], 'another service has its rule')
   t.same(seen(copy({ cordoned: true, labels: {} })), [], 'it has no route')
+  t.match(seen({ ...out, gone: true }), [/it has ended/])
+  t.same(seen({ ...copy({}, { 'constellation.project': 'shop' }), gone: true }), [], 'its project tells')
 })
 
 t.test('status names a service whose last copy is gone', async (t) => {
