@@ -4,6 +4,7 @@ import { type DataPlace, LABELS } from '../project.ts'
 import { digestOf } from './folders.ts'
 import type { Model, ModelMount, ModelResource, ModelService } from './model.ts'
 import type { Plan, ServicePlan } from './plan.ts'
+import type { DataMount } from './plan-mounts.ts'
 
 /** What a container depends on besides its version. */
 export interface Surroundings {
@@ -17,10 +18,11 @@ export interface Surroundings {
 
 /** The value of the label that tells whether a container is the one that this service needs here. */
 export function inputsOf(service: ServicePlan, { places, labels, joined }: Surroundings): string {
-  const keys = [...service.data.map(({ key }) => key), ...imageVolumes(service, places).map(({ key }) => key)]
+  const data = [...service.data, ...imageVolumes(service, places)]
   return digestOf(
     service.inputs,
-    keys.flatMap((key) => Object.entries(places[key] ?? {})),
+    // A volume that Compose has created gets its place afterwards, and is still the same.
+    data.map(({ key, volume }) => places[key] ?? { volume: volume?.name }),
     labels,
     service.joins.map((name) => joined.get(name)),
   )
@@ -42,13 +44,13 @@ export function creationOf(
   const { definition } = service
   const volumes: Record<string, ModelResource> = {}
   const data = [...service.data, ...imageVolumes(service, places)].map(
-    ({ key, subpath, mount }): ModelMount => {
+    ({ key, subpath, mount, volume }): ModelMount => {
       const place = places[key]
       const { target, read_only = false } = mount
       if (place === undefined) {
         if (key.startsWith('folder:'))
           throw new ProjectError('PRJ_NO_DATA', `"${key}" has no place on this host`)
-        if (mount.type === 'volume' && mount.source) volumes[mount.source] = plan.volumes[mount.source] ?? {}
+        if (volume !== undefined) volumes[mount.source ?? ''] = volume
         return mount
       }
       if ('path' in place) {
@@ -85,7 +87,7 @@ export function creationOf(
 }
 
 /** The `VOLUME`s of its image that have a place, and that the file does not mount. */
-function imageVolumes({ name, data, definition }: ServicePlan, places: Surroundings['places']) {
+function imageVolumes({ name, data, definition }: ServicePlan, places: Surroundings['places']): DataMount[] {
   const prefix = `anonymous:${name}:`
   const mounts = [...data.map(({ mount }) => mount), ...(definition.volumes ?? [])]
   const taken = new Set(mounts.map(({ target }) => posix.resolve(target)))
@@ -95,7 +97,7 @@ function imageVolumes({ name, data, definition }: ServicePlan, places: Surroundi
     .map((key) => ({
       key,
       subpath: '',
-      mount: { type: 'volume', target: key.slice(prefix.length) } as ModelMount,
+      mount: { type: 'volume', target: key.slice(prefix.length) },
     }))
 }
 

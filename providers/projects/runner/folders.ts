@@ -50,6 +50,8 @@ export class Folders {
 
   async make(): Promise<void> {
     for (const path of [this.shipped, this.secrets]) await mkdir(path, { recursive: true, mode: 0o700 })
+    // The memory of the copy may have made it first, with the mode that the umask gives.
+    await chmod(this.home, 0o700)
   }
 
   /** Writes what is not there yet, all or nothing. */

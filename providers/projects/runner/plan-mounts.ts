@@ -3,7 +3,7 @@ import { pathBelow, useOf } from '../compose/mounts.ts'
 import { ProjectError } from '../errors.ts'
 import type { Bundle, ProjectFile, Version } from '../version.ts'
 import { digestOf, type Folders, type Placed } from './folders.ts'
-import type { Model, ModelGrant, ModelMount } from './model.ts'
+import type { Model, ModelGrant, ModelMount, ModelResource } from './model.ts'
 
 /** A mount whose source is known only when the data are opened. */
 export interface DataMount {
@@ -11,6 +11,8 @@ export interface DataMount {
   readonly subpath: string
   /** As the file has it. */
   readonly mount: ModelMount
+  /** For a named volume: its entry in the file. */
+  readonly volume?: ModelResource
 }
 
 /** Where the content of mounted files comes from, and where it goes. */
@@ -44,8 +46,10 @@ export function mountsOf(service: string, model: Model, version: Version, source
   const { volumes = [], secrets = [], configs = [] } = model.services[service] ?? {}
   for (const mount of volumes) {
     const use = useOfMount(mount)
+    const volume = mount.type === 'volume' ? model.volumes?.[mount.source ?? ''] : undefined
     if (use.kind === 'system') result.mounts.push(mount)
-    else if (use.kind === 'data') result.data.push({ key: use.key, subpath: use.subpath, mount })
+    else if (use.kind === 'data')
+      result.data.push({ key: use.key, subpath: use.subpath, mount, ...(volume && { volume }) })
     else add(placedIn(folders.shipped, use.path, filesAt(use.path, bundle)), mount)
   }
   const grant = (kind: 'secrets' | 'configs', given: ModelGrant): void => {

@@ -50,7 +50,6 @@ export interface Plan {
   /** Each comes after those that it depends on. */
   readonly services: readonly ServicePlan[]
   readonly networks: Readonly<Record<string, ModelResource>>
-  readonly volumes: Readonly<Record<string, ModelResource>>
 }
 
 /** The runner does what these ask for, or Compose has done it already. */
@@ -74,7 +73,7 @@ export function planOf(model: Model, version: Version, sources: MountSources): P
   }
   for (const [name] of Object.entries(model.services).sort(byKey)) visit(name, [])
   const services = [...planned.values()]
-  return { version, services, networks: model.networks ?? {}, volumes: model.volumes ?? {} }
+  return { version, services, networks: model.networks ?? {} }
 }
 
 interface Context {

@@ -105,11 +105,7 @@ async function run(
     places: await site.openData(each.plan.version, signal),
   })
   const main = await open(first)
-  const isLocal = (key: string): boolean =>
-    main.data.some((item) => item.key === key && item.scope === 'local')
-  await memory.change({
-    places: Object.fromEntries(Object.entries(main.places).filter(([key]) => isLocal(key))),
-  })
+  await memory.change({ places: localPlaces(main) })
   onChange()
   const other = beside && second ? { ...(await open(second)), percent: beside.percent } : null
   const update = new Update(site, { main, beside: other, isRepair, tell })
@@ -128,9 +124,17 @@ async function run(
     await memory.change({ running: isWhole ? memory.now.running : null })
     throw error
   }
+  // Compose itself creates a volume that has a driver.
+  if (main.data.some(({ key, scope }) => scope === 'local' && !(key in main.places)))
+    await memory.change({ places: localPlaces(await open(first)) })
   const isSame = memory.now.running === version && !update.hasSwitched
   await memory.change({ running: version, downMs: update.downMs ?? (isSame ? memory.now.downMs : null) })
   if (!site.isGuarded) await unfence(site, attempt)
+}
+
+function localPlaces({ data, places }: Opened): Opened['places'] {
+  const isLocal = (key: string): boolean => data.some((item) => item.key === key && item.scope === 'local')
+  return Object.fromEntries(Object.entries(places).filter(([key]) => isLocal(key)))
 }
 
 async function awaitLease(site: Site, { tell, signal }: Attempt): Promise<void> {

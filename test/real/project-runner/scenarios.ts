@@ -1,0 +1,35 @@
+import t from 'tap'
+import { RealEngine } from '../docker/engine.ts'
+import { Bench } from './bench.ts'
+import { adoption, files, guarded, keeping } from './life.ts'
+import { beside, dependencies, interrupted, rolling, stopFirst } from './updates.ts'
+
+const SCENARIOS = {
+  dependencies,
+  keeping,
+  rolling,
+  beside,
+  'stop-first': stopFirst,
+  interrupted,
+  files,
+  guarded,
+  adoption,
+}
+
+t.setTimeout(600_000)
+t.jobs = 3
+// Some machines let no process raise its limits to those that the engine gives by default.
+const limits = ['nofile', 'nproc'].map((name) => `--default-ulimit=${name}=1024:1024`)
+const engine = new RealEngine('docker', ['--iptables=false', ...limits])
+t.teardown(() => engine.close())
+await engine.start()
+await engine.load()
+
+for (const [name, play] of Object.entries(SCENARIOS)) {
+  t.test(name, { timeout: 300_000 }, async (t) => {
+    const bench = new Bench(engine, name)
+    t.teardown(() => bench.stop())
+    await bench.start()
+    await play(t, bench, engine)
+  })
+}
