@@ -32,11 +32,12 @@ export function dataChanges(
 ): DataChanges {
   const places: Places = Object.assign({}, ...homes.map((home) => home.places))
   const had = before.data.filter(({ key, scope }) => scope === 'local' && key in places)
-  // Those of images count as they are for as long as their services keep their names.
-  for (const key of Object.keys(places)) {
+  // The volume of an image counts as staying, unless its service goes or the files now mount something over it.
+  for (const key of Object.keys(places).filter((each) => !before.data.some((item) => item.key === each))) {
     const service = serviceOf(key)
-    const isGone = has(before, service) && !has(after, service)
-    if (isGone && !before.data.some((item) => item.key === key))
+    const covers = (layout: Layout) =>
+      has(layout, service)?.mounts?.some(({ target }) => key === `anonymous:${service}:${target}`)
+    if (has(before, service) && !covers(before) && (!has(after, service) || covers(after)))
       had.push({ key, scope: 'local', services: [service] })
   }
   const dropped = had.filter((old) => !after.data.some((item) => goesOn(old, item, places)))

@@ -75,15 +75,18 @@ export async function surveyHost(
     ...traces.flatMap(({ key, place }) => (scopeOf(key) === 'local' ? [] : [place])),
     ...marks.copies.flatMap((copy) => (copy.isEqual ? [] : Object.values(copy.places))),
   ]
+  const looked = new Map<string, Promise<boolean>>()
+  const has = (place: DataPlace) =>
+    looked.getOrInsertComputed(JSON.stringify(place), () => storage.has(place, signal))
   for (const { key, place } of traces) {
     if (leftMarkOf(final, place) || ignored.some((each) => holds(each, place))) continue
     if ('path' in place) await demandMounted(host, name, place.path, marks)
-    if (!(await storage.has(place, signal))) continue
+    if (!(await has(place))) continue
     if (key !== null && !(key in places)) places[key] = place
     else others.set(JSON.stringify(place), place)
   }
   for (const [key, place] of final.flatMap((mark) => Object.entries(mark.places)))
-    if (await storage.has(place, signal)) outdated[key] = place
+    if (await has(place)) outdated[key] = place
 
   const isCertain = Object.keys(places).length > 0
   const lacking: string[] = []
@@ -91,11 +94,7 @@ export async function surveyHost(
     const place = usualPlace(name, item, host.dataDir())
     if (item.scope === 'disposable' || item.key in places) continue
     const found =
-      'path' in place
-        ? await storage.look(place.path, signal)
-        : (await storage.has(place, signal))
-          ? 'filled'
-          : 'missing'
+      'path' in place ? await storage.look(place.path, signal) : (await has(place)) ? 'filled' : 'missing'
     if (found === 'missing') lacking.push(item.key)
     else if (found !== 'empty' && item.scope === 'local' && !leftMarkOf(final, place))
       places[item.key] = place

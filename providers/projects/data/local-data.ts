@@ -63,7 +63,15 @@ export class LocalData implements Data {
       const { item, place, ifMissing } = choice
       if ('path' in place) await demandMounted(host, name, place.path, marks)
       const isThere = ifMissing === 'refuse' || (await host.storage.has(place, signal))
-      if (isThere && item.scope === 'local') demandCurrent(host, name, place, marks)
+      const isRecorded = home?.places[item.key] !== undefined
+      // The user has emptied a path whose data were outdated.
+      const isCleared =
+        !isRecorded &&
+        'path' in place &&
+        leftMarkOf(marks.left, place) &&
+        (await host.storage.look(place.path, signal)) === 'empty'
+      if (isCleared) fresh.push(choice)
+      else if (isThere && item.scope === 'local') demandCurrent(host, name, place, marks)
       if (ifMissing === 'refuse') await demandPresent(host, project, item, place, marks, signal)
       if (!isThere && ifMissing === 'create') fresh.push(choice)
       if (isThere || ifMissing === 'create') places[item.key] = place

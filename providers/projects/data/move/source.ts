@@ -31,6 +31,8 @@ const SIGN_OF_LIFE_MS = 5_000
 export class MoveSource {
   readonly #host: DataHost
   readonly #with: SourceCollaborators
+  /** The parts of the latest move of each project. */
+  readonly #listed = new Map<string, { readonly id: string; readonly parts: readonly Part[] }>()
 
   constructor(host: DataHost, collaborators: SourceCollaborators) {
     this.#host = host
@@ -66,7 +68,13 @@ export class MoveSource {
     const { storage, marks } = this.#host
     await this.#with.store.refresh({ signal: AbortSignal.any([signal, AbortSignal.timeout(READ_MS)]) })
     const { project, move } = this.#moveOf(from, request)
-    const parts = await this.#partsOf(project, move, signal)
+    for (const [name, { id }] of this.#listed)
+      if (this.#with.store.projects.values.get(name)?.move?.id !== id) this.#listed.delete(name)
+    // Looking takes a container for each path, and the project is stopped meanwhile. Each attempt begins with `list`.
+    const known = this.#listed.get(project.name)
+    const isKnown = known?.id === move.id && request.kind !== 'list' && request.kind !== 'measure'
+    const parts = isKnown ? known.parts : await this.#partsOf(project, move, signal)
+    if (request.kind === 'list') this.#listed.set(project.name, { id: move.id, parts })
     await this.#demandRest(project.name, parts, request.kind === 'measure', signal)
     if (request.kind === 'measure') return this.#measured(parts, signal)
     if (request.kind === 'list') return parts
@@ -83,6 +91,8 @@ export class MoveSource {
     }
     const part = parts.find(({ key }) => key === request.key)
     if (part === undefined) throw refusal('the move has no such data')
+    if ('volume' in part.place && !(await storage.has(part.place, signal)))
+      throw refusal(`${placeText(part.place)} has gone from ${this.#host.node}`)
     if (request.kind === 'digest') return storage.read(part.place, topOf(part), signal, digestOf)
     return storage.read(part.place, topOf(part), signal, async (tar) => {
       for await (const chunk of tar) await wire.write(FRAMES.data, chunk)
@@ -133,7 +143,8 @@ export class MoveSource {
       demandCurrent(host, name, place, marks)
       if ('path' in place) await demandMounted(host, name, place.path, marks)
       await demandPresent(host, project, { key, scope: 'local' }, place, marks, signal)
-      const isFile = 'path' in place && (await host.storage.look(place.path, signal)) === 'file'
+      const isFile =
+        key.startsWith('path:') && 'path' in place && (await host.storage.look(place.path, signal)) === 'file'
       parts.push({ key, place, isFile, bytes: 0, within: null })
     }
     return parts.map((part) => ({ ...part, within: outerOf(part, parts) }))

@@ -167,7 +167,8 @@ export class MoveTarget {
   async #compare({ part, place }: Copy): Promise<void> {
     const { storage, node } = this.#host
     this.#tell('comparing', `comparing ${itemText(part.key)}`)
-    if (!(await storage.has(place, this.#signal))) throw refusal(`${placeText(place)} has gone from ${node}`)
+    if ('volume' in place && !(await storage.has(place, this.#signal)))
+      throw refusal(`${placeText(place)} has gone from ${node}`)
     const both = [this.#ask('digest', part.key), storage.read(place, topOf(part), this.#signal, digestOf)]
     // Both must have ended before another attempt deletes what is being read.
     await Promise.allSettled(both)

@@ -1,0 +1,50 @@
+import { analyse } from '../../../../providers/projects/compose/analyse.ts'
+import type { Project } from '../../../../providers/projects/project.ts'
+import type { Shape, Version } from '../../../../providers/projects/version.ts'
+import { bundleOf } from '../compose/sources.ts'
+
+/** What a service mounts, or that and its image. */
+type Service = readonly string[] | { readonly image: string; readonly volumes?: readonly string[] }
+
+/** The shape of a Compose file with these services. Named volumes need no definition. */
+export async function shapeOf(
+  services: Readonly<Record<string, Service>>,
+  rest: { volumes?: object; 'x-constellation'?: object } = {},
+): Promise<Shape> {
+  const full = Object.entries(services).map(
+    ([name, service]) =>
+      [name, 'image' in service ? service : { image: 'localhost/bb:1', volumes: service }] as const,
+  )
+  const named = full.flatMap(([, { volumes = [] }]) =>
+    volumes.flatMap((line) => /^\w+(?=:)/.exec(line) ?? []),
+  )
+  const volumes = { ...Object.fromEntries(named.map((name) => [name, {}])), ...rest.volumes }
+  const file = JSON.stringify({ ...rest, services: Object.fromEntries(full), volumes })
+  const { shape, refusals } = await analyse(bundleOf(file), 'shop')
+  if (refusals.length > 0) throw new Error(JSON.stringify(refusals))
+  return shape
+}
+
+export function versionOf(shape: Shape, number = 1): Version {
+  return { number, bundle: 'b', shape, images: {}, secrets: {}, at: '', by: '', cause: 'deploy' }
+}
+
+/** A project at its first deploy. */
+export function projectOf(name: string, shape: Shape, fields: Partial<Project> = {}): Project {
+  return {
+    name,
+    wanted: 'running',
+    placement: {
+      on: { kind: 'any' },
+      copies: { min: 1, max: 1 },
+      cpu: null,
+      isOnce: false,
+      failsBack: false,
+    },
+    versions: [versionOf(shape)],
+    current: null,
+    healthyWithinMs: 60_000,
+    ...{ assignments: [], homes: [], outcomes: [], rollout: null, move: null },
+    ...fields,
+  }
+}

@@ -1,0 +1,156 @@
+import { execFileSync } from 'node:child_process'
+import { createHash, randomBytes } from 'node:crypto'
+import { once } from 'node:events'
+import * as fs from 'node:fs'
+import { type AddressInfo, connect, createServer, type Socket } from 'node:net'
+import { join } from 'node:path'
+import { text } from 'node:stream/consumers'
+import { pino } from 'pino'
+import { DockerEngine } from '../../../providers/docker/docker-engine.ts'
+import type { DataHost } from '../../../providers/projects/data/data-host.ts'
+import { surveyHost } from '../../../providers/projects/data/host-survey.ts'
+import { LocalData } from '../../../providers/projects/data/local-data.ts'
+import { Marks } from '../../../providers/projects/data/marks.ts'
+import type { Places } from '../../../providers/projects/data/places.ts'
+import { Storage } from '../../../providers/projects/data/storage.ts'
+import type { HostSurvey } from '../../../providers/projects/data/survey.ts'
+import type { DataPlace, Project } from '../../../providers/projects/project.ts'
+import type { Shape, Version } from '../../../providers/projects/version.ts'
+import { RealEngine } from '../docker/engine.ts'
+
+export const NEVER = new AbortController().signal
+export const log = pino({ level: process.env.TEST_LOG ?? 'silent' })
+
+/** An engine, and the data of projects as an agent beside it sees them. The test itself looks at the files directly. */
+export class TestHost implements DataHost {
+  readonly node: string
+  readonly log = log
+  readonly engine = new RealEngine('docker', ['--iptables=false', '--ip-forward=false'])
+  readonly dataDir = (): string => join(this.engine.folder, 'projects')
+  readonly storage: Storage
+  readonly marks: Marks
+  readonly data: LocalData
+
+  constructor(node: string) {
+    this.node = node
+    this.storage = new Storage(
+      new DockerEngine({ address: { kind: 'unix', path: this.engine.socket } }),
+      node,
+    )
+    this.marks = new Marks(this.storage, this.dataDir)
+    this.data = new LocalData(this)
+  }
+
+  /** Besides `localhost/bb:1` it has `db:1` with a `VOLUME` at /db/data, and `db:2` with one at /db. */
+  async start(): Promise<void> {
+    await this.engine.start()
+    await this.engine.load()
+    for (const [tag, path] of Object.entries({ 1: '/db/data', 2: '/db/' })) {
+      const file = fs.createReadStream(join(this.engine.folder, 'image.tar'))
+      await this.storage.call(NEVER, async (docker) =>
+        text(await docker.importImage(file, { repo: 'db', tag, changes: `VOLUME ${path}` })),
+      )
+    }
+  }
+
+  /** Opens the data for the newest version. */
+  open(project: Project): Promise<Places> {
+    return this.data.open(project, project.versions.at(-1) as Version, NEVER)
+  }
+
+  /** Opens the data, and answers the record of a project that has got healthy on them. */
+  async deploy(project: Project): Promise<Project> {
+    const homes = [{ node: this.node, places: await this.open(project) }]
+    return { ...project, homes, current: project.versions.length }
+  }
+
+  survey(name: string, shape: Shape, folder: string | null = null): Promise<HostSurvey> {
+    return surveyHost(this, { name, shape, folder }, NEVER)
+  }
+
+  pathOf(place: DataPlace | undefined): string {
+    if (place === undefined) throw new Error('there is no such place')
+    return 'path' in place ? place.path : join(this.engine.folder, 'data/volumes', place.volume, '_data')
+  }
+
+  /** A new folder of the host, with a file. */
+  folder(name: string): string {
+    const path = join(this.engine.folder, 'host', name)
+    fs.mkdirSync(path, { recursive: true })
+    fs.writeFileSync(join(path, 'file'), name)
+    return path
+  }
+
+  /** The names of the volumes that begin so. */
+  async volumes(start: string): Promise<string[]> {
+    const { Volumes } = await this.storage.call(NEVER, (docker) => docker.listVolumes())
+    return (Volumes ?? []).flatMap(({ Name }) => (Name.startsWith(start) ? [Name] : [])).sort()
+  }
+
+  /** Makes a container as Compose would. Answers its id. */
+  async container(
+    project: string,
+    service: string,
+    Binds: readonly string[],
+    Image = 'localhost/bb:1',
+  ): Promise<string> {
+    const { Id } = (await this.engine.ask('POST /containers/create', {
+      Image,
+      Cmd: ['/bin/sleep', '600'],
+      Labels: { 'com.docker.compose.project': project, 'com.docker.compose.service': service },
+      HostConfig: { Binds, NetworkMode: 'none', Ulimits: [{ Name: 'nofile', Soft: 1024, Hard: 1024 }] },
+    })) as { Id: string }
+    return Id
+  }
+
+  /** All that a copy must keep, by the keys of the places. */
+  contents(places: Places): Record<string, string[]> {
+    return Object.fromEntries(
+      Object.entries(places).map(([key, place]) => [key, listing(Buffer.from(this.pathOf(place)))]),
+    )
+  }
+}
+
+function listing(path: Buffer, name = '.'): string[] {
+  const stat = fs.lstatSync(path)
+  const content = stat.isFile()
+    ? `${stat.nlink} ${createHash('md5').update(fs.readFileSync(path)).digest('hex')}`
+    : stat.isSymbolicLink() && fs.readlinkSync(path)
+  const children = stat.isDirectory() ? fs.readdirSync(path, 'buffer').sort(Buffer.compare) : []
+  return [
+    `${name} ${stat.mode.toString(8)} ${stat.uid}:${stat.gid} ${content}`,
+    ...children.flatMap((child) =>
+      listing(Buffer.concat([path, Buffer.from('/'), child]), `${name}/${child.toString('latin1')}`),
+    ),
+  ]
+}
+
+/** Fills a folder with all kinds of files, and one of this size. */
+export function fill(folder: string, bytes = 1000): void {
+  const deep = join(folder, 'grün '.repeat(30), 'x'.repeat(200))
+  fs.mkdirSync(deep, { recursive: true })
+  fs.mkdirSync(join(folder, 'empty'), { mode: 0o700 })
+  fs.writeFileSync(join(folder, 'big'), randomBytes(bytes))
+  fs.writeFileSync(join(deep, 'line\nbreak'), '')
+  fs.writeFileSync(Buffer.concat([Buffer.from(`${folder}/`), Buffer.from([0xff, 0xfe])]), 'no UTF-8')
+  fs.writeFileSync(join(folder, '.wh.hidden'), 'looks like a whiteout')
+  fs.linkSync(join(folder, 'big'), join(folder, 'same'))
+  fs.symlinkSync('/etc/passwd', join(folder, 'outward'))
+  fs.symlinkSync('y'.repeat(300), join(folder, 'dangling'))
+  execFileSync('mkfifo', [join(folder, 'pipe')])
+  fs.chownSync(join(folder, 'big'), 3_000_000, 70)
+  fs.chmodSync(join(folder, 'big'), 0o640)
+  fs.chmodSync(join(folder, '.wh.hidden'), 0o4750)
+  fs.chownSync(folder, 999, 999)
+  fs.chmodSync(folder, 0o2770)
+}
+
+/** The two ends of a TCP connection. */
+export async function socketPair(): Promise<[Socket, Socket]> {
+  const server = createServer().listen(0, '127.0.0.1')
+  await once(server, 'listening')
+  const near = connect((server.address() as AddressInfo).port, '127.0.0.1')
+  const [far] = (await once(server, 'connection')) as [Socket]
+  server.close()
+  return [near, far]
+}

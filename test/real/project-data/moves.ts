@@ -1,0 +1,96 @@
+import type { Socket } from 'node:net'
+import type { Test } from 'tap'
+import { Mover } from '../../../providers/projects/data/move/mover.ts'
+import { MoveSource } from '../../../providers/projects/data/move/source.ts'
+import type { Move, Outcome, Project } from '../../../providers/projects/project.ts'
+import type { MoveReport } from '../../../providers/projects/report.ts'
+import { ProjectStore } from '../../../providers/projects/store.ts'
+import { FakeConsensus } from '../../agent/http/fake-consensus.ts'
+import { until } from '../../until.ts'
+import { log, socketPair, type TestHost } from './hosts.ts'
+
+const TIMES = { retryMs: 50, patienceMs: { preparing: 0, copying: 0 } }
+
+/** The movers of some hosts around one store. The test takes the part of the scheduler. */
+export class Moves {
+  readonly store = new ProjectStore({
+    client: new FakeConsensus(),
+    keys: { backedUp: 'b/', transient: 't/' },
+    secrets: { onChange: () => () => {} } as never,
+    log,
+  })
+  readonly movers = new Map<TestHost, Mover>()
+  /** Sees each request of a target before the source does, and the target's end of its socket. */
+  onRequest: (kind: string, socket: Socket) => unknown = () => {}
+  readonly #hosts: readonly TestHost[]
+  #project: Project
+
+  private constructor(hosts: readonly TestHost[], project: Project) {
+    this.#hosts = hosts
+    this.#project = project
+    for (const host of hosts) {
+      const connect = (node: string) => this.connect(host.node, node)
+      this.movers.set(host, new Mover(host, { store: this.store, connect }, TIMES))
+    }
+  }
+
+  static async start(t: Test, hosts: readonly TestHost[], project: Project): Promise<Moves> {
+    const moves = new Moves(hosts, project)
+    const parts = [moves.store, ...moves.movers.values()]
+    t.teardown(() => Promise.all(parts.map((part) => part.stop())))
+    for (const part of parts) await part.start()
+    await moves.set({})
+    return moves
+  }
+
+  get project(): Project {
+    return this.#project
+  }
+
+  async connect(from: string, to: string): Promise<Socket> {
+    const [near, far] = await socketPair()
+    const host = this.#hosts.find(({ node }) => node === to) as TestHost
+    const source = new MoveSource(host, { store: this.store, nameOf: (peer) => peer })
+    far.on('error', () => {})
+    far.once('readable', async () => {
+      const first: Buffer = far.read() ?? Buffer.alloc(0)
+      far.unshift(first)
+      await this.onRequest(/"kind":"(\w+)"/.exec(first.toString())?.[1] ?? '', near)
+      await source.serve(from, far)
+    })
+    return near
+  }
+
+  async set(fields: Partial<Project>): Promise<void> {
+    this.#project = { ...this.#project, ...fields }
+    await this.store.change(this.#project.name, () => ({ project: this.#project }), {})
+  }
+
+  /** Begins a step, and waits for the answer of the target. */
+  async step(id: string, to: TestHost, step: Move['step']): Promise<MoveReport> {
+    const from = this.#project.homes[0]?.node ?? ''
+    await this.set({ move: { id, from, to: to.node, step, sinceMs: 0 } })
+    const report = () => this.store.moves.values.get(this.#project.name)
+    const states = ['failed', step === 'preparing' ? 'checked' : 'equal']
+    return until(() => report()?.id === id && states.includes(report()?.state ?? '') && report(), {
+      within: 120_000,
+      why: report,
+    })
+  }
+
+  end(id: string, result: Outcome['result'], homes = this.#project.homes): Promise<void> {
+    return this.set({
+      move: null,
+      homes,
+      outcomes: [...this.#project.outcomes, { of: id, result, text: '', atMs: 0 }],
+    })
+  }
+
+  /** A whole move. @throws Error if it fails */
+  async move(id: string, to: TestHost): Promise<MoveReport> {
+    const report = await this.step(id, to, 'copying')
+    if (report.state !== 'equal') throw new Error(report.text)
+    await this.end(id, 'done', [{ node: to.node, places: report.places }])
+    return report
+  }
+}

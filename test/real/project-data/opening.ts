@@ -1,0 +1,151 @@
+import { execFileSync } from 'node:child_process'
+import { existsSync, mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import type { Test } from 'tap'
+import { projectOf, shapeOf, versionOf } from '../../providers/projects/data/records.ts'
+import { safety } from '../../safety.ts'
+import { fill, NEVER, type TestHost } from './hosts.ts'
+
+const noData = (message: RegExp) => ({ code: 'PRJ_NO_DATA', message })
+
+/** What a host checks before a start, and what it deletes. */
+export function openingScenarios(t: Test, n1: TestHost, n2: TestHost): void {
+  t.test('new items are created; a recorded one that is missing is not', async (t) => {
+    const shape = await shapeOf(
+      {
+        web: ['files:/files', './up:/up', 'cache:/cache'],
+        db: { image: 'db:1' },
+        own: { image: 'db:1', volumes: ['own:/db/data'] },
+      },
+      { 'x-constellation': { disposable: ['cache'] } },
+    )
+    const project = await n1.deploy(projectOf('new', shape))
+    const { places = {} } = project.homes[0] ?? {}
+    t.same(Object.keys(places), ['anonymous:db:/db/data', 'folder:up', 'volume:files', 'volume:own'])
+    t.same(
+      [places['volume:files'], places['folder:up']],
+      [{ volume: 'new_files' }, { path: join(n1.dataDir(), 'new/up') }],
+    )
+    t.ok(Object.values(places).every((place) => existsSync(n1.pathOf(place))))
+    t.same(await n1.open(project), places)
+
+    await n1.engine.ask('DELETE /volumes/new_files')
+    await t.rejects(
+      n1.open(project),
+      noData(/"new_files" is missing on n1/),
+      safety('no start without a volume'),
+    )
+    t.notOk((await n1.volumes('new_')).includes('new_files'), 'looking has not created it')
+    await n1.engine.ask('POST /volumes/create', { Name: 'new_files' })
+    rmSync(n1.pathOf(places['folder:up']), { recursive: true })
+    await t.rejects(n1.open(project), noData(/new\/up" is missing/), safety('no start without a folder'))
+    t.notOk(existsSync(n1.pathOf(places['folder:up'])))
+    await t.rejects(
+      n2.open(project),
+      noData(/the data are on n1, not on n2/),
+      safety('no start on another host'),
+    )
+    const reinstalled = { ...project, homes: [{ node: 'n2', places }] }
+    await t.rejects(
+      n2.open(reinstalled),
+      noData(/is missing on n2/),
+      safety('no start on a new host of that name'),
+    )
+    t.same(await n2.volumes('new_'), [])
+  })
+
+  t.test('external volumes, absolute paths and shared paths must be there', async (t) => {
+    const path = join(n1.folder('given'), 'media')
+    const shape = await shapeOf(
+      { web: ['ext:/ext', `${path}:/media`, 'z:/z'] },
+      { volumes: { ext: { external: true } } },
+    )
+    const project = projectOf('given', shape)
+    await t.rejects(n1.open(project), noData(/media" is missing on n1. Create it/))
+    mkdirSync(path)
+    await t.rejects(n1.open(project), noData(/"ext" is missing/))
+    t.same(await n1.volumes('given_'), [], 'a refusal creates nothing')
+
+    const shared = await shapeOf({ web: [`${path}:/media`] }, { 'x-constellation': { shared: [path] } })
+    await n1.open(projectOf('shared', shared))
+    const failover = projectOf('shared', shared, { current: 1 })
+    await n1.open(failover)
+    execFileSync('mount', ['-t', 'tmpfs', 'disk', path])
+    await n1.open(failover)
+    execFileSync('umount', [path])
+    await t.rejects(
+      n1.open(failover),
+      noData(/which is not mounted/),
+      safety('no start on a bare mount point'),
+    )
+    rmSync(n1.marks.pathOf('shared', 'disks'))
+    await t.resolves(n1.open(failover), 'the remedy works')
+
+    const local = projectOf('bare', await shapeOf({ web: [`${path}:/media`] }), { current: 1 })
+    const recorded = { ...local, homes: [{ node: 'n2', places: { [`path:${path}`]: { path } } }] }
+    await t.rejects(n2.open(recorded), noData(/is empty on n2, which has never run/))
+    writeFileSync(join(path, 'any'), '')
+    await t.resolves(n2.open(recorded))
+  })
+
+  t.test(
+    'an image whose VOLUME has moved does not start; a folder within an old one has its data',
+    async (t) => {
+      const project = await n1.deploy(
+        projectOf('image', await shapeOf({ db: { image: 'db:1' }, web: ['./data:/data'] })),
+      )
+      const update = async (image: string, volume: string) => ({
+        ...project,
+        versions: [...project.versions, versionOf(await shapeOf({ db: { image }, web: [volume] }), 2)],
+      })
+      await t.rejects(
+        n1.open(await update('db:2', './data:/data')),
+        noData(/"db" at "\/db" would take the place of the volume of "db" at "\/db\/data"/),
+        safety('no start on a new anonymous volume'),
+      )
+      const inner = await n1.open(await update('db:1', './data/web:/data'))
+      t.same(inner['folder:data/web'], { path: join(n1.dataDir(), 'image/data/web') })
+    },
+  )
+
+  t.test('only a removal with data deletes, and only what is the project’s', async (t) => {
+    const [path, adopted] = [n1.folder('kept'), n1.folder('adopted')]
+    await n1.engine.ask('POST /volumes/create', { Name: 'gone_ext' })
+    await n1.engine.ask('POST /volumes/create', {
+      Name: 'gone_theirs',
+      Labels: { 'com.docker.compose.project': 'other' },
+    })
+    await n1.engine.ask('POST /volumes/create', {
+      Name: 'gone_tmp',
+      Labels: { 'com.docker.compose.project': 'gone' },
+    })
+    const mounts = ['db:/a', 'busy:/b', 'ext:/c', 'theirs:/d', 'tmp:/e', './a/b:/f', './old:/g', `${path}:/h`]
+    const shape = await shapeOf(
+      { web: mounts },
+      {
+        volumes: { ext: { external: true, name: 'gone_ext' }, theirs: { name: 'gone_theirs' } },
+        'x-constellation': { disposable: ['tmp'] },
+      },
+    )
+    const project = await n1.deploy(
+      projectOf('gone', shape, { homes: [{ node: 'n1', places: { 'folder:old': { path: adopted } } }] }),
+    )
+    const neighbour = await n1.deploy(projectOf('gone2', await shapeOf({ web: ['./a:/a'] })))
+    fill(join(n1.dataDir(), 'gone/a/b'))
+    await n1.container('other', 'web', ['gone_busy:/b'])
+    const before = await n1.volumes('gone_')
+    await n1.data.remove({ ...project, wanted: 'removed' }, NEVER)
+    t.same(await n1.volumes('gone_'), before, safety('remove keeps volumes'))
+    t.ok(existsSync(join(n1.dataDir(), 'gone/a/b/big')))
+
+    for (const _again of [1, 2]) await n1.data.remove({ ...project, wanted: 'removed-with-data' }, NEVER)
+    t.same(
+      await n1.volumes('gone_'),
+      ['gone_busy', 'gone_ext', 'gone_theirs'],
+      safety('the volumes of others stay'),
+    )
+    t.same([readdirSync(path), readdirSync(adopted)], [['file'], ['file']], safety('paths of the host stay'))
+    t.notOk(existsSync(join(n1.dataDir(), 'gone')))
+    await t.resolves(n1.open(neighbour))
+  })
+}

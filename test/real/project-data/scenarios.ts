@@ -1,0 +1,15 @@
+import t from 'tap'
+import { findingScenarios } from './finding.ts'
+import { TestHost } from './hosts.ts'
+import { movingScenarios } from './moving.ts'
+import { openingScenarios } from './opening.ts'
+
+t.setTimeout(600_000)
+const [n1, n2] = [new TestHost('n1'), new TestHost('n2')]
+t.teardown(() => Promise.all([n1.engine.close(), n2.engine.close()]))
+await n1.start()
+await n2.start()
+
+openingScenarios(t, n1, n2)
+findingScenarios(t, n1)
+movingScenarios(t, n1, n2)
