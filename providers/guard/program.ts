@@ -20,8 +20,8 @@ export function ownProgram(sources?: string): Program {
   Object.assign(report, { excludeNetwork: true })
   const { sharedObjects } = report.getReport() as { sharedObjects: string[] }
   const libraries = sharedObjects.filter((path) => /^\/.*\.so(\.[\d.]+)?$/.test(path)).sort()
-  const { size, mtimeMs } = statSync(execPath)
-  const revision = `${size} ${mtimeMs}`
+  const { size, ctimeMs } = statSync(execPath)
+  const revision = `${size} ${ctimeMs}`
   if (isSea()) return { command: [execPath], paths: [execPath], libraries, revision }
   const root = sources ?? resolve(dirname(realpathSync(process.argv[1] ?? '.')), '..')
   const command = [execPath, join(root, 'providers/guard/main.ts')]

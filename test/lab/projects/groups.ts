@@ -1,6 +1,7 @@
 import type { Scene } from '../scenes.ts'
 import { EXAMPLES } from './examples.ts'
 import { HTTPS, UPDATES } from './first.ts'
+import { ONCE } from './once.ts'
 import type { ProjectSite } from './site.ts'
 import { BESIDE_SWARM } from './swarm.ts'
 
@@ -18,6 +19,7 @@ export const GROUPS: readonly Group[] = [
     what: 'ten updates of a site for each round, under the visitor',
     scenes: UPDATES,
   },
+  { name: 'projects-once', what: 'one copy under faults, for two minutes a round', scenes: ONCE },
   { name: 'projects-swarm', what: 'updates and a lost copy, beside Docker swarm', scenes: BESIDE_SWARM },
   { name: 'projects-examples', what: 'the five projects of examples/', scenes: EXAMPLES },
   { name: 'projects-https', what: 'one command for an HTTPS site, with pebble and BIND', scenes: HTTPS },
