@@ -1,3 +1,5 @@
+// @long: run by `npm run test:long`
+
 import t, { type Test } from 'tap'
 import { ClusterRunOnceLeases } from '../../../../agent/features/docker/run-once-leases.ts'
 import { DockerRunOnce } from '../../../../providers/docker/run-once.ts'

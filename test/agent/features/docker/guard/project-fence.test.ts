@@ -1,0 +1,163 @@
+// @long: run by `npm run test:long`
+
+import t, { type Test } from 'tap'
+import { ProjectFence } from '../../../../../agent/features/docker/guard/project-fence.ts'
+import type { ConsensusClient } from '../../../../../consensus/client.ts'
+import { projectLeaseHolder } from '../../../../../providers/guard/fence.ts'
+import { systemClock } from '../../../../../runtime/clock.ts'
+import { silent, TestCluster } from '../../../../consensus/cluster.ts'
+import { GuardedHost } from '../../../../providers/guard/guarded-host.ts'
+import { reportAtEnd, safety } from '../../../../safety.ts'
+import { until } from '../../../../until.ts'
+
+const TIMING = {
+  renewMs: 200,
+  validMs: 2500,
+  stopMs: 2500,
+  killMs: 2700,
+  ttlMs: 2700,
+  lockDelayMs: 1000,
+  absenceMs: 120_000,
+  settleMs: 0,
+}
+const SHOP = new Set(['shop'])
+
+/** Three hosts. No runner stops their copies, so only the guards do. */
+async function site(t: Test) {
+  const cluster = new TestCluster()
+  const ids = await cluster.found(3)
+  const hosts = new Map(ids.map((id) => [id, new GuardedHost()]))
+  const host = (id: string) => hosts.get(id) as GuardedHost
+  const stops: (() => Promise<void>)[] = []
+  const twice: string[] = []
+  reportAtEnd(t, 'one copy runs', () => twice)
+  t.teardown(async () => {
+    cluster.network.heal()
+    await Promise.all(stops.map((stop) => stop()))
+    await Promise.all([...hosts.values()].map((each) => each.close()))
+    await cluster.close()
+  })
+  /** One run of an agent that wants the shop. */
+  const agent = async (id: string, client: ConsensusClient = cluster.client(id)) => {
+    let [aheadMs, returns] = [0, true]
+    const guard = host(id).newGuard({ ...systemClock, now: () => systemClock.now() + aheadMs })
+    const collaborators = { guard, source: host(id).source, client, clock: systemClock, log: silent }
+    const fence = new ProjectFence(
+      { node: id, nodeId: id, timing: TIMING },
+      { ...collaborators, mayReturn: async () => returns },
+    )
+    const stop = async (mayReturn = true) => {
+      returns = mayReturn
+      await fence.stop()
+      await guard.stop()
+    }
+    stops.push(stop)
+    await guard.start()
+    await fence.start()
+    fence.claim(SHOP)
+    const stands = (standing: string) =>
+      until(() => fence.standing('shop') === standing, { why: () => [standing, fence.note('shop')] })
+    const run = async () => {
+      await stands('may-run')
+      twice.push(...ids.filter((other) => other !== id && host(other).running().length > 0))
+      host(id).put({ id: 'web', status: 'running', labels: fence.labels('shop') })
+    }
+    return { fence, stop, stands, run, skip: (ms: number) => (aheadMs += ms) }
+  }
+  const holder = async () => projectLeaseHolder((await cluster.client('b').read('default')).view, 'shop')
+  return { cluster, host, agent, holder, twice }
+}
+
+t.test('an absence outlasts the lease, and ends with the return', async (t) => {
+  const { cluster, host, agent, holder, twice } = await site(t)
+  const first = await agent('a')
+  await first.run()
+  await first.stop()
+  t.equal(first.fence.standing('shop'), 'unknown')
+  const other = await agent('b')
+  const later = performance.now() + TIMING.ttlMs + TIMING.lockDelayMs + 1500
+  await until(() => performance.now() > later, { why: 'an ordinary lease would have moved' })
+  t.same([await holder(), other.fence.note('shop'), host('a').running()], ['a', 'a holds the lease', ['web']])
+
+  const second = await agent('a')
+  const seen = new Set([second.fence.standing('shop')])
+  second.fence.onChange(() => seen.add(second.fence.standing('shop')))
+  await second.stands('may-run')
+  t.same([seen.has('must-stop'), host('a').enforced], [false, []], 'nothing was stopped')
+
+  cluster.network.partition(['a'], ['b', 'c'])
+  await second.stands('must-stop')
+  await other.run()
+  t.same(twice, [], safety('the guard has ended the copy'))
+})
+
+t.test('an absence that was not committed moves no deadline', async (t) => {
+  const { cluster, agent, twice } = await site(t)
+  const first = await agent('a')
+  await first.run()
+  const other = await agent('b')
+  cluster.network.partition(['a'], ['b', 'c'])
+  await first.stop()
+  await other.run()
+  t.same(twice, [], safety('the guard has ended the copy'))
+})
+
+t.test('an agent that is cut off just as it returns has given up the deadline of its absence', async (t) => {
+  const { cluster, agent, twice } = await site(t)
+  const first = await agent('a')
+  await first.run()
+  await first.stop()
+  const client = cluster.client('a')
+  const propose: ConsensusClient['propose'] = async (command, options) => {
+    const result = await client.propose(command, options)
+    if (command.type !== 'kv.txn') return result
+    cluster.network.partition(['a'], ['b', 'c'])
+    throw new Error('the answer is lost')
+  }
+  const get = (target: ConsensusClient, key: keyof ConsensusClient) =>
+    key === 'propose' ? propose : target[key].bind(target)
+  await agent('a', new Proxy(client, { get }))
+  await (await agent('b')).run()
+  t.same(twice, [], safety('the guard has ended the copy'))
+})
+
+t.test(
+  'an agent that ends for good has its copy stopped, frees the lease and removes its guard',
+  async (t) => {
+    const { host, agent, holder } = await site(t)
+    const { fence, run, stands, stop } = await agent('a')
+    await run()
+    const stopped = stop(false)
+    await stands('must-stop')
+    t.equal(await holder(), 'a', 'not before the copy has ended')
+    host('a').put({ id: 'web', status: 'exited' })
+    fence.release('shop')
+    await stopped
+    t.same([await holder(), host('a').hasGuard], [null, false])
+  },
+)
+
+t.test('without a guard nothing starts, and a copy whose guard cannot be replaced must stop', async (t) => {
+  const { host, agent, holder } = await site(t)
+  host('a').refusal = new Error('the disk is full')
+  const { fence, run, stands, skip } = await agent('a')
+  await until(() => fence.note('shop') === 'this host has no guard: the disk is full', { why: 'it says why' })
+  await stands('must-stop')
+  t.equal(await holder(), null)
+  host('a').refusal = null
+  await run()
+  host('a').refusal = new Error('the disk is full')
+  await host('a').killGuard()
+  await stands('unknown')
+  skip(20_000)
+  await stands('must-stop')
+})
+
+t.test('a lease that arrives after its claim was withdrawn is given back', async (t) => {
+  const { agent, holder } = await site(t)
+  const { fence } = await agent('a')
+  await until(async () => (await holder()) === 'a', { why: 'it is held' })
+  fence.claim(new Set())
+  await until(async () => (await holder()) === null, { why: 'it is free' })
+  t.pass()
+})

@@ -1,0 +1,60 @@
+import t from 'tap'
+import { type Deadline, LEASE_LABEL } from '../../../providers/guard/files.ts'
+import { overdue, type Running } from '../../../providers/guard/overdue.ts'
+import { PROJECT_TIMING, RUN_ONCE_TIMING } from '../../../providers/guard/timing.ts'
+
+const RUN_ONCE = { 'Constellation.Run-Once': ' True' }
+const RUNNING: readonly Running[] = [
+  { id: '1', name: 'shop', labels: { [LEASE_LABEL]: 'project/shop' } },
+  { id: '2', name: 'job', labels: RUN_ONCE },
+  { id: '3', name: 'other', labels: {} },
+  { id: '4', name: 'off', labels: { 'constellation.run-once': 'false' } },
+]
+const DEADLINE: Deadline = { bootId: 'b', stopAtMs: 1000, killAtMs: 3000, containers: [] }
+const BOTH = { 'project/shop': DEADLINE, 'run-once/job': { ...DEADLINE, containers: ['2', '/job'] } }
+
+function due(
+  leases: Record<string, Deadline> | null,
+  uptimeMs: number,
+  { bootId = 'b', withRunOnce = true, running = RUNNING } = {},
+) {
+  const found = overdue(running, leases && { serial: 1, leases }, { bootId, uptimeMs }, withRunOnce)
+  return found.map(({ container, graceMs }) => `${container.name} ${graceMs}`)
+}
+
+t.test('containers are stopped at their deadline, and killed after the grace', async (t) => {
+  t.same(due(BOTH, 999), [])
+  t.same(due(BOTH, 1000), ['shop 2000', 'job 2000'])
+  t.same(due(BOTH, 3001), ['shop 0', 'job 0'])
+  t.same(due(BOTH, 5, { bootId: 'next' }), ['shop 0', 'job 0'], 'a deadline of another boot has passed')
+  t.same(
+    due({ ...BOTH, 'project/shop': { ...DEADLINE, stopAtMs: 9000 } }, 4000),
+    ['job 0'],
+    'each lease has its own',
+  )
+})
+
+t.test(
+  'a project needs a deadline; a run-once container is left to the agent unless the file is lost',
+  async (t) => {
+    t.same(due({}, 0), ['shop 0'])
+    t.same(due(null, 0), ['shop 0', 'job 0'])
+    t.same(due(null, 0, { withRunOnce: false }), ['shop 0'])
+  },
+)
+
+t.test(
+  'a container that was made anew under its name still belongs to the lease, unless it lost the label',
+  async (t) => {
+    t.same(due(BOTH, 4000, { running: [{ id: '9', name: 'job', labels: RUN_ONCE }] }), ['job 0'])
+    t.same(due(BOTH, 4000, { running: [{ id: '9', name: 'job', labels: {} }] }), [])
+  },
+)
+
+t.test('the kill comes four seconds before anybody else can have the lease', async (t) => {
+  for (const { validMs, stopMs, killMs, ttlMs, lockDelayMs } of [PROJECT_TIMING, RUN_ONCE_TIMING]) {
+    t.ok(validMs < ttlMs && validMs <= stopMs && stopMs < killMs)
+    t.ok(killMs + 4000 <= ttlMs + lockDelayMs)
+  }
+  t.match(RUN_ONCE_TIMING, { validMs: 8000, ttlMs: 10_000, lockDelayMs: 15_000 }, 'as in earlier releases')
+})
