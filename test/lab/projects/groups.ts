@@ -1,5 +1,6 @@
 import type { Scene } from '../scenes.ts'
 import { EXAMPLES } from './examples.ts'
+import { FINDINGS } from './findings.ts'
 import { HTTPS, UPDATES } from './first.ts'
 import { ONCE } from './once.ts'
 import type { ProjectSite } from './site.ts'
@@ -22,5 +23,6 @@ export const GROUPS: readonly Group[] = [
   { name: 'projects-once', what: 'one copy under faults, for two minutes a round', scenes: ONCE },
   { name: 'projects-swarm', what: 'updates and a lost copy, beside Docker swarm', scenes: BESIDE_SWARM },
   { name: 'projects-examples', what: 'the five projects of examples/', scenes: EXAMPLES },
+  { name: 'projects-findings', what: 'a built image, and each finding with its remedy', scenes: FINDINGS },
   { name: 'projects-https', what: 'one command for an HTTPS site, with pebble and BIND', scenes: HTTPS },
 ]

@@ -27,7 +27,7 @@ export function awayHosts({ project, summary, cluster }: Facts): readonly Findin
       const move = `sudo constellation projects move NAME ${argument(other ?? 'OTHER', 'OTHER')}${from}`
       const way =
         homes.length > 0
-          ? `If it is lost for good, \`${move} --empty\` starts the project without its data; then restore your backup there.`
+          ? `If it is lost for good, restore your backup on ${other ?? 'another host'} (volumes as ${name}_VOLUME, folders below projects.data_dir in ${name}/) and run \`${move} --existing\`. To begin without the data: \`${move} --empty\`.`
           : `If it is off for good, \`${move}${project.placement.isOnce ? ' --empty' : ''}\` starts the copy on another host.`
       const tie = homes.length > 0 ? 'has its data' : 'is named by --on'
       const isCordoned = cluster.nodes.some((each) => each.name === node && each.isCordoned)
