@@ -47,7 +47,7 @@ export const FINDINGS: readonly Scene<ProjectSite>[] = [
       const watching = (async () => {
         for (; !isDone; await sleep(300))
           for (const each of await findingsOn(site.lab.hosts[1]))
-            if (each.service !== null || each.check === 'projects') seen.set(each.id, each.seen)
+            if (/shop|db/.test(each.service ?? '') || each.check === 'projects') seen.set(each.id, each.seen)
       })()
       try {
         await deploy(site, 'shop', { environment: { RELEASE: 1 } }, '--copies 2')

@@ -72,7 +72,9 @@ export class ProjectSite {
   async well(): Promise<void> {
     await eventually('all is well', async () => {
       for (const host of this.lab.hosts) {
-        const { findings } = await api<{ findings: unknown[] }>(host, 'findings')
+        const all = await api<{ findings: { id: string }[] }>(host, 'findings')
+        // The routes of the quick start's site outlast it by ten minutes.
+        const findings = all.findings.filter(({ id }) => id !== 'no-server::web-admin')
         if (findings.length > 0) throw new Error(`${host.name}: ${JSON.stringify(findings)}`)
       }
     })
