@@ -85,8 +85,12 @@ function copySummary(project: Project, assignment: Assignment, cluster: Cluster)
   const awaited =
     isIdle && role === 'copy' && project.wanted === 'running' && awaitedBy(project, node, cluster)
   if (awaited) return { ...base, state: 'working', text: `waits until ${awaited} has stopped it` }
-  const text = isIdle && role === 'spare' ? 'has the files and images ready' : answer.text
-  return { ...base, state: answer.state, text }
+  const idle = role === 'spare' ? 'has the files and images ready' : 'runs nothing'
+  return {
+    ...base,
+    state: answer.state,
+    text: isIdle ? idle : answer.text || `runs version ${assignment.version}`,
+  }
 }
 
 function activity(project: Project, facts: Omit<Summary, keyof Verdict>, cluster: Cluster): Verdict | null {

@@ -3,6 +3,7 @@ import { EXAMPLES } from './examples.ts'
 import { FINDINGS } from './findings.ts'
 import { HTTPS, UPDATES } from './first.ts'
 import { ONCE } from './once.ts'
+import { PLACEMENT, SCALING } from './placement.ts'
 import type { ProjectSite } from './site.ts'
 import { BESIDE_SWARM } from './swarm.ts'
 
@@ -21,6 +22,12 @@ export const GROUPS: readonly Group[] = [
     scenes: UPDATES,
   },
   { name: 'projects-once', what: 'one copy under faults, for two minutes a round', scenes: ONCE },
+  {
+    name: 'projects-placement',
+    what: 'copies through drains, failback, a lost leader and no quorum',
+    scenes: PLACEMENT,
+  },
+  { name: 'projects-scaling', what: 'copies that follow their real processor load', scenes: SCALING },
   { name: 'projects-swarm', what: 'updates and a lost copy, beside Docker swarm', scenes: BESIDE_SWARM },
   { name: 'projects-examples', what: 'the five projects of examples/', scenes: EXAMPLES },
   { name: 'projects-findings', what: 'a built image, and each finding with its remedy', scenes: FINDINGS },

@@ -1,0 +1,188 @@
+/* Where copies run while hosts are drained, die, return, lose their quorum or get busy. */
+import { setTimeout as sleep } from 'node:timers/promises'
+import { isDeepStrictEqual } from 'node:util'
+import type { ProjectDetail } from '../../../agent/features/projects/api/answers.ts'
+import type { Host } from '../../real/hosts/hosts.ts'
+import { api } from '../contenders/constellation.ts'
+import { nowMs } from '../machines/visitor.ts'
+import { eventually, type Scene } from '../scenes.ts'
+import type { ProjectSite } from './site.ts'
+import { deployShop, ROUTE, twoAnswering } from './visited.ts'
+
+/** Longer than the scheduler waits for an agent that has left. */
+const QUIET_MS = 25_000
+
+const detail = (host: Host, name: string) => api<ProjectDetail>(host, `projects/${name}`)
+const secondsSince = (from: number): string => ((nowMs() - from) / 1000).toFixed(1)
+
+function demand(actual: unknown, expected: unknown, what: string): void {
+  if (!isDeepStrictEqual(actual, expected))
+    throw new Error(`${what}: ${JSON.stringify(actual)}, and not ${JSON.stringify(expected)}`)
+}
+
+async function hostsOf(site: ProjectSite, name: string): Promise<Host[]> {
+  return Object.keys(await site.running(name)).map((host) => site.lab.host(host))
+}
+
+/** Waits until the project is at rest on so many hosts, by its summary and by their engines. Answers their names. */
+function settled(site: ProjectSite, name: string, count: number, withinMs = 90_000): Promise<string[]> {
+  const look = async () => {
+    const { summary } = await detail(site.lab.hosts.find(({ isOn }) => isOn) as Host, name)
+    const hosts = Object.keys(await site.running(name))
+    demand([summary.state, summary.hosts.toSorted(), hosts.length], ['running', hosts, count], summary.text)
+    return hosts
+  }
+  return eventually(`${name} runs on ${count} hosts`, () => sleep(700).then(look), withinMs)
+}
+
+export const PLACEMENT: readonly Scene<ProjectSite>[] = [
+  {
+    what: 'a drain ends when the copy has moved, and costs the visitor no request',
+    isShort: true,
+    async play(site) {
+      const { visitor, hosts } = site.lab
+      await deployShop(site, 0)
+      await twoAnswering(hosts[0])
+      const holder = await site.lab.holder()
+      const drained = (await hostsOf(site, 'shop')).find((host) => host !== holder) as Host
+      visitor.rest(false)
+      await visitor.served(2000)
+      const from = nowMs()
+      await site.command(`drain ${drained.name}`)
+      site.options.tell(`the drain took ${secondsSince(from)} s`)
+      demand(
+        Object.keys(await site.running('shop')),
+        site.lab.others(drained).map(({ name }) => name),
+        'the copies run on',
+      )
+      const { failed, results } = await visitor.outageSince(from)
+      visitor.rest(true)
+      demand(failed - (results.timeout ?? 0), 0, `failed requests (${JSON.stringify(results)})`)
+      await site.command(`uncordon ${drained.name}`)
+      await site.voters()
+    },
+  },
+  {
+    what: 'agents that restart or are killed keep their containers',
+    async play(site) {
+      const before = await site.running('shop')
+      const [first, second] = (await hostsOf(site, 'shop')) as [Host, Host]
+      await first.must('systemctl restart constellation')
+      await site.voters()
+      await second.must('systemctl kill -s KILL constellation')
+      await sleep(QUIET_MS)
+      demand(await site.running('shop'), before, 'the containers are')
+      await site.voters()
+    },
+  },
+  {
+    what: 'a rollout outlasts its command, the leader and the scheduler',
+    async play(site) {
+      const [n1, n2] = site.lab.hosts
+      await site.lab.leadFrom(n1)
+      await site.command('leases move projects n1').catch(() => {})
+      const leases = await api<{ name: string; holder: string }[]>(n2, 'leases')
+      demand(leases.find(({ name }) => name === 'projects')?.holder, 'n1', 'the scheduler is')
+      const deploy = deployShop(site, 1).then(
+        () => 'ended',
+        () => 'died',
+      )
+      const updating = async () => demand((await detail(n2, 'shop')).rollout?.step, 'updating', 'the step is')
+      await eventually('the rollout changes a host', updating)
+      await n1.cutPower()
+      const from = nowMs()
+      demand(await deploy, 'died', 'the command has')
+      demand(await settled(site, 'shop', 2), ['n2', 'n3'], 'the copies run on')
+      site.options.tell(`the rollout ended ${secondsSince(from)} s after the power cut`)
+      const { of, result } = (await detail(n2, 'shop')).outcomes.at(-1) ?? {}
+      demand([of, result], [2, 'done'], 'the outcome is')
+      await site.mend()
+      await settled(site, 'shop', 2)
+    },
+  },
+  {
+    what: 'a lost copy is replaced, and comes back with --failback',
+    async play(site) {
+      await site.command('deploy ./shop --failback')
+      // The scene before has left a copy to bring back.
+      const before = await eventually(
+        'n1 has its copy back',
+        async () => {
+          const hosts = await settled(site, 'shop', 2)
+          demand(hosts[0], 'n1', 'the first host is')
+          return hosts
+        },
+        150_000,
+      )
+      const victim = site.lab.host(before[1] as string)
+      await victim.cutPower()
+      const from = nowMs()
+      await settled(site, 'shop', 2)
+      site.options.tell(`the copy was replaced ${secondsSince(from)} s after the power cut`)
+      await site.mend()
+      const back = nowMs()
+      await eventually(
+        'the copy is back',
+        async () => demand(await settled(site, 'shop', 2), before, 'the copies run on'),
+        150_000,
+      )
+      site.options.tell(`it was back ${secondsSince(back)} s after its host`)
+    },
+  },
+  {
+    what: 'a copy runs without a quorum, also after a reboot',
+    async play(site) {
+      const [survivor] = (await hostsOf(site, 'shop')) as [Host]
+      const own = async () => (await site.running('shop'))[survivor.name]
+      const before = await own()
+      await Promise.all(site.lab.others(survivor).map((host) => host.cutPower()))
+      await sleep(QUIET_MS)
+      demand(await own(), before, 'its containers are')
+      await survivor.cutPower()
+      await survivor.boot()
+      const from = nowMs()
+      const ask = `curl -sf -m 1 -H 'Host: www.example.com' http://${survivor.address}/`
+      await eventually('it serves again', () => survivor.must(ask))
+      site.options.tell(`alone, it served ${secondsSince(from)} s after its boot`)
+      await site.mend()
+      await settled(site, 'shop', 2)
+    },
+  },
+  {
+    what: '`constellation reboot` moves the copy first, and does not wait for its return',
+    async play(site) {
+      await site.well()
+      const [host] = (await hostsOf(site, 'shop')) as [Host]
+      const list = 'docker ps -q --filter label=constellation.project=shop'
+      await site.command(`reboot --pause 0s --timeout 90s -- sh -c 'test -z "$(${list})"'`, host)
+      await settled(site, 'shop', 2)
+    },
+  },
+]
+
+export const SCALING: readonly Scene<ProjectSite>[] = [
+  {
+    what: 'a busy copy gets a second one, which stays until the load is gone',
+    async play(site) {
+      // Each copy burns up to 30 % of a core while /tmp/busy exists in it.
+      const script = 'trap exit TERM; while :; do [ -e /tmp/busy ] || sleep 1; done'
+      const burner = { image: 'nginx', entrypoint: ['sh', '-c', script], cpus: 0.3 }
+      await site.write('busy', {
+        'compose.yaml': JSON.stringify({ services: { burner, web: { image: 'nginx', labels: ROUTE } } }),
+      })
+      await site.command('deploy ./busy --copies 1..3 --cpu 20')
+      const [host] = (await hostsOf(site, 'busy')) as [Host]
+      const inBurner = 'docker exec $(docker ps -q --filter label=com.docker.compose.service=burner)'
+      await host.must(`${inBurner} touch /tmp/busy`)
+      const from = nowMs()
+      const hosts = await settled(site, 'busy', 2, 120_000)
+      site.options.tell(`the second copy ran ${secondsSince(from)} s after the load began`)
+      await sleep(60_000)
+      demand(Object.keys(await site.running('busy')), hosts, 'under the same load the copies run on')
+      await host.must(`${inBurner} rm /tmp/busy`)
+      const idle = nowMs()
+      await settled(site, 'busy', 1, 260_000)
+      site.options.tell(`it was gone ${secondsSince(idle)} s after the load`)
+    },
+  },
+]
