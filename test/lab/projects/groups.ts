@@ -3,6 +3,7 @@ import { EXAMPLES } from './examples.ts'
 import { FINDINGS } from './findings.ts'
 import { HTTPS, UPDATES } from './first.ts'
 import { ONCE } from './once.ts'
+import { PAGE } from './page.ts'
 import { PLACEMENT, SCALING } from './placement.ts'
 import type { ProjectSite } from './site.ts'
 import { BESIDE_SWARM } from './swarm.ts'
@@ -28,6 +29,7 @@ export const GROUPS: readonly Group[] = [
     scenes: PLACEMENT,
   },
   { name: 'projects-scaling', what: 'copies that follow their real processor load', scenes: SCALING },
+  { name: 'projects-page', what: 'the life of a project in the web UI, with Chromium', scenes: PAGE },
   { name: 'projects-swarm', what: 'updates and a lost copy, beside Docker swarm', scenes: BESIDE_SWARM },
   { name: 'projects-examples', what: 'the five projects of examples/', scenes: EXAMPLES },
   { name: 'projects-findings', what: 'a built image, and each finding with its remedy', scenes: FINDINGS },

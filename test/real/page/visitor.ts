@@ -90,7 +90,7 @@ export class Visitor {
   }
 
   /** The screen fits a phone and a desktop, and axe finds nothing serious. `TEST_SCREENSHOTS` names a folder for pictures. */
-  async inspect(t: Test, name: string): Promise<void> {
+  async inspect(t: Pick<Test, 'same'>, name: string): Promise<void> {
     const { page } = this
     await page.waitForFunction(() => document.querySelector('[aria-busy]') === null)
     if (await page.evaluate(() => !('axe' in window))) await page.evaluate(axe.source)

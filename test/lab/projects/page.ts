@@ -1,0 +1,94 @@
+/* A project from its first deploy to its removal, in Chromium and by keyboard. */
+import assert from 'node:assert/strict'
+import { once } from 'node:events'
+import { type AddressInfo, connect, createServer } from 'node:net'
+import { pipeline } from 'node:stream'
+import { launch, Visitor } from '../../real/page/visitor.ts'
+import type { Scene } from '../scenes.ts'
+import type { ProjectSite } from './site.ts'
+
+const compose = (word: string): string => `services:
+  talk:
+    image: nginx
+    init: true
+    command: [sh, -c, 'echo "<b>${word}</b> $$(wc -c </run/secrets/password)"; exec sleep 1000']
+    secrets: [password]
+secrets:
+  password: { external: true }
+`
+
+export const PAGE: readonly Scene<ProjectSite>[] = [
+  {
+    what: 'the web UI sets a secret, deploys, updates, rolls back, moves, scales, stops and removes',
+    isShort: true,
+    async play(site) {
+      // As `ssh -L` to the agent's socket does.
+      const socket = `/proc/${site.lab.hosts[0].pid}/root/run/constellation/agent.sock`
+      const tunnel = createServer((client) => pipeline(client, connect(socket), client, () => {}))
+      await once(tunnel.listen(0, '127.0.0.1'), 'listening')
+      const browser = await launch()
+      try {
+        const visitor = new Visitor(await browser.newPage(), (tunnel.address() as AddressInfo).port)
+        visitor.page.setDefaultTimeout(90_000)
+        await tour(site, visitor)
+      } finally {
+        await browser.close()
+        tunnel.close()
+      }
+    },
+  },
+]
+
+async function tour(site: ProjectSite, visitor: Visitor): Promise<void> {
+  const inspect = (name: string) => visitor.inspect({ same: assert.deepEqual }, name)
+  const act = async (button: string, verb = button, fields = {}) => {
+    await visitor.press(button)
+    await visitor.confirm(verb, fields)
+    await visitor.page.waitForSelector('dialog', { state: 'detached' })
+  }
+  const plan = async (button: string, word: string) => {
+    await visitor.press(button)
+    await visitor.confirm('Show the plan', { name: 'talk', compose: compose(word), on: 'n1' })
+  }
+  await visitor.go('projects')
+  await plan('Deploy', 'first')
+  await visitor.sees(/compose.yaml:2: the secret "password" is not set/, 'dialog')
+  await inspect('project-refused')
+  await visitor.press('Cancel', 'dialog')
+  await act('New secret', 'Save', { name: 'password', value: 'seven 7' })
+
+  await plan('Deploy', 'first')
+  await visitor.sees(/Deploy version 1 of talk.*It will run on n1.*talk: starts/, 'dialog')
+  await inspect('project-plan')
+  await visitor.confirm('Deploy')
+  await visitor.sees(/running version 1 on n1.*talk@n1 +<b>first<\/b> 7/)
+  await plan('Update', 'second')
+  await visitor.sees('Deploy version 2', 'dialog')
+  await visitor.confirm('Deploy')
+  await visitor.sees(/running version 2 on n1/)
+  await act('Roll back to 1', 'Roll back')
+  await visitor.sees(/running version 3 on n1.*rollback to 1.*<b>first/)
+  await inspect('project')
+
+  await act('Move from n1', 'Move')
+  await visitor.sees(/running version 3 on n2/)
+  assert.ok('n2' in (await site.running('talk')))
+  await visitor.press('Scale')
+  await visitor.confirm('Scale', { copies: '2' })
+  await visitor.sees('each copy needs a host of its own', 'dialog')
+  await visitor.press('Cancel', 'dialog')
+  await act('Stop')
+  await visitor.sees('nothing runs, and its data are kept')
+  await visitor.go('projects')
+  await visitor.sees(/talk\s+stopped.*password\s+Used by talk/)
+  await inspect('projects')
+
+  await visitor.press('talk')
+  await act('Remove')
+  await visitor.sees('There is none yet')
+  await act('Remove password', 'Remove')
+  await visitor.sees('There are none.')
+  assert.deepEqual(await site.running('talk'), {})
+  visitor.excuse(/status of (422|404)/)
+  assert.deepEqual(visitor.complaints, [])
+}
