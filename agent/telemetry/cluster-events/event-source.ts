@@ -170,6 +170,8 @@ export class ClusterEventSource {
       if (before?.holder === lease.holder && before.session === lease.session) continue
       this.#holders.set(lease.name, lease)
       const { name, holder, fencingToken } = lease
+      // A claimed lease, such as `run-once/job`, passes between two sessions of its holder when that restarts.
+      if (name.includes('/') && before?.holder === holder) continue
       // The list of leases is updated a moment after the log is applied, so the fencing token tells whether this is old.
       if (caughtUpIndex === null || (fencingToken !== null && fencingToken <= caughtUpIndex)) continue
       this.#with.events.add('lease-moved', {

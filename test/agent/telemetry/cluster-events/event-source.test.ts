@@ -167,6 +167,11 @@ t.test('leaders, leases, cordons and user events', async (t) => {
     { type: 'lease-moved', holder: 'b', fencingToken: 8 },
     { type: 'lease-moved', lease: 'dns', holder: null, previous: 'b', fencingToken: null },
   ])
+  for (const session of ['s', 'absence', 's']) {
+    world.leases = [{ ...lease, name: 'run-once/job', session }]
+    listeners.leases()
+  }
+  t.match(await told(), [{ lease: 'run-once/job', previous: null }], 'a restart of the holder moves nothing')
   const event = {
     id: '1',
     name: 'deploy',
