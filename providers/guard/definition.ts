@@ -64,7 +64,12 @@ export function guardDefinition(plan: GuardPlan): GuardDefinition {
       `LD_LIBRARY_PATH=${[...new Set(program.libraries.map(dirname))].join(':')}`,
       'UV_THREADPOOL_SIZE=2',
     ],
-    Labels: { [GUARD_LABELS.node]: node, [GUARD_LABELS.folder]: folder, 'constellation.enable': 'false' },
+    Labels: {
+      [GUARD_LABELS.node]: node,
+      [GUARD_LABELS.folder]: folder,
+      'constellation.enable': 'false',
+      'traefik.enable': 'false',
+    },
     Healthcheck: { Test: ['NONE'] },
     HostConfig: {
       Mounts: [bind(shared(folder), INSIDE.folder, false), bind(shared(socket), INSIDE.socket), ...files],

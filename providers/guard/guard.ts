@@ -25,7 +25,7 @@ const WRITE_MS = 1_000
 /** How long a guard that was started may take for its first heartbeat. */
 const START_MS = 12_000
 /** How long copies run on without a guard while it is replaced. The agent still stops them if it loses their lease. */
-const LOST_MS = 20_000
+const LOST_MS = 30_000
 /** The guard stays this long after its last use, since an update gives a lease back and takes it again. */
 const LINGER_MS = 10_000
 const RETRY = { firstMs: 1_000, maxMs: 60_000 }
@@ -149,8 +149,10 @@ export class Guard {
     if (this.isAtWork || !source.standing.connected || this.#fineAtMs > now) this.#fineAtMs = now
     if (source.standing.connected) this.deadlines.sweep(this.#running())
     this.#tell()
+    if (this.problem !== null && this.#startedAtMs === null && containers.names().length === 0)
+      return SILENT_MS
     if (now - this.#wroteAtMs >= WRITE_MS) await this.write()
-    return this.problem !== null && containers.names().length === 0 ? SILENT_MS : LISTEN_MS
+    return LISTEN_MS
   }
 
   async #keep(signal: AbortSignal): Promise<number> {
@@ -163,7 +165,7 @@ export class Guard {
     if (now < this.#retryAtMs) return this.#retryAtMs - now
     if (!this.#isNeeded()) {
       if (now < this.#neededAtMs + LINGER_MS) return this.#neededAtMs + LINGER_MS - now
-      this.#startedAtMs = null
+      this.#settle()
       await this.#removeOthers(null, signal)
       return Number.POSITIVE_INFINITY
     }
@@ -171,9 +173,7 @@ export class Guard {
     const isRunning = this.#running().some((container) => container.name === name)
     if (isRunning && this.deadlines.isAtWork(name)) {
       if (this.#startedAtMs !== null) log.info({ container: name }, 'the guard is at work')
-      this.#startedAtMs = null
-      this.#problem = null
-      this.#failures = 0
+      this.#settle()
       // Only now, so that an upgrade leaves no gap.
       await this.#removeOthers(name, signal)
       return WRITE_MS
@@ -189,6 +189,13 @@ export class Guard {
       throw new GuardError('GRD_SILENT', `its container was started, but ${problem}`)
     }
     return LISTEN_MS
+  }
+
+  /** No attempt is under way, and the failed ones no longer count. */
+  #settle(): void {
+    this.#startedAtMs = null
+    this.#problem = null
+    this.#failures = 0
   }
 
   #failed(error: unknown): void {

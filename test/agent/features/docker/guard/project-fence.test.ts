@@ -149,7 +149,7 @@ t.test('without a guard nothing starts, and a copy whose guard cannot be replace
   host('a').refusal = new Error('the disk is full')
   await host('a').killGuard()
   await stands('unknown')
-  skip(20_000)
+  skip(30_000)
   await stands('must-stop')
 })
 
