@@ -15,7 +15,7 @@ import { CpuLoad, LOAD_EVERY_MS, offerCpu } from './scheduling/cpu-load.ts'
 export const PROJECTS_LEASE = 'projects'
 
 const RETRY_MS = 500
-/** The membership tells nobody when it forgets a member. */
+/** Nothing wakes the scheduler when a member is forgotten, or its `node.meta` changes. */
 const REST_MS_MAX = 10_000
 
 /** What the other parts of projects need of the scheduler. */

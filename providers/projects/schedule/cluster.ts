@@ -13,7 +13,8 @@ export interface Node {
   readonly platform: string | null
   /** The lowest is preferred. */
   readonly priority: number
-  readonly meta: Readonly<Record<string, string>>
+  /** Its `node.meta`; null until the catalog has that. */
+  readonly meta: Readonly<Record<string, string>> | null
   /** Also while it is drained. */
   readonly isCordoned: boolean
 }

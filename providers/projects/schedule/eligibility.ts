@@ -7,7 +7,7 @@ import { liveVersions } from './record.ts'
 /** Whether `--on` allows a node. */
 export function isAmong(on: Hosts, node: Node): boolean {
   if (on.kind === 'nodes') return on.nodes.includes(node.name)
-  return on.kind === 'any' || Object.entries(on.meta).every(([name, value]) => node.meta[name] === value)
+  return on.kind === 'any' || Object.entries(on.meta).every(([name, value]) => node.meta?.[name] === value)
 }
 
 /** Why a node is not up, as a sentence; null if it is. */

@@ -46,7 +46,7 @@ export function isMisplaced(project: Project, copy: Assignment, cluster: Cluster
   const node = nodeOf(cluster, copy.node)
   if (node?.status !== 'up') return isReplaceable(project, copy, cluster)
   if (copy.version === null) return whyNot(project, copy.node, cluster) !== null
-  return node.isCordoned || !isAmong(project.placement.on, node)
+  return node.isCordoned || (node.meta !== null && !isAmong(project.placement.on, node))
 }
 
 /** Whether the copy of a host that is not up may be started elsewhere. */

@@ -42,7 +42,7 @@ export class Presence {
   /** The members as placement sees them. Of two with one name, the living one counts. */
   nodes<M extends Seen>(
     members: readonly M[],
-    isCordoned: (member: M) => boolean,
+    factsOf: (member: M) => Pick<Node, 'meta' | 'isCordoned'>,
     now: number,
   ): readonly Node[] {
     const byName = new Map<string, M>()
@@ -57,8 +57,7 @@ export class Presence {
         isAlive: member.status === 'alive',
         platform: member.meta[RUNS_PROJECTS] ?? null,
         priority: Number(member.meta.priority ?? '100'),
-        meta: member.meta,
-        isCordoned: isCordoned(member),
+        ...factsOf(member),
       }
     })
   }

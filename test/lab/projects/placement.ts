@@ -78,23 +78,31 @@ export const PLACEMENT: readonly Scene<ProjectSite>[] = [
   {
     what: 'a rollout outlasts its command, the leader and the scheduler',
     async play(site) {
-      const [n1, n2] = site.lab.hosts
-      await site.lab.leadFrom(n1)
-      await site.command('leases move projects n1').catch(() => {})
-      const leases = await api<{ name: string; holder: string }[]>(n2, 'leases')
-      demand(leases.find(({ name }) => name === 'projects')?.holder, 'n1', 'the scheduler is')
-      const deploy = deployShop(site, 1).then(
+      const { lab } = site
+      const leader = await lab.contender.leader(lab)
+      const others = lab.others(leader)
+      const leases = await api<{ name: string; holder: string }[]>(leader, 'leases')
+      if (leases.find(({ name }) => name === 'projects')?.holder !== leader.name)
+        await site.command(`leases move projects ${leader.name}`)
+      const web = { image: 'nginx', environment: { RELEASE: 1 }, labels: ROUTE }
+      await site.write('shop', { 'compose.yaml': JSON.stringify({ services: { web } }) }, leader)
+      const deploy = site.command('deploy ./shop', leader).then(
         () => 'ended',
         () => 'died',
       )
-      const updating = async () => demand((await detail(n2, 'shop')).rollout?.step, 'updating', 'the step is')
+      const updating = async () =>
+        demand((await detail(others[0], 'shop')).rollout?.step, 'updating', 'the step is')
       await eventually('the rollout changes a host', updating)
-      await n1.cutPower()
+      await leader.cutPower()
       const from = nowMs()
       demand(await deploy, 'died', 'the command has')
-      demand(await settled(site, 'shop', 2), ['n2', 'n3'], 'the copies run on')
+      demand(
+        await settled(site, 'shop', 2),
+        others.map(({ name }) => name),
+        'the copies run on',
+      )
       site.options.tell(`the rollout ended ${secondsSince(from)} s after the power cut`)
-      const { of, result } = (await detail(n2, 'shop')).outcomes.at(-1) ?? {}
+      const { of, result } = (await detail(others[0], 'shop')).outcomes.at(-1) ?? {}
       demand([of, result], [2, 'done'], 'the outcome is')
       await site.mend()
       await settled(site, 'shop', 2)
@@ -103,17 +111,10 @@ export const PLACEMENT: readonly Scene<ProjectSite>[] = [
   {
     what: 'a lost copy is replaced, and comes back with --failback',
     async play(site) {
+      await site.command('projects remove shop --yes')
+      await deployShop(site, 2)
       await site.command('deploy ./shop --failback')
-      // The scene before has left a copy to bring back.
-      const before = await eventually(
-        'n1 has its copy back',
-        async () => {
-          const hosts = await settled(site, 'shop', 2)
-          demand(hosts[0], 'n1', 'the first host is')
-          return hosts
-        },
-        150_000,
-      )
+      const before = await settled(site, 'shop', 2)
       const victim = site.lab.host(before[1] as string)
       await victim.cutPower()
       const from = nowMs()
@@ -156,6 +157,20 @@ export const PLACEMENT: readonly Scene<ProjectSite>[] = [
       const list = 'docker ps -q --filter label=constellation.project=shop'
       await site.command(`reboot --pause 0s --timeout 90s -- sh -c 'test -z "$(${list})"'`, host)
       await settled(site, 'shop', 2)
+    },
+  },
+  {
+    what: '--on meta.zone=attic finds its host',
+    async play(site) {
+      const hosts = await settled(site, 'shop', 2)
+      const host = site.lab.hosts.find(({ name }) => !hosts.includes(name)) as Host
+      const dropIn = '/etc/systemd/system/constellation.service.d'
+      const text = '[Service]\\nEnvironment=CONSTELLATION_NODE_META=zone=attic\\n'
+      await host.must(`mkdir -p ${dropIn}; printf '${text}' >${dropIn}/zone.conf`)
+      await host.must('systemctl daemon-reload; systemctl restart constellation')
+      const deploy = () => site.command('deploy ./shop --on meta.zone=attic --copies 1')
+      await eventually('the deploy finds the host', deploy)
+      demand(await settled(site, 'shop', 1), [host.name], 'the copy runs on')
     },
   },
 ]

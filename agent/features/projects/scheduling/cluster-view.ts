@@ -1,5 +1,6 @@
 import { CORDONS } from '../../../../consensus/client.ts'
 import { Follower } from '../../../../consensus/records/follower.ts'
+import type { Member } from '../../../../discovery/membership/types.ts'
 import { PROJECT_LEASE_KEYS, projectLeaseHolder } from '../../../../providers/guard/fence.ts'
 import type { CopyReport } from '../../../../providers/projects/report.ts'
 import type { Cluster } from '../../../../providers/projects/schedule/cluster.ts'
@@ -8,7 +9,7 @@ import type { ProjectStore } from '../../../../providers/projects/store.ts'
 import { Listeners } from '../../../../runtime/listeners.ts'
 import type { Host } from '../../../contract/host.ts'
 
-type ViewCollaborators = Pick<Host, 'client' | 'clock' | 'membership' | 'log'>
+type ViewCollaborators = Pick<Host, 'catalog' | 'client' | 'clock' | 'membership' | 'log'>
 
 /** Gathers what decisions about projects rest on. It runs on every node, so that a new scheduler knows how long a host has been away. */
 export class ClusterView {
@@ -78,15 +79,19 @@ export class ClusterView {
 
   /** The cluster as this node sees it. It needs no leader. */
   now(): Cluster {
-    const { client, membership, clock } = this.#with
+    const { catalog, client, membership, clock } = this.#with
     const { projects, secrets, copies, moves } = this.#store
     const { cordoned } = client.status()
+    const factsOf = ({ id, name }: Member) => {
+      const record = catalog.store.node(name)?.record
+      return { meta: record?.id === id ? record.meta : null, isCordoned: cordoned.includes(id) }
+    }
     const reports = new Map<string, Map<string, CopyReport>>()
     for (const report of copies.values.values())
       reports.set(report.project, (reports.get(report.project) ?? new Map()).set(report.node, report))
     return {
       nowMs: clock.wall(),
-      nodes: this.#presence.nodes(membership.members(), ({ id }) => cordoned.includes(id), clock.now()),
+      nodes: this.#presence.nodes(membership.members(), factsOf, clock.now()),
       isSettled: this.#presence.isSettled(clock.now()),
       projects: [...projects.values.values()],
       secrets: secrets.values,

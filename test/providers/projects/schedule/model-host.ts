@@ -17,7 +17,9 @@ export class ModelHost {
   readonly name: string
   condition: Condition = 'up'
   conditionSinceMs = 0
+  /** What gossip says about it, and what its user has configured. */
   meta: Record<string, string> = { projects: 'linux/amd64' }
+  nodeMeta: Record<string, string> | null = {}
   isCordoned = false
   /** Makes every start on this host fail, makes what runs sick, or keeps the runner from ever finishing. */
   fault: 'failed' | 'sick' | 'hangs' | null = null

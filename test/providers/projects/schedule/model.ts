@@ -103,7 +103,11 @@ export class Model {
     const members = this.hosts.map((host) => ({ ...host, status: this.#statusOf(host) }))
     return {
       nowMs: this.nowMs,
-      nodes: this.#presence.nodes(members, ({ isCordoned }) => isCordoned, this.nowMs),
+      nodes: this.#presence.nodes(
+        members,
+        ({ isCordoned, nodeMeta }) => ({ isCordoned, meta: nodeMeta }),
+        this.nowMs,
+      ),
       isSettled: this.#presence.isSettled(this.nowMs),
       projects: [...this.others, ...(this.project === null ? [] : [this.project])],
       secrets: this.secrets,

@@ -40,6 +40,15 @@ t.test('a host that does not fit gets no copy, and the summary says why', async 
   t.same(model.pass(10).running, ['n3:1', 'n5:1'])
 })
 
+t.test('a copy follows node.meta, but not while that is unknown', async (t) => {
+  const model = new Model()
+  for (const name of ['n2', 'n3']) model.host(name).nodeMeta = { zone: 'attic' }
+  running({ on: { kind: 'meta', meta: { zone: 'attic' } } }, model).host('n2').nodeMeta = null
+  t.same(model.pass(30).running, ['n2:1'])
+  model.host('n2').nodeMeta = { zone: 'cellar' }
+  t.same(model.pass(15).running, ['n3:1'])
+})
+
 t.test('a lost copy is replaced within 10 s, and does not come back', async (t) => {
   const model = running(copies(2)).set('n1', 'off')
   t.ok(model.until(() => model.running.includes('n3:1')) <= 10)
