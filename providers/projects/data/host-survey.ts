@@ -8,6 +8,7 @@ import { usedPlace } from './local-data.ts'
 import { leftMarkOf } from './marks.ts'
 import { COMPOSE_LABELS, holds, nestedPlace, splitKey, usualPlace, withoutEnd } from './places.ts'
 import { demandMounted } from './presence.ts'
+import type { Found } from './storage.ts'
 import type { HostSurvey } from './survey.ts'
 
 /** What a survey asks a host. */
@@ -75,26 +76,28 @@ export async function surveyHost(
     ...traces.flatMap(({ key, place }) => (scopeOf(key) === 'local' ? [] : [place])),
     ...marks.copies.flatMap((copy) => (copy.isEqual ? [] : Object.values(copy.places))),
   ]
-  const looked = new Map<string, Promise<boolean>>()
-  const has = (place: DataPlace) =>
-    looked.getOrInsertComputed(JSON.stringify(place), () => storage.has(place, signal))
+  const looked = new Map<string, Promise<Found>>()
+  const foundAt = (place: DataPlace) =>
+    looked.getOrInsertComputed(JSON.stringify(place), async () => {
+      if ('path' in place) return storage.look(place.path, signal)
+      return (await storage.has(place, signal)) ? 'filled' : 'missing'
+    })
   for (const { key, place } of traces) {
     if (leftMarkOf(final, place) || ignored.some((each) => holds(each, place))) continue
     if ('path' in place) await demandMounted(host, name, place.path, marks)
-    if (!(await has(place))) continue
+    if ((await foundAt(place)) === 'missing') continue
     if (key !== null && !(key in places)) places[key] = place
     else others.set(JSON.stringify(place), place)
   }
   for (const [key, place] of final.flatMap((mark) => Object.entries(mark.places)))
-    if (await has(place)) outdated[key] = place
+    if (['filled', 'file'].includes(await foundAt(place))) outdated[key] = place
 
   const isCertain = Object.keys(places).length > 0
   const lacking: string[] = []
   for (const item of shape.data.filter(({ key, volume }) => key.startsWith('path:') || volume?.isExternal)) {
     const place = usualPlace(name, item, host.dataDir())
     if (item.scope === 'disposable' || item.key in places) continue
-    const found =
-      'path' in place ? await storage.look(place.path, signal) : (await has(place)) ? 'filled' : 'missing'
+    const found = await foundAt(place)
     if (found === 'missing') lacking.push(item.key)
     else if (found !== 'empty' && item.scope === 'local' && !leftMarkOf(final, place))
       places[item.key] = place

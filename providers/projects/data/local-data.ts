@@ -85,7 +85,7 @@ export class LocalData implements Data {
       fresh.map(({ place }) => place),
       signal,
     )
-    await this.#remember(name, places, items, marks, signal)
+    await this.#remember(project, places, items, marks, signal)
     return places
   }
 
@@ -106,7 +106,7 @@ export class LocalData implements Data {
   }
 
   async #remember(
-    project: string,
+    project: Project,
     places: Places,
     items: readonly DataItem[],
     before: ProjectMarks,
@@ -116,16 +116,16 @@ export class LocalData implements Data {
     // A volume of a driver that all hosts share is none of this host's business.
     const own = items.filter(({ key, scope }) => scope !== 'shared' || splitKey(key).kind === 'path')
     const kept = Object.entries(places).filter(([key]) => own.some((item) => item.key === key))
-    const used = usedMark(before.used, Object.fromEntries(kept), items)
+    const used = usedMark(project, before.used, Object.fromEntries(kept), items)
     if (kept.length > 0 && !isDeepStrictEqual(used, before.used))
-      await marks.write(project, 'used', used, signal)
+      await marks.write(project.name, 'used', used, signal)
     const disks = { ...before.disks }
     for (const place of Object.values(places)) {
       if (!('path' in place)) continue
       const disk = await mountPointOf(place.path, mountPoints().disks)
       if (disk !== null) disks[place.path] = disk
     }
-    if (!isDeepStrictEqual(disks, before.disks)) await marks.write(project, 'disks', { disks }, signal)
+    if (!isDeepStrictEqual(disks, before.disks)) await marks.write(project.name, 'disks', { disks }, signal)
   }
 
   /** The plan has asked the same, but without the `VOLUME`s of images. */

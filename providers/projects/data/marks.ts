@@ -2,6 +2,7 @@ import { posix } from 'node:path'
 import { buffer } from 'node:stream/consumers'
 import { isObject, parseJson } from '../../../runtime/json.ts'
 import { SerialQueue } from '../../../runtime/serial-queue.ts'
+import { compareText } from '../../../runtime/text.ts'
 import type { DataPlace } from '../project.ts'
 import { holds, type Places } from './places.ts'
 import { isMissingPath, type Storage, TOP } from './storage.ts'
@@ -12,6 +13,8 @@ export interface UsedMark {
   /** When it last got another place. ISO 8601, as all times of marks. */
   readonly at: string
   readonly places: Places
+  /** When the newest version was made that the project had at that time. */
+  readonly versionAt: string
   /** The names that the files gave to volumes, by key. */
   readonly names: Readonly<Record<string, string>>
   /** The keys of external and shared items, which are never deleted. */
@@ -46,6 +49,7 @@ export interface CopyMark {
 export interface ProjectMarks {
   readonly used: UsedMark | null
   readonly disks: DisksMark['disks']
+  /** Oldest first. */
   readonly left: readonly LeftMark[]
   readonly copies: readonly CopyMark[]
 }
@@ -98,7 +102,7 @@ export class Marks {
     return {
       used: named<UsedMark>('used.')[0] ?? null,
       disks: named<DisksMark>('disks.')[0]?.disks ?? {},
-      left: named<LeftMark>('left-'),
+      left: named<LeftMark>('left-').sort((a, b) => compareText(a.at, b.at)),
       copies: named<CopyMark>('copy-'),
     }
   }

@@ -18,8 +18,8 @@ export function demandCurrent(host: DataHost, project: string, place: DataPlace,
   if (mark === undefined) return
   throw noData(
     `${placeText(place)} on ${host.node} is outdated: the project went on on ${mark.to} at ${mark.at.slice(0, 16)}Z. ` +
-      `To use the newest data, run "constellation projects remove ${project}" and deploy it again. ` +
-      `To use the outdated ones, run on ${host.node}: sudo rm ${shellQuote(host.marks.pathOf(project, `left-${mark.id}`))}`,
+      `To go on with the newer data: sudo constellation projects move ${project} ${mark.to} --existing. ` +
+      `If those are lost, name ${host.node} in that command`,
   )
 }
 
@@ -60,7 +60,7 @@ export async function demandPresent(
 ): Promise<void> {
   const { node, storage } = host
   const isRecorded = project.homes.some((home) => home.node === node && key in home.places)
-  const anew = `To go on without it, run "constellation projects remove ${project.name}" and deploy it again`
+  const anew = `To go on with the rest of the data: sudo constellation projects move ${project.name} ${node} --existing; with none: --empty`
   const remedy = isRecorded
     ? `Restore it, and the project starts. ${anew}`
     : 'Create it there, or choose another host'

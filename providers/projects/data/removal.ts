@@ -1,7 +1,7 @@
 import type { Project } from '../project.ts'
 import type { DataHost } from './data-host.ts'
 import { COMPOSE_LABELS, holds, splitKey, usualPlace } from './places.ts'
-import { deletePlace, homeOf } from './settle.ts'
+import { deletePlace, homeOf, newestVersionAt } from './settle.ts'
 
 /**
  * Deletes the volumes and folders of a project on this host, also those that moves have left. These stay: external volumes,
@@ -12,6 +12,11 @@ export async function removeData(host: DataHost, project: Project, signal: Abort
   const { storage, marks } = host
   const { name } = project
   const { used, left, copies } = await marks.read(name, signal)
+  if (used !== null && used.versionAt > newestVersionAt(project)) {
+    // A restore has brought back a removal that was asked for before these data were last used.
+    host.log.warn({ project: name }, `the data of "${name}" stay, since a later deploy has used them`)
+    return
+  }
   const items = project.versions.flatMap(({ shape }) => shape.data)
   const usual = (item: (typeof items)[number]) => usualPlace(name, item, host.dataDir())
   const foreign = items.filter(

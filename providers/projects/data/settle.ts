@@ -2,9 +2,10 @@ import { posix } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
 import { pathBelow } from '../compose/mounts.ts'
 import type { DataPlace, Home, Project } from '../project.ts'
+import type { DataItem } from '../version.ts'
 import type { DataHost } from './data-host.ts'
 import { syncDisks } from './file-systems.ts'
-import { type CopyMark, leftMarkOf, type ProjectMarks } from './marks.ts'
+import { type CopyMark, leftMarkOf, type ProjectMarks, type UsedMark } from './marks.ts'
 import { leftBehindText, type Places, placeText, shortHash } from './places.ts'
 
 /** What the record says about the data on a host; also about those that no copy uses now. */
@@ -112,7 +113,7 @@ async function keepCopy(
   const { name, versions, current } = project
   const { used } = await marks.read(name, signal)
   const items = versions.find(({ number }) => number === current)?.shape.data ?? []
-  await marks.write(name, 'used', usedMark(used, copy.places, items), signal)
+  await marks.write(name, 'used', usedMark(project, used, copy.places, items), signal)
   // Without either mark nothing would find these data after `remove`.
   await syncDisks(signal)
   await marks.erase(name, `copy-${copy.id}`, signal)
@@ -120,10 +121,11 @@ async function keepCopy(
 
 /** The mark after `places` have been used for some of these items. */
 export function usedMark(
-  before: ProjectMarks['used'],
+  project: Project,
+  before: UsedMark | null,
   places: Places,
-  items: Project['versions'][number]['shape']['data'],
-): NonNullable<ProjectMarks['used']> {
+  items: readonly DataItem[],
+): UsedMark {
   const names = { ...before?.names }
   const foreign = new Set(before?.foreign)
   for (const { key, scope, volume } of items.filter((item) => item.key in places)) {
@@ -134,7 +136,12 @@ export function usedMark(
   }
   const all = { ...before?.places, ...places }
   const at = before !== null && isDeepStrictEqual(all, before.places) ? before.at : new Date().toISOString()
-  return { at, places: all, names, foreign: [...foreign].sort() }
+  return { at, versionAt: newestVersionAt(project), places: all, names, foreign: [...foreign].sort() }
+}
+
+/** Tells a record from a later one of the same name, which a restore may have undone. */
+export function newestVersionAt({ versions }: Project): string {
+  return versions.reduce((newest, { at }) => (at > newest ? at : newest), '')
 }
 
 /** The used places that no mark calls outdated yet. */

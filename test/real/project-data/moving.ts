@@ -5,7 +5,6 @@ import {
   existsSync,
   mkdirSync,
   readFileSync,
-  rmSync,
   writeFileSync,
 } from 'node:fs'
 import { join } from 'node:path'
@@ -86,8 +85,6 @@ export function movingScenarios(t: Test, n1: TestHost, n2: TestHost): void {
     t.same(n1.contents(await n1.open(moves.project)), newer, safety('the way back has the newer data'))
     t.same([n1.contents(places), back.places['volume:db']], [contents, { volume: 'whole_db_m2' }])
     await t.rejects(n1.open(project), OUTDATED)
-    rmSync(n1.marks.pathOf('whole', 'left-m1'))
-    t.same(await n1.open(project), places, 'the remedy works')
   })
 
   t.test('a move that is cut at each request, or whose target restarts, starts over', async (t) => {

@@ -136,6 +136,9 @@ export function openingScenarios(t: Test, n1: TestHost, n2: TestHost): void {
     const before = await n1.volumes('gone_')
     await n1.data.remove({ ...project, wanted: 'removed' }, NEVER)
     t.same(await n1.volumes('gone_'), before, safety('remove keeps volumes'))
+    const restored = { ...project, versions: [{ ...versionOf(shape), at: '2020-01-01T00:00:00.000Z' }] }
+    await n1.data.remove({ ...restored, wanted: 'removed-with-data' }, NEVER)
+    t.same(await n1.volumes('gone_'), before, safety('a restored removal spares the data of a later deploy'))
     t.ok(existsSync(join(n1.dataDir(), 'gone/a/b/big')))
 
     for (const _again of [1, 2]) await n1.data.remove({ ...project, wanted: 'removed-with-data' }, NEVER)

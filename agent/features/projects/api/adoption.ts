@@ -1,3 +1,4 @@
+import { leftBehindText } from '../../../../providers/projects/data/places.ts'
 import type { Survey } from '../../../../providers/projects/data/survey.ts'
 import type { Project } from '../../../../providers/projects/project.ts'
 import { type Cluster, nodeOf } from '../../../../providers/projects/schedule/cluster.ts'
@@ -58,7 +59,7 @@ export function surveyRemarks(
   if (outdated.length > 0 && project.homes.length === 0)
     refuse(
       `the data of "${name}" on ${listed(outdated)} were left behind by a move, and no host that answers has the newer ones`,
-      'bring back the host that they were moved to, or deploy under another name with --name',
+      `bring back the host that they were moved to, or deploy under another name with --name; ${survey.outdated.map(({ node, places }) => leftBehindText(node, places)).join('; ')}`,
     )
   for (const { node, keys } of survey.lacking.filter(({ node }) => hosts.includes(node)))
     refuse(
