@@ -1,4 +1,5 @@
 import type { Scene } from '../scenes.ts'
+import { DATA } from './data.ts'
 import { EXAMPLES } from './examples.ts'
 import { FINDINGS } from './findings.ts'
 import { HTTPS, UPDATES } from './first.ts'
@@ -30,6 +31,11 @@ export const GROUPS: readonly Group[] = [
   },
   { name: 'projects-scaling', what: 'copies that follow their real processor load', scenes: SCALING },
   { name: 'projects-page', what: 'the life of a project in the web UI, with Chromium', scenes: PAGE },
+  {
+    name: 'projects-data',
+    what: 'a database is adopted, loses its host, and moves under faults',
+    scenes: DATA,
+  },
   { name: 'projects-swarm', what: 'updates and a lost copy, beside Docker swarm', scenes: BESIDE_SWARM },
   { name: 'projects-examples', what: 'the five projects of examples/', scenes: EXAMPLES },
   { name: 'projects-findings', what: 'a built image, and each finding with its remedy', scenes: FINDINGS },

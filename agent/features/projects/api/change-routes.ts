@@ -151,6 +151,12 @@ async function dataFor(
     signal: clientSignal(reply),
   })
   const found = [...homes, ...outdated].find(({ node }) => node === to)
+  const [newer] = homes
+  if (found !== undefined && newer !== undefined && !homes.includes(found))
+    throw new ProjectError(
+      'PRJ_NO_DATA',
+      `the data of "${project.name}" on ${to} were left behind by a move, and ${newer.node} has newer ones; name that host, or delete them there first`,
+    )
   if (found !== undefined) return { places: found.places }
   const why = silent.includes(to)
     ? 'does not answer; try again'

@@ -1,0 +1,186 @@
+/* A project with local data never starts without them, and a move loses none. */
+import { setTimeout as sleep } from 'node:timers/promises'
+import type { Host } from '../../real/hosts/hosts.ts'
+import { until } from '../../until.ts'
+import { quoted } from '../lab.ts'
+import { nowMs } from '../machines/visitor.ts'
+import { eventually, type Scene } from '../scenes.ts'
+import type { ProjectSite } from './site.ts'
+import { demand, detail, fingerprint, inVault, runsOn, startByCompose } from './vault.ts'
+
+const STEPS = ['preparing', 'stopping', 'copying', 'comparing', 'starting']
+const EXTRA_MEGABYTES_MAX = 100
+const CONFIG = '/etc/constellation/constellation.yaml'
+
+/** Of the data as plain Compose has had them. */
+let original = ''
+
+export const DATA: readonly Scene<ProjectSite>[] = [
+  {
+    what: 'a project of plain Compose is adopted with its data, and moves with them',
+    isShort: true,
+    async play(site) {
+      const [n1, n2] = site.lab.hosts
+      const [megabytes, files] = site.options.isShort ? [20, 100] : [1000, 50_000]
+      await startByCompose(site, n2, megabytes, files)
+      original = await fingerprint(n2)
+      await site.command('deploy ./vault', n2)
+      await demandWhole(site, n2)
+      const before = await Promise.all([n2, n1].map(forgetPeak))
+      const from = nowMs()
+      await move(site, n2, n1, null)
+      const extra = await Promise.all(
+        [n2, n1].map(async (host, at) => (await memory(host, 'VmHWM')) - (before[at] ?? 0)),
+      )
+      site.options.tell(
+        `${megabytes} MB and ${files} files: moved and checked in ${Math.round((nowMs() - from) / 1000)} s; the agents' peak memory grew by ${extra[0]} MB (source) and ${extra[1]} MB (target)`,
+      )
+      if (Math.max(...extra) >= EXTRA_MEGABYTES_MAX) throw new Error('the move takes too much memory')
+    },
+  },
+  {
+    what: 'the target of a move is killed at each step',
+    async play(site) {
+      const [n1, , n3] = site.lab.hosts
+      await move(site, n1, n3, n3)
+    },
+  },
+  {
+    what: 'the source of a move is killed at each step',
+    async play(site) {
+      const [, n2, n3] = site.lab.hosts
+      await move(site, n3, n2, n3)
+    },
+  },
+  {
+    what: 'its host dies: nothing starts elsewhere, and the notification says what can be done',
+    async play(site) {
+      const [n1, n2] = site.lab.hosts
+      const received = await receiveNotifications(site, n1)
+      await n2.cutPower()
+      const told = async () => {
+        const running = await site.running('vault')
+        if (Object.keys(running).length > 0) return `it runs on ${Object.keys(running)}`
+        const text = await received()
+        return /vault/.test(text) ? text : sleep(1000, null)
+      }
+      const text = await until(told, { within: 180_000, why: received })
+      demand(text, /nothing starts elsewhere/)
+      demand(text, /Bring n2 back.*constellation projects move vault n\d --empty/)
+      await n1.must(`docker rm -f receiver; mv ${CONFIG}.before ${CONFIG}; systemctl restart constellation`)
+      await site.mend()
+      await runsOn(site, n2)
+      // The power cut has left a start without its stop.
+      await inVault(n2, 'echo start >/db/log')
+      await demandWhole(site, n2)
+    },
+  },
+  {
+    what: 'remove keeps the data, and a new deploy from another host finds them',
+    async play(site) {
+      const [n1, n2] = site.lab.hosts
+      await site.command('projects remove vault --yes')
+      await site.write('vault', { 'compose.yaml': await n2.must('cat /home/admin/vault/compose.yaml') }, n1)
+      await site.command('deploy ./vault', n1)
+      await demandWhole(site, n2)
+    },
+  },
+  {
+    what: 'a snapshot from before a move does not start it on the old data, and the remedy works',
+    async play(site) {
+      const [, n2, n3] = site.lab.hosts
+      await site.command('snapshot save /tmp/before.snap')
+      await site.command('projects move vault n3 --yes')
+      await runsOn(site, n3)
+      await site.command('snapshot restore /tmp/before.snap')
+      const text = await refusal(site, n2)
+      const [remedy] = /(?<=sudo constellation )projects move vault n3 --existing/.exec(text) ?? []
+      if (remedy === undefined) throw new Error(`no remedy: ${text}`)
+      await site.command(`${remedy} --yes`)
+      await demandWhole(site, n3)
+    },
+  },
+  {
+    what: 'without its volume it does not start, until the user chooses to begin empty',
+    async play(site) {
+      const [, , n3] = site.lab.hosts
+      const volumes = 'docker volume ls -q -f name=vault_db_'
+      await site.command('projects stop vault')
+      await n3.must(`docker volume rm $(${volumes})`)
+      await site.command('projects start vault --detach')
+      demand(await refusal(site, n3), /"vault_db_\w+" is missing on n3/)
+      demand(await n3.must(volumes), /^$/)
+      await site.command('projects move vault n3 --empty --yes')
+      await runsOn(site, n3)
+      demand(await inVault(n3, 'ls /db /files'), /^\/db:\nlog\n\n\/files:$/)
+    },
+  },
+]
+
+/** Moves it while the agent of `victim` is killed once in each step. Then deletes the old data as the user is told to. */
+async function move(site: ProjectSite, from: Host, to: Host, victim: Host | null): Promise<void> {
+  const witness = site.lab.hosts.find((host) => host !== from && host !== to) as Host
+  const killedIn: string[] = []
+  const earlier = (await detail(witness)).outcomes.at(-1)?.of
+  await site.command(`projects move vault ${to.name} --yes --detach`, witness)
+  const ended = async () => {
+    const { move, outcomes } = await detail(witness)
+    const outcome = outcomes.at(-1)
+    if (move === null) return outcome?.of !== earlier && outcome
+    const isCopying = move.step === 'copying'
+    const step = isCopying && /^comparing/.test(move.text) ? 'comparing' : move.step
+    if (victim === null || killedIn.includes(step) || (isCopying && move.bytes === 0)) return null
+    await victim.must('kill -9 $(systemctl show --value -p MainPID constellation | grep -vx 0)')
+    killedIn.push(step)
+    return null
+  }
+  const { result, text } = await until(ended, { within: 900_000, why: () => site.report() })
+  if (result !== 'done') throw new Error(text)
+  if (victim !== null && killedIn.length < STEPS.length) throw new Error(`it was killed only in ${killedIn}`)
+  await demandWhole(site, to)
+  const [, deleting] = /delete them there with: (.*)$/.exec(text) ?? []
+  if (deleting === undefined) throw new Error(`nothing about the old data: ${text}`)
+  await from.must(deleting)
+}
+
+/** It runs on this host with all its data, which have everything up to the last stop. */
+async function demandWhole(site: ProjectSite, host: Host): Promise<void> {
+  await runsOn(site, host)
+  if ((await fingerprint(host)) !== original) throw new Error(`the data on ${host.name} differ`)
+  demand(await inVault(host, 'cat /db/log'), /^(start\nstop\n)*start$/)
+}
+
+/** Waits until a host refuses to start and nothing runs. Answers what it says. */
+function refusal(site: ProjectSite, host: Host): Promise<string> {
+  return eventually(`${host.name} refuses`, async () => {
+    const { copies } = await detail(host)
+    const copy = copies.find(({ node, state }) => node === host.name && state === 'no-data')
+    const running = Object.keys(await site.running('vault'))
+    if (copy === undefined || running.length > 0) throw new Error(JSON.stringify({ copies, running }))
+    return copy.text
+  })
+}
+
+/** Gives one host a webhook on itself. The function answers all that it has got. */
+async function receiveNotifications(site: ProjectSite, host: Host): Promise<() => Promise<string>> {
+  const answer = `timeout 1 cat >>/tmp/got; printf 'HTTP/1.1 204 OK\\r\\n\\r\\n'`
+  const notify = { slack: { url_file: '/etc/constellation/hook.url' }, after: '5s', host_after: '10s' }
+  await host.must(`docker run -d --name receiver --network host nginx nc -ll -p 9000 -e sh -c ${quoted(answer)}
+    echo http://127.0.0.1:9000/ >${notify.slack.url_file}; cp -p ${CONFIG} ${CONFIG}.before
+    echo 'notify: ${JSON.stringify(notify)}' >>${CONFIG}; systemctl restart constellation`)
+  await site.voters()
+  return () => host.must('docker exec receiver cat /tmp/got || :')
+}
+
+/** Has the kernel count the agent's peak anew. Answers its memory, in MB. */
+async function forgetPeak(host: Host): Promise<number> {
+  await host.must('echo 5 >/proc/$(systemctl show --value -p MainPID constellation)/clear_refs')
+  return memory(host, 'VmRSS')
+}
+
+async function memory(host: Host, field: string): Promise<number> {
+  const line = await host.must(
+    `grep ${field} /proc/$(systemctl show --value -p MainPID constellation)/status`,
+  )
+  return Math.round(Number(/\d+/.exec(line)?.[0]) * 1024e-6)
+}
