@@ -1,5 +1,5 @@
 import { execFile } from 'node:child_process'
-import { realpath, stat, statfs } from 'node:fs/promises'
+import { stat, statfs } from 'node:fs/promises'
 import { posix } from 'node:path'
 import { promisify } from 'node:util'
 import { readOrEmpty } from '../../../runtime/read.ts'
@@ -27,22 +27,26 @@ export function mountPoints(
     tidy(field.replace(/\\([0-7]{3})/g, (_, code) => String.fromCharCode(Number.parseInt(code, 8))))
   const mounts = rows(mountinfo).map(([, , device, root = '', at]) => ({ device, root, at: pathOf(at) }))
   const rootDevice = mounts.findLast(({ at }) => at === '/')?.device
+  // systemd takes away all mounts below the folders that it hides from the agent, such as /home.
+  const hidden = mounts.filter(({ root }) => root.includes('/systemd')).map(({ at }) => at)
+  const isVisible = (at: string) => at.startsWith('/') && mountPointOf(at, hidden) === null
   return {
     mounted: new Set(mounts.map(({ at }) => at)),
-    disks: mounts
-      .filter(({ device, root, at }) => device !== rootDevice && at.startsWith('/') && !/systemd/.test(root))
-      .map(({ at }) => at),
+    disks: mounts.flatMap(({ device, at }) => (device !== rootDevice && isVisible(at) ? [at] : [])),
     // Without a list of what is mounted, everything would seem to be missing.
     expected: (rootDevice === undefined ? [] : rows(fstab))
-      .filter(([device, at]) => !device?.startsWith('#') && at?.startsWith('/'))
-      .map(([, at]) => pathOf(at)),
+      .filter(([device]) => !device?.startsWith('#'))
+      .map(([, at]) => pathOf(at))
+      .filter(isVisible),
   }
 }
 
-/** The innermost of these mount points that a path lies on; null if it lies on none. */
-export async function mountPointOf(path: string, points: readonly string[]): Promise<string | null> {
-  const real = await realpath(path).catch(() => path)
-  const above = points.filter((point) => pathBelow(point, real) !== null)
+/**
+ * The innermost of these mount points that a path lies on; null if it lies on none. It follows no links: a file server that hangs
+ * would hold one of the few threads that the log of Raft needs too.
+ */
+export function mountPointOf(path: string, points: readonly string[]): string | null {
+  const above = points.filter((point) => pathBelow(point, path) !== null)
   return above.toSorted((a, b) => b.length - a.length)[0] ?? null
 }
 
@@ -64,7 +68,9 @@ export async function roomAt(
  * may not open those files. @throws ProjectError `PRJ_FAILED`
  */
 export async function syncDisks(signal: AbortSignal): Promise<void> {
-  await promisify(execFile)('sync', [], { signal, timeout: SYNC_MS }).catch((cause) => {
+  await promisify(execFile)('sync', [], {
+    signal: AbortSignal.any([signal, AbortSignal.timeout(SYNC_MS)]),
+  }).catch((cause) => {
     signal.throwIfAborted()
     throw new ProjectError('PRJ_FAILED', 'the program "sync" has failed, or has not ended in time', { cause })
   })

@@ -84,7 +84,7 @@ export async function surveyHost(
     })
   for (const { key, place } of traces) {
     if (leftMarkOf(final, place) || ignored.some((each) => holds(each, place))) continue
-    if ('path' in place) await demandMounted(host, name, place.path, marks)
+    if ('path' in place) demandMounted(host, name, place.path, marks)
     if ((await foundAt(place)) === 'missing') continue
     if (key !== null && !(key in places)) places[key] = place
     else others.set(JSON.stringify(place), place)

@@ -7,7 +7,7 @@ import type { DataHost } from './data-host.ts'
 import { mountPointOf, mountPoints } from './file-systems.ts'
 import { itemsOf } from './items.ts'
 import { leftMarkOf, type ProjectMarks } from './marks.ts'
-import { nestedPlace, type Places, shortHash, splitKey, usualPlace, volumeLabels } from './places.ts'
+import { holds, nestedPlace, type Places, shortHash, splitKey, usualPlace, volumeLabels } from './places.ts'
 import { demandCurrent, demandMounted, demandPresent, noData } from './presence.ts'
 import { removeData } from './removal.ts'
 import { homeOf, settle, usedMark } from './settle.ts'
@@ -61,7 +61,7 @@ export class LocalData implements Data {
     const fresh: Choice[] = []
     for (const choice of items.map((item) => this.#choose(project, item, home, marks))) {
       const { item, place, ifMissing } = choice
-      if ('path' in place) await demandMounted(host, name, place.path, marks)
+      if ('path' in place) demandMounted(host, name, place.path, marks)
       const isThere = ifMissing === 'refuse' || (await host.storage.has(place, signal))
       const isRecorded = home?.places[item.key] !== undefined
       // The user has emptied a path whose data were outdated.
@@ -85,6 +85,7 @@ export class LocalData implements Data {
       fresh.map(({ place }) => place),
       signal,
     )
+    if (home?.acceptedAt !== undefined) await this.#markReplaced(name, home.acceptedAt, places, marks, signal)
     await this.#remember(project, places, items, marks, signal)
     return places
   }
@@ -105,6 +106,25 @@ export class LocalData implements Data {
     return { item, place: usedPlace(item, marks) ?? usual(null), ifMissing: 'create' }
   }
 
+  /** What the project had here before the user chose other data, or none, is outdated as after a move. */
+  async #markReplaced(
+    project: string,
+    at: string,
+    places: Places,
+    before: ProjectMarks,
+    signal: AbortSignal,
+  ): Promise<void> {
+    const { storage, marks, node } = this.#host
+    const replaced: Record<string, DataPlace> = {}
+    for (const [key, old] of Object.entries(before.used?.places ?? {})) {
+      const goesOn = Object.values(places).some((place) => holds(place, old) || holds(old, place))
+      if (key in places && !goesOn && !leftMarkOf(before.left, old) && (await storage.has(old, signal)))
+        replaced[key] = old
+    }
+    const mark = { id: shortHash(at), at, to: node, places: replaced, isFinal: true }
+    if (Object.keys(replaced).length > 0) await marks.write(project, `left-${mark.id}`, mark, signal)
+  }
+
   async #remember(
     project: Project,
     places: Places,
@@ -122,7 +142,7 @@ export class LocalData implements Data {
     const disks = { ...before.disks }
     for (const place of Object.values(places)) {
       if (!('path' in place)) continue
-      const disk = await mountPointOf(place.path, mountPoints().disks)
+      const disk = mountPointOf(place.path, mountPoints().disks)
       if (disk !== null) disks[place.path] = disk
     }
     if (!isDeepStrictEqual(disks, before.disks)) await marks.write(project.name, 'disks', { disks }, signal)

@@ -24,16 +24,11 @@ export function demandCurrent(host: DataHost, project: string, place: DataPlace,
 }
 
 /** @throws ProjectError `PRJ_NO_DATA` if a path belongs on a file system that is not mounted */
-export async function demandMounted(
-  host: DataHost,
-  project: string,
-  path: string,
-  marks: ProjectMarks,
-): Promise<void> {
+export function demandMounted(host: DataHost, project: string, path: string, marks: ProjectMarks): void {
   const { mounted, expected } = mountPoints()
   const problem = (point: string) =>
     `${placeText({ path })} on ${host.node} belongs on ${JSON.stringify(point)}, which is not mounted`
-  const absent = await mountPointOf(
+  const absent = mountPointOf(
     path,
     expected.filter((point) => !mounted.has(point)),
   )
@@ -76,8 +71,7 @@ export async function demandPresent(
   const ranWithIt = project.versions.some(
     ({ number, shape }) => number === project.current && shape.data.some((item) => item.key === key),
   )
-  const isSuspect =
-    scope === 'shared' ? (await mountPointOf(place.path, mountPoints().disks)) === null : isRecorded
+  const isSuspect = scope === 'shared' ? mountPointOf(place.path, mountPoints().disks) === null : isRecorded
   if (ranWithIt && isSuspect)
     throw noData(
       `${placeText(place)} is empty on ${node}, which has never run the project with it. Mount or restore its data. ` +

@@ -108,6 +108,13 @@ export function openingScenarios(t: Test, n1: TestHost, n2: TestHost): void {
     },
   )
 
+  t.test('an empty start on the same host makes what it had outdated', async (t) => {
+    const project = await n1.deploy(projectOf('anew', await shapeOf({ web: ['db:/db'] })))
+    await n1.open({ ...project, homes: [{ node: 'n1', places: {}, acceptedAt: new Date().toISOString() }] })
+    t.match(await n1.volumes('anew_'), ['anew_db', /^anew_db_\w+$/])
+    await t.rejects(n1.open(project), noData(/"anew_db" on n1 is outdated/))
+  })
+
   t.test('only a removal with data deletes, and only what is the project’s', async (t) => {
     const [path, adopted] = [n1.folder('kept'), n1.folder('adopted')]
     await n1.engine.ask('POST /volumes/create', { Name: 'gone_ext' })

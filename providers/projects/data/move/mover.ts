@@ -1,3 +1,4 @@
+import type { CallOptions } from '../../../../consensus/client.ts'
 import { messageOf } from '../../../../runtime/errors.ts'
 import { Loop } from '../../../../runtime/loop.ts'
 import { shorten } from '../../../../runtime/text.ts'
@@ -31,7 +32,7 @@ const TIMES: MoverTimes = { retryMs: 1_000, patienceMs: { preparing: 20_000, cop
 const ATTEMPTS_MIN = 4
 const CALL_MS = 10_000
 const PROGRESS_MS = 3_000
-const SETTLE_RETRY_MS = 10_000
+const SETTLE_RETRY_MS = 5_000
 
 /** Follows the moves of all projects: it fetches the data of those that come here, and tidies up after those that have ended. */
 export class Mover {
@@ -101,15 +102,19 @@ export class Mover {
   /** Never rejects. */
   async #work(project: Project, signal: AbortSignal): Promise<void> {
     const host = this.#host
+    const { store } = this.#with
     const { name, move } = project
     const step = move && this.#stepOf(move)
-    while (!signal.aborted) {
+    for (let attempt = 1; !signal.aborted; attempt++) {
       try {
+        // After a start this node replays old records.
+        await store.refresh(callOf(signal))
+        const latest = store.projects.values.get(name)
         if (move && step) await this.#takeStep(project, move, step, signal)
-        else await host.marks.alone(name, () => settle(host, project, signal))
+        else if (latest) await host.marks.alone(name, () => settle(host, latest, signal))
         return
       } catch (err) {
-        if (!signal.aborted) host.log.warn({ err, project: name }, `a move of "${name}" has to wait`)
+        if (attempt === ATTEMPTS_MIN) host.log.warn({ err, project: name }, `a move of "${name}" has to wait`)
         await pause(step ? this.#times.retryMs : SETTLE_RETRY_MS, signal)
       }
     }
@@ -122,9 +127,6 @@ export class Mover {
     signal: AbortSignal,
   ): Promise<void> {
     const { store } = this.#with
-    const call = () => ({ signal: AbortSignal.any([signal, AbortSignal.timeout(CALL_MS)]) })
-    // After a start this node replays old records.
-    await store.refresh(call())
     const isCurrent = () => {
       const now = store.projects.values.get(project.name)?.move
       return now?.id === move.id && now.step === step
@@ -139,7 +141,7 @@ export class Mover {
         .update(
           ({ value }) =>
             !isCurrent() || (value && isAnswered(value)) ? undefined : { id: move.id, ...progress },
-          call(),
+          callOf(signal),
         )
     let told = { state: '', atMs: 0 }
     const tell = (progress: Progress) => {
@@ -182,4 +184,8 @@ export class Mover {
       }
     }
   }
+}
+
+function callOf(signal: AbortSignal): CallOptions {
+  return { signal, timeoutMs: CALL_MS }
 }

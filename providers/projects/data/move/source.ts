@@ -66,7 +66,7 @@ export class MoveSource {
     signal: AbortSignal,
   ): Promise<Results[keyof Results]> {
     const { storage, marks } = this.#host
-    await this.#with.store.refresh({ signal: AbortSignal.any([signal, AbortSignal.timeout(READ_MS)]) })
+    await this.#with.store.refresh({ signal, timeoutMs: READ_MS })
     const { project, move } = this.#moveOf(from, request)
     for (const [name, { id }] of this.#listed)
       if (this.#with.store.projects.values.get(name)?.move?.id !== id) this.#listed.delete(name)
@@ -141,7 +141,7 @@ export class MoveSource {
       const isUsed = item !== undefined || (!exact && key.startsWith('anonymous:'))
       if (!isUsed && (key.startsWith('path:') || !(await host.storage.has(place, signal)))) continue
       demandCurrent(host, name, place, marks)
-      if ('path' in place) await demandMounted(host, name, place.path, marks)
+      if ('path' in place) demandMounted(host, name, place.path, marks)
       await demandPresent(host, project, { key, scope: 'local' }, place, marks, signal)
       const isFile =
         key.startsWith('path:') && 'path' in place && (await host.storage.look(place.path, signal)) === 'file'

@@ -125,7 +125,7 @@ export class MoveTarget {
         if (await storage.has(place, this.#signal)) throw refusal(`${node} has ${placeText(place)} already`)
         continue
       }
-      await demandMounted(this.#host, this.#project.name, place.path, marks)
+      demandMounted(this.#host, this.#project.name, place.path, marks)
       const found = await storage.look(place.path, this.#signal)
       if (found === 'missing' || (found === 'empty' && !part.isFile)) continue
       throw refusal(

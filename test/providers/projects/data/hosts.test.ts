@@ -12,11 +12,12 @@ t.test('disks are told from the root file system and from the sandbox of the age
 3 1 0:22 /systemd/inaccessible/dir /home ro - tmpfs tmpfs rw
 4 1 8:17 / /mnt/my\\040disk rw - ext4 /dev/sdb1 rw
 `
-  const fstab = '# /dev/old /old ext4\n/dev/sda1 / ext4\n/dev/sda2 none swap\nnas:/x /mnt/nas/ nfs\n'
+  const fstab =
+    '# /dev/old /old ext4\n/dev/sda1 / ext4\n/dev/sda2 none swap\nnas:/x /mnt/nas/ nfs\n/dev/sdc /home/me/disk ext4\n'
   const { disks, expected, mounted } = mountPoints(mountinfo, fstab)
   t.same([disks, expected.filter((point) => !mounted.has(point))], [['/mnt/my disk'], ['/mnt/nas']])
   t.same(mountPoints('', fstab).expected, [])
-  t.equal(await mountPointOf('/no/a/b', ['/no', '/no/a', '/no/a/bc']), '/no/a')
+  t.equal(mountPointOf('/no/a/b', ['/no', '/no/a', '/no/a/bc']), '/no/a')
 })
 
 t.test('the folders of a project stay below its own, and commands quote them', async (t) => {

@@ -26,7 +26,16 @@ export async function shapeOf(
 }
 
 export function versionOf(shape: Shape, number = 1): Version {
-  return { number, bundle: 'b', shape, images: {}, secrets: {}, at: '2026-01-01T00:00:00.000Z', by: '', cause: 'deploy' }
+  return {
+    number,
+    bundle: 'b',
+    shape,
+    images: {},
+    secrets: {},
+    at: '2026-01-01T00:00:00.000Z',
+    by: '',
+    cause: 'deploy',
+  }
 }
 
 /** A project at its first deploy. */
