@@ -45,10 +45,13 @@ export class Copy {
     this.#task = taskOf(this.#site)
     const failed = (err: unknown): void => log.warn({ err }, `cannot run the project "${this.#site.name}"`)
     this.#loop = new Loop({ retryMs: RETRY.maxMs }, { timers, step: (signal) => this.#step(signal), failed })
-    const onLoss = (): void => {
-      if (!this.#isChecked) return
-      this.#isChecked = false
-      this.#loop.wake()
+    const onLoss = (ids: readonly string[]): void => {
+      const { memory } = this.#site
+      if (memory.now.isUnrecorded) memory.forget(ids).then(onChange, failed)
+      else if (this.#isChecked) {
+        this.#isChecked = false
+        this.#loop.wake()
+      }
     }
     this.#keeper = new Keeper(this.#site, { onChange, onLoss })
     this.#fencing = fencingOf(this.#site, () => {
@@ -74,8 +77,12 @@ export class Copy {
   take(project: Project): void {
     const { memory } = this.#site
     const hadCurrent = memory.now.project.current !== null
+    if (memory.now.isUnrecorded) {
+      this.#isChecked = false
+      this.#loop.wake()
+    }
     // The file logs its errors, and the next step meets them again.
-    memory.change({ project }).catch(() => {})
+    memory.change({ project, isUnrecorded: false }).catch(() => {})
     const task = taskOf(this.#site)
     if (task !== this.#task) {
       this.#task = task
@@ -86,6 +93,11 @@ export class Copy {
       this.#attempt.abort()
       this.#loop.wake()
     } else if (this.#isChecked && !hadCurrent) this.#loop.wake()
+  }
+
+  /** The cluster has no record of it. What runs is kept running, and what the user removes stays away. */
+  loseRecord(): void {
+    if (!this.#site.memory.now.isUnrecorded) this.#site.memory.change({ isUnrecorded: true }).catch(() => {})
   }
 
   /** Call it when its containers may have changed. @param hasEngineChanged the engine has gone or come back */
@@ -138,6 +150,7 @@ export class Copy {
     const isRepair = memory.now.reached === task
     this.#attempt = new AbortController()
     const signal = AbortSignal.any([stopping, this.#attempt.signal])
+    if (memory.now.isUnrecorded && isRepair) return Number.POSITIVE_INFINITY
     if (memory.now.failed?.task === task) return Number.POSITIVE_INFINITY
     try {
       if (!this.#isChecked) await this.#perform(task, isRepair, signal)

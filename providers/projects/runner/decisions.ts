@@ -1,6 +1,7 @@
 import { backoffMs } from '../../../runtime/backoff.ts'
 import type { DataItem } from '../version.ts'
 import type { ProjectContainer } from './containers.ts'
+import type { Tracked } from './memory.ts'
 import type { Restart, ServicePlan } from './plan.ts'
 
 /** What the decisions need to know about a container. */
@@ -87,7 +88,7 @@ export function stopsFirst(
 }
 
 /**
- * The running containers of other services that must end with the old ones of a service: those that have its port or its name,
+ * The containers of other services that must end with the old ones of a service: those that have its port or its name,
  * those that live in the namespaces of the old ones, and those of removed services, which may be the same under its former name.
  * @param fresh its new containers
  */
@@ -98,17 +99,13 @@ export function inTheWay(
   const old = all.filter((each) => each.service === service.name && !fresh.some(({ id }) => id === each.id))
   const portsOf = ({ bindings }: ProjectContainer) =>
     bindings.map((each) => `${each.hostPort}/${each.protocol}`)
-  const dataOf = ({ mounts }: ProjectContainer) =>
-    mounts.flatMap((each) => (each.isWritable ? each.source : []))
   const [ports, data] = [fresh.flatMap(portsOf), fresh.flatMap(dataOf)]
   const isInTheWay = (other: ProjectContainer): boolean =>
     other.name === service.containerName ||
     old.some(({ id }) => other.joins.includes(id)) ||
     portsOf(other).some((port) => ports.includes(port)) ||
     (!services.has(other.service) && dataOf(other).some((source) => data.includes(source)))
-  return all.filter(
-    (other) => other.isUp && other.service !== service.name && !isCurrent(other) && isInTheWay(other),
-  )
+  return all.filter((other) => other.service !== service.name && !isCurrent(other) && isInTheWay(other))
 }
 
 interface Rivals {
@@ -118,4 +115,31 @@ interface Rivals {
   readonly services: ReadonlySet<string>
   /** Whether the new version needs a container as it is. */
   readonly isCurrent: (container: ProjectContainer) => boolean
+}
+
+/**
+ * The containers that come back after an update has failed: for each service that has none serving, those that were healthy last.
+ * One of a removed service stays down while another has its data, since that may be the same service under a new name.
+ * @param services those of the version that has failed
+ */
+export function comingBack(
+  all: readonly (ProjectContainer & { readonly tracked: Tracked | undefined })[],
+  services: ReadonlySet<string>,
+): ProjectContainer[] {
+  const serving = all.filter(({ tracked }) => tracked?.isKept && tracked.share === null)
+  const waiting = all.filter(
+    ({ service, tracked }) => tracked?.isProven && !serving.some((each) => each.service === service),
+  )
+  const taken = serving.filter(({ service }) => services.has(service)).flatMap(dataOf)
+  return [...Map.groupBy(waiting, ({ service }) => service)].flatMap(([service, candidates]) => {
+    const [last] = candidates.toSorted((a, b) => (b.tracked?.turn ?? 0) - (a.tracked?.turn ?? 0))
+    const same = candidates.filter(({ inputs }) => inputs === last?.inputs)
+    return services.has(service)
+      ? same
+      : same.filter((each) => !dataOf(each).some((source) => taken.includes(source)))
+  })
+}
+
+function dataOf({ mounts }: ProjectContainer): string[] {
+  return mounts.flatMap(({ source, isWritable }) => (isWritable ? source : []))
 }

@@ -2,6 +2,8 @@ import { createHash } from 'node:crypto'
 import { chmod, mkdir, readdir, rename, rm, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { exists, syncPath } from '../../../runtime/atomic-file.ts'
+import { isObject } from '../../../runtime/json.ts'
+import { byKey } from '../../../runtime/text.ts'
 import { pathBelow } from '../compose/mounts.ts'
 import { ProjectError } from '../errors.ts'
 import type { ProjectFile } from '../version.ts'
@@ -18,14 +20,18 @@ export interface Placed {
   readonly path: string
   /** By their paths below `path`; "" is the file itself. */
   readonly files: readonly ProjectFile[]
+  /** Empty folders below `path`. */
+  readonly folders?: readonly string[]
 }
 
 /** In the folder of a project: the last lines of the container that has last failed, as lines of JSON. */
 export const FAILED_LOG = 'failed.log'
 
-/** A short name for anything that JSON can hold. */
+/** A short name for anything that JSON can hold. The order of fields does not count. */
 export function digestOf(...parts: readonly unknown[]): string {
-  return createHash('sha256').update(JSON.stringify(parts)).digest('hex').slice(0, 32)
+  const sorted = (_key: string, value: unknown): unknown =>
+    isObject(value) ? Object.fromEntries(Object.entries(value).sort(byKey)) : value
+  return createHash('sha256').update(JSON.stringify(parts, sorted)).digest('hex').slice(0, 32)
 }
 
 /**
@@ -55,10 +61,10 @@ export class Folders {
   }
 
   /** Writes what is not there yet, all or nothing. */
-  async place({ path, files }: Placed): Promise<void> {
+  async place({ path, ...content }: Placed): Promise<void> {
     if (await exists(path)) return
     const temporary = `${path}.tmp`
-    await write(temporary, files, true)
+    await write(temporary, content, true)
     await rename(temporary, path)
     await syncPath(dirname(path))
   }
@@ -66,7 +72,7 @@ export class Folders {
   /** Has the files lie below `source` during `use`. */
   async withSource<T>(files: readonly ProjectFile[], use: () => Promise<T>): Promise<T> {
     try {
-      await write(this.source, files, false)
+      await write(this.source, { files }, false)
       return await use()
     } finally {
       await rm(this.source, { recursive: true, force: true })
@@ -94,15 +100,20 @@ export class Folders {
   }
 }
 
-async function write(root: string, files: readonly ProjectFile[], isDurable: boolean): Promise<void> {
+async function write(
+  root: string,
+  { files, folders: empty = [] }: Omit<Placed, 'path'>,
+  isDurable: boolean,
+): Promise<void> {
   await rm(root, { recursive: true, force: true })
   const folders = new Set(files.some(({ path }) => path === '') ? [] : [root])
-  for (const { path } of files) {
+  for (const path of [...files.map((file) => file.path), ...empty]) {
     if (pathBelow(root, join(root, path)) === null)
       throw new ProjectError('PRJ_REFUSED', `the file ${JSON.stringify(path)} lies outside the project`)
     for (let above = dirname(join(root, path)); above.length > root.length; above = dirname(above))
       folders.add(above)
   }
+  for (const path of empty) folders.add(join(root, path))
   // The umask of the unit would leave everything to the agent alone.
   for (const folder of folders) await mkdir(folder, { recursive: true })
   for (const folder of folders) await chmod(folder, 0o755)

@@ -4,7 +4,7 @@ import type { CopyReport } from '../report.ts'
 import type { ProjectContainer } from './containers.ts'
 import { endOf, restartPauseMs, restarts, troubleOf } from './decisions.ts'
 import type { Tracked } from './memory.ts'
-import { NoData } from './setbacks.ts'
+import { isPassing, NoData } from './setbacks.ts'
 import type { Site } from './site.ts'
 
 /** What a report says about a copy. */
@@ -13,8 +13,8 @@ export type Condition = Pick<CopyReport, 'state' | 'text'>
 interface KeeperListeners {
   /** `condition` may have changed. */
   readonly onChange: () => void
-  /** A container that should run does not exist any more. */
-  readonly onLoss: () => void
+  /** Containers that should run do not exist any more. */
+  readonly onLoss: (ids: readonly string[]) => void
 }
 
 /** The recent past of one container, on the clock of the timers. */
@@ -98,8 +98,8 @@ export class Keeper {
     if (changes === this.#changes) this.#seen = all
     this.#awaySinceMs = null
     const containers = all.filter(({ id }) => kept.includes(id))
-    if (kept.some((id) => site.tracked({ id })?.isKept && !containers.some((each) => each.id === id)))
-      this.#listeners.onLoss()
+    const lost = kept.filter((id) => site.tracked({ id })?.isKept && !all.some((each) => each.id === id))
+    if (lost.length > 0) this.#listeners.onLoss(lost)
     const { fence } = site.with
     const standing = containers.some((each) => site.needsLease(each)) ? fence.standing(site.name) : 'may-run'
     if (standing !== 'may-run') this.#histories.clear()
@@ -178,8 +178,8 @@ export class Keeper {
     } catch (error) {
       signal.throwIfAborted()
       const text = `"${container.service}" cannot start: ${site.versions.redact(messageOf(error))}`
-      history.refusal =
-        error instanceof NoData ? { state: 'no-data', text: error.message } : { state: 'sick', text }
+      const state = isPassing(error) ? 'working' : 'sick'
+      history.refusal = error instanceof NoData ? { state: 'no-data', text: error.message } : { state, text }
       history.notBeforeMs = timers.now() + restartPauseMs(history.attempts++)
     }
     this.wake()

@@ -21,6 +21,8 @@ export interface Tracked {
   readonly restart: Restart
   readonly after: readonly Dependency[]
   readonly rank: number
+  /** Of two containers of a service, the one with the greater number was the last to get all its requests. */
+  readonly turn: number
   /** For one that plain Compose has started: the restart policy that it had in the engine. */
   readonly plainPolicy?: object
 }
@@ -29,6 +31,8 @@ export interface Tracked {
 export interface Remembered extends Pick<CopyReport, 'running' | 'data' | 'places' | 'downMs'> {
   /** The last record that a leader has confirmed. */
   readonly project: Project
+  /** The cluster has no record of it any more, as after a restore. */
+  readonly isUnrecorded: boolean
   /** By id. */
   readonly containers: Readonly<Record<string, Tracked>>
   /** The task that was last completed, and the one that has failed. */
@@ -54,8 +58,10 @@ const UNKNOWN: Tracked = {
   restart: { when: 'unset', attemptsMax: null },
   after: [],
   rank: 0,
+  turn: 0,
 }
 const BLANK: Omit<Remembered, 'project'> = {
+  isUnrecorded: false,
   containers: {},
   reached: null,
   failed: null,

@@ -1,5 +1,5 @@
 import { join, posix } from 'node:path'
-import { pathBelow, useOf } from '../compose/mounts.ts'
+import { pathBelow, tidy, useOf } from '../compose/mounts.ts'
 import { ProjectError } from '../errors.ts'
 import type { Bundle, ProjectFile, Version } from '../version.ts'
 import { digestOf, type Folders, type Placed } from './folders.ts'
@@ -50,7 +50,10 @@ export function mountsOf(service: string, model: Model, version: Version, source
     if (use.kind === 'system') result.mounts.push(mount)
     else if (use.kind === 'data')
       result.data.push({ key: use.key, subpath: use.subpath, mount, ...(volume && { volume }) })
-    else add(placedIn(folders.shipped, use.path, filesAt(use.path, bundle)), mount)
+    else {
+      const files = filesAt(use.path, bundle)
+      add(placedIn(folders.shipped, use.path, files, mountPointsIn(mount, files, volumes)), mount)
+    }
   }
   const grant = (kind: 'secrets' | 'configs', given: ModelGrant): void => {
     const { name = given.source, external, file, content, environment } = model[kind]?.[given.source] ?? {}
@@ -77,8 +80,23 @@ export function mountsOf(service: string, model: Model, version: Version, source
   return result
 }
 
-function placedIn(folder: string, name: string, files: readonly ProjectFile[]): Placed {
-  return { path: join(folder, digestOf(name, files)), files }
+function placedIn(
+  folder: string,
+  name: string,
+  files: readonly ProjectFile[],
+  folders: readonly string[] = [],
+): Placed {
+  return { path: join(folder, digestOf(name, files, folders)), files, folders }
+}
+
+/** The engine cannot make the places of other mounts within a read-only one, and data are not shipped. */
+function mountPointsIn(
+  { target }: ModelMount,
+  files: readonly ProjectFile[],
+  all: readonly ModelMount[],
+): string[] {
+  const inner = all.flatMap((other) => pathBelow(tidy(target), tidy(other.target)) || [])
+  return inner.filter((path) => !files.some((file) => file.path === '' || file.path === path))
 }
 
 function filesAt(path: string, { files }: Bundle): ProjectFile[] {

@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util'
 import { byKey } from '../../../runtime/text.ts'
 import { ProjectError } from '../errors.ts'
 import type { Version } from '../version.ts'
@@ -92,7 +93,11 @@ function servicePlan(name: string, service: ModelService, context: Context): Ser
   const unsupported = UNSUPPORTED.find((field) => field in service)
   if (unsupported !== undefined) throw refusal(name, `has ${unsupported}, which is not supported; remove it`)
   const { mounts, data, placed } = mountsOf(name, model, version, sources)
-  const { replicas, restart_policy: _, ...deploy } = service.deploy ?? {}
+  const { replicas, restart_policy: _, ...others } = service.deploy ?? {}
+  // Compose adds empty sections, which would replace the containers of a service that only gets more of them.
+  const deploy = Object.fromEntries(
+    Object.entries(others).filter(([, value]) => !isDeepStrictEqual(value, {})),
+  )
   const passed = Object.entries(service).filter(([field]) => !CONSUMED.has(field) && !field.startsWith('x-'))
   const definition: ModelService = {
     ...Object.fromEntries(passed),

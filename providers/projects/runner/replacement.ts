@@ -120,7 +120,9 @@ export class Replacement {
     const isNew = (container: ProjectContainer): boolean =>
       this.#onTrial.includes(container) || !isDeepStrictEqual(site.tracked(container)?.share, share)
     const changed = this.containers.filter(isNew)
-    await site.memory.track(this.containers, { ...this.#description, isKept: true, isProven: true })
+    const turns = Object.values(site.memory.now.containers).map(({ turn }) => turn)
+    const turn = share === null && { turn: Math.max(0, ...turns) + 1 }
+    await site.memory.track(this.containers, { ...this.#description, ...turn, isKept: true, isProven: true })
     await site.steer(this.containers, share)
     // After a crash the share may be set and not yet applied, while the old containers are about to go.
     const hasRivals = this.#othersIn(await site.containers.list(signal)).some(({ isUp }) => isUp)

@@ -1,5 +1,7 @@
 import { messageOf } from '../../../runtime/errors.ts'
+import type { Version } from '../version.ts'
 import type { ProjectContainer } from './containers.ts'
+import { comingBack } from './decisions.ts'
 import { removeNetworks } from './networks.ts'
 import { isPassing } from './setbacks.ts'
 import type { Site } from './site.ts'
@@ -9,14 +11,14 @@ import type { Site } from './site.ts'
  * Services that are updated stay so until the cluster rolls back, unless the copy has replaced one of plain Compose: no version
  * leads back to that, so it returns at once. @throws DockerError
  */
-export async function retreat(site: Site, signal: AbortSignal): Promise<void> {
+export async function retreat(site: Site, version: Version, signal: AbortSignal): Promise<void> {
   site.isDrained = false
   const all = await site.containers.list(signal)
   if (site.project.current === null && plainOf(site, all).length > 0) return withdraw(site, signal)
   const unproven = all.filter((each) => each.inputs !== null && !site.tracked(each)?.isProven)
   await site.remove(unproven, signal)
-  const served = new Set(all.filter((each) => isServing(site, each)).map(({ service }) => service))
-  const back = all.filter((each) => site.tracked(each)?.isProven && !served.has(each.service))
+  const left = all.map((each) => ({ ...each, tracked: site.tracked(each) }))
+  const back = comingBack(left, new Set(version.shape.services.map(({ name }) => name)))
   for (const container of back) await site.restoreName(container, signal)
   const ours = back.filter(({ inputs }) => inputs !== null)
   await site.memory.track(ours, { isKept: true })
@@ -45,11 +47,6 @@ export async function dropPlain(site: Site, signal: AbortSignal): Promise<void> 
   if (known.length === 0) return
   await site.remove(plainOf(site, await site.containers.list(signal)), signal)
   await site.memory.forget(known.map(([id]) => id))
-}
-
-function isServing(site: Site, container: ProjectContainer): boolean {
-  const tracked = site.tracked(container)
-  return tracked?.isKept === true && tracked.share === null
 }
 
 function plainOf(site: Site, containers: readonly ProjectContainer[]): ProjectContainer[] {

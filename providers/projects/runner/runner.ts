@@ -125,7 +125,8 @@ export class Runner {
     for (const [name, project] of this.#records) {
       const held = this.#copies.get(name)
       if (held !== undefined) {
-        if (!isDeepStrictEqual(held.memory.now.project, project)) held.copy.take(project)
+        const { project: known, isUnrecorded } = held.memory.now
+        if (isUnrecorded || !isDeepStrictEqual(known, project)) held.copy.take(project)
       } else if (this.#concerns(project) && NAME.test(name)) {
         const folders = new Folders(this.#options.roots, name)
         const copy = this.#add(folders, new Memory(folders.home, { project }, this.#with.log))
@@ -133,10 +134,15 @@ export class Runner {
       }
     }
     this.#changed(false)
-    for (const [name, { copy, folders }] of this.#copies) {
+    for (const [name, { copy, folders, memory }] of this.#copies) {
+      if (!this.#records.has(name)) copy.loseRecord()
       if (!this.#isSpent(name, copy)) continue
       await copy.stop()
+      // A write that is still under way would make the folder again.
+      await memory.change({}).catch(() => {})
       this.#copies.delete(name)
+      this.#changed(false)
+      if (memory.now.isFenced) this.#with.fence.release(name)
       this.#present = this.#present.difference(new Set([name]))
       if (await folders.remove(true)) this.#logsOnly.add(name)
     }

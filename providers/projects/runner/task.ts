@@ -97,39 +97,42 @@ async function run(
 ): Promise<void> {
   const { memory } = site
   const { isRepair, tell, onChange, signal } = attempt
-  const [first, second] = await Promise.all([prepared.get(version ?? 0), prepared.get(beside?.version ?? 0)])
-  if (first === undefined) return
-  if (site.isGuarded) await awaitLease(site, attempt)
   const open = async (each: Prepared): Promise<Opened> => ({
     ...each,
     places: await site.openData(each.plan.version, signal),
   })
+  const [first, second] = await Promise.all([
+    prepared.get(version ?? 0),
+    prepared.get(beside?.version ?? 0),
+  ]).catch((error) => giveUp(site, error, false, signal))
+  if (first === undefined) return
+  if (site.isGuarded) await awaitLease(site, attempt)
   const main = await open(first)
   await memory.change({ places: localPlaces(main) })
   onChange()
   const other = beside && second ? { ...(await open(second)), percent: beside.percent } : null
   const update = new Update(site, { main, beside: other, isRepair, tell })
-  try {
-    await update.run(signal)
-  } catch (error) {
-    if (signal.aborted || isPassing(error) || error instanceof NoData) throw error
+  await update.run(signal).catch((error) => {
+    const { fence } = site.with
     // The guard has killed what has just ended, which says nothing about the version.
-    if (site.isGuarded && site.with.fence.standing(site.name) !== 'may-run')
-      throw new NotYet(site.with.fence.note(site.name))
-    await retreat(site, signal)
-    const serving = Object.values(memory.now.containers).filter(
-      ({ isKept, share }) => isKept && share === null,
-    )
-    const isWhole = serving.length > 0 && !update.hasSwitched
-    await memory.change({ running: isWhole ? memory.now.running : null })
-    throw error
-  }
+    if (site.isGuarded && fence.standing(site.name) !== 'may-run') throw new NotYet(fence.note(site.name))
+    return giveUp(site, error, update.hasSwitched, signal)
+  })
   // Compose itself creates a volume that has a driver.
   if (main.data.some(({ key, scope }) => scope === 'local' && !(key in main.places)))
     await memory.change({ places: localPlaces(await open(first)) })
   const isSame = memory.now.running === version && !update.hasSwitched
   await memory.change({ running: version, downMs: update.downMs ?? (isSame ? memory.now.downMs : null) })
   if (!site.isGuarded) await unfence(site, attempt)
+}
+
+/** Throws the error. Unless the next attempt may get further, what ran before comes back first. */
+async function giveUp(site: Site, error: unknown, hasSwitched: boolean, signal: AbortSignal): Promise<never> {
+  if (signal.aborted || isPassing(error) || error instanceof NoData) throw error
+  await retreat(site, site.version(site.assignment?.version ?? 0), signal)
+  const serves = Object.values(site.memory.now.containers).some(({ isKept }) => isKept)
+  if (hasSwitched || !serves) await site.memory.change({ running: null })
+  throw error
 }
 
 function localPlaces({ data, places }: Opened): Opened['places'] {

@@ -120,6 +120,11 @@ export class Bench {
     await this.#runner?.take(new Map([[this.project.name, this.project]]))
   }
 
+  /** A restore has taken the record away. */
+  async loseRecord(): Promise<void> {
+    await this.#runner?.take(new Map())
+  }
+
   /** Gives the host an assignment, and forgets the steps so far. */
   assign(version: number | null, more: Partial<Assignment> = {}): Promise<void> {
     this.steps.length = 0

@@ -14,7 +14,7 @@ export async function files(t: Test, bench: Bench): Promise<void> {
       web: server(1, {
         user: '1234',
         env_file: '.env',
-        volumes: ['./conf:/conf:ro'],
+        volumes: ['./conf:/conf:ro', { type: 'tmpfs', target: '/conf/cache' }],
         secrets: ['password', 'token'],
         configs: ['inline'],
       }),
@@ -116,6 +116,13 @@ export async function keeping(t: Test, bench: Bench, engine: RealEngine): Promis
   )
   renameSync(`${path}.away`, path)
   await until(() => bench.of('db'))
+
+  await bench.loseRecord()
+  await bench.shell('web', 'rm /tmp/sick')
+  t.same(await after(() => kill('web')), ['start web 1'], 'without a record it runs on')
+  for (const { id } of await bench.containers()) await engine.ask(`DELETE /containers/${id}?force=true`)
+  await until(() => !existsSync(join(bench.roots.durable, 'keeping')))
+  t.same(await bench.containers(), [], 'until the user removes it')
 }
 
 /** A copy under a lease. */
