@@ -8,6 +8,7 @@ import { PAGE } from './page.ts'
 import { PLACEMENT, SCALING } from './placement.ts'
 import type { ProjectSite } from './site.ts'
 import { BESIDE_SWARM } from './swarm.ts'
+import { VERSIONS } from './versions.ts'
 
 /** Scenes that build on each other. Each group begins with whole hosts and no project. */
 export interface Group {
@@ -35,6 +36,11 @@ export const GROUPS: readonly Group[] = [
     name: 'projects-data',
     what: 'a database is adopted, loses its host, and moves under faults',
     scenes: DATA,
+  },
+  {
+    name: 'projects-versions',
+    what: 'bad versions, canary, keep-old, secrets and a fixed port',
+    scenes: VERSIONS,
   },
   { name: 'projects-swarm', what: 'updates and a lost copy, beside Docker swarm', scenes: BESIDE_SWARM },
   { name: 'projects-examples', what: 'the five projects of examples/', scenes: EXAMPLES },
