@@ -18,6 +18,7 @@ import { addOrderingRoutes } from '../../../agent/features/certificates/ordering
 import { addDockerRoutes } from '../../../agent/features/docker/routes.ts'
 import { addNotifyRoutes } from '../../../agent/features/notify/routes.ts'
 import { addApiRoutes } from '../../../agent/features/projects/api/routes.ts'
+import { addLogsRoute } from '../../../agent/features/projects/logs/route.ts'
 import { addDnsRoutes } from '../../../agent/features/public-dns/routes.ts'
 import { addBridgeRoute } from '../../../agent/features/reach/bridge/survey.ts'
 import { addReachRoute } from '../../../agent/features/reach/report/route.ts'
@@ -149,6 +150,8 @@ function featuresOver(
   })
   addOrderingRoutes(routes, ordering ?? { order: async () => [], renew: async () => [] })
   addApiRoutes(routes, projects ?? projectsOver(consensus).context)
+  addLogsRoute(routes, {
+ project: (name) => projects?.store.projects.values.get(name), isMember: () => true, read: () => [] })
   addDockerRoutes(routes, docker)
   addTraefikRoutes(routes, 'n1', traefik)
   addReachRoute(routes, {

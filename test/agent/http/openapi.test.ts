@@ -57,6 +57,7 @@ t.test('every route is described, with its permission', async (t) => {
     'GET /api/v1/projects/*',
     'PUT /api/v1/projects/*',
     'DELETE /api/v1/projects/*',
+    'GET /api/v1/projects/*/logs',
     'POST /api/v1/projects/*/rollback',
     'POST /api/v1/projects/*/promote',
     'POST /api/v1/projects/*/scale',

@@ -1,5 +1,6 @@
 import { basename, join } from 'node:path'
 import { timeOf } from '../../../../providers/docker/log-times.ts'
+import { FAILED_LOG } from '../../../../providers/projects/runner/folders.ts'
 import { fieldsOf, parseJson } from '../../../../runtime/json.ts'
 import { readIfThere } from '../../../../runtime/read.ts'
 import type { LogLine } from './lines.ts'
@@ -10,7 +11,7 @@ export async function failedLines(
   dataDir: string,
   project: string,
 ): Promise<readonly LogLine[]> {
-  const file = await readIfThere(join(dataDir, 'projects', basename(project), 'failed.log')).catch(() => null)
+  const file = await readIfThere(join(dataDir, 'projects', basename(project), FAILED_LOG)).catch(() => null)
   return String(file ?? '')
     .split('\n')
     .flatMap((line) => {

@@ -14,7 +14,7 @@ export interface ClusterLogs {
   project(name: string): Project | undefined
   isMember(node: string): boolean
   /** @param node the only host to ask; null for all */
-  read(query: LogQuery, node: string | null, signal: AbortSignal): AsyncIterable<LogItem>
+  read(query: LogQuery, node: string | null, signal: AbortSignal): AsyncIterable<LogItem> | Iterable<LogItem>
 }
 
 /** GET /api/v1/projects/:name/logs. */
