@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs'
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 import type { Host } from '../real/hosts/host.ts'
 import { until } from '../until.ts'
 import { asAdmin, quoted } from './lab.ts'
@@ -71,7 +71,8 @@ export async function typeSteps(
   let printed = invitation
   for (const step of steps) {
     if ('file' in step) {
-      for (const host of hosts) await asAdmin(host, `printf %s ${quoted(step.text)} >${step.file}`)
+      for (const host of hosts)
+        await asAdmin(host, `mkdir -p ${dirname(step.file)}; printf %s ${quoted(step.text)} >${step.file}`)
       continue
     }
     const command = JOIN.test(step.command) ? sameButToken(step.command, printed) : step.command

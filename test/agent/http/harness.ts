@@ -151,7 +151,10 @@ function featuresOver(
   addOrderingRoutes(routes, ordering ?? { order: async () => [], renew: async () => [] })
   addApiRoutes(routes, projects ?? projectsOver(consensus).context)
   addLogsRoute(routes, {
- project: (name) => projects?.store.projects.values.get(name), isMember: () => true, read: () => [] })
+    project: (name) => projects?.store.projects.values.get(name),
+    isMember: () => true,
+    read: () => [],
+  })
   addDockerRoutes(routes, docker)
   addTraefikRoutes(routes, 'n1', traefik)
   addReachRoute(routes, {

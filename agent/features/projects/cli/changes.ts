@@ -64,11 +64,11 @@ export function runScale(
 
 /** `projects move`. */
 export async function runMove(io: CliIo, name: string, to: string, options: MoveOptions): Promise<void> {
-  const { from, empty = false } = options
-  if (empty && options.yes !== true) {
+  const { from, empty = false, existing = false } = options
+  if ((empty || existing) && options.yes !== true) {
     const data = await dataLines(await connect(options, io), name, 'Leaves')
     await confirm(io, name, [
-      `${name} will start on ${to} with empty data. The old data are not deleted.`,
+      `${name} will start on ${to} with ${empty ? 'empty data' : 'the data that lie there, however old'}. Nothing is copied or deleted.`,
       ...data,
     ])
   }
@@ -76,7 +76,7 @@ export async function runMove(io: CliIo, name: string, to: string, options: Move
     to,
     ...(from === undefined ? {} : { from }),
     ...(empty ? { empty } : {}),
-    ...(options.existing === true ? { existing: true } : {}),
+    ...(existing ? { existing } : {}),
   })
 }
 

@@ -1,5 +1,5 @@
 import type { Strategy } from '../../../../providers/projects/project.ts'
-import { counted, lasting } from '../../../findings/words.ts'
+import { lasting } from '../../../findings/words.ts'
 import type { Plan, Refusal } from '../api/answers.ts'
 import { placementText, section, shortDigests } from './words.ts'
 
@@ -40,7 +40,7 @@ export function refusalLines(refusals: readonly Refusal[]): readonly string[] {
 
 /** The last line after refusals. */
 export function refusedText({ project, refusals }: Pick<Plan, 'project' | 'refusals'>): string {
-  return `"${project}" cannot be deployed, for ${counted(refusals.length, 'reason')}; nothing has changed`
+  return `"${project}" is refused for ${refusals.length === 1 ? 'this reason' : 'these reasons'}; nothing has changed`
 }
 
 function placed({ where, message }: Pick<Refusal, 'where' | 'message'>): string {

@@ -4,11 +4,16 @@ import { shortDigests } from './words.ts'
 
 /** A line that differs from the one before only in its numbers, such as the bytes of a pull, comes at most this often. */
 const COUNTING_MS = 5_000
+/** Each host passes through these at every step, so they are news only when they last. */
+const PASSING = new Set(['has not answered yet', 'preparing'])
+const PASSING_MS = 10_000
 
 /** Turns the states of a project into lines about what has changed. */
 export class Progress {
   /** The last line, by node; that of the step is under ''. */
   readonly #told = new Map<string, { readonly text: string; readonly atMs: number }>()
+  /** Since when each node has been passing. */
+  readonly #passingSinceMs = new Map<string, number>()
   #width = 0
 
   /** What is at rest in `first` is no news. */
@@ -37,6 +42,8 @@ export class Progress {
 
   #isNews(about: string, text: string, nowMs: number): boolean {
     const last = this.#told.get(about)
+    if (!PASSING.has(text)) this.#passingSinceMs.delete(about)
+    else if (nowMs - this.#passingSinceMs.getOrInsert(about, nowMs) < PASSING_MS) return false
     if (text === '' || text === last?.text) return false
     const isCounting = last !== undefined && text.replace(/[\d.]+/g, '') === last.text.replace(/[\d.]+/g, '')
     if (isCounting && about !== '' && nowMs - last.atMs < COUNTING_MS) return false

@@ -83,9 +83,7 @@ function logsCommand(io: CliIo): Command {
   )
     .argument('[name]', 'only this service of the Compose file', nonEmpty)
     .option('-f, --follow', 'go on with new lines until Ctrl-C, also through updates and failovers')
-    .addOption(
-      new Option('-n, --tail <n>', 'number of past lines, or all (default: 100, and all with --since)'),
-    )
+    .option('-n, --tail <n>', 'number of past lines, or all (default: 100, and all with --since)')
     .option('--since <time>', 'a duration such as 10m, or a time such as 2026-01-31T12:00:00Z', nonEmpty)
     .option('--grep <pattern>', 'only lines that match this regular expression (RE2)', nonEmpty)
     .option('--node <node>', 'only this host', nonEmpty)
@@ -138,9 +136,11 @@ function moveCommand(io: CliIo): Command {
     .argument('<to>', 'the new host', nonEmpty)
     .option('--from <node>', 'the host that it leaves, if there are several copies', nonEmpty)
     .option('--empty', 'start there without the data, as when their host is lost for good')
-    .option(
-      '--existing',
-      'start there with the data that it has, such as a restored backup, as when their host is lost',
+    .addOption(
+      new Option(
+        '--existing',
+        'start there with the data that it has, such as a restored backup, as when their host is lost',
+      ).conflicts('empty'),
     )
     .option(...YES_OPTION)
     .action(async (name: string, to: string, options: MoveOptions) =>

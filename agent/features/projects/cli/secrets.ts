@@ -8,10 +8,11 @@ import { listed } from '../../../findings/words.ts'
 import { untilSignal } from '../../../process/signals.ts'
 import type { ProjectDetail, SecretAnswer, SecretList } from '../api/answers.ts'
 import { call, pathOf } from './calls.ts'
+import type { Watched } from './ending.ts'
 import { secretGoal } from './goals.ts'
 import { readSecretValue } from './secret-value.ts'
 import { show } from './show.ts'
-import { type Watched, type WatchOptions, watchAndTell } from './watch.ts'
+import { type WatchOptions, watchAndTell } from './watch.ts'
 import { localTime } from './words.ts'
 
 export interface SetOptions extends WatchOptions {

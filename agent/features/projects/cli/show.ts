@@ -96,7 +96,7 @@ function detailLines(project: ProjectDetail): readonly string[] {
 function historyLines({ history, outcomes, rollout }: ProjectDetail): readonly string[] {
   const rows = history.map(({ number, at, by, cause, isCurrent }) => {
     const outcome = outcomes.findLast(({ of }) => of === number)
-    const ended = outcome?.result === 'failed' ? outcome.text : outcome?.result
+    const ended = outcome?.result === 'done' ? 'replaced' : outcome?.text.replace(/^version \d+ (was )?/, '')
     const result = rollout?.to === number ? rollout.step : isCurrent ? 'current' : ended
     return [String(number), localTime(at), by, cause, cell(result)]
   })

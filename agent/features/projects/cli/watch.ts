@@ -6,23 +6,13 @@ import type { CliIo } from '../../../cli/io.ts'
 import { lasting } from '../../../findings/words.ts'
 import { untilSignal } from '../../../process/signals.ts'
 import type { ProjectDetail, ProjectList } from '../api/answers.ts'
-import type { LogLine } from '../logs/lines.ts'
 import { call, PROJECTS_PATH, pathOf, refusalOf } from './calls.ts'
+import { endLines, lastLinesOf, type Watched } from './ending.ts'
 import type { Goal, Verdict } from './goals.ts'
-import { readLogs } from './logs.ts'
 import { Progress } from './progress.ts'
-import { plainText } from './words.ts'
 
 export interface WatchOptions extends ClientOptions {
   readonly detach?: boolean
-}
-
-/** The end of watching. */
-export interface Watched extends Pick<Verdict, 'result' | 'text'> {
-  /** Null once it is removed. */
-  readonly project: ProjectDetail | null
-  /** What the container that failed has written last. */
-  readonly lastLines: readonly LogLine[]
 }
 
 /** In milliseconds. */
@@ -35,8 +25,6 @@ export interface Patience {
 }
 
 const PATIENCE: Patience = { pollMs: 250, awayMs: 300_000, doubtMs: 20_000 }
-const LAST_LINES = 10
-const LAST_LINES_MS = 8_000
 const EXIT_CODES: Readonly<Record<Verdict['result'], number>> = { done: 0, waiting: 0, failed: 1, open: 75 }
 
 /**
@@ -74,26 +62,11 @@ export async function watchAndTell(
   const beganMs = performance.now()
   const tell = (lines: readonly string[]): void => (options.json === true ? io.note(lines) : io.print(lines))
   const watched = await watch(api, project, goal, tell, signal)
-  const { result, text, lastLines } = watched
-  if (io.exitCode !== 1) io.exitCode = EXIT_CODES[result] || io.exitCode
-  const { name } = project.summary
-  const [{ node, service } = { node: '', service: '' }] = lastLines
-  if (lastLines.length > 0)
-    io.note([
-      `The last lines of ${service} on ${node}:`,
-      ...lastLines.map((line) => `  ${plainText(line.text)}`),
-    ])
-  if (result === 'failed' || result === 'open')
-    io.note(`${result === 'open' ? 'Not done' : 'Failed'}: ${text}`)
-  else if (result === 'done') tell([`Done in ${lasting(performance.now() - beganMs)}: ${text}`])
-  else
-    tell([
-      `Waiting: ${text}`,
-      `  To finish:   constellation projects promote ${name}`,
-      `  To go back:  constellation projects rollback ${name}`,
-    ])
-  const isUp = EXIT_CODES[result] === 0 && watched.project?.summary.wanted === 'running'
-  if (isUp && project.rollout !== null) tell(watched.project?.urls ?? [])
+  const exitCode = EXIT_CODES[watched.result]
+  if (io.exitCode !== 1) io.exitCode = exitCode || io.exitCode
+  const lines = endLines(watched, project, performance.now() - beganMs)
+  if (exitCode === 0) tell(lines)
+  else io.note(lines)
   return watched
 }
 
@@ -176,26 +149,4 @@ async function look(
     if (error.code !== 'CLI_DENIED') return 'the agent does not answer'
     throw new CliError('CLI_DENIED', `the cluster goes on, but watching has ended: ${error.message}`)
   }
-}
-
-/** Those of one container: the one that has written last, on the host that the verdict names if there is one. */
-async function lastLinesOf(
-  api: ApiClient,
-  name: string,
-  { suspect, text }: Verdict,
-  signal: AbortSignal,
-): Promise<readonly LogLine[]> {
-  if (suspect === undefined) return []
-  const lines: LogLine[] = []
-  const ended = AbortSignal.any([signal, AbortSignal.timeout(LAST_LINES_MS)])
-  try {
-    for await (const item of readLogs(api, name, { version: String(suspect), tail: '1000' }, ended))
-      if ('text' in item) lines.push(item)
-  } catch {
-    // The verdict stands without them.
-  }
-  const words = new Set(text.split(/[\s"':;,()]+/))
-  const named = lines.filter(({ service }) => words.has(service))
-  const last = named.findLast(({ node }) => words.has(node)) ?? named.at(-1)
-  return lines.filter(({ container }) => container === last?.container).slice(-LAST_LINES)
 }

@@ -74,7 +74,7 @@ t.test('deploy shows the plan, carries out that plan, and tells the progress and
     deploying(updating, { ...ended('done', 'version 2 runs on n1, n2'), copies: [] }),
   )
   t.same([code, err], [0, ''])
-  t.same(out.replace(/Done in [\d.]+ m?s/, 'Done in 1 s').split('\n'), [
+  t.same(out.replace(/Done in [\d.]+ s/, 'Done').split('\n'), [
     'Project:  shop, version 2, in the place of 1',
     'Hosts:    n1, n2 (2 copies on any host)',
     'Services: web    starts beside the old one',
@@ -84,7 +84,7 @@ t.test('deploy shows the plan, carries out that plan, and tells the progress and
     'Preparing version 2',
     'Updating to version 2',
     '  n1  starts web',
-    'Done in 1 s: version 2 runs on n1, n2',
+    'Done: version 2 runs on n1, n2',
     'https://www.example.com/',
     '',
   ])
@@ -170,7 +170,7 @@ t.test('a failed version shows the last lines of the container that failed', asy
   t.equal(code, 1)
   t.equal(
     err,
-    'The last lines of web on n2:\n  no    config\\u001b]0;x\\u0007\nFailed: version 2 failed: n2: "web" has ended with 1\n',
+    'The last lines of "web" on n2:\n  no    config\\u001b]0;x\\u0007\nVersion 2 failed: n2: "web" has ended with 1\n',
   )
   t.match(seen.at(-1)?.line, 'version=2')
 })
@@ -226,14 +226,18 @@ t.test('data are given up only with --yes, or by who types the name', async (t) 
     'DELETE projects/shop': [shop()],
     'POST projects/shop/move': [shop()],
   }
-  for (const line of ['projects remove shop --volumes -d', 'projects move shop n3 --empty -d']) {
+  for (const line of [
+    'projects remove shop --volumes -d',
+    'projects move shop n3 --empty -d',
+    'projects move shop n3 --existing -d',
+  ]) {
     const piped = await run(line, script, 'shop\n')
     t.same([piped.code, piped.writes], [64, []], safety(`${line} without a terminal changes nothing`))
     t.match(piped.err, /n1 {2}shop_db\n.*--yes/)
     t.match(await typing(line, script, 'yes\n'), { code: 1, writes: [] }, safety('nor does another answer'))
     t.equal((await typing(line, script, 'shop\n')).writes.length, 1)
     const [write] = (await run(`${line} --yes`, script)).writes
-    t.match(`${write?.line} ${write?.body}`, /volumes=true|"empty":true/)
+    t.match(`${write?.line} ${write?.body}`, /volumes=true|"(empty|existing)":true/)
   }
   const { out, writes } = await run('projects remove shop --yes -d', script)
   t.same(
@@ -307,6 +311,6 @@ t.test('secrets set fails if a project fails with the new value', async (t) => {
   t.match(await run('secrets set pw', script, 'new'), {
     code: 1,
     out: /It updates shop/,
-    err: /Failed: version 2 failed/,
+    err: /Version 2 failed/,
   })
 })

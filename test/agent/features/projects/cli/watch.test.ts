@@ -151,3 +151,12 @@ t.test('a line that only counts comes every five seconds', async (t) => {
     ['  n1  pulls 1 MB', '  n1  pulls 90 MB', '  n1  starts web'],
   )
 })
+
+t.test('what every host says in passing is told only when it lasts', async (t) => {
+  const silent = shop({ copies: [copy('n1', 'working', 'has not answered yet')] })
+  const progress = new Progress(shop())
+  t.same(
+    [0, 9000, 10_000, 20_000].map((ms) => progress.news(silent, ms)),
+    [[], [], ['  n1  has not answered yet'], []],
+  )
+})
