@@ -1,5 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import type { Command } from 'commander'
+import { PROJECT_LEASES } from '../../../providers/guard/fence.ts'
 import { counted } from '../../findings/words.ts'
 import { type ClientOptions, clientCommand, connect, printBody, record, records } from '../client-command.ts'
 import { CliError } from '../errors.ts'
@@ -40,10 +41,12 @@ async function drain(
   let told = ''
   for (;;) {
     const rows = records(await api.expectJson('/api/v1/nodes'))
-    const held = heldBy(rows.find((row) => row.id === id) ?? {})
+    const row = rows.find((each) => each.id === id) ?? {}
+    const held = heldBy(row)
     if (held === '') {
       if (options.json === true) return printBody(io, await api.expect(path, order))
-      io.print(`drained: ${who} holds no lease and does not lead; it can be stopped`)
+      const kept = leasesOf(row).join(', ')
+      io.print(`drained: ${who} holds no lease${kept && ` but ${kept}`} and does not lead; it can be stopped`)
       return
     }
     if (performance.now() >= deadline) {
@@ -60,7 +63,8 @@ async function drain(
 
 /** What a node still holds, as the end of a sentence; "" for nothing. */
 function heldBy(row: Readonly<Record<string, unknown>>): string {
-  const leases = Array.isArray(row.leases) ? row.leases.map(cell) : []
+  // A project that has no other host keeps its lease. The others count in `leavingProjects`.
+  const leases = leasesOf(row).filter((lease) => !lease.startsWith(PROJECT_LEASES))
   const parts = [
     ...(leases.length > 0 ? [`holds ${leases.join(', ')}`] : []),
     ...(typeof row.leavingProjects === 'number'
@@ -69,4 +73,8 @@ function heldBy(row: Readonly<Record<string, unknown>>): string {
     ...(row.role === 'leader' ? ['leads'] : []),
   ]
   return parts.join(' and ')
+}
+
+function leasesOf(row: Readonly<Record<string, unknown>>): readonly string[] {
+  return Array.isArray(row.leases) ? row.leases.map(cell) : []
 }

@@ -2,6 +2,7 @@ import type { ConsensusClient, LeaseInfo } from '../../../consensus/client.ts'
 import type { Catalog, CatalogInstance } from '../../../discovery/catalog/types.ts'
 import type { CheckRunner } from '../../../discovery/health/runner.ts'
 import type { Membership } from '../../../discovery/membership/types.ts'
+import { PROJECT_LEASES } from '../../../providers/guard/fence.ts'
 import type { FeatureViews } from '../../http/collaborators.ts'
 import { obstacles, VOTERS_MIN } from './obstacles.ts'
 import { countServices, type ServiceCount, worseServices } from './own-services.ts'
@@ -55,9 +56,13 @@ export class RebootConditions {
     const { client, membership, leases, views } = this.#with
     const { name } = membership.local()
     const { role, peers } = client.status()
+    // A project that has no other host keeps its lease.
+    const held = leases
+      .list()
+      .filter((lease) => lease.holder === name && !lease.name.startsWith(PROJECT_LEASES))
     const hasSuccessor = peers.some(({ leader, connected, cordoned }) => !leader && connected && !cordoned)
     return [
-      ...leases.list().flatMap((lease) => (lease.holder === name ? [`${name} holds ${lease.name}`] : [])),
+      ...held.map((lease) => `${name} holds ${lease.name}`),
       ...(views?.leavingProjects?.(name) ?? []).map((project) => `${name} still runs the project ${project}`),
       ...(role === 'leader' && hasSuccessor ? [`${name} leads`] : []),
     ]

@@ -181,5 +181,8 @@ function rollBack(
 }
 
 function namesOf(copies: readonly Assignment[]): string {
-  return copies.map(({ node }) => node).join(', ')
+  return copies
+    .map(({ node }) => node)
+    .toSorted()
+    .join(', ')
 }

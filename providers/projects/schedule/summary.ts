@@ -1,7 +1,7 @@
 import type { Assignment, Project, Rollout } from '../project.ts'
 import type { CopyReport } from '../report.ts'
 import { awaitedBy } from './assigning.ts'
-import { answerTo, type Cluster, hasDone, nodeOf, serves } from './cluster.ts'
+import { answerTo, type Cluster, hasDone, isLost, nodeOf, serves } from './cluster.ts'
 import { candidates, whyDown } from './eligibility.ts'
 import { whyNoHost } from './placement-change.ts'
 import { place } from './placing.ts'
@@ -55,7 +55,9 @@ type Verdict = Pick<Summary, 'state' | 'text'>
 /** How a project and each of its copies are doing. */
 export function summaryOf(project: Project, cluster: Cluster): Summary {
   const copies = project.assignments.map((each) => copySummary(project, each, cluster))
-  const hosts = copiesOf(project).map(({ node }) => node)
+  const hosts = copiesOf(project)
+    .map(({ node }) => node)
+    .toSorted()
   const wanted = project.wanted === 'running' ? (pinnedTo(project)?.length ?? copiesWanted(project)) : 0
   const ready = project.assignments.filter((each) => serves(project, each, cluster)).length
   const lacksHost =
@@ -84,6 +86,14 @@ function copySummary(project: Project, assignment: Assignment, cluster: Cluster)
   const isIdle = answer.state === 'ready' && assignment.version === null
   const awaited =
     isIdle && role === 'copy' && project.wanted === 'running' && awaitedBy(project, node, cluster)
+  if (awaited && isLost(cluster, awaited) && cluster.holderOf(project.name) !== awaited) {
+    const way = `if it is off for good, run \`constellation force-leave --prune ${awaited}\``
+    return {
+      ...base,
+      state: 'failed',
+      text: `cannot start while ${awaited} is away and may still run it; ${way}`,
+    }
+  }
   if (awaited) return { ...base, state: 'working', text: `waits until ${awaited} has stopped it` }
   const idle = role === 'spare' ? 'has the files and images ready' : 'runs nothing'
   return {

@@ -160,6 +160,20 @@ export const PLACEMENT: readonly Scene<ProjectSite>[] = [
     },
   },
   {
+    what: 'a drain moves a guarded copy, and leaves one that has no other host',
+    async play(site) {
+      await site.write('job', { 'compose.yaml': JSON.stringify({ services: { job: { image: 'nginx' } } }) })
+      await site.command('deploy ./job --once --on n1,n2')
+      await site.command('drain n1')
+      demand(await settled(site, 'job', 1), ['n2'], 'the copy runs on')
+      const before = await site.running('job')
+      await site.command('drain n2')
+      demand(await site.running('job'), before, 'its containers are')
+      for (const name of ['n1', 'n2']) await site.command(`uncordon ${name}`)
+      await site.command('projects remove job --yes')
+    },
+  },
+  {
     what: '--on meta.zone=attic finds its host',
     async play(site) {
       const hosts = await settled(site, 'shop', 2)

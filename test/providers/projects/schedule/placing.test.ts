@@ -145,6 +145,15 @@ t.test('a single copy that has not confirmed its guard is not replaced', async (
   t.same(model.pass(20).running, ['n2:1'], 'once it has')
 })
 
+t.test('a single copy that is sent elsewhere waits for the word of its old host', async (t) => {
+  const on = (node: string) => ({ on: { kind: 'nodes', nodes: [node] } }) as const
+  const model = running({ isOnce: true, ...on('n1') }).set('n1', 'cut')
+  model.command((project, cluster) => scaled(project, on('n2'), cluster)).pass(120)
+  t.same(model.running, ['n1:1'], safety('no second copy starts'))
+  t.match(model.summary, { state: 'down', text: 'force-leave --prune n1' })
+  t.same(model.set('n1', 'up').pass(15).running, ['n2:1'])
+})
+
 t.test('copies follow the load without flapping', async (t) => {
   const model = running({ ...copies(2, 5), cpu: 50 }, new Model(4))
   const after = (load: number | null, seconds: number): number =>
