@@ -32,7 +32,7 @@ export async function startByCompose(
     host,
     `dd if=/dev/urandom of=/db/big bs=1M count=${megabytes}
     for place in /files /anonymous /absolute; do echo $place >$place/name; ln -s name $place/link; chown 70:71 $place; done
-    mkdir /files/many; cd /files/many; seq ${files} | split -l 1 -a 5`,
+    mkdir /files/many; cd /files/many; for n in $(seq ${files}); do echo $n >$n; done`,
   )
 }
 
