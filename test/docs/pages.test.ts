@@ -103,7 +103,8 @@ t.test('commands and their flags exist', async (t) => {
   for (const line of new Set(lines)) {
     const words = line.split(' ').slice(1)
     const [command = '', next = ''] = words
-    const optional = ['services', 'maint'].includes(command) && /^[a-z]/.test(next)
+    const isVerb = /^[a-z]/.test(next) && !(command === 'projects' && next === 'shop')
+    const optional = ['services', 'maint', 'projects', 'secrets'].includes(command) && isVerb
     const path =
       optional || ['kv', 'raft', 'snapshot', 'access', 'engine', 'certificates'].includes(command)
         ? [command, next]

@@ -1,4 +1,5 @@
 import type { Scene } from '../scenes.ts'
+import { COMMANDS } from './commands.ts'
 import { DATA } from './data.ts'
 import { EXAMPLES } from './examples.ts'
 import { FINDINGS } from './findings.ts'
@@ -43,6 +44,11 @@ export const GROUPS: readonly Group[] = [
     scenes: VERSIONS,
   },
   { name: 'projects-swarm', what: 'updates and a lost copy, beside Docker swarm', scenes: BESIDE_SWARM },
+  {
+    name: 'projects-commands',
+    what: 'docs/guides/projects.md, logs, and watching under faults',
+    scenes: COMMANDS,
+  },
   { name: 'projects-examples', what: 'the five projects of examples/', scenes: EXAMPLES },
   { name: 'projects-findings', what: 'a built image, and each finding with its remedy', scenes: FINDINGS },
   { name: 'projects-https', what: 'one command for an HTTPS site, with pebble and BIND', scenes: HTTPS },

@@ -87,7 +87,10 @@ export async function runRemove(io: CliIo, name: string, options: RemoveOptions)
   // Afterwards no record says where they are.
   const data = await dataLines(api, name, volumes ? 'Deletes' : 'Keeps')
   if (volumes && options.yes !== true)
-    await confirm(io, name, [`This deletes the data of ${name} for good.`, ...data])
+    await confirm(io, name, [
+      `This deletes the data of ${name} for good, also older copies that moves have left on its hosts.`,
+      ...data,
+    ])
   const query = { volumes: volumes && 'true' }
   const project = await call<ProjectDetail>(api, pathOf(name), { method: 'DELETE', query })
   if (options.json !== true && (!volumes || options.yes === true)) io.print(data)
