@@ -1,5 +1,6 @@
 import { posix } from 'node:path'
 import type Docker from 'dockerode'
+import { byKey } from '../../../runtime/text.ts'
 import { isSystemPath, tidy } from '../compose/mounts.ts'
 import { type DataPlace, LABELS } from '../project.ts'
 import type { DataItem, Shape } from '../version.ts'
@@ -105,8 +106,13 @@ export async function surveyHost(
   const taken = Object.values(places)
   const plain = containers.filter(({ Labels }) => !(LABELS.project in Labels))
   return {
-    ...{ places, isCertain, outdated, lacking },
-    unused: [...others.values()].filter((place) => !taken.some((each) => holds(each, place))),
+    // The engine lists mounts and volumes in another order each time, and a plan is confirmed by its bytes.
+    places: Object.fromEntries(Object.entries(places).sort(byKey)),
+    ...{ isCertain, outdated, lacking },
+    unused: [...others]
+      .sort(byKey)
+      .map(([, place]) => place)
+      .filter((place) => !taken.some((each) => holds(each, place))),
     containers: plain.length,
     running: plain.filter(({ State }) => State === 'running').length,
   }

@@ -34,6 +34,8 @@ export function findingScenarios(t: Test, n1: TestHost): void {
       ...{ isCertain: true, containers: 1, running: 0 },
     })
 
+    t.same(Object.keys(found.places), Object.keys(found.places).sort(), 'a plan is the same each time')
+
     await n1.engine.ask(`DELETE /containers/${id}`)
     const same = await shapeOf({ db: ['old:/files', './data:/data'] })
     t.same((await n1.survey('plain', same, dirname(data))).places, {
