@@ -108,6 +108,11 @@ export class Subject {
         polls: { note: () => {}, list: () => [] },
       },
     })
+    // Otherwise no write would get to the handlers of projects.
+    server.app.server.prependListener('request', ({ url = '', socket }) => {
+      if (/^\/api\/v1\/(projects|secrets)/.test(url))
+        server.app.access.vouch(socket, { name: 'unix:operator', roles: [], isOperator: true })
+    })
     const port = await listen(server.app)
     const document: unknown = (await server.app.inject('/openapi.json')).json()
     return new Subject({

@@ -1,4 +1,5 @@
 import type { Scene } from '../scenes.ts'
+import { ACCESS } from './access.ts'
 import { COMMANDS } from './commands.ts'
 import { DATA } from './data.ts'
 import { EXAMPLES } from './examples.ts'
@@ -49,6 +50,7 @@ export const GROUPS: readonly Group[] = [
     what: 'docs/guides/projects.md, logs, and watching under faults',
     scenes: COMMANDS,
   },
+  { name: 'projects-access', what: 'who may deploy, with access control and without', scenes: ACCESS },
   { name: 'projects-examples', what: 'the five projects of examples/', scenes: EXAMPLES },
   { name: 'projects-findings', what: 'a built image, and each finding with its remedy', scenes: FINDINGS },
   { name: 'projects-https', what: 'one command for an HTTPS site, with pebble and BIND', scenes: HTTPS },

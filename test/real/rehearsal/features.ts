@@ -114,6 +114,13 @@ export const FEATURES: Readonly<Record<Part, Feature> & Record<string, Feature>>
     },
     shows: 'BEGIN PRIVATE KEY',
   },
+  // No host has an engine here. test/real/project-secrets.test.ts restores a project that runs.
+  projects: {
+    use: (host) => setSecret(host),
+    // Only a value that this host can read again counts as the same.
+    look: async (host) => [await host.get('/api/v1/secrets'), await setSecret(host)],
+    shows: '"isChanged":false',
+  },
   revoked: {
     use: (host) => host.put(`/api/v1/revoked/${STOLEN}`),
     look: async ({ agent }) =>
@@ -183,6 +190,10 @@ export const FEATURES: Readonly<Record<Part, Feature> & Record<string, Feature>>
     shows: '"cordoned":true',
     isLost: true,
   },
+}
+
+function setSecret({ agent }: Host): Promise<unknown> {
+  return agent.json('/api/v1/secrets/db_password', { method: 'PUT', body: APP_SECRET })
 }
 
 /** The record that a service has a set, without which fresh copies on the new hosts would form a second one. */

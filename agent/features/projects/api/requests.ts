@@ -60,11 +60,13 @@ export async function bodyOf<Schema extends TSchema>(
   // An agent that never gets such a request need not load it.
   const { Check, Errors } = await import('typebox/value')
   if (Check(schema, body)) return body
-  const errors = Errors(schema, body)
-  const { instancePath = '', message = 'is wrong', keyword } = errors[0] ?? {}
-  // A misspelt dryRun must not deploy. An unknown field shows as one whose schema is `false`.
+  const { instancePath = '', schemaPath = '', message = 'is wrong', keyword } = Errors(schema, body)[0] ?? {}
+  // Each form of a union complains about the fields of the others, so the union is named as a whole.
+  const union = /^#(.*?)\/anyOf\//.exec(schemaPath)?.[1]?.replaceAll('/properties', '')
+  const field = JSON.stringify(shorten((union ?? instancePath).slice(1), 100) || 'body')
+  // An unknown field shows as one whose schema is `false`.
   const problem = keyword === 'boolean' ? 'is no field of this request' : message
   throw badRequest(
-    `${JSON.stringify(shorten(instancePath.slice(1), 100) || 'body')} ${problem}; see /openapi.json`,
+    `${field} ${union === undefined ? problem : 'has none of the allowed forms'}; see /openapi.json`,
   )
 }

@@ -45,14 +45,17 @@ export function projectsOver(client: ConsensusClient) {
       const { view } = await client.read('stale')
       values.clear()
       for (const { key, value } of view.kvList(SEALED_PREFIX))
-        values.set(key.slice(SEALED_PREFIX.length), JSON.parse(Buffer.from(value).toString()))
+        values.set(key.slice(SEALED_PREFIX.length), {
+          label: '',
+          text: Buffer.from(value).toString('latin1'),
+        })
     },
-    storing(name: string, secret: object) {
+    storing(name: string, { text }: { readonly text: string }) {
       if (!world.hasKey) throw new Error('this node has no cluster key')
       return {
         verb: 'set',
         key: SEALED_PREFIX + name,
-        value: Buffer.from(JSON.stringify(secret)),
+        value: Buffer.from(text),
         flags: 0n,
       } as const
     },

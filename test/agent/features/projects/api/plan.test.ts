@@ -1,0 +1,291 @@
+import { randomBytes } from 'node:crypto'
+import t from 'tap'
+import type { Plan } from '../../../../../agent/features/projects/api/answers.ts'
+import { safety } from '../../../../safety.ts'
+import { host } from './fixtures.ts'
+import { projectServer, requestOf, WEB, WITH_DB, WITH_SECRET } from './server.ts'
+
+const TWO = { copies: { min: 2, max: 2 } }
+const DB = { 'volume:db': { volume: 'shop_db' } }
+const on = (...nodes: string[]) => ({ placement: { on: { kind: 'nodes', nodes } as const } })
+const actions = ({ services }: Plan) => services.map(({ name, action }) => `${name} ${action}`).join(', ')
+const refused = ({ refusals }: Plan) =>
+  refusals.map(({ where, message, remedy }) => `${where}: ${message}; ${remedy}`)
+
+t.test('a dry run tells what would happen, and changes nothing', async (t) => {
+  const { plan, consensus } = await projectServer(t)
+  const before = (await consensus.read('stale')).view.appliedIndex
+  t.match(await plan(WITH_DB), {
+    ...{
+      project: 'shop',
+      from: null,
+      version: 1,
+      changesNothing: false,
+      hosts: ['n1'],
+      adopts: [],
+      refusals: [],
+    },
+    services: [
+      { name: 'web', action: 'start' },
+      { name: 'db', action: 'start' },
+    ],
+    images: [{ name: 'nginx', text: 'from its registry' }, { name: 'postgres' }],
+    data: [{ key: 'volume:db', text: 'begins empty on n1; the project stays with that host' }],
+  })
+  t.match((await plan(WITH_DB, on('n2', 'n3'))).data, [
+    { text: /on n2, begins empty on n3; each copy has its own/ },
+  ])
+  t.match((await plan(WEB, { placement: { copies: { min: 5, max: 5 } } })).notes, [
+    { message: /only 3 of 5 copies/ },
+  ])
+  t.equal((await consensus.read('stale')).view.appliedIndex, before)
+})
+
+t.test('all refusals come together, with their lines', async (t) => {
+  const { put, world, context } = await projectServer(t)
+  Object.assign(world, { hasTunnels: false, hasKey: false, older: ['n9'], tags: { gone: null } })
+  const compose = `services:
+  web:
+    image: gone
+    labels: [traefik.enable=true]
+    secrets: [password]
+  app:
+    build: .
+secrets: { password: { external: true } }
+`
+  const answer = await put(requestOf(compose))
+  t.equal(answer.statusCode, 422)
+  t.match(refused(answer.json().plan), [
+    /^compose.yaml:7: "app" is built/,
+    /^compose.yaml:[23]: no Traefik could reach "web".*ports: \["80"\].*providers.reach.tunnels true/,
+    /^compose.yaml:[23]: the secret "password" is not set; run `constellation secrets set password`/,
+    /^compose.yaml:[23]: "gone" does not exist/,
+    /sealed with the cluster key.*keygen/,
+    /nodes of 0.1.0 .*: n9; upgrade/,
+  ])
+  t.match(answer.json().error.message, /is built.*and 5 more/)
+  t.equal(context.store.projects.values.size, 0)
+})
+
+t.test('what the cluster cannot do is refused', async (t) => {
+  const { plan, run, world } = await projectServer(t)
+  t.match(refused(await plan(WITH_DB, { placement: TWO })), [/each of several copies would have its own/])
+  t.match(refused(await plan(WEB, on('n7'))), [/there is no node "n7"/])
+  world.hasTunnels = false
+  t.same(refused(await plan(`${WEB}    ports: ["80"]\n`)), [])
+  t.same(refused(await plan(WEB.replace('true]', 'true, constellation.tunnel=true]'))), [])
+  world.hasTunnels = true
+  t.match(refused(await plan(WEB.replace('true]', 'true, constellation.tunnel=false]'))), [
+    /no Traefik could reach/,
+  ])
+  await run(requestOf(WEB))
+  t.match(
+    refused(await plan(`${WEB}    ports: ["8080:80"]\n`, { strategy: { kind: 'canary', percent: 10 } })),
+    [/--canary .* cannot run twice/],
+  )
+  world.nodes = [host('n1', { status: 'lost', platform: null })]
+  t.match(refused(await plan(WEB)), [/no host runs projects; run `sudo constellation setup --projects`/])
+})
+
+t.test('an update names the services that it touches, and how', async (t) => {
+  const { plan, run, report, world } = await projectServer(t)
+  const compose = WITH_DB.replace('true]\n', 'true]\n    volumes: [./site:/site:ro]\n').replace(
+    'db:/data]\n',
+    'db:/data]\n    environment: { A: $A }\n',
+  )
+  const files = { 'site/index.html': 'one', '.env': 'A=1' }
+  await run(requestOf(compose, {}, files), { homes: [{ node: 'n1', places: DB }] })
+  await report('n1', { downMs: 3200 })
+  t.match(await plan(compose, {}, files), {
+    changesNothing: true,
+    version: 1,
+    data: [{ text: /^stays on n1 \("shop_db"\)/ }],
+  })
+  t.equal(
+    actions(await plan(`# a comment\n${compose}`, {}, { ...files, '.env': 'A=1\nB=2' })),
+    'web unchanged, db unchanged',
+  )
+  t.equal(
+    actions(await plan(compose, {}, { ...files, 'site/index.html': 'two' })),
+    'web side-by-side, db unchanged',
+  )
+  t.match((await plan(compose, {}, { ...files, '.env': 'A=2' })).services, [
+    { action: 'unchanged' },
+    {
+      action: 'stop-first',
+      text: /settings or files have changed; it stops first, since it keeps data/,
+      downMs: 3200,
+    },
+  ])
+  world.tags.nginx = 'newer'
+  t.match((await plan(compose, {}, files)).services, [
+    { text: /^its image has changed/ },
+    { action: 'unchanged' },
+  ])
+  t.match((await plan(compose, { placement: { isOnce: true } }, files)).services, [
+    { action: 'stop-first', text: /only once/ },
+    Object,
+  ])
+  t.equal(actions(await plan(WEB)), 'web side-by-side, db remove')
+  t.match(
+    refused(
+      await plan(compose.replace('db:/data', 'other:/data').replace('{ db: }', '{ other: }'), {}, files),
+    ),
+    [/would take the place of/],
+  )
+})
+
+t.test('services follow their secrets, env files and the services that they are tied to', async (t) => {
+  const { plan, run, root } = await projectServer(t)
+  const compose = WITH_SECRET.replace(
+    'secrets: {',
+    `  worker:
+    image: worker
+    env_file: [worker.env]
+    depends_on: { web: { condition: service_started, restart: true } }
+  other: { image: other }
+secrets: {`,
+  )
+  await root('PUT /api/v1/secrets/password', 'one')
+  await run(requestOf(compose, {}, { 'worker.env': 'A=1' }))
+  t.equal(
+    actions(await plan(compose, {}, { 'worker.env': 'A=2' })),
+    'web unchanged, worker side-by-side, other unchanged',
+  )
+  await root('PUT /api/v1/secrets/password', 'two')
+  t.match((await plan(compose, {}, { 'worker.env': 'A=1' })).services, [
+    { text: /secret "password" has changed/ },
+    { text: /tied to "web"/ },
+    { action: 'unchanged' },
+  ])
+})
+
+t.test('a project goes where its data or its plain containers are', async (t) => {
+  const { plan, put, world, record } = await projectServer(t)
+  const plain = [{ node: 'n3', containers: 2, running: 2 }]
+  world.survey = { plain }
+  t.match(await plan(WEB), {
+    hosts: ['n3'],
+    adopts: ['n3'],
+    services: [{ text: /^plain Compose runs it now/ }],
+  })
+  t.match((await plan(WEB, on('n1'))).notes, [{ message: /on n3, which gets no copy/ }])
+  t.match(
+    refused(await plan(WEB, { placement: { ...on('n1').placement, isOnce: true } })),
+    [/would run twice/],
+    safety('a single project runs twice'),
+  )
+  world.survey = { lacking: [{ node: 'n1', keys: ['path:/srv'] }] }
+  t.same((await plan(WEB)).hosts, ['n2'])
+  t.match(refused(await plan(WEB, on('n1'))), [/n1 lacks "path:\/srv"/])
+  world.survey = { homes: ['n2', 'n3'].map((node) => ({ node, places: DB })) }
+  t.match(refused(await plan(WITH_DB)), [/are on n2, n3.*--on/])
+  world.survey = { plain, homes: [{ node: 'n3', places: DB }] }
+  t.match(refused(await plan(WITH_DB, on('n1'))), [/are on n3, which --on leaves out/])
+  t.match((await put(requestOf(WITH_DB))).json().plan, {
+    hosts: ['n3'],
+    data: [{ text: /is taken over as it is on n3/ }],
+  })
+  t.same(record().homes, [{ node: 'n3', places: DB }], safety('adopted data are in the record'))
+})
+
+t.test('a project with data does not begin empty while they may be elsewhere', async (t) => {
+  const { plan, world, access } = await projectServer(t)
+  world.survey = { silent: ['n2'] }
+  t.match(
+    refused(await plan(WITH_DB)),
+    [/n2 did not say whether data/],
+    safety('a silent host may have the data'),
+  )
+  t.match(await plan(WITH_DB, on('n1')), { refusals: [], notes: [{ message: /n2 did not answer/ }] })
+  t.same(refused(await plan(WEB)), [])
+  world.survey = { outdated: [{ node: 'n1', places: DB }] }
+  t.match(refused(await plan(WITH_DB)), [/left behind by a move/])
+  world.survey = {}
+  access.runsProjects = true
+  world.nodes[0] = host('n1', { status: 'away', platform: null })
+  t.match(refused(await plan(WITH_DB)), [/n1 did not say/], safety('so may one whose engine is down'))
+})
+
+t.test('a writable folder with files is refused unless the host has it', async (t) => {
+  const { plan, world } = await projectServer(t)
+  const compose = `${WEB}    volumes: [./data:/data]\n`
+  const filledFolders = [
+    { key: 'folder:data', where: 'compose.yaml:5', message: 'it has files', remedy: 'copy them' },
+  ]
+  t.same(refused(await plan(compose, { filledFolders })), ['compose.yaml:5: it has files; copy them'])
+  world.survey = { homes: [{ node: 'n2', places: { 'folder:data': { path: '/home/a/shop/data' } } }] }
+  t.match(await plan(compose, { filledFolders }), { refusals: [], hosts: ['n2'] })
+})
+
+t.test('a confirmed deploy is the plan that was shown, or nothing', async (t) => {
+  const { plan, put, run, world, record } = await projectServer(t)
+  const { confirmation } = await plan(WEB)
+  if (confirmation === null) throw new Error('the plan is refused')
+  world.tags.nginx = 'moved'
+  for (const other of [requestOf(`${WEB}    command: x\n`), requestOf(WEB, { placement: TWO })])
+    t.match((await put({ ...other, confirmation })).json(), { error: { code: 'PRJ_PLAN_CHANGED' } })
+  t.equal((await put(requestOf(WITH_DB, { confirmation }))).statusCode, 400)
+  world.survey = { homes: [{ node: 'n1', places: DB }] }
+  t.equal((await put(requestOf(WEB, { confirmation }))).statusCode, 409, 'data have turned up')
+  world.survey = {}
+  t.match((await put(requestOf(WEB, { confirmation }))).json().project, {
+    rollout: { to: 1 },
+    history: [{ by: 'root on n1' }],
+  })
+  t.same([world.pins, record().versions[0]?.images.nginx?.reference], [1, 'constellation.invalid/nginx'])
+
+  await run(requestOf(WEB))
+  const update = requestOf(`${WEB}    command: mine\n`)
+  const shown = (await put({ ...update, dryRun: true })).json().plan
+  await run(requestOf(`${WEB}    command: theirs\n`))
+  t.equal(
+    (await put({ ...update, confirmation: shown.confirmation })).statusCode,
+    409,
+    'somebody else has deployed',
+  )
+})
+
+t.test('the same files are stored once, and all together are bounded', async (t) => {
+  const { put, run, root, record, world, context } = await projectServer(t)
+  await run(requestOf(WEB))
+  world.tags.nginx = 'newer'
+  await run(requestOf(WEB))
+  t.same([record().versions.length, context.secrets.values.size], [2, 1])
+  await root('PUT /api/v1/secrets/large', 'x')
+  const { store } = context
+  const grown = store.storingSecret(
+    store.secrets.values.get('large')?.revision ?? '',
+    Buffer.alloc(15.75 * 2 ** 20),
+  )
+  await context.client.propose({ type: 'kv.txn', operations: [grown] })
+  const large = () =>
+    requestOf(`${WEB}    volumes: [./a:/a:ro]\n`, {}, { a: randomBytes(140_000).toString('base64') })
+  t.equal((await put(large(), 'a')).statusCode, 200)
+  t.match((await put(large(), 'b')).json().error.message, /would take 16.1 MiB, and the cluster holds 16 MiB/)
+  t.equal((await root('PUT /api/v1/secrets/more', Buffer.alloc(200_000))).statusCode, 422)
+})
+
+t.test('a wrong request is told where, without its values', async (t) => {
+  const { root, context } = await projectServer(t)
+  const good = requestOf(WEB)
+  const bad = {
+    '"dryrun" is no field': { ...good, dryrun: true },
+    '"dryRun" must be boolean': { ...good, dryRun: 'hunter2' },
+    '"bundle/variables/A" must be string': { bundle: { ...good.bundle, variables: { A: ['hunter2'] } } },
+    '"placement/copies/min" must be >= 1': { ...good, placement: { copies: { min: 0, max: 1 } } },
+    '"placement/on" ': { ...good, placement: { on: { kind: 'nodes', nodes: [] } } },
+    '"strategy" ': { ...good, strategy: { kind: 'canary', percent: 100 } },
+    'must have required properties bundle': {},
+    'not valid JSON': '{"hunter2',
+  }
+  for (const [text, body] of Object.entries(bad)) {
+    const answer = await root('PUT /api/v1/projects/shop', body)
+    t.ok(answer.statusCode === 400 && answer.json().error.message.includes(text), answer.body)
+    t.notMatch(answer.body, /hunter2/)
+  }
+  for (const name of ['Shop', '-a', 'a%2Fb', 'a'.repeat(64)])
+    t.equal((await root(`PUT /api/v1/projects/${name}`, good)).statusCode, 400, name)
+  t.equal((await root('PUT /api/v1/projects/shop', requestOf(WEB, {}, { '../a': '' }))).statusCode, 422)
+  t.equal(context.store.projects.values.size, 0)
+})

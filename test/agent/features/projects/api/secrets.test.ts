@@ -1,0 +1,109 @@
+import t from 'tap'
+import { sweepLoop } from '../../../../../agent/features/projects/api/sealed.ts'
+import { secretChanged } from '../../../../../providers/projects/schedule/versions.ts'
+import { systemClock } from '../../../../../runtime/clock.ts'
+import { silent } from '../../../../consensus/cluster.ts'
+import { safety } from '../../../../safety.ts'
+import { until } from '../../../../until.ts'
+import { projectServer, requestOf, WEB, WITH_SECRET } from './server.ts'
+
+const PASSWORD = '/api/v1/secrets/password'
+
+t.test('a secret holds any bytes, and nothing answers them', async (t) => {
+  const { root, context, world } = await projectServer(t)
+  const { store } = context
+  const value = Buffer.from(Array.from({ length: 256 }, (_, byte) => byte))
+  t.same((await root(`PUT ${PASSWORD}`, value)).json(), { name: 'password', isChanged: true, rolls: [] })
+  t.same(store.secretValue(store.secrets.values.get('password')?.revision ?? ''), value)
+  const [listed] = (await root('GET /api/v1/secrets')).json().secrets
+  t.same(
+    { ...listed, at: typeof listed.at },
+    { name: 'password', at: 'string', by: 'root on n1', usedBy: [] },
+  )
+  t.equal((await root(`GET ${PASSWORD}`)).statusCode, 405)
+  t.equal((await root(`PUT ${PASSWORD}`, '')).statusCode, 400)
+  t.equal((await root(`PUT ${PASSWORD}`, Buffer.alloc(256 * 1024 + 1))).statusCode, 413)
+  for (const name of ['.a', 'a%2Fb', 'a%20b', '%C3%A4', 'a'.repeat(129)])
+    t.equal((await root(`PUT /api/v1/secrets/${name}`, 'x')).statusCode, 400, name)
+  world.hasKey = false
+  t.match((await root(`PUT ${PASSWORD}`, 'x')).json().error.message, /this node has none; make one/)
+  t.same([...store.secrets.values.keys()], ['password'])
+})
+
+t.test('only another value rolls the projects that use it', async (t) => {
+  const { root, run, record, context } = await projectServer(t)
+  await root(`PUT ${PASSWORD}`, 'one')
+  await run(requestOf(WITH_SECRET))
+  await run(requestOf(WEB), {}, 'other')
+  t.same((await root(`PUT ${PASSWORD}`, 'one')).json(), { name: 'password', isChanged: false, rolls: [] })
+  t.equal(secretChanged(record(), context.clusterOf()).rollout, null)
+  t.same((await root(`PUT ${PASSWORD}`, 'two')).json().rolls, ['shop'])
+  t.match(secretChanged(record(), context.clusterOf()).rollout, { to: 2 })
+})
+
+t.test('a secret in use cannot be removed', async (t) => {
+  const { root, run } = await projectServer(t)
+  await root(`PUT ${PASSWORD}`, 'one')
+  await run(requestOf(WITH_SECRET))
+  t.match((await root(`DELETE ${PASSWORD}`)).json().error.message, /is used by "shop"/)
+  await run(requestOf(WEB))
+  t.equal((await root(`DELETE ${PASSWORD}`)).statusCode, 200)
+  t.equal((await root(`DELETE ${PASSWORD}`)).statusCode, 404)
+  t.match(
+    (await root('POST /api/v1/projects/shop/rollback')).json().error.message,
+    /needs a secret that is gone/,
+  )
+})
+
+t.test('a deploy and a change of its secret may race', async (t) => {
+  const { root, put, record, context, beforeNextWrite } = await projectServer(t)
+  await root(`PUT ${PASSWORD}`, 'one')
+  beforeNextWrite(() => root(`DELETE ${PASSWORD}`))
+  t.equal((await put(requestOf(WITH_SECRET))).statusCode, 422, safety('no version names a removed secret'))
+  await root(`PUT ${PASSWORD}`, 'one')
+  beforeNextWrite(() => root(`PUT ${PASSWORD}`, 'two'))
+  await put(requestOf(WITH_SECRET))
+  t.equal(String(context.store.secretValue(record().versions[0]?.secrets.password ?? '')), 'two')
+  await root('DELETE /api/v1/projects/shop')
+  beforeNextWrite(() => put(requestOf(WITH_SECRET), 'other'))
+  t.equal(
+    (await root(`DELETE ${PASSWORD}`)).statusCode,
+    422,
+    safety('a secret is not removed under a deploy'),
+  )
+})
+
+t.test('sealed values go once no record names them, and only then', async (t) => {
+  const { root, run, put, consensus, context, beforeNextWrite } = await projectServer(t)
+  const { store, secrets } = context
+  const kinds = () =>
+    [...secrets.values.keys()]
+      .map((name) => name.split('/')[0])
+      .sort()
+      .join()
+  await consensus.propose({
+    type: 'kv.txn',
+    operations: [secrets.storing('certificate/a', { label: '', text: '' })],
+  })
+  await root(`PUT ${PASSWORD}`, 'in the history')
+  await run(requestOf(WITH_SECRET))
+  await root(`PUT ${PASSWORD}`, 'never used')
+  await root(`PUT ${PASSWORD}`, 'present')
+  const loop = sweepLoop(context, { log: silent, clock: systemClock, graceMs: 20 })
+  t.teardown(() => loop.stop())
+  beforeNextWrite(() => put(requestOf(WEB), 'other'))
+  loop.start()
+  await until(() => kinds() === 'certificate,project-bundle,project-bundle,project-secret,project-secret', {
+    why: kinds,
+  })
+  const texts = [...secrets.values]
+    .filter(([name]) => name.includes('secret/'))
+    .map(([, { text }]) => atob(text))
+  t.same(texts.sort(), ['in the history', 'present'], safety('what a rollback needs is kept'))
+  await consensus.propose({
+    type: 'kv.txn',
+    operations: [{ verb: 'delete', key: `${store.prefixes.projects}shop` }],
+  })
+  await store.refresh({})
+  await t.resolves(until(() => kinds() === 'certificate,project-bundle,project-secret', { why: kinds }))
+})
