@@ -9,7 +9,8 @@ export interface CliProcess {
   readonly stdin: Readable
   readonly stdout: {
     write(chunk: string | Uint8Array): unknown
-    once?(event: 'error', listener: () => void): unknown
+    once?(event: 'error' | 'drain', listener: () => void): unknown
+    readonly writableNeedDrain?: boolean
     readonly isTTY?: boolean | undefined
   }
   readonly stderr: { write(chunk: string): unknown; readonly isTTY?: boolean | undefined }
@@ -53,6 +54,14 @@ export class CliIo {
   /** Calls `listener` when the reader of standard output turns out to have left, as `head` does. */
   onUnread(listener: () => void): void {
     this.#process.stdout.once?.('error', listener)
+  }
+
+  /** Null unless the reader of standard output lags behind; then it resolves when that has caught up. Until then output piles up in memory. */
+  lagging(): Promise<void> | null {
+    const { stdout } = this.#process
+    return stdout.writableNeedDrain === true
+      ? new Promise((resolve) => stdout.once?.('drain', resolve))
+      : null
   }
 
   /** Prints lines on standard output. Whatever text is in them, each stays one line and gives no orders to a terminal. */

@@ -1,5 +1,6 @@
 import { LineSplitter } from '../../../../providers/docker/events.ts'
 import { parseJson } from '../../../../runtime/json.ts'
+import { abortable } from '../../../../runtime/wait.ts'
 import { type ApiClient, type ApiRequest, readAll } from '../../../cli/api-client.ts'
 import { type ClientOptions, connect } from '../../../cli/client-command.ts'
 import { CliError, NotAnAgentError } from '../../../cli/errors.ts'
@@ -43,6 +44,8 @@ export async function runLogs(
         else if ('text' in item) io.print(`${localTime(item.time)}  ${render(item)}`)
         else io.note(`warning: ${item.node}: ${item.problem}`)
         if ('problem' in item && !follow) io.exitCode = 1
+        const lagging = io.lagging()
+        if (lagging !== null) await abortable(lagging, signal)
       }
     } catch (error) {
       if (!signal.aborted) throw error

@@ -5,6 +5,7 @@ import { PassThrough } from 'node:stream'
 import t from 'tap'
 import { runCli } from '../../../../../agent/cli/run-cli.ts'
 import { safety } from '../../../../safety.ts'
+import { until } from '../../../../until.ts'
 import { runInProcess } from '../../../cli/run.ts'
 import { copy, ended, PLAN, Reply, refusal, rolling, scriptedAgent, shop, version } from './scripted.ts'
 
@@ -263,6 +264,38 @@ t.test('logs are aligned, and missing lines or a stream that ends fail the comma
     code: 1,
     err: /broke off/,
   })
+})
+
+t.test('logs wait for a slow reader, and end when it leaves', async (t) => {
+  const lines = Array.from({ length: 200 }, () => logLine('n1', 'x'.repeat(10_000)))
+  const { address } = await scriptedAgent(t, {
+    'GET projects/shop': [shop()],
+    'GET projects/shop/logs': logOf(...lines),
+  })
+  const stdout = new PassThrough()
+  const process = {
+    env: { CONSTELLATION_HTTP_ADDR: address },
+    stdin: new PassThrough(),
+    stdout,
+    stderr: { write: () => {} },
+  }
+  const running = runCli(['projects', 'logs', 'shop', '--follow'], process)
+  await until(() => stdout.listenerCount('drain') > 0)
+  t.ok(stdout.writableLength < 200_000, `${stdout.writableLength} bytes wait`)
+  stdout.destroy(new Error('EPIPE'))
+  t.equal(await running, 0)
+})
+
+t.test('Tab offers the names of projects and secrets', async (t) => {
+  const script = {
+    'GET projects': [{ projects: [{ name: 'shop' }] }],
+    'GET secrets': [{ secrets: [{ name: 'pw' }] }],
+  }
+  const offered = async (typed: string) =>
+    (await run('__complete', script, `constellation ${typed}`)).out.match(/^\w+(?=\t)/gm)
+  t.same(await offered('projects s'), ['scale', 'stop', 'start', 'shop'])
+  t.same(await offered('projects logs '), ['shop'])
+  t.same(await offered('secrets remove '), ['pw'])
 })
 
 const SECRETS: Script = {
