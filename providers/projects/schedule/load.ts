@@ -30,11 +30,17 @@ export async function measureCpu(
   return { containers: (await Promise.all(measured)).flat(), atMs: now() }
 }
 
+/** An engine without the control group for processor time says 0 for every container. */
+export function isUncounted({ containers }: CpuReport): boolean {
+  return containers.length > 0 && containers.every(({ usedMs }) => usedMs === 0)
+}
+
 /**
  * The load of a project between two reports of one host, in percent of one core. Null if they do not tell, as when a container has
  * come, gone or restarted between them.
  */
 export function loadBetween(project: string, before: CpuReport, after: CpuReport): number | null {
+  if (isUncounted(after)) return null
   const of = ({ containers }: CpuReport) => containers.filter((container) => container.project === project)
   const earlier = new Map(of(before).map(({ id, usedMs }) => [id, usedMs]))
   const used = of(after).map(({ id, usedMs }) => usedMs - (earlier.get(id) ?? Number.NaN))

@@ -1,5 +1,5 @@
 import type { Assignment, Project } from '../project.ts'
-import { type Cluster, hasDone, isLost, nodeOf, serves, statusOf } from './cluster.ts'
+import { answerTo, type Cluster, hasDone, isLost, nodeOf, serves, statusOf } from './cluster.ts'
 import { candidates, isAmong, ranked, whyNot } from './eligibility.ts'
 import {
   copiesOf,
@@ -96,18 +96,20 @@ function bestFirst(project: Project, some: readonly Assignment[], cluster: Clust
   return some.toSorted((a, b) => flaw(a) - flaw(b) || order.indexOf(a.node) - order.indexOf(b.node))
 }
 
+/** Ends the leaving copies that others have replaced. Their assignments stay while their hosts drain and stop them. */
 function dismissLeaving(project: Project, cluster: Cluster): Project {
-  const leaving = project.assignments.filter(({ role }) => role === 'leaving')
-  if (leaving.length === 0) return project
+  const running = project.assignments.filter(({ role, version }) => role === 'leaving' && version !== null)
   const lacking = copiesOf(project).filter((copy) => !serves(project, copy, cluster)).length
-  const running = leaving.filter(({ version }) => version !== null)
-  const kept = isSingle(project)
-    ? leaving.filter((each) => !hasStopped(project, each, cluster))
-    : bestFirst(project, running, cluster).slice(0, lacking)
-  return {
-    ...project,
-    assignments: project.assignments.filter((each) => each.role !== 'leaving' || kept.includes(each)),
-  }
+  const needed = bestFirst(project, running, cluster).slice(0, lacking)
+  const assignments = project.assignments.flatMap((each): readonly Assignment[] => {
+    if (each.role !== 'leaving') return [each]
+    if (isSingle(project)) return hasStopped(project, each, cluster) ? [] : [each]
+    if (needed.includes(each)) return [each]
+    if (statusOf(cluster, each.node) !== 'up') return []
+    if (each.version !== null) return [{ ...each, version: null, generation: 0 }]
+    return (answerTo(project, each, cluster)?.state ?? 'working') === 'working' ? [each] : []
+  })
+  return { ...project, assignments }
 }
 
 /** Whether the leaving copy of a single project can no longer run beside its successor. */

@@ -1,5 +1,10 @@
 import { isLike } from '../../../../consensus/records/json.ts'
-import { type CpuReport, loadBetween, measureCpu } from '../../../../providers/projects/schedule/load.ts'
+import {
+  type CpuReport,
+  isUncounted,
+  loadBetween,
+  measureCpu,
+} from '../../../../providers/projects/schedule/load.ts'
 import { copiesOf } from '../../../../providers/projects/schedule/record.ts'
 import { scalesByLoad } from '../../../../providers/projects/schedule/scaling.ts'
 import type { ProjectStore } from '../../../../providers/projects/store.ts'
@@ -27,12 +32,12 @@ export function offerCpu(host: Host, store: ProjectStore): void {
 
 /** The load of copies, from the last two reports of their hosts. */
 export class CpuLoad {
-  readonly #host: Pick<Host, 'reports' | 'membership'>
+  readonly #host: Pick<Host, 'reports' | 'membership' | 'log'>
   readonly #store: ProjectStore
   #before: ReadonlyMap<string, CpuReport> = new Map()
   #latest: ReadonlyMap<string, CpuReport> = new Map()
 
-  constructor(host: Pick<Host, 'reports' | 'membership'>, store: ProjectStore) {
+  constructor(host: Pick<Host, 'reports' | 'membership' | 'log'>, store: ProjectStore) {
     this.#host = host
     this.#store = store
   }
@@ -56,6 +61,12 @@ export class CpuLoad {
     })
     this.#before = this.#latest
     this.#latest = new Map(answers.entries().map(([{ name }, report]) => [name, report]))
+    for (const [node, report] of this.#latest)
+      if (isUncounted(report) && !this.#before.has(node))
+        this.#host.log.warn(
+          { peer: node },
+          'the engine of a host counts no processor time, so its projects cannot scale by load',
+        )
     return projects.length > 0
   }
 

@@ -17,4 +17,5 @@ t.test('the load of a copy is that of all its containers, if they ran all the ti
   t.equal(loadBetween('shop', before, report(11_000, { a: 600, c: 2100 })), null, 'one was replaced')
   t.equal(loadBetween('shop', before, report(11_000, { a: 600 })), null, 'one has ended')
   t.equal(loadBetween('shop', before, report(5, { a: 600, b: 200 })), null, 'the agent has restarted')
+  t.equal(loadBetween('shop', report(0, { a: 0 }), report(5000, { a: 0 })), null, 'the engine does not count')
 })

@@ -101,6 +101,20 @@ t.test('a drain waits for a copy that can move, and its successor serves first',
   t.equal(everywhere.running.length, 3)
 })
 
+t.test('a surplus copy is listed until its host has stopped it', async (t) => {
+  const model = running(copies(2)).command((project, cluster) => scaled(project, copies(1), cluster))
+  model.host('n2').fault = 'hangs'
+  t.match(
+    model.pass(10).summary.copies.find(({ node }) => node === 'n2'),
+    { role: 'leaving', state: 'working' },
+  )
+  model.host('n2').fault = null
+  t.match(
+    model.pass(10).summary.copies.find(({ node }) => node === 'n2'),
+    { role: 'spare', state: 'ready' },
+  )
+})
+
 t.test('a copy that stays sick is tried elsewhere, less and less often', async (t) => {
   const model = running({})
   model.host('n1').fault = 'sick'
