@@ -44,15 +44,15 @@ async function runs({ lab }: ProjectSite, file = 'single'): Promise<Run[]> {
   )
 }
 
-/** Waits for a run that goes on after this call, on another host than `not`. */
-function current(site: ProjectSite, file = 'single', not?: Host): Promise<Run> {
+/** Waits for a run that goes on after this call, and is a later one than `after`. */
+function current(site: ProjectSite, file = 'single', after?: Run): Promise<Run> {
   const since = uptime()
   const find = async () => {
-    const run = (await runs(site, file)).findLast(({ host, to }) => to > since && host !== not?.name)
+    const run = (await runs(site, file)).findLast(({ from, to }) => to > since && from > (after?.from ?? 0))
     if (run === undefined) throw new Error('it writes nothing')
     return run
   }
-  return eventually(`a copy of ${file} runs${not ? ` elsewhere than on ${not.name}` : ''}`, find, MOVE_MS)
+  return eventually(`${after ? 'another' : 'a'} copy of ${file} runs`, find, MOVE_MS)
 }
 
 /** The gaps between all runs, in seconds. All hosts must have power. @throws Error if two ran at once */
@@ -74,17 +74,18 @@ async function crown(site: ProjectSite, host: Host): Promise<void> {
   await host.run(`constellation leases move projects ${host.name}`)
 }
 
-/** Inflicts a fault on the host of the copy, and mends it when another copy runs. */
+/** Inflicts a fault on the host of the copy, and mends it when another copy runs. That may be there too: systemd replaces a frozen agent. */
 async function move(
   site: ProjectSite,
   [what, inflict]: Fault,
   leads: boolean,
   file = 'single',
 ): Promise<void> {
-  const host = site.lab.host((await current(site, file)).host)
+  const before = await current(site, file)
+  const host = site.lab.host(before.host)
   if (leads) await crown(site, host)
   await inflict(host)
-  const next = await current(site, file, host)
+  const next = await current(site, file, before)
   await site.mend()
   const gap = (await judge(site, file)).at(-1)?.toFixed(1)
   const load = loadavg()[0]?.toFixed(1)
@@ -113,7 +114,8 @@ export const ONCE: readonly Scene<ProjectSite>[] = [
     what: 'a restart of its agent stops no project that runs once, and a frozen agent means no second copy',
     isShort: true,
     async play(site) {
-      await site.lab.onAll(`mkdir -p ${LOGS}`)
+      // No host starts a project on shared data that it finds empty.
+      await site.lab.onAll(`mkdir -p ${LOGS}; : >${LOGS}/single`)
       await site.write('single', { 'compose.yaml': COMPOSE })
       await site.command('deploy single --once')
       await spare(site, 'a restart', (host) => host.must('systemctl restart constellation'))
