@@ -22,7 +22,7 @@ export const TOP = 'data'
 
 const IMAGE = { repo: 'localhost/constellation-empty', tag: '1' }
 /** Its value is the name of the node. */
-const LABEL = 'constellation.data-access'
+const LABEL = 'io.constellation.data-access'
 const CALL_MS = 60_000
 const DELETE_MS = 30 * 60_000
 
