@@ -4,6 +4,7 @@ import { delimiter, isAbsolute, join } from 'node:path'
 import { readUpTo } from '../../../runtime/read.ts'
 import type { EngineAddress } from '../../docker/types.ts'
 import { ProjectError } from '../errors.ts'
+import { NotYet } from './setbacks.ts'
 
 /** The Compose of this host. */
 export interface ComposeProgram {
@@ -31,11 +32,13 @@ export interface ComposeResult {
   readonly err: string
 }
 
-/** Runs Compose against the engine of this host. An abort ends it. @throws ProjectError if it does not end, or says too much */
+/** Runs Compose against the engine of this host. An abort ends it. @throws ProjectError if it does not end, or says too much; NotYet if a signal has ended it */
 export type Compose = (call: ComposeCall, signal: AbortSignal) => Promise<ComposeResult>
 
 const RUN_MS_MAX = 300_000
 const OUTPUT_BYTES_MAX = 16 * 1024 * 1024
+/** The exit codes that stand for SIGINT, SIGKILL and SIGTERM. */
+const SIGNALLED = [130, 137, 143]
 /** A folder that is empty everywhere, so that nobody's contexts, proxies or plugins apply. */
 const NO_CONFIG = '/nonexistent'
 const pathOfAgent = (): string => process.env.PATH ?? '/usr/local/bin:/usr/bin:/bin'
@@ -96,12 +99,15 @@ async function run(
   child.stdin.on('error', () => {}).end(input)
   try {
     const [code, out, err] = await Promise.all([
-      new Promise((resolve, reject) => child.once('close', resolve).once('error', reject)),
+      new Promise<number | null>((resolve, reject) => child.once('close', resolve).once('error', reject)),
       readUpTo(child.stdout, OUTPUT_BYTES_MAX, tooLarge),
       readUpTo(child.stderr, OUTPUT_BYTES_MAX, tooLarge),
     ])
     signal.throwIfAborted()
     if (timeout.aborted) throw new ProjectError('PRJ_FAILED', 'Compose has not ended within 5 minutes')
+    // When the agent is stopped or restarted, systemd signals all processes of the unit. That says nothing about the project.
+    if (code === null || SIGNALLED.includes(code) || (code !== 0 && err.includes('context canceled')))
+      throw new NotYet('Compose was interrupted')
     return { isOk: code === 0, out: out.toString(), err: err.toString() }
   } finally {
     ending.removeEventListener('abort', kill)

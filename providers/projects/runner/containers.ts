@@ -135,7 +135,7 @@ function read(inspection: Docker.ContainerInspectInfo): ProjectContainer {
     createdAt: Created,
     isUp: ['running', 'paused', 'restarting'].includes(container.state),
     isOutOfMemory: State.OOMKilled,
-    mounts: (Mounts ?? []).map(({ Source, RW }) => ({ source: Source, isWritable: RW })),
+    mounts: (Mounts ?? []).flatMap(({ Source, RW }) => (Source ? [{ source: Source, isWritable: RW }] : [])),
     joins: spaces.flatMap((mode) => /^container:(.+)/.exec(mode ?? '')?.[1] ?? []),
     policy: HostConfig.RestartPolicy ?? {},
   }
