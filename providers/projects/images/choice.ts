@@ -87,7 +87,7 @@ function withoutRegistry(evidence: Evidence, registry: Failure): Choice {
   const isKeptBetter =
     kept !== null && (best?.content === kept.content || (best?.createdMs ?? -1) < kept.createdMs)
   if (previous !== null && isKeptBetter)
-    return { image: previous, text: `as before, since ${said(evidence, registry)}` }
+    return { image: previous, text: `as before, since ${said(evidence, briefly(registry))}` }
   return best === null ? refusal(evidence, registry) : fromHost(evidence, best)
 }
 
@@ -100,7 +100,7 @@ function fromHost(evidence: Evidence, { node, content, platform, createdMs }: Ho
   let why = `${name.registry} did not answer at once, and a built image goes first`
   if (registry?.kind === 'found')
     why = `${name.registry} has one too: "docker pull" it on ${node} to use that`
-  else if (registry !== null) why = said(evidence, registry)
+  else if (registry !== null) why = said(evidence, briefly(registry))
   return {
     image: { reference, platforms: [platform], origin: node },
     text: [
@@ -118,6 +118,11 @@ function said({ name: { registry }, hasLogin }: Evidence, { kind, reason }: Fail
     'wrong-login': `${registry} refuses your login (${reason})`,
     unreachable: `${registry} cannot be reached (${reason})`,
   }[kind]
+}
+
+/** Where there is an image anyway, the innermost cause is enough, such as `connection refused`. */
+function briefly(failure: Failure): Failure {
+  return { ...failure, reason: failure.reason.split(': ').at(-1) ?? '' }
 }
 
 function refusal(evidence: Evidence, registry: Failure): Choice {

@@ -1,14 +1,18 @@
 /* What `status` says about projects: nothing while all goes well, and otherwise a remedy that works as it is printed. */
+import { execFileSync } from 'node:child_process'
+import { copyFileSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Finding } from '../../../agent/findings/finding.ts'
 import type { Host } from '../../real/hosts/hosts.ts'
 import { api } from '../contenders/constellation.ts'
 import { asAdmin } from '../lab.ts'
+import { onPath } from '../machines/docker-hosts.ts'
 import { eventually, type Scene } from '../scenes.ts'
 import type { ProjectSite } from './site.ts'
 import { ROUTE } from './visited.ts'
 
 const PLUGIN = '/usr/local/lib/docker/cli-plugins/docker-compose'
+const REGISTRY = '127.0.0.1:5000'
 const CONTAINER = '$(docker ps -q --filter label=constellation.project=db)'
 /** A container is critical for two seconds after its start, and as long as it has the file /tmp/sick. */
 const healthcheck = { test: 'test ! -e /tmp/sick', interval: '2s', retries: 1 }
@@ -26,7 +30,7 @@ export const FINDINGS: readonly Scene<ProjectSite>[] = [
       await deploy(site, 'shop', { image: 'own' })
       await build(2)
       await deploy(site, 'shop', { image: 'own' })
-      const { versions } = await api<{ versions: unknown[] }>(n1, 'projects/shop')
+      const { history: versions } = await api<{ history: unknown[] }>(n1, 'projects/shop')
       must(versions.length === 2, `there are ${versions.length} versions`)
       const tags = (host: Host) => host.must(`docker images -q 'constellation.invalid/own'`)
       await eventually('the spare has it too', async () => {
@@ -88,6 +92,13 @@ export const FINDINGS: readonly Scene<ProjectSite>[] = [
       await site.command('projects stop db')
       await n3.must('docker volume rm $(docker volume ls -q | grep db)')
       await site.command('projects start db --detach')
+      const [, volume] = /volume "(\w+)"/.exec((await told(site, 'project-no-data')).seen) ?? []
+      await site.command('projects stop db')
+      await n3.must(`docker volume create ${volume}`)
+      await site.command('projects start db')
+      await site.command('projects stop db')
+      await n3.must(`docker volume rm ${volume}`)
+      await site.command('projects start db --detach')
       await follow(site, await told(site, 'project-no-data'))
       await site.well()
       await n3.cutPower()
@@ -133,7 +144,77 @@ export const FINDINGS: readonly Scene<ProjectSite>[] = [
       await site.well()
     },
   },
+  {
+    what: 'the login of the user who calls sudo gets a private image, which stays when its tag moves',
+    async play(site) {
+      const [n1] = site.lab.hosts
+      const image = `${REGISTRY}/private`
+      const publish = (release: number) =>
+        asAdmin(
+          n1,
+          `printf 'FROM nginx\\nENV BUILD=${release}' | docker build -q -t ${image} -; docker push -q ${image}; docker rmi ${image}`,
+        )
+      const builds = async () => {
+        const each = `for id in $(docker ps -q --filter label=constellation.project=private); do docker exec $id sh -c 'echo $BUILD'; done`
+        return (await Promise.all(site.lab.hosts.map((host) => host.must(each)))).join('').replace(/\s/g, '')
+      }
+      await startRegistry(site)
+      try {
+        await eventually('the login works', () =>
+          asAdmin(n1, `echo sesame | docker login -u ada --password-stdin ${REGISTRY}`),
+        )
+        await publish(1)
+        await deploy(site, 'private', { image, labels: {} }, '--on n2')
+        await publish(2)
+        await site.command('projects move private n3 --yes')
+        must(/^1+$/.test(await builds()), 'the image has changed')
+        await asAdmin(n1, `docker logout ${REGISTRY}`)
+        const refusal = await deploy(site, 'private', { image, labels: {} }).catch(
+          (error: Error) => error.message,
+        )
+        must(/docker login/.test(refusal), refusal)
+      } finally {
+        await n1.must('systemctl stop registry')
+        for (const host of site.lab.others(n1)) await host.must('systemctl stop registry.socket')
+      }
+      await site.command('projects move private n1 --yes')
+      must(/^1+$/.test(await builds()), 'it does not run without the registry')
+      await site.command('projects remove private --yes')
+    },
+  },
+  {
+    what: '--projects alone is enough for a host without providers.docker, and is in the line for joining',
+    async play(site) {
+      const [, , n3] = site.lab.hosts
+      await n3.must(`sed -i '/^  docker:/d; /^    projects: true/d' /etc/constellation/constellation.yaml
+        gpasswd -d constellation docker; systemctl restart constellation`)
+      await site.voters()
+      const said = await site.command('setup --projects', n3)
+      must(/power of root.*Restarted/s.test(said), said)
+      const { err } = await n3.run('constellation invite')
+      must(/--projects/.test(err), err)
+      await eventually('the host takes a project', () => deploy(site, 'late', { labels: {} }, '--on n3'))
+    },
+  },
 ]
+
+/** Engines speak plain HTTP only to loopback, so the other hosts pass their port on to the first. */
+async function startRegistry({ lab }: ProjectSite): Promise<void> {
+  const [n1] = lab.hosts
+  const program = onPath('docker-registry')
+  if (program === undefined) throw new Error('this needs the program docker-registry')
+  copyFileSync(program, `/proc/${n1.pid}/root/usr/local/bin/docker-registry`)
+  const login = execFileSync('htpasswd', ['-Bin', 'ada'], { input: 'sesame' })
+  const config = {
+    ...{ version: '0.1', http: { addr: ':5000' }, storage: { inmemory: {} } },
+    auth: { htpasswd: { realm: 'lab', path: '/root/htpasswd' } },
+  }
+  await n1.must(`echo '${login}' >/root/htpasswd; echo '${JSON.stringify(config)}' >/root/registry.yml
+    systemd-run --collect -u registry docker-registry serve /root/registry.yml`)
+  for (const host of lab.others(n1))
+    await host.must(`systemd-run --collect -u registry --socket-property ListenStream=${REGISTRY} \\
+      /lib/systemd/systemd-socket-proxyd ${n1.address}:5000`)
+}
 
 const DATABASE = { volumes: ['data:/data'], ports: ['8080:80'] }
 

@@ -67,7 +67,7 @@ export function missingCopies({ project, summary, cluster }: Facts): readonly Fi
   const seen = `${howItIs(name, summary)}, and no host can take ${summary.ready === 0 ? 'it' : 'another'}${why.length > 0 ? ` (${listed(why)})` : ''}`
   // Other reasons name images, and the ports of other projects.
   const detail = whyNoHost(project, cluster)
-  const isSaid = detail === why.join(', ')
+  const isSaid = why.length > 0 && (detail === why.join(', ') || detail.startsWith('each of its hosts'))
   return [finding('project-copies-missing', { ...about, ...(isSaid ? { seen } : explained(seen, detail)) })]
 }
 
