@@ -112,6 +112,8 @@ export const FINDINGS: readonly Scene<ProjectSite>[] = [
       await site.mend()
       await site.well()
       await site.command('projects remove db --volumes --yes')
+      // What moves have left behind would keep a later project of that name from starting.
+      await site.lab.onAll('docker volume ls -q | grep ^db_ | xargs -r docker volume rm')
     },
   },
   {
@@ -141,6 +143,9 @@ export const FINDINGS: readonly Scene<ProjectSite>[] = [
       await told(site, 'project-unknown')
       await deploy(site, 'shop', { labels: {} }, '--on n1')
       await asAdmin(site.lab.hosts[0], 'cd /; docker compose -p old down')
+      // A host that makes the containers again has done so by the end of another deploy.
+      await deploy(site, 'shop', { labels: {}, environment: { RELEASE: 2 } })
+      must(Object.keys(await site.running('old')).length === 0, 'the containers have come back')
       await site.well()
     },
   },
@@ -155,7 +160,7 @@ export const FINDINGS: readonly Scene<ProjectSite>[] = [
           `printf 'FROM nginx\\nENV BUILD=${release}' | docker build -q -t ${image} -; docker push -q ${image}; docker rmi ${image}`,
         )
       const builds = async () => {
-        const each = `for id in $(docker ps -q --filter label=constellation.project=private); do docker exec $id sh -c 'echo $BUILD'; done`
+        const each = `for id in $(docker ps -q --filter label=constellation.project=private); do docker exec $id sh -c 'echo $BUILD' || :; done`
         return (await Promise.all(site.lab.hosts.map((host) => host.must(each)))).join('').replace(/\s/g, '')
       }
       await startRegistry(site)
@@ -175,7 +180,7 @@ export const FINDINGS: readonly Scene<ProjectSite>[] = [
         must(/docker login/.test(refusal), refusal)
       } finally {
         await n1.must('systemctl stop registry')
-        for (const host of site.lab.others(n1)) await host.must('systemctl stop registry.socket')
+        for (const host of site.lab.others(n1)) await host.must('systemctl stop registry.socket registry')
       }
       await site.command('projects move private n1 --yes')
       must(/^1+$/.test(await builds()), 'it does not run without the registry')

@@ -1,5 +1,6 @@
 import { Registry } from 'prom-client'
 import t from 'tap'
+import { alertSource } from '../../../../agent/features/notify/alert-source.ts'
 import { projectFindings, unknownProjects } from '../../../../agent/features/projects/findings.ts'
 import { setUpMetrics } from '../../../../agent/features/projects/metrics.ts'
 import { isExpected } from '../../../../agent/features/projects/rules/expected.ts'
@@ -322,6 +323,30 @@ t.test('only a reader of projects gets what a host reports', async (t) => {
   t.match(await read(', project read'), /not healthy on n1: sesame/)
   t.match(await read(''), /not healthy on n1/)
   t.notMatch(await read(''), /sesame/)
+})
+
+t.test('notifications tell of a host that is away, and quote no report', async (t) => {
+  const away = new World().deploy('1', {}, [VOLUME]).set('n1', LOST)
+  const sick = new World().deploy('1', {}, [VOLUME])
+  sick.stateOf = () => 'sick'
+  const findings = [...away.findings, ...sick.settle().findings]
+  const source = alertSource(
+    {
+      findings: {
+        subscribe: (listener) => {
+          listener({ findings, hidden: [] })
+          return () => {}
+        },
+      },
+      catalog: { node: () => undefined, instances: () => [] },
+      membership: { members: () => [] },
+    },
+    null,
+  )
+  source.watch(() => {})
+  const { causes = [], standing } = source.situation() ?? {}
+  t.match(causes, [{ remedy: /move shop n2 --existing/ }, { seen: /not healthy on n1$/ }])
+  t.equal(causes[0] && standing?.(causes[0]), 'watched')
 })
 
 t.test('metrics count copies and rollouts, and name projects only without access control', async (t) => {
