@@ -58,9 +58,13 @@ export class GuardedLeases {
     await this.claims.start()
   }
 
-  /** Stops renewing. The guard ends what still runs under a lease that was not released. */
-  async stop(): Promise<void> {
+  /**
+   * Stops renewing. The guard ends what still runs under a lease that was not released.
+   * @param keepMs such a lease then lasts this long instead of its TTL, with no later deadline
+   */
+  async stop(keepMs = 0): Promise<void> {
     this.#detach()
+    if (keepMs > this.#options.timing.ttlMs) await this.claims.leave(keepMs)
     await this.claims.stop()
   }
 

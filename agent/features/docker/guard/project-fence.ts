@@ -1,4 +1,6 @@
 import type { LeaseInfo } from '../../../../consensus/client.ts'
+import type { Container } from '../../../../providers/docker/container.ts'
+import { stopMs } from '../../../../providers/docker/stops.ts'
 import { SILENT_MS } from '../../../../providers/guard/deadlines.ts'
 import { type Fence, PROJECT_LEASES } from '../../../../providers/guard/fence.ts'
 import { LEASE_LABEL } from '../../../../providers/guard/files.ts'
@@ -15,6 +17,8 @@ export const PROJECT_CLAIMS = 'projects'
 /** How long an agent that ends for good waits for its copies to stop, and how much of that they get before the kill. */
 const HAND_OVER_MS = 6_000
 const HAND_OVER_GRACE_SECONDS = 4
+/** Twice the time that systemd gives a unit to stop. */
+const SHUTDOWN_MS_MAX = 180_000
 /** Deadlines pass without an event. */
 const LOOK_MS = 500
 
@@ -153,15 +157,18 @@ export class ProjectFence implements Fence {
 
   /** True also if the engine cannot tell. */
   #runs(name: string): boolean {
-    const { source } = this.#with
-    const isUp = ({
-      labels,
-      state,
-    }: {
-      readonly labels: Readonly<Record<string, string>>
-      readonly state: string
-    }) => labels[LEASE_LABEL] === PROJECT_LEASES + name && state !== 'exited' && state !== 'created'
-    return !source.standing.connected || source.fates().some(({ translation }) => isUp(translation.container))
+    return !this.#with.source.standing.connected || this.#containers(name).length > 0
+  }
+
+  /** Those that were up when the engine last told. */
+  #containers(name: string): Container[] {
+    return this.#with.source
+      .fates()
+      .map(({ translation }) => translation.container)
+      .filter(
+        ({ labels, state }) =>
+          labels[LEASE_LABEL] === PROJECT_LEASES + name && state !== 'exited' && state !== 'created',
+      )
   }
 
   async #stop(): Promise<void> {
@@ -177,6 +184,8 @@ export class ProjectFence implements Fence {
     this.#leases.claims.claim(new Set())
     this.#look()
     if (this.#leases.held().length > 0) await within(clock, HAND_OVER_MS, promise, () => {})
-    await this.#leases.stop()
+    // An engine that shuts down with its host takes no orders, ends the guard at once, and gives each copy its whole stop timeout.
+    const left = this.#leases.held().flatMap((name) => this.#containers(name))
+    await this.#leases.stop(Math.min(Math.max(0, ...left.map(stopMs)) - HAND_OVER_MS, SHUTDOWN_MS_MAX))
   }
 }

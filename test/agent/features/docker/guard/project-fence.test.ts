@@ -137,6 +137,18 @@ t.test(
   },
 )
 
+t.test('a copy that the engine stops at a shutdown keeps its lease for its whole stop timeout', async (t) => {
+  const { cluster, host, agent } = await site(t)
+  const { run, stop } = await agent('a')
+  await run()
+  host('a').put({ id: 'web', status: 'running', stopTimeout: 60 })
+  await host('a').killGuard()
+  await stop(false)
+  const { view } = await cluster.client('b').read('default')
+  const session = view.session(view.kvGet('constellation/lease/project/shop')?.session ?? '')
+  t.equal(session?.expiresAfterMs, 59_000, 'six seconds have passed, and the kill may take five')
+})
+
 t.test('without a guard nothing starts, and a copy whose guard cannot be replaced must stop', async (t) => {
   const { host, agent, holder } = await site(t)
   host('a').refusal = new Error('the disk is full')
