@@ -95,7 +95,7 @@ void t.test(
     )
     for (const { agent } of hosts) agent.secret = old.secret
     for (const { part, outcome } of parts)
-      t.equal(outcome, FEATURES[part].afterwards ? 'kept' : 'restored', part)
+      t.equal(outcome, FEATURES[part]?.afterwards ? 'kept' : 'restored', part)
     for (const [name, feature] of features) {
       await feature.afterwards?.(n1)
       const fits = (json: string) =>

@@ -1,10 +1,12 @@
 import type { DataPlace, Project } from '../../../../providers/projects/project.ts'
-import type { Cluster } from '../../../../providers/projects/schedule/cluster.ts'
+import { type Cluster, statusOf } from '../../../../providers/projects/schedule/cluster.ts'
 import { liveVersions } from '../../../../providers/projects/schedule/record.ts'
-import { type Summary, summaryOf } from '../../../../providers/projects/schedule/summary.ts'
+import { type CopySummary, type Summary, summaryOf } from '../../../../providers/projects/schedule/summary.ts'
 import type { DataItem } from '../../../../providers/projects/version.ts'
 import { compareText } from '../../../../runtime/text.ts'
 import type { ProjectDetail, ProjectSummary } from './answers.ts'
+
+type Copy = ProjectDetail['copies'][number]
 
 const time = (ms: number): string => new Date(ms).toISOString()
 
@@ -26,14 +28,9 @@ export function projectDetail(
   const services = liveVersions(project).at(-1)?.shape.services ?? []
   return {
     summary: projectSummary(project, summary),
-    copies: summary.copies
-      .map(({ node, role, state, text, assignment: { version, beside, isGuarded, sinceMs }, report }) => ({
-        ...{ node, role, state, text, version, beside, isGuarded },
-        running: report?.running ?? null,
-        downMs: report?.downMs ?? null,
-        since: time(sinceMs),
-      }))
-      .sort((a, b) => compareText(a.role, b.role) || compareText(a.node, b.node)),
+    copies: [...summary.copies.map(copyOf), ...draining(project, cluster)].sort(
+      (a, b) => compareText(a.role, b.role) || compareText(a.node, b.node),
+    ),
     rollout: rollout && {
       ...{ from: rollout.from, to: rollout.to, strategy: rollout.strategy, step: rollout.step },
       reason: rollout.reason,
@@ -68,6 +65,25 @@ export function projectDetail(
 /** The name of a volume, or a path. */
 export function placeName(place: DataPlace): string {
   return 'volume' in place ? place.volume : place.path
+}
+
+function copyOf({ node, role, state, text, assignment, report }: CopySummary): Copy {
+  const { version, beside, isGuarded, sinceMs } = assignment
+  const { running = null, downMs = null } = report ?? {}
+  return { node, role, state, text, version, running, beside, isGuarded, downMs, since: time(sinceMs) }
+}
+
+/** The record forgets a surplus copy at once, but its host needs a while to drain and remove it. */
+function draining({ name, assignments }: Project, cluster: Cluster): readonly Copy[] {
+  return [...cluster.reportsOf(name).values()]
+    .filter(({ node, running }) => running !== null && statusOf(cluster, node) === 'up')
+    .filter(({ node }) => !assignments.some((each) => each.node === node))
+    .map(({ node, running, downMs }) => ({
+      ...{ node, running, downMs, version: null, beside: null, isGuarded: false, since: null },
+      role: 'leaving',
+      state: 'working',
+      text: 'removes its containers',
+    }))
 }
 
 /** Only hosts see the volumes of images. What an earlier version has left is still there, and still ties the project to its host. */

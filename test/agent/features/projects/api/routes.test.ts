@@ -44,6 +44,17 @@ t.test('everybody may look, also without a leader, and sees no file or variable'
   t.match((await anonymous('GET /api/v1/projects/other')).json().error.message, /may have missed it/)
 })
 
+t.test('a host shows as leaving for as long as it runs a copy that it no longer should', async (t) => {
+  const { anonymous, run, report } = await projectServer(t)
+  const leaving = async () =>
+    (await anonymous(`GET ${SHOP}`)).json<ProjectDetail>().copies.filter(({ role }) => role === 'leaving')
+  await run(requestOf(WEB, { placement: { on: { kind: 'nodes', nodes: ['n1'] } } }))
+  await report('n2')
+  t.match(await leaving(), [{ node: 'n2', running: 1, version: null }])
+  await report('n2', { running: null })
+  t.same(await leaving(), [])
+})
+
 t.test('without access control only root changes anything', async (t) => {
   const { anonymous, run, record } = await projectServer(t)
   await run(requestOf(WEB))
