@@ -6,6 +6,7 @@ import { text } from 'node:stream/consumers'
 import type Docker from 'dockerode'
 import { DockerRefusal } from '../../../discovery/health/probes/docker-refusal.ts'
 import { messageOf } from '../../../runtime/errors.ts'
+import { Garbage } from '../../../runtime/garbage.ts'
 import type { DockerEngine } from '../../docker/docker-engine.ts'
 import { DockerError } from '../../docker/errors.ts'
 import { ProjectError } from '../errors.ts'
@@ -162,9 +163,11 @@ export class Storage {
     const end = new AbortController()
     const stalled = () => new ProjectError('PRJ_FAILED', `no byte has moved for ${stallMs / 1000} s`)
     const timer = setTimeout(() => end.abort(stalled()), stallMs)
+    const garbage = new Garbage()
     async function* watched(stream: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
       for await (const chunk of stream) {
         timer.refresh()
+        garbage.add(chunk.length)
         yield chunk
       }
     }

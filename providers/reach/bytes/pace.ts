@@ -1,4 +1,4 @@
-import { Garbage } from './garbage.ts'
+import { Garbage } from '../../../runtime/garbage.ts'
 
 /** The agent moves this much before it lets timers and other sockets have their turn. */
 const TURN_BYTES_MAX = 1024 * 1024
