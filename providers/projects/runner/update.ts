@@ -101,6 +101,11 @@ export class Update {
       Object.keys(memory.now.containers).filter((id) => !all.some((each) => each.id === id)),
     )
     for (const container of all.filter((each) => this.#site.tracked(each) === undefined)) {
+      // Compose may have been ended before it had connected all the networks.
+      if (container.inputs !== null && container.state === 'created') {
+        await containers.remove(container, signal)
+        continue
+      }
       const plain = container.inputs === null && { plainPolicy: container.policy }
       await memory.track([container], { isProven: container.isUp, ...plain })
     }
