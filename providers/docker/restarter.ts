@@ -25,7 +25,7 @@ type RestartEvent = 'container-restarted' | 'container-restart-failed' | 'contai
 /** What the restarter works with. */
 interface RestarterCollaborators {
   readonly source: Pick<DockerSource, 'fates' | 'standing' | 'onChange'>
-  readonly engine: Pick<Engine, 'restart'>
+  readonly engine: Pick<Engine, 'restart' | 'stop'>
   readonly brake: RestartBrake
   readonly timers: Timers
   readonly log: Logger
@@ -170,7 +170,10 @@ export class DockerRestarter {
     const { container, restart } = fate.translation
     const data = { ...about(fate), attempt: history.times.length, of: restart?.max ?? 0 }
     try {
-      await engine.restart(container.id, signal, stopMs(container))
+      // The runner of a project starts it again, unless it has replaced it or lost the lease meanwhile.
+      if ('constellation.project' in container.labels)
+        await engine.stop(container.id, null, signal, stopMs(container))
+      else await engine.restart(container.id, signal, stopMs(container))
       metrics.restarted('done')
       log.warn(data, `restarted the unhealthy container ${container.name}`)
       onEvent('container-restarted', { ...data, health: container.health?.output ?? '' })

@@ -1,5 +1,6 @@
 import { messageOf } from '../../../runtime/errors.ts'
 import { Loop } from '../../../runtime/loop.ts'
+import { readLabels } from '../../docker/labels.ts'
 import type { CopyReport } from '../report.ts'
 import type { ProjectContainer } from './containers.ts'
 import { endOf, restartPauseMs, restarts, troubleOf } from './decisions.ts'
@@ -27,6 +28,8 @@ interface History {
   /** Since when it is not well; null while it is. */
   troubledSinceMs: number | null
   wasWell: boolean
+  /** It was last seen unhealthy, and its labels ask for a restart then. The restarter only stops it. */
+  asksForRestart: boolean
   /** Why its last start has failed. */
   refusal: Condition | null
 }
@@ -124,6 +127,8 @@ export class Keeper {
     const history = this.#historyOf(container.id)
     if (container.isUp) {
       history.upSinceMs ??= timers.now()
+      history.asksForRestart =
+        container.health?.status === 'unhealthy' && readLabels(container).restart !== null
       if (timers.now() - history.upSinceMs >= RECOVERED_MS) history.attempts = 0
       // The namespace that it has joined has ended with the earlier run of its owner.
       const isNewer = (other: ProjectContainer) =>
@@ -162,7 +167,7 @@ export class Keeper {
     const history = this.#historyOf(container.id)
     if (history.upSinceMs !== null) {
       history.upSinceMs = null
-      if (!restarts(container, tracked.restart, history.attempts))
+      if (!history.asksForRestart && !restarts(container, tracked.restart, history.attempts))
         return site.memory.track([container], { isFinished: true })
       history.notBeforeMs = timers.now() + restartPauseMs(history.attempts++)
       const level = history.attempts <= CRASHES_SICK ? 'warn' : 'debug'
@@ -212,6 +217,7 @@ export class Keeper {
       notBeforeMs: 0,
       troubledSinceMs: null,
       wasWell: false,
+      asksForRestart: false,
       refusal: null,
     }
     const history = this.#histories.get(id) ?? blank

@@ -88,6 +88,13 @@ t.test('an unhealthy container that asks for it is restarted', async (t) => {
   t.same(events, ['container-restarted web: 1 of 3'])
 })
 
+t.test('a container of a project is only stopped, since its runner must decide on every start', async (t) => {
+  const { show, engine } = await restarter(t)
+  await show(fate({ ...SICK, labels: { ...LABELS, 'constellation.project': 'shop' } }))
+  t.same([engine.restarted, engine.calls.length], [[], 1])
+  t.match(engine.calls[0], /^stop/)
+})
+
 t.test('what is not to be touched is not', async (t) => {
   const { show, engine, state, asked } = await restarter(t, { ownContainer: '0123456789ab' })
   await show(

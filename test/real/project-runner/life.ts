@@ -70,6 +70,7 @@ export async function keeping(t: Test, bench: Bench, engine: RealEngine): Promis
     db: server(1, { volumes: ['./data:/data'], secrets: ['password'] }),
     web: server(1, { depends_on: { db: { condition: 'service_healthy' } } }),
     once: script('exit 0'),
+    strict: server(1, { restart: 'no', labels: { 'constellation.restart': 'on-unhealthy' } }),
   }
   const compose = file(services, { secrets: { password: { external: true } } })
   const { places } = await bench.run(await bench.add(compose, {}, { password: 'r1' }))
@@ -85,6 +86,22 @@ export async function keeping(t: Test, bench: Bench, engine: RealEngine): Promis
   const removal = async () => engine.ask(`DELETE /containers/${(await bench.of('web')).id}?force=true`)
   t.same(await after(removal), ['start web 1'], 'a removal by hand')
   await until(() => bench.steps.includes('applied web 1'))
+
+  await bench.shell('strict', 'touch /tmp/sick')
+  await bench.reported(({ text }) => text === '"strict" is unhealthy')
+  await kill('strict')
+  await until(() => bench.steps.includes('start strict 1'), { why: 'its label overrides its policy' })
+  await until(() => bench.shell('strict', 'rm /tmp/sick').then(() => true))
+  await bench.reported(({ state }) => state === 'ready')
+  await kill('strict')
+  t.has(await bench.reported(({ state }) => state === 'sick'), {
+    text: '"strict" has ended with exit code 137',
+  })
+  t.has(
+    await bench.run(1),
+    { state: 'ready' },
+    'only the next assignment starts one with `restart: no` again',
+  )
 
   const restart = async (): Promise<void> => {
     await bench.stop()
@@ -111,7 +128,7 @@ export async function keeping(t: Test, bench: Bench, engine: RealEngine): Promis
   await bench.reported(({ state }) => state === 'no-data')
   t.same(
     [await bench.running(), existsSync(path)],
-    [['web 1'], false],
+    [['strict 1', 'web 1'], false],
     safety('nothing starts without its data'),
   )
   renameSync(`${path}.away`, path)
