@@ -5,8 +5,14 @@ import { isReserved } from './environment.ts'
 /** A bundle without what the registries want. */
 export type Sources = Omit<Bundle, 'logins'>
 
-/** What one version may hold. It is one entry of the log, and every node keeps it in memory. */
-export const BOUNDS = { files: 1000, bytes: 2 << 20, storedBytes: 256 << 10, services: 100 } as const
+/** What one version may hold, which every node keeps in memory. `entries`: of `volumes` in all services, and as many of `ports`. */
+export const BOUNDS = {
+  files: 1000,
+  bytes: 2 << 20,
+  storedBytes: 256 << 10,
+  services: 100,
+  entries: 500,
+} as const
 
 /** What to do about files that are too many or too large. */
 export const SHIP_LESS = 'put large files into an image, or on the hosts and bind them by an absolute path'

@@ -46,8 +46,7 @@ export async function load(
 ): Promise<Loaded> {
   const read = bounded(readText)
   const project = await loadProject(files, { env, folderName, read: async (path) => read(path) })
-  if (project.services.size > BOUNDS.services)
-    throw new ComposeError(`${files[0]}: there are more than ${BOUNDS.services} services; split the project`)
+  checkSize(project, files[0] ?? '')
   const profiles = (project.variables('COMPOSE_PROFILES') ?? '').split(',').map((each) => each.trim())
   const isChosen = ({ profiles: own }: Service) =>
     own.length === 0 || profiles.includes('*') || own.some((each) => profiles.includes(each))
@@ -113,6 +112,17 @@ function* readEnvFiles(service: Service, project: ComposeProject, read: ReadText
     const file = readEnvFile(path, text, (each) => project.variables(each) ?? own.get(each))
     for (const [each, { value }] of file.values) if (!own.has(each)) own.set(each, value)
     yield* file.unset
+  }
+}
+
+function checkSize({ services }: ComposeProject, file: string): void {
+  const check = (what: string, count: number, max: number) => {
+    if (count > max) throw new ComposeError(`${file}: there are more than ${max} ${what}; split the project`)
+  }
+  check('services', services.size, BOUNDS.services)
+  for (const key of ['volumes', 'ports']) {
+    const count = services.values().reduce((sum, tree) => sum + itemsOf(fieldOf(tree, key)).length, 0)
+    check(`entries of ${key}`, count, BOUNDS.entries)
   }
 }
 

@@ -1,5 +1,6 @@
 import { formFindings } from '../../compose/form-findings.ts'
 import { entriesOf, fieldOf, itemsOf, scalarText } from '../../compose/values.ts'
+import { parseName } from '../images/names.ts'
 import type { ServiceShape } from '../version.ts'
 import { checkLabels } from './labels.ts'
 import type { Loaded, Service } from './load.ts'
@@ -92,12 +93,12 @@ function checkImage({ name, image, tree, where }: Service, remarks: Remarks): vo
   } else if (image === '') {
     if (fieldOf(tree, 'provider') === undefined)
       remarks.refuse(where, `"${name}" has no image`, 'add "image:"')
-  } else if (
-    image.length > 512 ||
-    !/^[a-zA-Z0-9[][\w.:/@[\]-]*\w[.-]*$|^[a-z0-9]$/.test(image) ||
-    /:[@/]|\/\//.test(image)
-  ) {
-    remarks.refuse(named?.where ?? where, `${quoted(named)} is no name of an image`, 'write NAME or NAME:TAG')
+  } else if (parseName(image) === null) {
+    remarks.refuse(
+      named?.where ?? where,
+      `${quoted(named)} is no name of an image`,
+      'write NAME or NAME:TAG, with NAME in lower case',
+    )
   } else if (build !== undefined) {
     remarks.note(build.where, `"${name}" is not built: its image ${quoted(named)} is used as it is`)
   }

@@ -2,6 +2,7 @@ import type { ComposePort } from '../../compose/ports.ts'
 import type { Tree } from '../../compose/tree.ts'
 import { entriesOf, fieldOf, itemsOf, scalarText } from '../../compose/values.ts'
 import { isBehindTraefik } from '../../docker/labels.ts'
+import { parseName } from '../images/names.ts'
 import type { MountShape, ServiceShape } from '../version.ts'
 import type { ProjectData } from './data.ts'
 import type { Loaded, Service } from './load.ts'
@@ -31,7 +32,9 @@ const NAMESPACES = ['network_mode', 'pid', 'ipc']
 export function shapesOf(context: Context, remarks: Remarks): readonly ServiceShape[] {
   const jobs = jobsOf(context.loaded, remarks)
   return [...context.loaded.services.values()].map((service) => {
-    const { name, image, labels } = service
+    const { name, labels } = service
+    // What is no name is refused, and nobody is to look for it.
+    const image = parseName(service.image) === null ? '' : service.image
     const ports = fixedPorts(service)
     const obstacles = [...obstaclesOf(service, ports, context)]
     const isRouted = isBehindTraefik(

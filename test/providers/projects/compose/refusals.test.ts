@@ -64,6 +64,7 @@ t.test('refusals about the whole file', async (t) => {
     ['services: { web: { image: x } }\nx-constellation: { jobs: [web] }', /every service is a job/],
     ['services:\n\tweb: x', /:2: .*tab/],
     ['', /there are no services/],
+    [web([`ports: [${'80,'.repeat(501)}]`]), /more than 500 entries of ports/],
     [web(['<<: {}', '<<: {}']), /:5: "<<" is given twice; write/],
     [web(['scale: 2', 'container_name: a']), /:4: several containers/],
     [
