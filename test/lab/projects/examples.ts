@@ -67,7 +67,8 @@ export const EXAMPLES: readonly Scene<ProjectSite>[] = [
         () => 'it was deployed',
         (error: Error) => error.message,
       )
-      if (!/rolled back/i.test(said)) throw new Error(`a failed migration is not rolled back: ${said}`)
+      if (!/version 2 runs again/.test(said))
+        throw new Error(`a failed migration is not rolled back: ${said}`)
       await served(site, 'prices', /Cocoa.*Coffee/s)
     },
   },
