@@ -74,6 +74,15 @@ async function crown(site: ProjectSite, host: Host): Promise<void> {
   await host.run(`constellation leases move projects ${host.name}`)
 }
 
+/** systemd may still kill an agent that has thawed. During the next fault that would cost the quorum. */
+async function outlivesWatchdog(host: Host): Promise<void> {
+  const pingedAt = () => host.must('systemctl show --value -p WatchdogTimestampMonotonic constellation')
+  const last = await pingedAt()
+  await eventually('the agent feeds its watchdog', async () => {
+    if (['0', last].includes(await pingedAt())) throw new Error('not yet')
+  })
+}
+
 /** Inflicts a fault on the host of the copy, and mends it when another copy runs. That may be there too: systemd replaces a frozen agent. */
 async function move(
   site: ProjectSite,
@@ -87,6 +96,7 @@ async function move(
   await inflict(host)
   const next = await current(site, file, before)
   await site.mend()
+  if (what === FROZEN[0]) await outlivesWatchdog(host)
   const gap = (await judge(site, file)).at(-1)?.toFixed(1)
   const load = loadavg()[0]?.toFixed(1)
   site.options.tell(
