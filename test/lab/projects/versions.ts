@@ -76,29 +76,31 @@ async function unnoticed(site: ProjectSite, act: () => Promise<void>): Promise<v
 
 export const VERSIONS: readonly Scene<ProjectSite>[] = [
   {
-    what: 'a version that fails on its second host is rolled back whole',
+    what: 'a version that fails on its first or its second host is rolled back whole',
     async play(site) {
       await write(site, 1)
       await deploy(site, '--copies 2')
-      // Only one host has the flag, and hosts take their turns by name.
+      // It fails on the host that has the flag. Each gets it once, so once the other is updated by then.
       const script =
         'test -e /run/broken/flag && { echo no such table; exit 3; }; exec nginx -g "daemon off;"'
       const volumes = ['./nginx.conf:/etc/nginx/nginx.conf:ro', '/run/broken:/run/broken:ro']
       await write(site, 2, { command: ['sh', '-c', script], volumes })
       const hosts = await hostsOf(site)
-      await site.lab.onAll('mkdir -p /run/broken')
-      await hosts.at(-1)?.must('touch /run/broken/flag')
-      await unnoticed(site, async () => {
-        const said = await refused(deploy(site))
-        demand(
-          /exit code 3/.test(said) && /no such table/.test(said),
-          `the command does not say why: ${said}`,
-        )
-      })
-      await demandOnly(site, 1)
       const versions = `docker ps -a --filter label=constellation.project=${NAME} --format '{{.Label "constellation.project.version"}}'`
-      for (const host of hosts)
-        demand((await host.must(versions)).trim() === '1\n1', `${host.name} has more than version 1`)
+      for (const broken of hosts) {
+        await site.lab.onAll('mkdir -p /run/broken; rm -f /run/broken/flag')
+        await broken.must('touch /run/broken/flag')
+        await unnoticed(site, async () => {
+          const said = await refused(deploy(site))
+          demand(
+            /exit code 3/.test(said) && /no such table/.test(said),
+            `the command does not say why: ${said}`,
+          )
+        })
+        await demandOnly(site, 1)
+        for (const host of hosts)
+          demand((await host.must(versions)).trim() === '1\n1', `${host.name} has more than version 1`)
+      }
     },
   },
   {
@@ -140,7 +142,7 @@ export const VERSIONS: readonly Scene<ProjectSite>[] = [
       await write(site, 5)
       const killAt = (host: Host) =>
         host.must(
-          `timeout 240 docker events --filter label=constellation.project=${NAME} --filter label=com.docker.compose.service=web --format '{{.Action}}' | ` +
+          `timeout 110 docker events --filter label=constellation.project=${NAME} --filter label=com.docker.compose.service=web --format '{{.Action}}' | ` +
             `while read -r action; do case $action in create | start | die) systemctl kill -s KILL constellation || :;; esac; ` +
             `[ $action != die ] || break; done`,
         )
