@@ -56,7 +56,7 @@ const CURLY = 'curly quotes (“ ”) are not quotes here; write "'
 const DIAL = 'HOST:PORT or [IPV6]:PORT, port 1-65535'
 const NAME = '1-63 of [A-Za-z0-9._-], starting with a letter or digit'
 const SECTIONS =
-  'node, cluster, data_dir, mesh, http, audit, limits, tls, access, etcd, dns, kv, sessions, checks, log, tracing, snapshots, providers, lb, public_dns, certificates, notify'
+  'node, cluster, data_dir, mesh, http, audit, limits, tls, access, etcd, dns, kv, sessions, checks, log, tracing, snapshots, providers, lb, public_dns, certificates, projects, notify'
 const KEY_FILE = 'a file made with `constellation keygen` that only this user or group can read'
 const FACTS: Config['facts'] = {
   publicIpv4: 'auto',
@@ -662,6 +662,7 @@ providers: { docker: { socket: "tcp://127.0.0.1:2375", expose_by_default: true, 
         routableNetworks: ['mesh'],
         restart: true,
         runOnce: true,
+        projects: false,
       },
       files: { directory: '/etc/services' },
       traefik: { ...TRAEFIK, entryPoints: ['websecure', 'web'] },
@@ -844,6 +845,7 @@ t.test('the Docker source is switched on by naming it', (t) => {
     routableNetworks: [],
     restart: false,
     runOnce: false,
+    projects: false,
   })
   const podman = load('providers: { docker: { socket: "unix:///run/podman/podman.sock" } }')
   t.strictSame(podman.providers.docker?.socket, { kind: 'unix', path: '/run/podman/podman.sock' })
