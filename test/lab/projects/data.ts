@@ -90,7 +90,7 @@ export const DATA: readonly Scene<ProjectSite>[] = [
     async play(site) {
       const [, n2, n3] = site.lab.hosts
       await site.command('snapshot save /tmp/before.snap')
-      await site.command('projects move vault n3 --yes')
+      await site.command('projects move vault n3 --yes --detach')
       await runsOn(site, n3)
       await site.command('snapshot restore /tmp/before.snap')
       const text = await refusal(site, n2)

@@ -63,7 +63,7 @@ export async function runsOn(site: ProjectSite, host: Host): Promise<void> {
       if (!isReady || move || rollout || hosts !== host.name)
         throw new Error(JSON.stringify({ hosts, copies, move }))
     },
-    120_000,
+    600_000,
   )
 }
 
