@@ -183,7 +183,7 @@ export const ONCE: readonly Scene<ProjectSite>[] = [
       const labels =
         '-l constellation.enable=true -l constellation.run-once=true -l constellation.service=job'
       for (const host of lab.hosts)
-        await host.must(`install -D /dev/stdin ${RUN_ONCE_ON}; ${restart}`, setting)
+        await host.must(`mkdir -p $(dirname ${RUN_ONCE_ON}); cat >${RUN_ONCE_ON}; ${restart}`, setting)
       await lab.onAll(
         `docker create --name job ${labels} -v ${LOGS}:/logs nginx sh -c '${witness('/logs/job')}'`,
       )
