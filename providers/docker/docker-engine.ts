@@ -1,12 +1,12 @@
 import { statSync } from 'node:fs'
 import type Docker from 'dockerode'
 import { dockerClient } from '../../discovery/health/probes/docker-client.ts'
-import { DockerRefusal } from '../../discovery/health/probes/docker-refusal.ts'
 import { reason } from '../../discovery/health/probes/probe.ts'
 import { type Container, readContainer } from './container.ts'
 import { DockerError } from './errors.ts'
 import { type EngineEvent, LineSplitter, readEvent } from './events.ts'
 import { ownContainerId } from './own-container.ts'
+import { refusalIn, unlessStatus } from './refusals.ts'
 import type { Engine, EngineAddress, EngineInfo, EventStream } from './types.ts'
 
 /** Settings of the client of an engine. */
@@ -103,7 +103,7 @@ export class DockerEngine implements Engine {
       try {
         return readContainer(await container.inspect({ abortSignal }))
       } catch (error) {
-        if (statusOf(error) === 404) return null
+        if (refusalIn(error)?.status === 404) return null
         throw error
       }
     })
@@ -120,7 +120,11 @@ export class DockerEngine implements Engine {
 
   async start(id: string, signal: AbortSignal): Promise<void> {
     const container = await this.#container(id, signal)
-    await this.#call(signal, (abortSignal) => unlessDone(container.start({ abortSignal })), START_TIMEOUT_MS)
+    await this.#call(
+      signal,
+      (abortSignal) => container.start({ abortSignal }).catch(unlessStatus(304)),
+      START_TIMEOUT_MS,
+    )
   }
 
   async stop(id: string, graceSeconds: number | null, signal: AbortSignal, stopMs = 0): Promise<void> {
@@ -128,7 +132,7 @@ export class DockerEngine implements Engine {
     const grace = graceSeconds === null ? {} : { t: graceSeconds }
     await this.#call(
       signal,
-      (abortSignal) => unlessDone(container.stop({ ...grace, abortSignal })),
+      (abortSignal) => container.stop({ ...grace, abortSignal }).catch(unlessStatus(304)),
       STOP_TIMEOUTS * this.#timeoutMs + stopMs,
     )
   }
@@ -180,12 +184,12 @@ export class DockerEngine implements Engine {
   }
 
   #failure(cause: unknown): DockerError {
-    const status = statusOf(cause)
-    if (cause instanceof DockerRefusal && status === 403) {
-      const what = `${this.#name} does not allow ${cause.request}: ${reason(cause)}`
+    const refusal = refusalIn(cause)
+    if (refusal?.status === 403) {
+      const what = `${this.#name} does not allow ${refusal.request}: ${reason(cause)}`
       return new DockerError('DKR_FILTERED', what, { cause })
     }
-    if (status !== undefined) {
+    if (refusal !== null) {
       return new DockerError('DKR_REFUSED', `${this.#name} refused a request: ${reason(cause)}`, { cause })
     }
     const code = cause instanceof Error && 'code' in cause ? cause.code : undefined
@@ -218,7 +222,7 @@ async function negotiate(clients: readonly VersionClient[], abortSignal: AbortSi
     try {
       return agree(await client.version({ abortSignal }))
     } catch (error) {
-      const status = statusOf(error)
+      const status = refusalIn(error)?.status
       if (status === undefined || (client === clients[0] && status !== 403)) throw error
     }
   }
@@ -259,13 +263,6 @@ function isBelow(a: readonly [number, number], b: readonly [number, number]): bo
   return a[0] < b[0] || (a[0] === b[0] && a[1] < b[1])
 }
 
-/** Ignores status 304: the container already is in the state that was asked for. */
-async function unlessDone(call: Promise<unknown>): Promise<void> {
-  await call.catch((error: unknown) => {
-    if (statusOf(error) !== 304) throw error
-  })
-}
-
 /** `stat` needs no right on the file itself, only on the folders above it. */
 function isInClosedFolder(path: string): boolean {
   try {
@@ -274,8 +271,4 @@ function isInClosedFolder(path: string): boolean {
   } catch (error) {
     return (error as NodeJS.ErrnoException).code === 'EACCES'
   }
-}
-
-function statusOf(error: unknown): number | undefined {
-  return error instanceof DockerRefusal ? error.status : undefined
 }

@@ -1,6 +1,7 @@
 import { LIMITS } from '../../discovery/catalog/limits.ts'
 import type { CheckStatus, Endpoint, ServiceInstance } from '../../discovery/catalog/types.ts'
 import { openPorts } from '../reach/tunnels/ports.ts'
+import { COMPOSE_LABELS } from './compose-labels.ts'
 import type { Container, ContainerState } from './container.ts'
 import { endpointsOf, type Place, placeFromHere, placeInside } from './endpoints.ts'
 import { hasRoutes, type RestartWish, readLabels, type Wishes } from './labels.ts'
@@ -130,8 +131,8 @@ export function translate(container: Container, options: TranslateOptions): Tran
  * service of a swarm, or the name of the container, with everything but letters and digits replaced by "-".
  */
 export function serviceName({ labels, name }: Pick<Container, 'labels' | 'name'>): string {
-  const project = labels['com.docker.compose.project']
-  const service = labels['com.docker.compose.service']
+  const project = labels[COMPOSE_LABELS.project]
+  const service = labels[COMPOSE_LABELS.service]
   const swarm = labels['com.docker.swarm.service.name']
   const full = project && service ? `${service}_${project}` : (swarm ?? name)
   return full

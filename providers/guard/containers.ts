@@ -1,8 +1,8 @@
 import { Readable } from 'node:stream'
 import { text } from 'node:stream/consumers'
 import type Docker from 'dockerode'
-import { DockerRefusal } from '../../discovery/health/probes/docker-refusal.ts'
 import type { DockerEngine } from '../docker/docker-engine.ts'
+import { unlessStatus } from '../docker/refusals.ts'
 import type { DockerSource } from '../docker/source.ts'
 import type { EngineAddress } from '../docker/types.ts'
 import { EMPTY_IMAGE, GUARD_LABELS, type GuardDefinition, guardDefinition } from './definition.ts'
@@ -59,18 +59,18 @@ export class GuardContainers {
     const definition = await this.#define(signal)
     await this.#use(signal, async (client, abortSignal) => {
       const container = client.getContainer(definition.name)
-      const found = await unless([404], container.inspect({ abortSignal }))
+      const found = await container.inspect({ abortSignal }).catch(unlessStatus(404))
       if (found?.State.Paused) await container.unpause({ abortSignal })
       if (found?.State.Running) return
       if (found === null) await create(client, definition, abortSignal)
-      await unless([304], container.start({ abortSignal }))
+      await container.start({ abortSignal }).catch(unlessStatus(304))
     })
   }
 
   async remove(name: string, signal: AbortSignal): Promise<void> {
     await this.#use(signal, (client, abortSignal) => {
       const options = { force: true, v: true, abortSignal }
-      return unless([404, 409], client.getContainer(name).remove(options))
+      return client.getContainer(name).remove(options).catch(unlessStatus(404, 409))
     })
   }
 
@@ -86,7 +86,7 @@ export class GuardContainers {
       ownContainer === ''
         ? null
         : await this.#use(signal, (client, abortSignal) =>
-            unless([404], client.getContainer(ownContainer).inspect({ abortSignal })),
+            client.getContainer(ownContainer).inspect({ abortSignal }).catch(unlessStatus(404)),
           )
     this.#definition = guardDefinition({ ...this.#options, socket: socket.path, program: program(), own })
     return this.#definition
@@ -99,16 +99,8 @@ export class GuardContainers {
 
 async function create(client: Docker, definition: GuardDefinition, abortSignal: AbortSignal): Promise<void> {
   const attempt = () => client.createContainer({ ...definition, abortSignal })
-  if ((await unless([404], attempt())) !== null) return
+  if ((await attempt().catch(unlessStatus(404))) !== null) return
   const tar = Readable.from([Buffer.alloc(EMPTY_TAR_BYTES)])
   await text(await client.importImage(tar, { ...EMPTY_IMAGE, abortSignal }))
   await attempt()
-}
-
-/** Null if the engine refuses with one of these statuses. */
-function unless<T>(statuses: readonly number[], call: Promise<T>): Promise<T | null> {
-  return call.catch((error: unknown) => {
-    if (error instanceof DockerRefusal && statuses.includes(error.status)) return null
-    throw error
-  })
 }

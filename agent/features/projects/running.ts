@@ -1,10 +1,10 @@
 import { join } from 'node:path'
 import { Follower } from '../../../consensus/records/follower.ts'
+import { COMPOSE_LABELS } from '../../../providers/docker/compose-labels.ts'
 import type { DockerSource } from '../../../providers/docker/source.ts'
 import { LABELS, type Project, RUNS_PROJECTS } from '../../../providers/projects/project.ts'
 import type { Data, Images } from '../../../providers/projects/runner/collaborators.ts'
 import { type Compose, composeAt, findCompose } from '../../../providers/projects/runner/compose-program.ts'
-import { COMPOSE_PROJECT } from '../../../providers/projects/runner/containers.ts'
 import type { Roots } from '../../../providers/projects/runner/folders.ts'
 import { reportingOf } from '../../../providers/projects/runner/reporting.ts'
 import { Runner } from '../../../providers/projects/runner/runner.ts'
@@ -119,7 +119,7 @@ function followContainers(source: DockerSource, runner: Runner): () => void {
     const present = new Set<string>()
     for (const { translation } of source.fates()) {
       const { id, state, startedAt, health, labels } = translation.container
-      const project = labels[COMPOSE_PROJECT]
+      const project = labels[COMPOSE_LABELS.project]
       if (project === undefined) continue
       now.set(project, [now.get(project), id, state, startedAt, health?.status].join())
       if (LABELS.inputs in labels) present.add(project)

@@ -1,4 +1,5 @@
 import { isDeepStrictEqual } from 'node:util'
+import { unlessStatus } from '../../docker/refusals.ts'
 import type { DataPlace, Home, Project } from '../project.ts'
 import type { Data } from '../runner/collaborators.ts'
 import type { DataItem, Version } from '../version.ts'
@@ -11,7 +12,6 @@ import { holds, nestedPlace, type Places, shortHash, splitKey, usualPlace, volum
 import { demandCurrent, demandMounted, demandPresent, noData } from './presence.ts'
 import { removeData } from './removal.ts'
 import { homeOf, settle, usedMark } from './settle.ts'
-import { unlessStatus } from './storage.ts'
 
 /** Where an item lies, and what to do if nothing is there. */
 interface Choice {

@@ -2,19 +2,13 @@ import { createHash } from 'node:crypto'
 import { posix } from 'node:path'
 import { shellQuote } from '../../../runtime/shell-quote.ts'
 import { abridged } from '../../../runtime/text.ts'
+import { COMPOSE_LABELS } from '../../docker/compose-labels.ts'
 import { pathBelow } from '../compose/mounts.ts'
 import type { DataPlace } from '../project.ts'
 import type { DataItem } from '../version.ts'
 
 /** By the key of the data item. */
 export type Places = Readonly<Record<string, DataPlace>>
-
-export const COMPOSE_LABELS = {
-  project: 'com.docker.compose.project',
-  service: 'com.docker.compose.service',
-  volume: 'com.docker.compose.volume',
-  oneOff: 'com.docker.compose.oneoff',
-} as const
 
 /** The parts of the key of a data item. */
 export function splitKey(key: string): { readonly kind: string; readonly rest: string } {

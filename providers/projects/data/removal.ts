@@ -1,6 +1,7 @@
+import { COMPOSE_LABELS } from '../../docker/compose-labels.ts'
 import type { Project } from '../project.ts'
 import type { DataHost } from './data-host.ts'
-import { COMPOSE_LABELS, holds, splitKey, usualPlace } from './places.ts'
+import { holds, splitKey, usualPlace } from './places.ts'
 import { deletePlace, homeOf, newestVersionAt } from './settle.ts'
 
 /**

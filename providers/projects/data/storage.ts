@@ -4,11 +4,11 @@ import { posix } from 'node:path'
 import { Readable } from 'node:stream'
 import { text } from 'node:stream/consumers'
 import type Docker from 'dockerode'
-import { DockerRefusal } from '../../../discovery/health/probes/docker-refusal.ts'
 import { messageOf } from '../../../runtime/errors.ts'
 import { Garbage } from '../../../runtime/garbage.ts'
 import type { DockerEngine } from '../../docker/docker-engine.ts'
 import { DockerError } from '../../docker/errors.ts'
+import { refusalIn, unlessStatus } from '../../docker/refusals.ts'
 import { ProjectError } from '../errors.ts'
 import type { DataPlace } from '../project.ts'
 import { EMPTY_TAR, entriesOf, isLostAndFound, TYPES, tarOf } from './tar.ts'
@@ -239,19 +239,9 @@ type Watch = (stream: AsyncIterable<Buffer>) => AsyncIterable<Buffer>
 
 /** Whether the engine has refused a mount because nothing lies at its source. */
 export function isMissingPath(error: unknown): boolean {
-  return statusOf(error) === 400 && /source path does not exist|not a directory/.test(messageOf(error))
-}
-
-/** For `catch`: null if the engine has answered with this status. */
-export function unlessStatus(status: number): (error: unknown) => null {
-  return (error) => {
-    if (statusOf(error) !== status) throw error
-    return null
-  }
-}
-
-function statusOf(error: unknown): number | null {
-  return error instanceof DockerError && error.cause instanceof DockerRefusal ? error.cause.status : null
+  return (
+    refusalIn(error)?.status === 400 && /source path does not exist|not a directory/.test(messageOf(error))
+  )
 }
 
 function mountOf(place: DataPlace, Target: string, ReadOnly: boolean): Docker.HostConfig {

@@ -1,12 +1,12 @@
 import type { Readable } from 'node:stream'
 import { promisify } from 'node:util'
 import type { DialOptions } from 'docker-modem'
-import { DockerRefusal } from '../../../discovery/health/probes/docker-refusal.ts'
 import { messageOf } from '../../../runtime/errors.ts'
 import { fieldsOf, parseJson } from '../../../runtime/json.ts'
 import type { DockerEngine } from '../../docker/docker-engine.ts'
 import { DockerError } from '../../docker/errors.ts'
 import { LineSplitter } from '../../docker/events.ts'
+import { refusalIn } from '../../docker/refusals.ts'
 import type { Login } from '../version.ts'
 import { type LocalImage, readImage, textsOf } from './local-image.ts'
 import { authOf, type RegistryAnswer, readDistribution, readFailure, reasonOf } from './registry-answer.ts'
@@ -146,9 +146,4 @@ export class EngineImages {
       timeoutMs,
     )
   }
-}
-
-/** The engine's own words and status, if it has refused a call. */
-export function refusalIn(error: unknown): DockerRefusal | null {
-  return error instanceof DockerError && error.cause instanceof DockerRefusal ? error.cause : null
 }

@@ -1,10 +1,11 @@
 import { Readable } from 'node:stream'
 import type Docker from 'dockerode'
-import { DockerRefusal } from '../../../discovery/health/probes/docker-refusal.ts'
 import { compareText } from '../../../runtime/text.ts'
+import { COMPOSE_LABELS } from '../../docker/compose-labels.ts'
 import { type Container, readContainer } from '../../docker/container.ts'
 import type { DockerEngine } from '../../docker/docker-engine.ts'
 import { type Stamped, stampedLines } from '../../docker/log-frames.ts'
+import { unlessStatus } from '../../docker/refusals.ts'
 import { stopMs } from '../../docker/stops.ts'
 import { LABELS } from '../project.ts'
 
@@ -32,9 +33,6 @@ export interface Network {
   readonly isOwn: boolean
 }
 
-/** The label by which Compose knows the containers and networks of a project. */
-export const COMPOSE_PROJECT = 'com.docker.compose.project'
-const COMPOSE_SERVICE = 'com.docker.compose.service'
 const REMOVAL_MS = 120_000
 const LOG_LINES = 200
 
@@ -50,7 +48,9 @@ export class Containers {
 
   /** Oldest first, and without those of `docker compose run`. */
   async list(signal: AbortSignal): Promise<ProjectContainer[]> {
-    const filters = { label: [`${COMPOSE_PROJECT}=${this.#project}`, 'com.docker.compose.oneoff=False'] }
+    const filters = {
+      label: [`${COMPOSE_LABELS.project}=${this.#project}`, `${COMPOSE_LABELS.oneOff}=False`],
+    }
     const listed = await this.#engine.use(signal, (client, abortSignal) =>
       client.listContainers({ all: true, filters, abortSignal }),
     )
@@ -61,7 +61,7 @@ export class Containers {
   /** Null if it is gone. */
   inspect(id: string, signal: AbortSignal): Promise<ProjectContainer | null> {
     return this.#engine.use(signal, (client, abortSignal) =>
-      unlessGone(client.getContainer(id).inspect({ abortSignal }).then(read)),
+      client.getContainer(id).inspect({ abortSignal }).then(read).catch(unlessStatus(404)),
     )
   }
 
@@ -79,7 +79,10 @@ export class Containers {
   /** Removes one that is stopped, and leaves all its volumes. */
   async remove({ id }: Container, signal: AbortSignal): Promise<void> {
     const call = (client: Docker, abortSignal: AbortSignal) =>
-      unlessGone(client.getContainer(id).remove({ v: false, abortSignal } as object))
+      client
+        .getContainer(id)
+        .remove({ v: false, abortSignal } as object)
+        .catch(unlessStatus(404))
     await this.#engine.use(signal, call, REMOVAL_MS)
   }
 
@@ -106,7 +109,10 @@ export class Containers {
 
   async networks(signal: AbortSignal): Promise<Network[]> {
     const all = await this.#engine.use(signal, (client, abortSignal) => client.listNetworks({ abortSignal }))
-    return all.map(({ Name, Labels }) => ({ name: Name, isOwn: Labels?.[COMPOSE_PROJECT] === this.#project }))
+    return all.map(({ Name, Labels }) => ({
+      name: Name,
+      isOwn: Labels?.[COMPOSE_LABELS.project] === this.#project,
+    }))
   }
 
   /** The ids of the running containers in a network, of any project. */
@@ -119,7 +125,7 @@ export class Containers {
 
   async removeNetwork(name: string, signal: AbortSignal): Promise<void> {
     await this.#engine.use(signal, (client, abortSignal) =>
-      unlessGone(client.getNetwork(encodeURIComponent(name)).remove({ abortSignal })),
+      client.getNetwork(encodeURIComponent(name)).remove({ abortSignal }).catch(unlessStatus(404)),
     )
   }
 }
@@ -130,7 +136,7 @@ function read(inspection: Docker.ContainerInspectInfo): ProjectContainer {
   const spaces = [HostConfig.NetworkMode, HostConfig.PidMode, HostConfig.IpcMode]
   return {
     ...container,
-    service: container.labels[COMPOSE_SERVICE] ?? '',
+    service: container.labels[COMPOSE_LABELS.service] ?? '',
     inputs: container.labels[LABELS.inputs] ?? null,
     createdAt: Created,
     isUp: ['running', 'paused', 'restarting'].includes(container.state),
@@ -139,11 +145,4 @@ function read(inspection: Docker.ContainerInspectInfo): ProjectContainer {
     joins: spaces.flatMap((mode) => /^container:(.+)/.exec(mode ?? '')?.[1] ?? []),
     policy: HostConfig.RestartPolicy ?? {},
   }
-}
-
-function unlessGone<T>(call: Promise<T>): Promise<T | null> {
-  return call.catch((error: unknown) => {
-    if (error instanceof DockerRefusal && error.status === 404) return null
-    throw error
-  })
 }

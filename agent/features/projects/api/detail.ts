@@ -73,7 +73,7 @@ function copyOf({ node, role, state, text, assignment, report }: CopySummary): C
   return { node, role, state, text, version, running, beside, isGuarded, downMs, since: time(sinceMs) }
 }
 
-/** The record forgets a surplus copy at once, but its host needs a while to drain and remove it. */
+/** A host that comes back may still run a copy that the record has given to another. */
 function draining({ name, assignments }: Project, cluster: Cluster): readonly Copy[] {
   return [...cluster.reportsOf(name).values()]
     .filter(({ node, running }) => running !== null && statusOf(cluster, node) === 'up')

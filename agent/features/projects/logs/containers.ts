@@ -1,5 +1,6 @@
 import type { IncomingMessage } from 'node:http'
 import { promisify } from 'node:util'
+import { COMPOSE_LABELS } from '../../../../providers/docker/compose-labels.ts'
 import type { Container } from '../../../../providers/docker/container.ts'
 import type { DockerEngine } from '../../../../providers/docker/docker-engine.ts'
 import { stampedLines } from '../../../../providers/docker/log-frames.ts'
@@ -30,7 +31,6 @@ interface Range {
   readonly follow: boolean
 }
 
-const SERVICE_LABEL = 'com.docker.compose.service'
 /** The engine finds a time by reading a log from its beginning, and is silent meanwhile. */
 const SEARCH_MS_MAX = 60_000
 /** Spares the engine that search where following takes up again. A client that is further behind misses lines. */
@@ -116,8 +116,8 @@ class ContainerLogs implements Sources {
       .filter(
         ({ labels }) =>
           labels[LABELS.project] === project &&
-          SERVICE_LABEL in labels &&
-          (service === null || labels[SERVICE_LABEL] === service) &&
+          COMPOSE_LABELS.service in labels &&
+          (service === null || labels[COMPOSE_LABELS.service] === service) &&
           (version === null || labels[LABELS.version] === String(version)),
       )
   }
@@ -128,7 +128,7 @@ class ContainerLogs implements Sources {
     range: Range,
   ): AsyncGenerator<LogItem, { readonly next: string | null; readonly isRefused: boolean }> {
     const { node, pace } = this.#host
-    const service = labels[SERVICE_LABEL] ?? ''
+    const service = labels[COMPOSE_LABELS.service] ?? ''
     const about = {
       node,
       service,
