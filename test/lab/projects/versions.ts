@@ -68,9 +68,11 @@ async function unnoticed(site: ProjectSite, act: () => Promise<void>): Promise<v
   await visitor.served(2000)
   const from = nowMs()
   await act()
-  const { asked, failed, results } = await visitor.outageSince(from)
+  const { asked, failed, results, spanMs } = await visitor.outageSince(from)
   visitor.rest(true)
-  site.options.tell(`${failed} of ${asked} requests failed ${failed > 0 ? JSON.stringify(results) : ''}`)
+  site.options.tell(
+    `${failed} of ${asked} requests failed ${failed > 0 ? JSON.stringify({ ...results, spanMs: Math.round(spanMs) }) : ''}`,
+  )
   demand(failed === (results.timeout ?? 0), 'the visitor has got errors')
 }
 
@@ -139,14 +141,17 @@ export const VERSIONS: readonly Scene<ProjectSite>[] = [
   {
     what: 'an update goes on after kill -9 of the agent at each of its steps',
     async play(site) {
-      await write(site, 5)
+      // Without a published port the requests would pass through the agent that is killed.
+      await write(site, 4, { ports: ['80'] })
+      await deploy(site, '--copies 2')
+      await write(site, 5, { ports: ['80'] })
       const killAt = (host: Host) =>
         host.must(
           `timeout 110 docker events --filter label=constellation.project=${NAME} --filter label=com.docker.compose.service=web --format '{{.Action}}' | ` +
             `while read -r action; do case $action in create | start | die) systemctl kill -s KILL constellation || :;; esac; ` +
             `[ $action != die ] || break; done`,
         )
-      const [host] = await hostsOf(site)
+      const host = (await hostsOf(site)).find((each) => !site.lab.address.holders().includes(each))
       await unnoticed(site, async () => {
         const killing = host && killAt(host)
         await deploy(site, '--detach')
