@@ -193,16 +193,22 @@ export const SCALING: readonly Scene<ProjectSite>[] = [
   {
     what: 'a busy copy gets a second one, which stays until the load is gone',
     async play(site) {
-      // Each copy burns up to 30 % of a core while /tmp/busy exists in it.
-      const script = 'trap exit TERM; while :; do [ -e /tmp/busy ] || sleep 1; done'
-      const burner = { image: 'nginx', entrypoint: ['sh', '-c', script], cpus: 0.3 }
+      // A copy works in bursts while /tmp/busy exists in it. The target is so low that a busy machine still reaches it.
+      const script =
+        'trap exit TERM; while sleep 0.5; do [ ! -e /tmp/busy ] || busybox head -c 50000000 /dev/zero | busybox md5sum; done'
+      const burner = { image: 'nginx', entrypoint: ['sh', '-c', script] }
       await site.write('busy', {
         'compose.yaml': JSON.stringify({ services: { burner, web: { image: 'nginx', labels: ROUTE } } }),
       })
-      await site.command('deploy ./busy --copies 1..3 --cpu 20')
+      await site.command('deploy ./busy --copies 1..2 --cpu 3')
       const [host] = (await hostsOf(site, 'busy')) as [Host]
       const inBurner = 'docker exec $(docker ps -q --filter label=com.docker.compose.service=burner)'
       await host.must(`${inBurner} touch /tmp/busy`)
+      const counted = async () => {
+        if (!/[1-9]/.test(await host.must("docker stats --no-stream --format '{{.CPUPerc}}'")))
+          throw new Error('the engines of the lab count no processor time on this machine')
+      }
+      await eventually('the engine sees the load', counted, 20_000)
       const from = nowMs()
       const hosts = await settled(site, 'busy', 2, 120_000)
       site.options.tell(`the second copy ran ${secondsSince(from)} s after the load began`)
