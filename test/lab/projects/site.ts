@@ -1,4 +1,3 @@
-import type { Host } from '../../real/hosts/hosts.ts'
 import { api } from '../contenders/constellation.ts'
 import { asAdmin, type Lab, quoted } from '../lab.ts'
 import { eventually } from '../scenes.ts'
@@ -99,9 +98,8 @@ export class ProjectSite {
   }
 
   /** What a host says about the cluster and its projects, for the message of a failure. */
-  async report(
-    host: Host = this.lab.hosts.find(({ isOn, isPlugged }) => isOn && isPlugged) as Host,
-  ): Promise<string> {
+  async report(host = this.lab.hosts.find(({ isOn, isPlugged }) => isOn && isPlugged)): Promise<string> {
+    if (host === undefined) return 'no host has power and a cable'
     const { out, err } = await host.run('constellation projects || :; constellation status')
     return `\n${out}${err}`
   }
