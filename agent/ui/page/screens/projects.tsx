@@ -24,7 +24,10 @@ export function ProjectsScreen(): VNode {
     <>
       <Head
         title="Projects"
-        note={joined([hosts.length > 0 && `${counted(hosts.length, 'host')} for them`, mayBeStale && STALE])}
+        note={joined([
+          hosts.length > 0 && `${counted(hosts.length, 'host')} can run them`,
+          mayBeStale && STALE,
+        ])}
       >
         <Action label="Deploy" ask={deploy} />
       </Head>
