@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import type { Test } from 'tap'
 import { FRAMES, Wire } from '../../../providers/projects/data/move/wire.ts'
 import type { Places } from '../../../providers/projects/data/places.ts'
+import type { DataPlace } from '../../../providers/projects/project.ts'
 import { projectOf, shapeOf } from '../../providers/projects/data/records.ts'
 import { safety } from '../../safety.ts'
 import { until } from '../../until.ts'
@@ -34,6 +35,19 @@ export function movingScenarios(t: Test, n1: TestHost, n2: TestHost): void {
         JSON.parse(readFileSync(n1.marks.pathOf(name, `left-${id}`), 'utf8')).isFinal &&
         !existsSync(n2.marks.pathOf(name, `copy-${id}`)),
     )
+
+  t.test('a volume that has had two keys stays one volume', async (t) => {
+    const { places, moves } = await running(t, 'renamed')
+    const place = places['volume:db'] as DataPlace
+    await moves.set({ homes: [{ node: 'n1', places: { 'volume:old': place, ...places } }] })
+    const moved = (await moves.move('m1', n2)).places
+    t.same(
+      moved['volume:old'],
+      moved['volume:db'],
+      safety('a rollback finds the data that were written since'),
+    )
+    t.same(n2.contents({ 'volume:db': moved['volume:db'] as DataPlace }), n1.contents(places))
+  })
 
   t.test('a move copies every byte, keeps the old data, and never starts on them', async (t) => {
     const { shape, project, places, contents, moves } = await running(

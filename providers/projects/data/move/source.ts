@@ -202,8 +202,10 @@ export function topOf({ key, isFile }: Part): string {
   return isFile ? posix.basename(splitKey(key).rest) : TOP
 }
 
-/** The outermost other part of the same kind that holds this one. */
+/** The outermost other part of the same kind that holds this one. A volume that has had several keys travels under the first. */
 function outerOf({ key, place }: Part, parts: readonly Part[]): Part['within'] {
+  const first = 'volume' in place ? parts.find((each) => holds(each.place, place)) : undefined
+  if (first !== undefined && first.key !== key) return { key: first.key, subpath: '' }
   const ways = parts.flatMap((outer) => {
     const isAlike = splitKey(outer.key).kind === splitKey(key).kind
     const subpath =
