@@ -205,6 +205,9 @@ export class Copy {
     if (error instanceof NoData) this.#setback = { state: 'no-data', text }
     else if (isPassing(error) || assignment === undefined) this.#setback = { state: 'working', text }
     else if (isRepair) this.#setback = { state: 'sick', text }
+    // Nobody tells a leaving copy to try again, and the successor of a single one waits for it.
+    else if (assignment.role === 'leaving' && assignment.version === null)
+      this.#setback = { state: 'failed', text }
     else await memory.change({ failed: { task, text } })
     return backoffMs(RETRY, this.#failures++)
   }

@@ -63,6 +63,18 @@ export async function files(t: Test, bench: Bench): Promise<void> {
   t.same([await bench.containers(), bench.report, readdirSync(bench.roots.volatile)], [[], null, []])
 }
 
+/** A copy that must leave, and whose first stop fails. */
+export async function leaving(t: Test, bench: Bench): Promise<void> {
+  await bench.run(await bench.add(file({ web: server(1) })))
+  bench.onStep = (step) => {
+    if (step.startsWith('stop')) throw new Error('the device is busy')
+  }
+  t.has(await bench.run(null, { role: 'leaving' }), { state: 'failed', text: 'the device is busy' })
+  bench.onStep = () => {}
+  await until(() => bench.report?.state === 'ready', { within: 30_000, why: () => bench.report })
+  t.same(await bench.containers(), [], 'the host tries again by itself, since a successor may wait for it')
+}
+
 /** Crashes, a restart of the agent, a reboot and lost data. */
 export async function keeping(t: Test, bench: Bench, engine: RealEngine): Promise<void> {
   bench.secrets.set('r1', Buffer.from('first'))

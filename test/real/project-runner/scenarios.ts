@@ -1,7 +1,7 @@
 import t from 'tap'
 import { RealEngine } from '../docker/engine.ts'
 import { Bench } from './bench.ts'
-import { adoption, files, guarded, keeping } from './life.ts'
+import { adoption, files, guarded, keeping, leaving } from './life.ts'
 import { beside, dependencies, interrupted, rolling, stopFirst } from './updates.ts'
 
 const SCENARIOS = {
@@ -13,6 +13,7 @@ const SCENARIOS = {
   interrupted,
   files,
   guarded,
+  leaving,
   adoption,
 }
 
