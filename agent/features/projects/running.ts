@@ -39,12 +39,16 @@ export function setUpRunning(host: Host, store: ProjectStore, images: Images, da
     () => reporting.wake(),
   )
   const reporting = reportingOf(node, { reports: () => runner.reports, store, client, timers, log })
+  let platform: string | null = null
+  // Without its engine a host can neither start nor restart a container, so others must take its copies.
+  const announce = (): void => host.meta.set({ [RUNS_PROJECTS]: source.standing.connected ? platform : null })
   const offer = async (signal: AbortSignal): Promise<number> => {
     const program = await findCompose(signal)
     if (program === null) return COMPOSE_SEARCH_MS
     compose = composeAt(program, settings.socket)
     const { Os, Arch } = await engine.use(signal, (docker) => docker.version())
-    host.meta.set({ [RUNS_PROJECTS]: `${Os}/${Arch}` })
+    platform = `${Os}/${Arch}`
+    announce()
     return Number.POSITIVE_INFINITY
   }
   const offering = new Loop(
@@ -70,11 +74,11 @@ export function setUpRunning(host: Host, store: ProjectStore, images: Images, da
       },
     },
   )
-  let unsubscribe = (): void => {}
+  let unsubscribe: readonly (() => void)[] = []
   host.run('the copies of projects', {
     start: async () => {
       await runner.load()
-      unsubscribe = followContainers(source, runner)
+      unsubscribe = [followContainers(source, runner), source.onChange(announce)]
       waiting = timers.after(LEADER_WAIT_MS, begin)
       offering.start()
       reporting.start()
@@ -83,7 +87,7 @@ export function setUpRunning(host: Host, store: ProjectStore, images: Images, da
     stop: async () => {
       waiting?.cancel()
       waiting = null
-      unsubscribe()
+      for (const each of unsubscribe) each()
       await Promise.all([records.stop(), offering.stop(), reporting.stop()])
       await runner.stop()
     },

@@ -208,4 +208,13 @@ void t.test('the secrets of projects stay secret, and survive', { timeout: 390_0
   t.same((await next.n1.json<ProjectDetail>('/api/v1/projects/shop')).history, history)
   await next.run('projects rollback shop')
   t.same(await inContainer(engine), ['caller', 'env', 'second'], 'and has its history')
+
+  const hosts = async () => (await next.n2.json<{ hosts: string[] }>('/api/v1/projects')).hosts.length
+  await engine.end()
+  await until(async () => (await hosts()) === 0, {
+    within: 20_000,
+    why: 'a host without an engine offers nothing',
+  })
+  await engine.start()
+  await until(async () => (await hosts()) === 1, { within: WITHIN_MS })
 })
