@@ -62,7 +62,7 @@ export function started(project: Project, cluster: Cluster): Project {
   if (project.current === null && project.rollout === null)
     throw refused(`no version of "${project.name}" has got healthy; deploy it again`)
   if (project.wanted === 'stopped') {
-    const next = secretChanged({ ...project, wanted: 'running' }, cluster)
+    const next = secretChanged({ ...project, wanted: 'running' }, cluster, true)
     return next.rollout === null ? next : { ...next, rollout: { ...next.rollout, wasStopped: true } }
   }
   const failed = copiesOf(project).filter((copy) => troubleOf(project, copy, cluster) !== null)

@@ -34,13 +34,16 @@ export function withRollout(
 /**
  * Rolls out the present values of the secrets, if the current version has others. It does nothing while the project is busy or
  * stopped, so the scheduler asks at each step. Values that were tried with these files and have failed are not tried again.
+ * @param isStarting a rollout that was only given up, as by a stop, is tried again
  */
-export function secretChanged(project: Project, cluster: Cluster): Project {
+export function secretChanged(project: Project, cluster: Cluster, isStarting = false): Project {
   const current = versionOf(project, project.current)
   if (current === undefined || project.wanted !== 'running' || project.rollout || project.move) return project
   const secrets = presentSecrets(current, cluster)
   const content = { ...contentOf(current), secrets }
-  const since = project.versions.filter(({ number }) => number >= current.number)
+  const isDue = (number: number): boolean =>
+    isStarting && project.outcomes.some(({ of, result }) => of === number && result === 'given-up')
+  const since = project.versions.filter(({ number }) => number >= current.number && !isDue(number))
   if (since.some((version) => isSameContent(version, content))) return project
   const changed = Object.keys(secrets).filter((name) => secrets[name] !== current.secrets[name])
   const cause = `the secret${changed.length > 1 ? 's' : ''} ${changed.join(', ')} changed`

@@ -196,3 +196,13 @@ t.test('a changed secret is rolled out once, after whatever was in its way', asy
     'a rollback takes the present one',
   )
 })
+
+t.test('a secret whose rollout a stop has interrupted is rolled out at the next start', async (t) => {
+  const model = new Model()
+  model.secrets.set('db', { revision: 'r1', at: '', by: 'bob' })
+  model.deploy(content('a', { secrets: { db: 'r1' } })).pass(20)
+  model.secrets.set('db', { revision: 'r2', at: '', by: 'bob' })
+  model.until(() => model.record.rollout !== null)
+  const { versions, current } = model.command(stopped).pass(20).command(started).pass(30).record
+  t.same(versions.find(({ number }) => number === current)?.secrets, { db: 'r2' })
+})
