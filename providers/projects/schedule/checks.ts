@@ -23,6 +23,22 @@ export function requireNoMove({ name, move }: Project): void {
   throw new ProjectError('PRJ_BUSY', `"${name}" is moving to ${move.to}; wait for that${way}`)
 }
 
+/**
+ * A copy that was replaced while its host was away has no guard, and the record no longer waits for it.
+ * @throws ProjectError `PRJ_REFUSED` if there may be one
+ */
+export function requireNoStrayCopy({ name, assignments }: Project, cluster: Cluster): void {
+  for (const { node, running } of cluster.reportsOf(name).values()) {
+    const isAwaited = assignments.some(
+      (each) => each.node === node && (each.mayRunUnguarded || each.isGuarded),
+    )
+    if (running === null || isAwaited || ['up', 'gone'].includes(statusOf(cluster, node))) continue
+    throw refused(
+      `${whyDown(cluster, node)}, and may still run a copy of "${name}"; add --once when it is back, or after \`constellation force-leave --prune ${node}\` if it is off for good`,
+    )
+  }
+}
+
 /** Changes the placement at once and for good, whatever becomes of a rollout. @throws ProjectError `PRJ_REFUSED`, `PRJ_BUSY` */
 export function placed(project: Project, placement: Placement, cluster: Cluster): Project {
   const { rollout } = project

@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import { ProjectError } from '../errors.ts'
 import type { Home, Placement, Project, Strategy } from '../project.ts'
-import { checked, placed, requireNoMove, requireNotRemoved } from './checks.ts'
+import { checked, placed, requireNoMove, requireNoStrayCopy, requireNotRemoved } from './checks.ts'
 import type { Cluster } from './cluster.ts'
 import { started } from './commands.ts'
 import { whyNotWithData } from './homes.ts'
@@ -39,8 +39,9 @@ export interface Deploy {
 export function deployed(old: Project | null, deploy: Deploy, cluster: Cluster): Project {
   const base = old === null || isRemoved(old) ? begun(deploy.name, old) : old
   requireNoMove(base)
-  const placement = changedPlacement(base.placement, deploy.placement ?? {})
+  const placement = changedPlacement(base.placement, flagsOf(base, deploy))
   requireKnownHosts(placement, base.placement, cluster)
+  if (placement.isOnce && !base.placement.isOnce) requireNoStrayCopy(base, cluster)
   const local = deploy.content.shape.data.filter(({ scope }) => scope === 'local').map(({ key }) => key)
   const conflict = whyNotWithData(placement, local)
   if (conflict !== null) throw refused(conflict)
@@ -98,6 +99,12 @@ export function rolledBack(
     withRollout(superseded(project, by, cluster), { ...content, by, cause }, ROLLING, cluster),
     cluster,
   )
+}
+
+/** Shared data that have had one writer get a second only by `--copies`, and not by a list of hosts. */
+function flagsOf(project: Project, { placement = {} }: Deploy): Partial<Placement> {
+  const hasOneWriter = project.current !== null && project.homes.length === 0 && isSingle(project)
+  return hasOneWriter ? { ...placement, copies: placement.copies ?? project.placement.copies } : placement
 }
 
 function begun(name: string, removed: Project | null): Project {

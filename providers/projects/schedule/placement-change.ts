@@ -26,7 +26,10 @@ export function refused(message: string): ProjectError {
 export function changedPlacement(old: Placement, change: Partial<Placement>): Placement {
   const { on = old.on, isOnce = old.isOnce, failsBack = old.failsBack } = change
   const isNewList = on.kind === 'nodes' && !isDeepStrictEqual(on, old.on)
-  const count = change.isOnce || (isOnce && isNewList) ? 1 : isNewList ? on.nodes.length : null
+  // Fewer copies than named hosts were asked for with --copies, which holds for other hosts too.
+  const isChosen = old.on.kind === 'nodes' && namedHosts(old) === null
+  const isOnEach = isNewList && !(isChosen && old.copies.max <= on.nodes.length)
+  const count = change.isOnce || (isOnce && isNewList) ? 1 : isOnEach ? on.nodes.length : null
   const copies = change.copies ?? (count === null ? old.copies : { min: count, max: count })
   const isRange = copies.min < copies.max
   const cpu = change.cpu === undefined ? (isRange ? old.cpu : null) : change.cpu
