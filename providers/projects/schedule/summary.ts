@@ -96,11 +96,9 @@ function copySummary(project: Project, assignment: Assignment, cluster: Cluster)
   }
   if (awaited) return { ...base, state: 'working', text: `waits until ${awaited} has stopped it` }
   const idle = role === 'spare' ? 'has the files and images ready' : 'runs nothing'
-  return {
-    ...base,
-    state: answer.state,
-    text: isIdle ? idle : answer.text || `runs version ${assignment.version}`,
-  }
+  const { version, beside } = assignment
+  const runs = `runs version ${version}${beside === null ? '' : `, and version ${beside.version} beside it`}`
+  return { ...base, state: answer.state, text: isIdle ? idle : answer.text || runs }
 }
 
 function activity(project: Project, facts: Omit<Summary, keyof Verdict>, cluster: Cluster): Verdict | null {

@@ -14,7 +14,8 @@ export function refusalsOf(context: Context, inquiry: Inquiry): readonly Refusal
     ...missingSecrets(context, inquiry),
     ...inquiry.pinned.refusals.map(({ image, message, remedy }) => {
       const service = inquiry.analysis.shape.services.find((each) => each.image === image)
-      return { where: inquiry.outlines.get(service?.name ?? '')?.where ?? null, message, remedy }
+      const where = inquiry.outlines.get(service?.name ?? '')?.where ?? null
+      return { where, message: `the image ${JSON.stringify(image)}: ${message}`, remedy }
     }),
     ...ofCluster(context),
   ]

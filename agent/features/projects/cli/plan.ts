@@ -35,7 +35,7 @@ export function planLines(plan: Plan): readonly string[] {
 
 /** Each refusal with its remedy below it. */
 export function refusalLines(refusals: readonly Refusal[]): readonly string[] {
-  return refusals.flatMap((refusal) => [placed(refusal), `  ${refusal.remedy}`])
+  return refusals.flatMap((refusal) => [placed(refusal), ...(refusal.remedy ? [`  ${refusal.remedy}`] : [])])
 }
 
 /** The last line after refusals. */

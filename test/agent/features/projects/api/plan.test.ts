@@ -59,7 +59,7 @@ secrets: { password: { external: true } }
     /^compose.yaml:7: "app" is built/,
     /^compose.yaml:[23]: no Traefik could reach "web".*ports: \["80"\].*providers.reach.tunnels true/,
     /^compose.yaml:[23]: the secret "password" is not set; run `constellation secrets set password`/,
-    /^compose.yaml:[23]: "gone" does not exist/,
+    /^compose.yaml:[23]: the image "gone": "gone" does not exist/,
     /sealed with the cluster key.*keygen/,
     /nodes of 0.1.0 .*: n9; upgrade/,
   ])
