@@ -30,7 +30,7 @@ export const PROJECT_CODES = {
     meaning:
       'A host does not start its copy, because data that it should have are missing, or were left behind by a move.',
     remedy:
-      '`constellation projects NAME` says which data. Run `sudo constellation projects stop NAME`, so that it does not start on a part of them, put them back, and run `sudo constellation projects start NAME`. To begin without them: `sudo constellation projects move NAME HOST --empty`.',
+      '`constellation projects NAME` says which data, and how to go on with newer ones on another host. If they are missing, run `sudo constellation projects stop NAME`, so that it does not start on a part of them, put them back, and run `sudo constellation projects start NAME`. To begin without them: `sudo constellation projects move NAME HOST --empty`.',
   },
   'project-copies-missing': {
     check: 'projects',
