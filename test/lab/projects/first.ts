@@ -1,8 +1,9 @@
 /* What a first user of projects meets: one command for a site, and updates that no visitor notices. */
 import { outsideUnavailable } from '../certificates/outside.ts'
-import { SecureSite } from '../certificates/site.ts'
+import { guideSteps, SecureSite } from '../certificates/site.ts'
 import { SITE } from '../lab.ts'
 import { nowMs } from '../machines/visitor.ts'
+import { typeSteps } from '../quick-start.ts'
 import type { Scene } from '../scenes.ts'
 import type { ProjectSite } from './site.ts'
 import { countUpdates, deployShop, twoAnswering } from './visited.ts'
@@ -18,7 +19,8 @@ export const HTTPS: readonly Scene<ProjectSite>[] = [
       const secure = new SecureSite(site.lab, { renewals: 0, tell: site.options.tell })
       try {
         await secure.start()
-        await site.command('settings set certificates.email ops@example.com')
+        // Once for the cluster: the redirect, and the address for the CA.
+        await typeSteps(site.lab.hosts, guideSteps('Order').slice(0, 3))
         const from = nowMs()
         await deployShop(site, 0, { 'traefik.http.routers.web.tls.certresolver': 'constellation' })
         await secure.expect(SITE)

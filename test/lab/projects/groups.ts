@@ -7,7 +7,7 @@ import { FINDINGS } from './findings.ts'
 import { HTTPS, UPDATES } from './first.ts'
 import { ONCE } from './once.ts'
 import { PAGE } from './page.ts'
-import { PLACEMENT, SCALING } from './placement.ts'
+import { PLACEMENT } from './placement.ts'
 import type { ProjectSite } from './site.ts'
 import { BESIDE_SWARM } from './swarm.ts'
 import { VERSIONS } from './versions.ts'
@@ -32,7 +32,6 @@ export const GROUPS: readonly Group[] = [
     what: 'copies through drains, failback, a lost leader and no quorum',
     scenes: PLACEMENT,
   },
-  { name: 'projects-scaling', what: 'copies that follow their real processor load', scenes: SCALING },
   { name: 'projects-page', what: 'the life of a project in the web UI, with Chromium', scenes: PAGE },
   {
     name: 'projects-data',

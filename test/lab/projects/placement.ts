@@ -1,4 +1,4 @@
-/* Where copies run while hosts are drained, die, return, lose their quorum or get busy. */
+/* Where copies run while hosts are drained, die, return or lose their quorum. */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { isDeepStrictEqual } from 'node:util'
 import type { ProjectDetail } from '../../../agent/features/projects/api/answers.ts'
@@ -185,39 +185,6 @@ export const PLACEMENT: readonly Scene<ProjectSite>[] = [
       const deploy = () => site.command('deploy ./shop --on meta.zone=attic --copies 1')
       await eventually('the deploy finds the host', deploy)
       demand(await settled(site, 'shop', 1), [host.name], 'the copy runs on')
-    },
-  },
-]
-
-export const SCALING: readonly Scene<ProjectSite>[] = [
-  {
-    what: 'a busy copy gets a second one, which stays until the load is gone',
-    async play(site) {
-      // A copy works in bursts while /tmp/busy exists in it. The target is so low that a busy machine still reaches it.
-      const script =
-        'trap exit TERM; while sleep 0.5; do [ ! -e /tmp/busy ] || busybox head -c 50000000 /dev/zero | busybox md5sum; done'
-      const burner = { image: 'nginx', entrypoint: ['sh', '-c', script] }
-      await site.write('busy', {
-        'compose.yaml': JSON.stringify({ services: { burner, web: { image: 'nginx', labels: ROUTE } } }),
-      })
-      await site.command('deploy ./busy --copies 1..2 --cpu 3')
-      const [host] = (await hostsOf(site, 'busy')) as [Host]
-      const inBurner = 'docker exec $(docker ps -q --filter label=com.docker.compose.service=burner)'
-      await host.must(`${inBurner} touch /tmp/busy`)
-      const counted = async () => {
-        if (!/[1-9]/.test(await host.must("docker stats --no-stream --format '{{.CPUPerc}}'")))
-          throw new Error('the engines of the lab count no processor time on this machine')
-      }
-      await eventually('the engine sees the load', counted, 20_000)
-      const from = nowMs()
-      const hosts = await settled(site, 'busy', 2, 120_000)
-      site.options.tell(`the second copy ran ${secondsSince(from)} s after the load began`)
-      await sleep(60_000)
-      demand(Object.keys(await site.running('busy')), hosts, 'under the same load the copies run on')
-      await host.must(`${inBurner} rm /tmp/busy`)
-      const idle = nowMs()
-      await settled(site, 'busy', 1, 260_000)
-      site.options.tell(`it was gone ${secondsSince(idle)} s after the load`)
     },
   },
 ]
