@@ -81,7 +81,7 @@ export const PROJECT_CODES = {
     afterMs: 30_000,
     dependsOn: [...STALE, 'catching-up', 'no-leader'],
     meaning:
-      'A host runs containers of a project that the cluster has no record of, as after the restore of an older snapshot. They are left running, and nothing replaces or updates them.',
+      'A host has containers of a project that the cluster has no record of, as after the restore of an older snapshot. They are left running, and nothing replaces or updates them. One with a secret or a lease cannot start again.',
     remedy:
       'Deploy the project again, which takes over its containers and data. Or end it on that host with `docker compose -p NAME down`, which keeps its volumes.',
   },

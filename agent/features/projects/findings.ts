@@ -60,19 +60,17 @@ export function projectFindings(project: Project, cluster: Cluster): readonly Fi
   ].flatMap((rule) => rule(facts).map((each) => withNames(each, project.name)))
 }
 
-/** The projects that have running containers on a host, and no record. */
+/** The projects that have containers on a host, and no record. */
 export function unknownProjects(
   node: string,
   containers: readonly { readonly state: string; readonly labels: Readonly<Record<string, string>> }[],
   isKnown: (project: string) => boolean,
 ): readonly Finding[] {
-  const names = containers.flatMap(
-    ({ state, labels }) => (state === 'running' && labels[LABELS.project]) || [],
-  )
-  return [...new Set(names)]
-    .filter((name) => !isKnown(name))
-    .map((name) => {
-      const seen = `${node} runs containers of the project "${name}", of which the cluster has no record`
+  return [...Map.groupBy(containers, ({ labels }) => labels[LABELS.project] ?? '')]
+    .filter(([name]) => name !== '' && !isKnown(name))
+    .map(([name, own]) => {
+      const has = own.some(({ state }) => state === 'running') ? 'runs' : 'has only stopped'
+      const seen = `${node} ${has} containers of the project "${name}", of which the cluster has no record`
       return withNames(finding('project-unknown', { node, subject: name, seen }), name)
     })
 }

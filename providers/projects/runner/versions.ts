@@ -155,7 +155,7 @@ export class Versions {
     signal: AbortSignal,
   ): Promise<string> {
     const compose = this.#with.compose()
-    if (compose === null) throw new NotYet('it waits for Docker and Compose 2 or later')
+    if (compose === null) throw new NotYet('it looks for Docker and Compose 2 or later')
     const { isOk, out, err } = await compose({ ...call, args: ['-p', this.#project, ...call.args] }, signal)
     if (isOk) return out
     const reason = reasonIn(err.replaceAll(`${this.#with.folders.source}/`, ''), names)

@@ -15,7 +15,7 @@ export function whyDown(cluster: Cluster, name: string): string | null {
   const node = nodeOf(cluster, name)
   if (node === undefined) return `${name} is no member of the cluster`
   if (node.status === 'up') return null
-  return node.isAlive ? `${name} runs no projects, or its engine is down` : `${name} is away`
+  return node.isAlive ? `${name} is starting, runs no projects, or has lost its engine` : `${name} is away`
 }
 
 /** Why a node cannot take a new copy of a project, as a sentence; null if it can. */

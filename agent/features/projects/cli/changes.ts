@@ -86,14 +86,12 @@ export async function runRemove(io: CliIo, name: string, options: RemoveOptions)
   const api = await connect(options, io)
   // Afterwards no record says where they are.
   const data = await dataLines(api, name, volumes ? 'Deletes' : 'Keeps')
-  if (volumes && options.yes !== true)
-    await confirm(io, name, [
-      `This deletes the data of ${name} for good, also older copies that moves have left on its hosts.`,
-      ...data,
-    ])
+  const warning = `This deletes the data of ${name} for good, also older copies that moves have left on its hosts.`
+  const lines = volumes && data.length > 0 ? [warning, ...data] : data
+  if (volumes && options.yes !== true) await confirm(io, name, [warning, ...data])
   const query = { volumes: volumes && 'true' }
   const project = await call<ProjectDetail>(api, pathOf(name), { method: 'DELETE', query })
-  if (options.json !== true && (!volumes || options.yes === true)) io.print(data)
+  if (options.json !== true && (!volumes || options.yes === true)) io.print(lines)
   await watchChange(io, api, project, goalAfter(project), options)
 }
 

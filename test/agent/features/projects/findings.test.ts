@@ -290,7 +290,7 @@ t.test('a container that its host is just starting or stopping is no failing ser
   t.equal(is({ ...failing, code: 'no-server', node: null }), false, 'no instance')
 })
 
-t.test('running containers of a project without a record', async (t) => {
+t.test('containers of a project without a record', async (t) => {
   const of = (name: string, state = 'running') => ({ state, labels: { 'constellation.project': name } })
   const containers = [
     of('old'),
@@ -303,7 +303,8 @@ t.test('running containers of a project without a record', async (t) => {
   t.match(
     unknownProjects('n1', containers, (name) => name === 'shop'),
     [
-      { id: 'project-unknown:n1:old', remedy: /`docker compose -p old down`/ },
+      { id: 'project-unknown:n1:old', seen: /^n1 runs containers/, remedy: /`docker compose -p old down`/ },
+      { id: 'project-unknown:n1:ended', seen: /^n1 has only stopped containers/ },
       { remedy: /`docker compose -p NAME down`/ },
     ],
   )
