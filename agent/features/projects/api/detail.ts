@@ -1,6 +1,6 @@
 import type { DataPlace, Project } from '../../../../providers/projects/project.ts'
 import { type Cluster, statusOf } from '../../../../providers/projects/schedule/cluster.ts'
-import { liveVersions } from '../../../../providers/projects/schedule/record.ts'
+import { isGuarded, liveVersions } from '../../../../providers/projects/schedule/record.ts'
 import { type CopySummary, type Summary, summaryOf } from '../../../../providers/projects/schedule/summary.ts'
 import type { DataItem } from '../../../../providers/projects/version.ts'
 import { compareText } from '../../../../runtime/text.ts'
@@ -9,6 +9,19 @@ import type { ProjectDetail, ProjectSummary } from './answers.ts'
 type Copy = ProjectDetail['copies'][number]
 
 const time = (ms: number): string => new Date(ms).toISOString()
+
+const NO_QUORUM = 'it stops without a quorum, and this node has none; it may run on hosts that have one'
+
+/** As `summaryOf`. The last report of a guarded copy outlasts it, because its host cannot write another without a quorum. */
+export function shownSummary(project: Project, cluster: Cluster, mayBeStale: boolean): Summary {
+  const summary = summaryOf(project, cluster)
+  if (!mayBeStale || project.wanted !== 'running' || !isGuarded(project)) return summary
+  const copies = summary.copies.map(
+    (copy): CopySummary =>
+      copy.assignment.version === null ? copy : { ...copy, state: 'unreachable', text: NO_QUORUM },
+  )
+  return { ...summary, state: 'down', text: NO_QUORUM, ready: 0, copies }
+}
 
 /** A project in one line of a list. */
 export function projectSummary(project: Project, { state, text, ready, hosts }: Summary): ProjectSummary {
@@ -20,8 +33,9 @@ export function projectSummary(project: Project, { state, text, ready, hosts }: 
 export function projectDetail(
   project: Project,
   cluster: Cluster,
+  mayBeStale: boolean,
 ): Omit<ProjectDetail, 'urls' | 'mayBeStale'> {
-  const summary = summaryOf(project, cluster)
+  const summary = shownSummary(project, cluster, mayBeStale)
   const { rollout, move, versions, current } = project
   const moving = cluster.moveOf(project.name)
   const progress = moving?.id === move?.id ? moving : null

@@ -1,7 +1,6 @@
 import type { FastifyReply, FastifyRequest } from 'fastify'
 import { ProjectError } from '../../../../providers/projects/errors.ts'
 import type { Project } from '../../../../providers/projects/project.ts'
-import { summaryOf } from '../../../../providers/projects/schedule/summary.ts'
 import { suggest } from '../../../../runtime/suggest.ts'
 import { byName } from '../../../../runtime/text.ts'
 import { badRequest, HttpError } from '../../../http/base/errors.ts'
@@ -11,7 +10,7 @@ import { clientSignal } from '../../../http/base/replies.ts'
 import type { Routes } from '../../../http/route-table.ts'
 import { DeployAnswer, DeployRefusal, DeployRequest, ProjectDetail, ProjectList } from './answers.ts'
 import type { Context } from './context.ts'
-import { projectDetail, projectSummary } from './detail.ts'
+import { projectDetail, projectSummary, shownSummary } from './detail.ts'
 import { commit, isCurrent, refresh } from './records.ts'
 import { answering, authorOf, bodyOf, nameIn, refusalText } from './requests.ts'
 
@@ -31,7 +30,9 @@ export function addProjectRoutes(routes: Routes, context: Context): void {
     async answer(_request, reply): Promise<ProjectList> {
       const mayBeStale = !(await isCurrent(context, leaderCall(reply)))
       const cluster = context.clusterOf()
-      const projects = cluster.projects.map((project) => projectSummary(project, summaryOf(project, cluster)))
+      const projects = cluster.projects.map((project) =>
+        projectSummary(project, shownSummary(project, cluster, mayBeStale)),
+      )
       const hosts = cluster.nodes.filter(({ status }) => status === 'up').map(({ name }) => name)
       return { projects: projects.sort(byName), hosts: hosts.sort(), mayBeStale }
     },
@@ -81,7 +82,8 @@ export function projectAt({ store }: Context, name: string, mayBeStale = false):
 
 /** The answer about one project. */
 export function detailOf(context: Context, project: Project, mayBeStale = false): ProjectDetail {
-  return { ...projectDetail(project, context.clusterOf()), urls: context.urlsOf(project.name), mayBeStale }
+  const detail = projectDetail(project, context.clusterOf(), mayBeStale)
+  return { ...detail, urls: context.urlsOf(project.name), mayBeStale }
 }
 
 async function deploy(

@@ -44,6 +44,19 @@ t.test('everybody may look, also without a leader, and sees no file or variable'
   t.match((await anonymous('GET /api/v1/projects/other')).json().error.message, /may have missed it/)
 })
 
+t.test('without a leader, a guarded copy does not show as running', async (t) => {
+  const { anonymous, run, consensus } = await projectServer(t)
+  await run(requestOf(WEB, { placement: { isOnce: true } }))
+  const shown = async () => [
+    (await anonymous('GET /api/v1/projects')).json().projects[0],
+    (await anonymous(`GET ${SHOP}`)).json().summary,
+  ]
+  for (const summary of await shown()) t.not(summary.state, 'down')
+  consensus.leader = null
+  for (const summary of await shown()) t.match(summary, { state: 'down', ready: 0, text: /without a quorum/ })
+  t.match((await anonymous(`GET ${SHOP}`)).json().copies[0], { role: 'copy', state: 'unreachable' })
+})
+
 t.test('a host shows as leaving for as long as it runs a copy that it no longer should', async (t) => {
   const { anonymous, run, report } = await projectServer(t)
   const leaving = async () =>
