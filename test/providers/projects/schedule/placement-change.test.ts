@@ -37,7 +37,7 @@ t.test('a deploy that no host can take', async (t) => {
   const deploy = (placement: Partial<Placement>) => () => model.deploy(content('a'), { placement })
   model.host('n2').meta = {}
   t.throws(deploy(on('n9')), /there is no node "n9"/)
-  t.throws(deploy(on('n2')), /n2 runs no projects.*setup --projects/)
+  t.throws(deploy(on('n2')), /n2 .*runs no projects.*setup --projects/)
   t.throws(deploy({ on: { kind: 'meta', meta: { zone: 'attic' } } }), /matches --on/)
   t.throws(() => model.deploy(content('a', { platforms: ['linux/arm64'] })), /n1 is linux\/amd64/)
   model.host('n1').meta = {}
