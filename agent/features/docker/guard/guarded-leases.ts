@@ -7,6 +7,9 @@ import type { Guard } from '../../../../providers/guard/guard.ts'
 import type { LeaseTiming } from '../../../../providers/guard/timing.ts'
 import type { Clock, Timers } from '../../../../runtime/clock.ts'
 import { Listeners } from '../../../../runtime/listeners.ts'
+import { within } from '../../../../runtime/wait.ts'
+
+const HEARTBEAT_WAIT_MS = 2_000
 
 /** What the leases of projects and of run-once services work with. */
 export interface GuardedCollaborators {
@@ -73,7 +76,15 @@ export class GuardedLeases {
     // Before the leases are known, there may be copies from the run before.
     if (!this.claims.known) return !this.#with.guard.deadlines.isEmpty && this.#with.mayReturn()
     if (this.held().length === 0 || !(await this.#with.mayReturn())) return false
-    return this.held().every((name) => this.isCovered(name))
+    const areCovered = (): boolean => this.held().every((name) => this.isCovered(name))
+    if (areCovered() || this.#with.guard.deadlines.isEmpty) return areCovered()
+    // An agent that has just started trusts the guard only after its next heartbeat.
+    const { promise, resolve } = Promise.withResolvers<void>()
+    const unsubscribe = this.onChange(() => {
+      if (areCovered()) resolve()
+    })
+    await within(this.#with.clock, HEARTBEAT_WAIT_MS, promise, () => {}).finally(unsubscribe)
+    return this.held().length > 0 && areCovered()
   }
 
   /** Stops, and keeps the leases for the time of a restart. The deadlines move only after the log has that. Never rejects. */
