@@ -47,7 +47,7 @@ export async function handOver(t: Test, cluster: Cluster): Promise<void> {
       await delay(5)
     }
   })()
-  await until(() => written > 20, { why: 'writes flow' })
+  await until(() => written > 20 && watch.samples > 0, { why: 'writes flow, and the leases are watched' })
 
   const told = runsMs()
   const own = Promise.all(Array.from({ length: 4 }, () => firstFailure(leader)))
@@ -96,6 +96,7 @@ export async function handOver(t: Test, cluster: Cluster): Promise<void> {
   await cluster.settled()
   t.comment(`back ${ms(runsMs() - started)} after its start`)
   t.equal(await leader.put('back', 'again'), true)
+  // On a fast machine all of this takes fewer samples.
+  await until(() => watch.samples > 50, { why: 'the leases were looked at' })
   t.strictSame(await watch.end(), [], 'never two holders of one lease')
-  t.ok(watch.samples > 50, 'and it was looked at')
 }
