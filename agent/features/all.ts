@@ -2,6 +2,7 @@ import type { Feature } from '../contract/feature.ts'
 import { CERTIFICATES } from './certificates/feature.ts'
 import { COMPOSE } from './compose/feature.ts'
 import { DOCKER } from './docker/feature.ts'
+import { FILES } from './files/feature.ts'
 import { LOAD_BALANCER } from './load-balancer/feature.ts'
 import { NOTIFY } from './notify/feature.ts'
 import { PROJECTS } from './projects/feature.ts'
@@ -22,6 +23,7 @@ export const FEATURES: readonly Feature[] = [
   PUBLIC_DNS,
   CERTIFICATES,
   PROJECTS,
+  FILES,
   REBOOT,
   NOTIFY,
 ]

@@ -1,0 +1,22 @@
+import type { Blobs } from './blobs.ts'
+import type { Manifest } from './manifest.ts'
+import type { HostReport, Revision } from './source.ts'
+
+/** What this host has of the sources, as the rest of the agent sees it. */
+export interface Copies {
+  /** Also for a name that has no record yet, as before a first push. */
+  blobs(name: string): Blobs
+  /** The revision that this host has whole and gives to its clients. It outlasts a restart, and needs no quorum. */
+  current(name: string): Revision | null
+  /** Reads a manifest from this host, or else from another. @throws SourceError `SRC_NOT_FOUND` if none has it */
+  manifest(name: string, id: string, signal: AbortSignal): Promise<Manifest>
+  /**
+   * Gets from other hosts what this one lacks of a revision, and resolves when all of it is on its disk. It is quick where little
+   * differs from the current revision. The revision need not be recorded yet.
+   * @throws SourceError `SRC_NOT_FOUND` if no host that answers has it, `SRC_FAILED`, or `SRC_REFUSED` beyond the limits
+   */
+  obtain(name: string, id: string, signal: AbortSignal): Promise<Manifest>
+  report(name: string): Omit<HostReport, 'targets'>
+  /** Calls `listener` when `current` or an error may have changed. Returns the function that ends the subscription. */
+  onChange(listener: () => void): () => void
+}

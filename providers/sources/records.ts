@@ -1,0 +1,93 @@
+import type { Logger } from 'pino'
+import type { CallOptions, ConsensusClient, KvEntry, KvOperation } from '../../consensus/client.ts'
+import { parseLike } from '../../consensus/records/json.ts'
+import { RecordMap } from '../../consensus/records/record-map.ts'
+import { Listeners } from '../../runtime/listeners.ts'
+import { SourceError } from './errors.ts'
+import { type FetchReport, SOURCE_NAME, type Source } from './source.ts'
+
+interface RecordsCollaborators {
+  readonly client: Pick<ConsensusClient, 'read' | 'watch' | 'propose'>
+  readonly keys: { readonly backedUp: string; readonly transient: string }
+  readonly log: Logger
+}
+
+/** What a change makes of a source: its new record or null to delete it, and what must commit with that. */
+export interface SourceChange {
+  readonly source: Source | null
+  readonly operations?: readonly KvOperation[]
+}
+
+const ATTEMPTS_MAX = 10
+
+/** The sources and the reports of their fetches in the replicated state, as this node has them. */
+export class SourceRecords {
+  /** By name. */
+  readonly sources: RecordMap<Source>
+  /** By the name of the source. */
+  readonly fetches: RecordMap<FetchReport>
+  /** Where the records of each kind lie. */
+  readonly prefixes: Readonly<Record<'sources' | 'fetches', string>>
+  readonly #client: RecordsCollaborators['client']
+  readonly #listeners = new Listeners()
+
+  constructor({ client, keys, log }: RecordsCollaborators) {
+    this.#client = client
+    this.prefixes = { sources: `${keys.backedUp}sources/`, fetches: `${keys.transient}fetches/` }
+    const records = <T>(prefix: string, example: object): RecordMap<T> => {
+      // A name becomes that of a folder, and a restored archive may hold any.
+      const decode = ({ value }: KvEntry, name: string): T | null =>
+        SOURCE_NAME.test(name) ? (parseLike(example, value) as T | null) : null
+      return new RecordMap({ prefix, decode }, { client, log, onChange: () => this.#listeners.notify() })
+    }
+    this.sources = records(this.prefixes.sources, { name: '', request: '', revisions: [{ id: '', at: '' }] })
+    this.fetches = records(this.prefixes.fetches, { request: '', node: '', since: '' })
+  }
+
+  async start(): Promise<void> {
+    await Promise.all([this.sources.start(), this.fetches.start()])
+  }
+
+  async stop(): Promise<void> {
+    await Promise.all([this.sources.stop(), this.fetches.stop()])
+  }
+
+  /** Resolves when the records show every write that has ended. @throws ConsensusError as `read` */
+  async refresh(call: CallOptions): Promise<void> {
+    await this.#client.read('consistent', call)
+    await Promise.all([this.sources.refresh('stale', call), this.fetches.refresh('stale', call)])
+  }
+
+  /** Calls `listener` when a record may have changed. Returns the function that ends the subscription. */
+  onChange(listener: () => void): () => void {
+    return this.#listeners.add(listener)
+  }
+
+  /**
+   * Commits what `change` makes of the current record, by compare-and-set; nothing if it answers undefined. `change` is called
+   * again after each lost race. Answers the record as it is afterwards.
+   * @throws SourceError `SRC_BUSY` after ten lost races; ConsensusError as `read` and `propose`; what `change` throws
+   */
+  async change(
+    name: string,
+    change: (old: Source | null) => SourceChange | undefined | Promise<SourceChange | undefined>,
+    call: CallOptions,
+  ): Promise<Source | null> {
+    const key = this.prefixes.sources + name
+    for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
+      const { value: old, index } = await this.sources.at(name).read('consistent', call)
+      const next = await change(old)
+      if (next === undefined) return old
+      const writes: readonly KvOperation[] =
+        next.source === null
+          ? [
+              { verb: 'delete-cas', key, index },
+              { verb: 'delete', key: this.prefixes.fetches + name },
+            ]
+          : [{ verb: 'cas', key, index, value: Buffer.from(JSON.stringify(next.source)), flags: 0n }]
+      const operations = [...writes, ...(next.operations ?? [])]
+      if ((await this.#client.propose({ type: 'kv.txn', operations }, call)).ok) return next.source
+    }
+    throw new SourceError('SRC_BUSY', `others keep changing the source "${name}"; try again`)
+  }
+}

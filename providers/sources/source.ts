@@ -1,0 +1,128 @@
+/** A git repository. */
+export interface GitOrigin {
+  readonly kind: 'git'
+  /** Without a password. */
+  readonly url: string
+  /** A branch, a tag or a commit; null for the default branch. */
+  readonly ref: string | null
+  /** The folder of the repository that becomes the top of the tree; null for all. */
+  readonly path: string | null
+  /** For ssh: the keys that the server may show, each as `TYPE BASE64`. */
+  readonly hostKeys: readonly string[]
+}
+
+/** One file, or an archive. */
+export interface HttpOrigin {
+  readonly kind: 'http'
+  readonly url: string
+  /** `auto` unpacks what the URL or the answer calls an archive. */
+  readonly unpack: 'auto' | 'yes' | 'no'
+  /** The folder of the archive that becomes the top of the tree; null for all. `*` stands for its only folder. */
+  readonly path: string | null
+  /** The SHA-256 that the download must have, in hex. */
+  readonly sha256: string | null
+}
+
+/** The objects below a prefix. */
+export interface S3Origin {
+  readonly kind: 's3'
+  /** `s3://BUCKET/PREFIX` */
+  readonly url: string
+  /** Null for Amazon's. */
+  readonly endpoint: string | null
+  readonly region: string
+}
+
+/** How the cluster proves itself to a server, and the server itself to the cluster. */
+export interface Credentials {
+  /** The name of the secret of the cluster that holds the password, token, private key or secret access key. */
+  readonly secret: string | null
+  /** The user, or the id of the access key. */
+  readonly user: string | null
+  /** Certificates in PEM that are trusted in place of the system's. */
+  readonly ca: string | null
+}
+
+/** Where the cluster fetches a source. */
+export type Origin = (GitOrigin | HttpOrigin | S3Origin) & Credentials
+
+/** One state of the files of a source, and how it became the current one. */
+export interface Revision {
+  /** Of its manifest. The same files give the same id. */
+  readonly id: string
+  readonly files: number
+  readonly bytes: number
+  /** The commit, for git. */
+  readonly commit: string | null
+  /** ISO 8601. */
+  readonly at: string
+  /** Who pushed or rolled back, or the node that fetched. */
+  readonly by: string
+  readonly cause: 'fetch' | 'push' | 'rollback'
+  /** The node that had its files first. */
+  readonly node: string
+}
+
+/** The record of a source in the replicated state. */
+export interface Source {
+  readonly name: string
+  /** Null for a folder that is pushed. */
+  readonly origin: Origin | null
+  /** Time between two fetches; null to fetch only on demand. */
+  readonly everyMs: number | null
+  /** Random, and new with each request to fetch now and each change of the origin. */
+  readonly request: string
+  /** What the origin held at the last fetch. A rollback stays until that changes. */
+  readonly fetched: { readonly id: string; readonly stamp: string | null } | null
+  /** Each id once. The last is the current one. */
+  readonly revisions: readonly Revision[]
+}
+
+/** How the last fetch of a source has ended. It is written when that differs from the one before. */
+export interface FetchReport {
+  /** The `request` of the source that it answers. */
+  readonly request: string
+  readonly node: string
+  /** ISO 8601. */
+  readonly since: string
+  readonly error: string | null
+}
+
+/** What `files sync`, or the agent for a project that mounts the source, says about one folder. */
+export interface TargetReport {
+  readonly folder: string
+  /** The id that `current` points to. */
+  readonly revision: string | null
+  /** Why that is not the revision of its host. */
+  readonly error: string | null
+  /** How many files of the current release were found changed by hand, and the first few. */
+  readonly drift: { readonly count: number; readonly paths: readonly string[] } | null
+}
+
+/** What one host has of a source. */
+export interface HostReport {
+  /** The id of the revision that it has whole, and gives to its clients. */
+  readonly revision: string | null
+  /** While it copies another one. */
+  readonly progress: { readonly bytes: number; readonly bytesInAll: number } | null
+  /** Why it lacks the current one. */
+  readonly error: string | null
+  readonly targets: readonly TargetReport[]
+}
+
+/** So many revisions of a source are kept. */
+export const REVISIONS_MAX = 10
+/** A name is also that of a folder, and of an instance of a systemd unit. */
+export const SOURCE_NAME = /^[a-z0-9][a-z0-9_.-]{0,62}$/
+
+/** The source with `revision` as its current one. It is the same object if those files are current already. */
+export function withRevision(source: Source, revision: Revision): Source {
+  if (source.revisions.at(-1)?.id === revision.id) return source
+  const others = source.revisions.filter(({ id }) => id !== revision.id)
+  return { ...source, revisions: [...others, revision].slice(-REVISIONS_MAX) }
+}
+
+/** An id or a commit as people see it. */
+export function short(id: string): string {
+  return id.slice(0, 7)
+}
