@@ -165,6 +165,7 @@ function positionOf(id: string | undefined, run: string): ClusterStreamOptions['
 export function rightToSee(type: string): Right {
   if (type.startsWith('node-')) return 'node:read'
   if (type.startsWith('project-')) return 'project:read'
+  if (type.startsWith('source-')) return 'files:read'
   if (type === 'user-event') return 'event:read'
   return /^(service|container|run-once)-/.test(type) ? 'service:read' : 'operator:read'
 }

@@ -10,7 +10,19 @@ import { HttpError } from './errors.ts'
 
 /** One makes any token, restores snapshots and runs programs as the agent. The other lets a host into the cluster. */
 const LEADS_TO_ROOT: readonly string[] = ['acl:write', 'keyring:write'] satisfies Right[]
+const IS_ROOT = 'whoever manages projects is root on their hosts'
+/** The rights that always need the socket, and why. */
+const FOR_ROOT: ReadonlyMap<string, string> = new Map<Right, string>([
+  ['project:write', IS_ROOT],
+  ['files:write', 'whoever changes a source writes files on the hosts that follow it'],
+  ['secret:read', 'this shows the value of a secret'],
+])
 const NAMED_MAX = 3
+
+/** Whether a right needs the unix socket in every cluster without access control. */
+export function isForRoot(right: string): boolean {
+  return FOR_ROOT.has(right)
+}
 
 /** Whether the request came through the unix socket. */
 export function isLocalAdmin({ server, raw }: FastifyRequest): boolean {
@@ -20,14 +32,15 @@ export function isLocalAdmin({ server, raw }: FastifyRequest): boolean {
 /** Why a request that no rules judge may not use its route; null if it may. */
 export function localRefusalOf(request: FastifyRequest): HttpError | null {
   const { permission = 'public', andPermissions = [], localAdmin } = request.routeOptions.config
-  if (localAdmin === 'always' || permission === 'project:write')
-    return refusal(request, 'whoever manages projects is root on their hosts')
+  if (localAdmin === 'always') return refusal(request, IS_ROOT)
   if (localAdmin === 'with-projects') return refusalWithProjects(request)
   return localRefusalOfRights(request, [permission, ...andPermissions])
 }
 
 /** Why a request that no rules judge may not use these rights; null if it may. */
 export function localRefusalOfRights(request: FastifyRequest, rights: readonly string[]): HttpError | null {
+  const why = rights.map((right) => FOR_ROOT.get(right)).find(Boolean)
+  if (why !== undefined) return refusal(request, why)
   return rights.some((right) => LEADS_TO_ROOT.includes(right)) ? refusalWithProjects(request) : null
 }
 

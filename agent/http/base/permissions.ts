@@ -39,7 +39,7 @@ export interface RouteAccess {
   readonly andPermissions?: readonly Right[] | undefined
   /**
    * While access control is off, the route needs the unix socket: `always`, or only in a cluster `with-projects`. Routes that
-   * need `project:write`, `acl:write` or `keyring:write` need not say so (`local-admin.ts`).
+   * need `project:write`, `files:write`, `secret:read`, `acl:write` or `keyring:write` need not say so (`local-admin.ts`).
    */
   readonly localAdmin?: 'always' | 'with-projects' | undefined
   /**

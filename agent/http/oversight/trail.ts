@@ -7,6 +7,7 @@ import type { Deed } from '../../security/audit/entry.ts'
 import { outcomeOf } from '../../security/audit/outcome.ts'
 import { answerFor, type ErrorAnswer } from '../base/error-answers.ts'
 import { HttpError } from '../base/errors.ts'
+import { isForRoot } from '../base/local-admin.ts'
 import { callerOf } from '../base/permissions.ts'
 import { namesInBody, namesInCommand, recordedPath } from './names.ts'
 
@@ -132,6 +133,6 @@ function isWrite({ method, routeOptions: { url, config, schema } }: FastifyReque
 }
 
 function isAlwaysCovered({ method, routeOptions: { url = '', config } }: FastifyRequest): boolean {
-  const isAboutRoot = config.permission === 'project:write' || config.localAdmin === 'always'
+  const isAboutRoot = isForRoot(config.permission ?? '') || config.localAdmin === 'always'
   return isAboutRoot || url === KEY_EXPORT || (method !== 'GET' && ACCESS.test(url))
 }

@@ -26,6 +26,8 @@ export interface Statement extends Assignment {
 // Policies that were written for Consul may have rules about features that do not exist here. They grant nothing.
 const NAMED: readonly string[] = [...NAMED_KINDS, 'query', 'identity']
 const SINGLE: readonly string[] = [...SINGLE_KINDS, 'mesh', 'peering']
+/** The kinds that 0.1.0 does not know. */
+const LATER: readonly string[] = ['project', 'files', 'secret']
 const ENTERPRISE_BLOCK = /^(namespace|partition)(_prefix)?$/i
 
 /** Reads a policy, in HCL or JSON. @throws AccessError `ACL_INVALID` with the line of the first mistake */
@@ -48,19 +50,22 @@ export function parseRules(text: string, source: string): readonly Rule[] {
 
 /**
  * The rules in a text that every release with access control reads, which is mostly `text` itself. The first of them knows
- * no capitals, empty values, blocks of Enterprise or projects, and takes all rights from a token with a policy that it cannot read.
+ * no capitals, empty values, blocks of Enterprise or later kinds, and takes all rights from a token with a policy that it cannot read.
  * @throws as `readStatements`
  */
 export function portableText(text: string): string {
   const statements = readStatements(text)
   const isPortable = statements.every(
     ({ path: [word = '', , field = ''], value, isEnterprise }) =>
-      !isEnterprise && word !== 'project' && value !== '' && !/\p{Lu}/u.test(word + field),
+      !isEnterprise &&
+      !LATER.includes(word.replace(/_prefix$/, '')) &&
+      value !== '' &&
+      !/\p{Lu}/u.test(word + field),
   )
   return isPortable
     ? text
     : statements
-        .flatMap(({ rule }) => (rule === null || rule.kind === 'project' ? [] : ruleText(rule)))
+        .flatMap(({ rule }) => (rule === null || LATER.includes(rule.kind) ? [] : ruleText(rule)))
         .join('\n')
 }
 

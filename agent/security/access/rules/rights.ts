@@ -41,6 +41,8 @@ const TELLING: readonly (readonly [prefix: string, rights: readonly Right[]])[] 
   [`${FEATURE_PREFIX}projects/`, ['project:read']],
   [`${FEATURE_CLAIM_PREFIX}projects/`, ['project:read']],
   [`${SECRETS_PREFIX}project-`, ['project:read']],
+  [`${FEATURE_PREFIX}files/`, ['files:read']],
+  [`${FEATURE_CLAIM_PREFIX}files/`, ['files:read']],
 ]
 
 /**
@@ -113,7 +115,7 @@ class Table {
   constructor(right: Right, rules: readonly Rule[]) {
     const [kind, level] = right.split(':')
     this.#writes = level === 'write'
-    this.#ignoresCase = kind !== 'key' && kind !== 'event'
+    this.#ignoresCase = kind !== 'key' && kind !== 'event' && kind !== 'secret'
     for (const rule of rules) {
       if (rule.kind !== kind) continue
       const name = kind === 'key' ? textToKey(rule.name) : this.#folded(rule.name)

@@ -31,6 +31,8 @@ function aboutBlock({ isEnterprise, path: [word, name = ''] }: Statement): strin
 function aboutName(rule: Statement['rule'], all: readonly Omit<Rule, 'source'>[]): string | null {
   if (rule === null) return null
   const { kind, name, isPrefix } = rule
+  if (kind === 'secret' && rule.level === 'write')
+    return 'a rule about secrets only lets a token read them; setting one needs project = "write"'
   if (name.endsWith('*'))
     return `* is no wildcard; write ${kind}_prefix ${JSON.stringify(name.split('*')[0])}`
   if (isPrefix || !(name === '' || name.endsWith('/'))) return null

@@ -15,18 +15,20 @@ export const BUILT_IN_TOKEN: Readonly<Record<Purpose, string>> = {
 }
 
 const EVERYTHING = [...NAMED_KINDS, ...SINGLE_KINDS]
-const ALL_BUT_PROJECTS = EVERYTHING.filter((kind) => kind !== 'project')
+const ORDINARY = EVERYTHING.filter((kind) => !['project', 'files', 'secret'].includes(kind))
 
 /** The policies of every cluster. They cannot be changed. */
 export const BUILT_IN_POLICIES: readonly Policy[] = [
   policy(1, 'global-management', 'Do everything', EVERYTHING, 'write'),
-  // Backup jobs and dashboards have it. An upgrade must not show them the logs of containers.
-  policy(2, 'builtin/global-read-only', 'Read everything but projects', ALL_BUT_PROJECTS, 'read'),
+  // Backup jobs and dashboards have it. An upgrade must not show them the logs of containers, private repositories or secrets.
+  policy(2, 'builtin/global-read-only', 'Read everything but projects, files and secrets', ORDINARY, 'read'),
   policy(3, 'builtin/catalog', 'Read all nodes and services', ['node', 'service'], 'read'),
   policy(4, 'builtin/metrics', 'Read the metrics', ['metrics'], 'read'),
   policy(5, 'builtin/traefik', 'Read the Traefik document', ['traefik'], 'read'),
   policy(6, 'builtin/projects', 'Deploy and manage projects, which amounts to root', ['project'], 'write'),
   policy(7, 'builtin/projects-read-only', 'Read the state and the logs of projects', ['project'], 'read'),
+  policy(8, 'builtin/files', 'Add, change and remove all sources of files', ['files'], 'write'),
+  policy(9, 'builtin/files-read-only', 'Read all sources and their files', ['files'], 'read'),
 ]
 
 /** The tokens of every cluster, as they are until somebody changes them. They cannot be deleted. */
