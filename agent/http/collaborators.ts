@@ -110,6 +110,10 @@ export interface FeatureViews {
   fence?: Fence
   /** The projects that a node still serves and that are about to leave it. A drain waits for them. */
   leavingProjects?: (node: string) => readonly string[]
+  /** The projects that follow or mount a source, sorted. Call `refreshProjects` first where a right depends on it. */
+  projectsUsing?: (source: string) => string[]
+  /** Resolves when `projectsUsing` shows every write that has ended. @throws ConsensusError */
+  refreshProjects?: (call: CallOptions) => Promise<void>
   /** What DNS answers below `any`. */
   proxyNames?: ProxyNames
   /** Where this host reaches a TCP port of the running container of an instance, published or not; else null. */

@@ -108,6 +108,11 @@ export interface Outcome {
   readonly atMs: number
 }
 
+/** The source whose revisions are deployed. */
+export interface Following {
+  readonly source: string
+}
+
 /** Everything that the cluster has decided about a project. It lies in one key, so each change of it is atomic. */
 export interface Project {
   readonly name: string
@@ -136,6 +141,7 @@ export interface Project {
   readonly scaledTo?: number
   /** How often copies were tried again or elsewhere since all were last well, and the hosts that failed, the latest last. */
   readonly setbacks?: { readonly count: number; readonly nodes: readonly string[] }
+  readonly follows?: Following
 }
 
 /** The field of a node's meta that says that it runs projects. Its value is the platform of the engine, such as `linux/amd64`. */

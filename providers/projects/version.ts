@@ -76,6 +76,8 @@ export interface Shape {
   readonly data: readonly DataItem[]
   /** The names of the cluster's secrets that it uses. */
   readonly secrets: readonly string[]
+  /** The sources that its services mount, by the key of the volume that stands for each. Absent if there is none. */
+  readonly sources?: Readonly<Record<string, string>>
 }
 
 /** An image that is the same on every host. */

@@ -1,3 +1,4 @@
+import { sourcesOf } from '../../../providers/projects/schedule/record.ts'
 import { ProjectStore } from '../../../providers/projects/store.ts'
 import type { Host } from '../../contract/host.ts'
 import { setUpApi } from './api/set-up.ts'
@@ -14,6 +15,11 @@ import type { ProjectsOptions } from './settings.ts'
 export function setUp(host: Host<ProjectsOptions>): void {
   const store = new ProjectStore(host)
   host.run('the records of projects', store)
+  host.views.refreshProjects = (call) => store.projects.refresh('consistent', call)
+  host.views.projectsUsing = (source) =>
+    [...store.projects.values.values()]
+      .flatMap((project) => (sourcesOf(project).includes(source) ? [project.name] : []))
+      .sort()
   const scheduling = setUpScheduling(host, store)
   const images = setUpImages(host, store)
   const data = setUpData(host, store)

@@ -18,6 +18,16 @@ export function liveVersions(project: Project): readonly Version[] {
   return live.length > 0 ? live : project.versions.slice(-1)
 }
 
+/** The sources that these versions mount, each once. */
+export function mountedBy(versions: readonly Pick<Version, 'shape'>[]): readonly string[] {
+  return [...new Set(versions.flatMap(({ shape }) => Object.values(shape.sources ?? {})))].sort()
+}
+
+/** The sources whose changes reach the hosts of a project: the one that it follows, and those that its containers mount. */
+export function sourcesOf(project: Project): readonly string[] {
+  return [...new Set([project.follows?.source ?? [], mountedBy(liveVersions(project))].flat())]
+}
+
 /** The assignments that are neither spares nor on their way out. */
 export function copiesOf(project: Project): readonly Assignment[] {
   return project.assignments.filter(({ role }) => role === undefined)
