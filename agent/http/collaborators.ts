@@ -114,6 +114,10 @@ export interface FeatureViews {
   projectsUsing?: (source: string) => string[]
   /** Resolves when `projectsUsing` shows every write that has ended. @throws ConsensusError */
   refreshProjects?: (call: CallOptions) => Promise<void>
+  /** The value of a secret of `constellation secrets`; null if there is none that this node can read. */
+  clusterSecret?: (name: string) => Buffer | null
+  /** The names of the sources whose origin needs a secret. */
+  sourcesUsing?: (secret: string) => readonly string[]
   /** What DNS answers below `any`. */
   proxyNames?: ProxyNames
   /** Where this host reaches a TCP port of the running container of an instance, published or not; else null. */

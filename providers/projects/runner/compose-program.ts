@@ -1,6 +1,5 @@
 import { spawn } from 'node:child_process'
-import { access, constants } from 'node:fs/promises'
-import { delimiter, isAbsolute, join } from 'node:path'
+import { onPath, pathOfAgent } from '../../../runtime/program.ts'
 import { readUpTo } from '../../../runtime/read.ts'
 import type { EngineAddress } from '../../docker/types.ts'
 import { ProjectError } from '../errors.ts'
@@ -41,7 +40,6 @@ const OUTPUT_BYTES_MAX = 16 * 1024 * 1024
 const SIGNALLED = [130, 137, 143]
 /** A folder that is empty everywhere, so that nobody's contexts, proxies or plugins apply. */
 const NO_CONFIG = '/nonexistent'
-const pathOfAgent = (): string => process.env.PATH ?? '/usr/local/bin:/usr/bin:/bin'
 
 /** `docker compose`, or else a `docker-compose` on the PATH; null if neither is Compose 2 or later. */
 export async function findCompose(signal: AbortSignal): Promise<ComposeProgram | null> {
@@ -63,18 +61,6 @@ export function composeAt({ program, args }: ComposeProgram, engine: EngineAddre
   const DOCKER_HOST = engine.kind === 'unix' ? `unix://${engine.path}` : `tcp://${host}:${engine.port}`
   return (call, signal) =>
     run(program, { ...call, args: [...args, '--ansi', 'never', ...call.args] }, { DOCKER_HOST }, signal)
-}
-
-async function onPath(name: string): Promise<string | null> {
-  for (const folder of pathOfAgent().split(delimiter).filter(isAbsolute)) {
-    const path = join(folder, name)
-    const mayRun = await access(path, constants.X_OK).then(
-      () => true,
-      () => false,
-    )
-    if (mayRun) return path
-  }
-  return null
 }
 
 async function run(

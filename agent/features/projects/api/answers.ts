@@ -289,7 +289,9 @@ export const MoveRequest = Type.Object(
 export type MoveRequest = Static<typeof MoveRequest>
 
 export const SecretList = Type.Object({
-  secrets: Type.Array(Type.Object({ name: Type.String(), at: Time, by: Type.String(), usedBy: Names })),
+  secrets: Type.Array(
+    Type.Object({ name: Type.String(), at: Time, by: Type.String(), usedBy: Names, sources: Names }),
+  ),
   mayBeStale,
 })
 export type SecretList = Static<typeof SecretList>

@@ -16,6 +16,8 @@ export interface Context extends Records, Pick<Pinner, 'pin'> {
   ): Promise<Survey>
   /** Where visitors find a project. */
   urlsOf(name: string): string[]
+  /** The names of the sources whose origin needs a secret. */
+  sourcesUsing(secret: string): readonly string[]
   /** Whether Traefik reaches a container that publishes no port. */
   reachesUnpublished(): boolean
   /** The names of the members whose release lets anybody write the records of projects. */

@@ -9,9 +9,12 @@ import { badRequest } from '../../../http/base/errors.ts'
 import { leaderCall, operationCall } from '../../../http/base/leader-call.ts'
 import type { Routes } from '../../../http/route-table.ts'
 import { SecretAnswer, SecretList } from './answers.ts'
+import type { Context } from './context.ts'
 import { commit, type Decision, isCurrent, type Records } from './records.ts'
 import { answering, authorOf, nameIn, refuseIf } from './requests.ts'
 import { bytesOf, keyRefusal, namesInUse, roomRefusal } from './sealed.ts'
+
+type SecretRecords = Records & Pick<Context, 'sourcesUsing'>
 
 const VALUE_BYTES_MAX = 256 * 1024
 const SECRETS_MAX = 1000
@@ -19,18 +22,19 @@ const SECRETS_MAX = 1000
 const NAME = /^\w[\w.-]{0,127}$/
 
 /** /api/v1/secrets. No route answers a value. `wall`: Unix milliseconds. */
-export function addSecretRoutes(routes: Routes, records: Records, wall: () => number): void {
+export function addSecretRoutes(routes: Routes, records: SecretRecords, wall: () => number): void {
   const url = '/api/v1/secrets/:name'
   routes.add({
     method: 'GET',
     url: '/api/v1/secrets',
     permission: 'project:read',
-    summary: 'The names of the secrets of projects, and which projects use them.',
+    summary: 'The names of the secrets, and which projects and sources use them.',
     responses: { 200: { description: 'OK', json: SecretList } },
     async answer(_request, reply): Promise<SecretList> {
       const mayBeStale = !(await isCurrent(records, leaderCall(reply)))
       const secrets = [...records.store.secrets.values].map(([name, { at, by }]) => {
-        return { name, at, by, usedBy: usersOf(records, name).map((project) => project.name) }
+        const usedBy = usersOf(records, name).map((project) => project.name)
+        return { name, at, by, usedBy, sources: records.sourcesUsing(name).toSorted() }
       })
       return { secrets: secrets.sort(byName), mayBeStale }
     },
@@ -64,12 +68,12 @@ export function addSecretRoutes(routes: Routes, records: Records, wall: () => nu
     method: 'DELETE',
     url,
     permission: 'project:write',
-    summary: 'Remove a secret that no project uses.',
+    summary: 'Remove a secret that no project or source uses.',
     responses: {
       200: { description: 'It is removed' },
       404: 'There is no such secret',
       409: 'Others keep writing',
-      422: 'A project uses it',
+      422: 'A project or a source uses it',
     },
     answer: answering((request, reply) => remove(records, nameIn(request), operationCall(reply))),
   })
@@ -103,7 +107,7 @@ function setting(
   }
 }
 
-function remove(records: Records, name: string, call: CallOptions): Promise<undefined> {
+function remove(records: SecretRecords, name: string, call: CallOptions): Promise<undefined> {
   const { store } = records
   const decide = (): Decision<undefined> => {
     if (!store.secrets.values.has(name))
@@ -115,6 +119,14 @@ function remove(records: Records, name: string, call: CallOptions): Promise<unde
     if (users.length > 0) {
       const remedy = 'deploy a version without it, or remove the project'
       throw new ProjectError('PRJ_REFUSED', `the secret "${name}" is used by ${users.join(', ')}; ${remedy}`)
+    }
+    const [source] = records.sourcesUsing(name)
+    if (source !== undefined) {
+      const remedy = 'give the source another one, or remove it'
+      throw new ProjectError(
+        'PRJ_REFUSED',
+        `the secret "${name}" is used by the source "${source}"; ${remedy}`,
+      )
     }
     return { answer: undefined, operations: [{ verb: 'delete', key: store.prefixes.secrets + name }] }
   }

@@ -22,6 +22,7 @@ export function setUpApi(
     ...{ client, secrets, keys, store },
     ...parts,
     urlsOf: (name) => urlsOf(host, name),
+    sourcesUsing: (secret) => host.views.sourcesUsing?.(secret) ?? [],
     reachesUnpublished: () =>
       optionsOf(host.config(), REACH_SETTINGS).tunnels || (docker()?.routableNetworks.length ?? 0) > 0,
     unprotectedNodes: () =>
@@ -30,6 +31,10 @@ export function setUpApi(
         .map(({ name }) => name),
   }
   addApiRoutes(host.routes, context)
+  host.views.clusterSecret = (name) => {
+    const record = store.secrets.values.get(name)
+    return record === undefined ? null : store.secretValue(record.revision)
+  }
   const sweeping = sweepLoop(context, host)
   host.run('the sealed values of projects', {
     start: async () => sweeping.start(),

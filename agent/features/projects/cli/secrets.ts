@@ -26,7 +26,12 @@ export function runList(io: CliIo, options: ClientOptions): Promise<void> {
   return show(io, options, SECRETS_PATH, ({ secrets }: SecretList) =>
     renderTable(
       ['NAME', 'SET', 'BY', 'USED BY'],
-      secrets.map(({ name, at, by, usedBy }) => [name, localTime(at), by, cell(usedBy.join(','))]),
+      secrets.map(({ name, at, by, usedBy, sources }) => [
+        name,
+        localTime(at),
+        by,
+        cell([...usedBy, ...sources.map((source) => `files/${source}`)].join(',')),
+      ]),
       'no secrets',
     ),
   )

@@ -79,6 +79,7 @@ export interface Secret {
   readonly at: string
   readonly by: string
   readonly usedBy: readonly string[]
+  readonly sources: readonly string[]
 }
 
 /** By the state of a project or of a copy. Any other is on its way, or at rest on purpose. */

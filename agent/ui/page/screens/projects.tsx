@@ -73,14 +73,16 @@ function Secrets({ secrets }: { readonly secrets: readonly Secret[] }): VNode {
           <tr key={secret.name}>
             <th scope="row">{secret.name}</th>
             <td>
-              Used by {listed(secret.usedBy) || 'no project'}
+              Used by{' '}
+              {listed([...secret.usedBy, ...secret.sources.map((name) => `the source ${name}`)]) ||
+                'no project'}
               <small>
                 Set by {secret.by} at <Time at={secret.at} />
               </small>
             </td>
             <td class="end">
               <Action label="Change" about={secret.name} ask={(api) => setSecret(api, secret)} />{' '}
-              {secret.usedBy.length === 0 && (
+              {secret.usedBy.length + secret.sources.length === 0 && (
                 <Action label="Remove" about={secret.name} ask={(api) => removeSecret(api, secret)} />
               )}
             </td>

@@ -36,6 +36,8 @@ export function projectsOver(client: ConsensusClient) {
     hasKey: true,
     hasTunnels: true,
     older: [] as string[],
+    /** The sources that use each secret. */
+    sources: {} as Record<string, string[]>,
   }
   const values = new Map<string, { readonly label: string; readonly text: string }>()
   const secrets = {
@@ -93,6 +95,7 @@ export function projectsOver(client: ConsensusClient) {
     },
     survey: async () => ({ ...surveyOf(new Map(), []), ...world.survey }),
     urlsOf: () => [],
+    sourcesUsing: (secret) => world.sources[secret] ?? [],
     reachesUnpublished: () => world.hasTunnels,
     unprotectedNodes: () => world.older,
   }

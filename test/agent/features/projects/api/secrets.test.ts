@@ -18,7 +18,7 @@ t.test('a secret holds any bytes, and nothing answers them', async (t) => {
   const [listed] = (await root('GET /api/v1/secrets')).json().secrets
   t.same(
     { ...listed, at: typeof listed.at },
-    { name: 'password', at: 'string', by: 'root on n1', usedBy: [] },
+    { name: 'password', at: 'string', by: 'root on n1', usedBy: [], sources: [] },
   )
   t.equal((await root(`GET ${PASSWORD}`)).statusCode, 405)
   t.equal((await root(`PUT ${PASSWORD}`, '')).statusCode, 400)
@@ -42,11 +42,14 @@ t.test('only another value rolls the projects that use it', async (t) => {
 })
 
 t.test('a secret in use cannot be removed', async (t) => {
-  const { root, run } = await projectServer(t)
+  const { root, run, world } = await projectServer(t)
   await root(`PUT ${PASSWORD}`, 'one')
   await run(requestOf(WITH_SECRET))
   t.match((await root(`DELETE ${PASSWORD}`)).json().error.message, /is used by "shop"/)
   await run(requestOf(WEB))
+  world.sources = { password: ['site'] }
+  t.match((await root(`DELETE ${PASSWORD}`)).json().error.message, /is used by the source "site"/)
+  world.sources = {}
   t.equal((await root(`DELETE ${PASSWORD}`)).statusCode, 200)
   t.equal((await root(`DELETE ${PASSWORD}`)).statusCode, 404)
   t.match(

@@ -1,0 +1,68 @@
+import { mkdir } from 'node:fs/promises'
+import type { Blobs, BlobWriter } from '../blobs.ts'
+import type { Copies } from '../copies.ts'
+import { SourceError } from '../errors.ts'
+import { type Manifest, pageBlob, rootBlob } from '../manifest.ts'
+import type { Origin } from '../source.ts'
+import type { Fetched, Fetcher, FetchJob } from './fetcher.ts'
+import { FetchedTree, type KnownFiles } from './tree.ts'
+
+/** What a fetch has found and stored. */
+export interface Found extends Fetched {
+  readonly manifest: Manifest
+}
+
+/** One fetch of the source `name`. `known` lasts from one fetch of an origin to the next. */
+type Order = Omit<FetchJob<Origin>, 'tree'> & { readonly name: string; readonly known: KnownFiles }
+
+/** Loads the fetcher for the kind of the origin, and runs it. */
+export const fetchAny: Fetcher<Origin> = async (job) => {
+  const { origin } = job
+  switch (origin.kind) {
+    default:
+      throw new SourceError('SRC_REFUSED', 'the host that fetches knows no such kind of origin; upgrade it')
+  }
+}
+
+/**
+ * Fetches an origin. Resolves when all its files and their manifest are on the disk of this host; with null if it is still at
+ * `order.stamp`. @throws SourceError, also that of the fetcher
+ */
+export async function fetchOrigin(
+  { name, known, ...job }: Order,
+  {
+    copies,
+    fetcher,
+  }: { readonly copies: Pick<Copies, 'blobs' | 'obtain'>; readonly fetcher: Fetcher<Origin> },
+): Promise<Found | null> {
+  await mkdir(job.folder, { recursive: true, mode: 0o700 })
+  const blobs = copies.blobs(name)
+  const writer = await blobs.writer()
+  try {
+    const tree = new FetchedTree(writer, known, job.bytesMax)
+    const fetched = await fetcher({ ...job, tree }).catch(async (error: unknown) => {
+      await writer.flush().catch(() => known.clear())
+      throw error
+    })
+    if (fetched === null) return null
+    try {
+      const manifest = await tree.manifest()
+      await storeManifest(manifest, blobs, writer)
+      await copies.obtain(name, manifest.id, job.signal)
+      return { ...fetched, manifest }
+    } catch (error) {
+      // A blob of an earlier fetch may have been damaged or collected since.
+      known.clear()
+      throw error
+    }
+  } finally {
+    await writer.close()
+  }
+}
+
+async function storeManifest(manifest: Manifest, blobs: Blobs, writer: BlobWriter): Promise<void> {
+  const missing = new Set(await blobs.missing(manifest.pages.map(({ hash }) => hash)))
+  for (const page of manifest.pages) if (missing.has(page.hash)) await writer.add([pageBlob(page)], page.hash)
+  await writer.add([rootBlob(manifest)], manifest.id)
+  await writer.flush()
+}

@@ -1,0 +1,83 @@
+import type { BlobWriter, Content, Stored } from '../blobs.ts'
+import { checkLink, checkPath, type Entry, refuse } from '../entry.ts'
+import { buildManifest, checkCount, type Manifest } from '../manifest.ts'
+import type { OriginFile, Tree } from './fetcher.ts'
+
+/** The blobs that earlier fetches of an origin have stored, by path, with the version that each had. */
+export type KnownFiles = Map<string, Stored & { readonly version: string }>
+
+/** Collects the tree of one fetch: the contents go to the writer as they come, and the entries become a manifest. */
+export class FetchedTree implements Tree {
+  readonly #writer: Pick<BlobWriter, 'add'>
+  readonly #known: KnownFiles
+  readonly #bytesMax: number
+  readonly #entries: Entry[] = []
+  readonly #folders = new Set<string>()
+  #bytes = 0
+
+  /** It adds to `known` at once, so that a fetch which breaks off need not download the same files again. */
+  constructor(writer: Pick<BlobWriter, 'add'>, known: KnownFiles, bytesMax: number) {
+    this.#writer = writer
+    this.#known = known
+    this.#bytesMax = bytesMax
+  }
+
+  reuse({ path, isExecutable, version }: OriginFile): boolean {
+    const known = this.#known.get(path)
+    if (known === undefined || known.version !== version) return false
+    this.#count(path, known.bytes)
+    this.#add({ kind: 'file', path, hash: known.hash, bytes: known.bytes, isExecutable })
+    return true
+  }
+
+  async file({ path, isExecutable, version }: OriginFile, content: Content): Promise<void> {
+    checkPath(path)
+    const { hash, bytes } = await this.#writer.add(this.#counted(path, content))
+    this.#add({ kind: 'file', path, hash, bytes, isExecutable })
+    if (version !== undefined) this.#known.set(path, { version, hash, bytes })
+  }
+
+  link(path: string, target: string): void {
+    checkPath(path)
+    checkLink(path, target)
+    this.#add({ kind: 'link', path, target })
+  }
+
+  folder(path: string): void {
+    checkPath(path)
+    // Most of them turn out not to be empty, and then do not count as entries.
+    checkCount(this.#folders.add(path).size)
+  }
+
+  /** @throws SourceError as `buildManifest` */
+  async manifest(): Promise<Manifest> {
+    const folders = Array.from(this.#folders, (path): Entry => ({ kind: 'folder', path }))
+    const manifest = await buildManifest([...this.#entries, ...folders])
+    // Files that have gone are forgotten once they are as many as the others.
+    if (this.#known.size > 2 * manifest.files) {
+      const paths = new Set(this.#entries.map(({ path }) => path))
+      for (const path of this.#known.keys()) if (!paths.has(path)) this.#known.delete(path)
+    }
+    return manifest
+  }
+
+  #add(entry: Entry): void {
+    checkCount(this.#entries.push(entry))
+  }
+
+  async *#counted(path: string, content: Content): AsyncGenerator<Uint8Array> {
+    for await (const piece of content) {
+      this.#count(path, piece.length)
+      yield piece
+    }
+  }
+
+  #count(path: string, bytes: number): void {
+    this.#bytes += bytes
+    if (this.#bytes > this.#bytesMax)
+      refuse(
+        path,
+        `takes the files beyond ${this.#bytesMax / 2 ** 20} MiB; the setting files.size_max_mb allows more`,
+      )
+  }
+}
