@@ -6,6 +6,7 @@ import type {
   CallOptions,
   ConsensusClient,
   EngineName,
+  KvOperation,
   LeaseInfo,
   LeaseTenure,
 } from '../../consensus/client.ts'
@@ -118,6 +119,12 @@ export interface FeatureViews {
   clusterSecret?: (name: string) => Buffer | null
   /** The names of the sources whose origin needs a secret. */
   sourcesUsing?: (secret: string) => readonly string[]
+  /**
+   * Brings what this node shows of projects and secrets up to date. The operation fails a transaction if a user has changed one
+   * since. With `isExclusive` it also makes such a change, or another exclusive one, decide again if that is under way.
+   * @throws ConsensusError as `read`
+   */
+  projectsGuard?: (isExclusive: boolean, call: CallOptions) => Promise<KvOperation>
   /** What DNS answers below `any`. */
   proxyNames?: ProxyNames
   /** Where this host reaches a TCP port of the running container of an instance, published or not; else null. */

@@ -60,6 +60,15 @@ export async function commit<Answer>(
   throw new ProjectError('PRJ_BUSY', 'others keep changing projects or secrets; try again')
 }
 
+/** As `views.projectsGuard`: it puts a write of another feature into the order of those of `commit`. */
+export async function guard(records: Records, isExclusive: boolean, call: CallOptions): Promise<KvOperation> {
+  const key = `${records.keys.backedUp}revision`
+  const index = (await records.client.read('consistent', call)).view.kvGet(key)?.modifyIndex ?? 0
+  await refresh(records, call)
+  if (isExclusive) return swap(key, index, randomUUID())
+  return index === 0 ? { verb: 'check-not-exists', key } : { verb: 'check-index', key, index }
+}
+
 /** Resolves when records and sealed values show every write that has ended. @throws ConsensusError as `read` */
 export async function refresh({ store, secrets }: Records, call: CallOptions): Promise<void> {
   await Promise.all([store.refresh(call), secrets.refresh(call)])

@@ -5,6 +5,7 @@ import { expectedMembers } from '../../../security/access/announcement.ts'
 import { DOCKER_SETTINGS } from '../../docker/settings.ts'
 import { REACH_SETTINGS } from '../../reach/settings.ts'
 import type { Context } from './context.ts'
+import { guard } from './records.ts'
 import { addApiRoutes } from './routes.ts'
 import { sweepLoop } from './sealed.ts'
 import { urlsOf } from './urls.ts'
@@ -31,6 +32,7 @@ export function setUpApi(
         .map(({ name }) => name),
   }
   addApiRoutes(host.routes, context)
+  host.views.projectsGuard = (isExclusive, call) => guard(context, isExclusive, call)
   host.views.clusterSecret = (name) => {
     const record = store.secrets.values.get(name)
     return record === undefined ? null : store.secretValue(record.revision)
