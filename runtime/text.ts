@@ -23,3 +23,9 @@ export function abridged(items: readonly string[], shownMax: number): string {
   const shown = items.slice(0, shownMax).join(', ')
   return items.length > shownMax ? `${shown} and ${items.length - shownMax} more` : shown
 }
+
+/** A number of bytes, such as `1.2 GB`. */
+export function sizeText(bytes: number): string {
+  if (bytes >= 1e9) return `${(bytes / 1e9).toFixed(1)} GB`
+  return bytes >= 1e6 ? `${Math.round(bytes / 1e6)} MB` : `${Math.ceil(bytes / 1e3)} kB`
+}

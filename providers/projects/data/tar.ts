@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto'
-import { ByteReader } from './byte-reader.ts'
+import { ByteReader } from '../../../runtime/byte-reader.ts'
 
 /*
  * As much of tar as the engine's archive API needs. A comparison must not decode names, which may be no UTF-8, and must not take an

@@ -1,3 +1,4 @@
+import { sizeText } from '../../../../runtime/text.ts'
 import type { DataPlace } from '../../project.ts'
 import type { DataHost } from '../data-host.ts'
 import { roomAt } from '../file-systems.ts'
@@ -35,10 +36,4 @@ export async function demandRoom(
 /** The types of dockerode lack the options of this call. */
 interface InfoClient {
   info(options: { readonly abortSignal: AbortSignal }): Promise<{ readonly DockerRootDir: string }>
-}
-
-/** Such as `1.2 GB`. */
-export function sizeText(bytes: number): string {
-  if (bytes >= 1e9) return `${(bytes / 1e9).toFixed(1)} GB`
-  return bytes >= 1e6 ? `${Math.round(bytes / 1e6)} MB` : `${Math.ceil(bytes / 1e3)} kB`
 }

@@ -1,5 +1,6 @@
 import type { Socket } from 'node:net'
 import { posix } from 'node:path'
+import { FRAMES } from '../../../../runtime/framed-socket.ts'
 import { fieldsOf } from '../../../../runtime/json.ts'
 import { COMPOSE_LABELS } from '../../../docker/compose-labels.ts'
 import { unlessStatus } from '../../../docker/refusals.ts'
@@ -16,7 +17,7 @@ import { demandCurrent, demandMounted, demandPresent } from '../presence.ts'
 import { homeOf, settle } from '../settle.ts'
 import { TOP } from '../storage.ts'
 import { digestOf } from '../tar.ts'
-import { FRAMES, type Part, type Request, type Results, Wire } from './wire.ts'
+import { type Part, type Request, type Results, Wire } from './wire.ts'
 
 interface SourceCollaborators {
   readonly store: Pick<ProjectStore, 'projects' | 'refresh'>

@@ -1,7 +1,9 @@
 import type { Socket } from 'node:net'
 import { posix } from 'node:path'
 import { addAbortSignal } from 'node:stream'
+import { FRAMES } from '../../../../runtime/framed-socket.ts'
 import { shellQuote } from '../../../../runtime/shell-quote.ts'
+import { sizeText } from '../../../../runtime/text.ts'
 import type { DataPlace, Move, Project } from '../../project.ts'
 import type { MoveReport } from '../../report.ts'
 import { itemText } from '../changes.ts'
@@ -12,9 +14,9 @@ import { leftBehindText, placeText, usualPlace, volumeLabels } from '../places.t
 import { demandMounted } from '../presence.ts'
 import { deleteCopy, settle } from '../settle.ts'
 import { digestOf } from '../tar.ts'
-import { demandRoom, sizeText } from './room.ts'
+import { demandRoom } from './room.ts'
 import { refusal, topOf } from './source.ts'
-import { FRAMES, type Part, type Request, type Results, Wire } from './wire.ts'
+import { type Part, type Request, type Results, Wire } from './wire.ts'
 
 /** What the target says; the id of the move is added to it. */
 export type Progress = Omit<MoveReport, 'id'>

@@ -2,9 +2,10 @@ import { once } from 'node:events'
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net'
 import t from 'tap'
 import { mountPointOf, mountPoints } from '../../../../providers/projects/data/file-systems.ts'
-import { FRAMES, Wire } from '../../../../providers/projects/data/move/wire.ts'
+import { Wire } from '../../../../providers/projects/data/move/wire.ts'
 import { leftBehindText, usualPlace } from '../../../../providers/projects/data/places.ts'
 import { type HostSurvey, surveyOf } from '../../../../providers/projects/data/survey.ts'
+import { FRAMES } from '../../../../runtime/framed-socket.ts'
 
 t.test('disks are told from the root file system and from the sandbox of the agent', async (t) => {
   const mountinfo = `1 0 8:1 / / ro - ext4 /dev/sda1 rw

@@ -7,14 +7,21 @@ export class ByteReader {
     this.#chunks = stream[Symbol.asyncIterator]()
   }
 
+  /** Waits for a byte or for the end of the stream. @throws what the stream throws */
+  async hasEnded(): Promise<boolean> {
+    while (this.#rest.length === 0) {
+      const next = await this.#chunks.next()
+      if (next.done) return true
+      this.#rest = next.value
+    }
+    return false
+  }
+
   /** The next `length` bytes, as they arrive. @throws Error if the stream ends before; what the stream throws */
   async *pieces(length: number): AsyncGenerator<Buffer> {
     for (let missing = length; missing > 0; ) {
-      if (this.#rest.length === 0) {
-        const next = await this.#chunks.next()
-        if (next.done) throw new Error('the stream has ended too early')
-        this.#rest = next.value
-      }
+      if (this.#rest.length === 0 && (await this.hasEnded()))
+        throw new Error('the stream has ended too early')
       const piece = this.#rest.subarray(0, missing)
       this.#rest = this.#rest.subarray(piece.length)
       missing -= piece.length
