@@ -1,0 +1,178 @@
+import { createHash } from 'node:crypto'
+import { createReadStream } from 'node:fs'
+import { Garbage } from '../../../runtime/garbage.ts'
+import type { BlobReader, Content } from '../blobs.ts'
+import { type Entry, type FileEntry, quoted, refuse } from '../entry.ts'
+import { SourceError } from '../errors.ts'
+import { changesBetween, entriesOf, type Manifest } from '../manifest.ts'
+import { ABSENT, type Disk, removeTree, unless } from './disk.ts'
+import { alteredIn, parentOf } from './drift.ts'
+import { mtimesOf, nextMtime } from './mtimes.ts'
+import { modeOf, type Tree } from './release.ts'
+import { Unsynced } from './unsynced.ts'
+
+/** A file that cannot be linked, for one of these reasons, is written anew. */
+const NOT_LINKED = [...ABSENT, 'EACCES', 'ELOOP', 'EMLINK', 'ENOTSUP', 'EPERM', 'EXDEV']
+
+/** A file to write, with its mtime in Unix seconds. */
+type Lacking = readonly [entry: FileEntry, mtime: number]
+
+/** The next release while it is written, in a folder that no other user can reach. After an error it is of no more use. */
+export class Draft {
+  readonly folder: string
+  /** The tree that it begins as. */
+  readonly base: Tree | null
+  readonly #disk: Disk
+  readonly #unsynced: Unsynced
+  readonly #garbage = new Garbage()
+  /** Those that are known to be real folders. */
+  readonly #folders = new Set<string>()
+
+  constructor(disk: Disk, folder: string, base: Tree | null) {
+    this.#disk = disk
+    this.folder = folder
+    this.base = base
+    this.#unsynced = new Unsynced(folder)
+  }
+
+  /** Makes it a durable copy of its base, which lies in the folder `from`, out of hard links. */
+  async link(from: string, signal: AbortSignal): Promise<void> {
+    await this.#makeFolder('')
+    for (const entry of this.base === null ? [] : entriesOf(this.base.manifest)) {
+      await this.#disk.pace(signal)
+      await this.#makePlace(entry)
+      if (entry.kind === 'file')
+        await unless(NOT_LINKED, () => this.#disk.link(`${from}/${entry.path}`, this.#at(entry.path)))
+    }
+    await this.#unsynced.sync(signal)
+  }
+
+  /**
+   * Turns the copy into the tree of `manifest`, durably.
+   * @param at the time of the revision in Unix seconds
+   * @throws SourceError `SRC_FAILED` for a blob that is not what the manifest says; what `blobs` and the file system throw
+   */
+  async patch(manifest: Manifest, at: number, blobs: BlobReader, signal: AbortSignal): Promise<Tree> {
+    const changes = changesBetween(this.base?.manifest ?? null, manifest)
+    const { mtimes, changed } = await mtimesOf(this.base, manifest, at)
+    for (const { before } of changes) if (before !== null) await this.#remove(before, signal)
+    await this.#add(
+      changes.flatMap(({ after }) => after ?? []),
+      (entry) => changed.get(entry.path) ?? at,
+      blobs,
+      signal,
+    )
+    // A hard link shares every edit of the current release, also one that was made a moment ago. So this comes last.
+    const altered = await alteredIn(this.#disk, this.folder, { manifest, mtimes }, signal)
+    const again = new Map<string, number>()
+    for (const { entry, found } of altered) {
+      await this.#disk.pace(signal)
+      await removeTree(this.#disk, this.#at(entry.path), signal)
+      this.#folders.delete(entry.path)
+      again.set(entry.path, nextMtime(at, found === null ? undefined : Math.floor(found.mtimeMs / 1000)))
+    }
+    const entries = altered.map(({ entry }) => entry)
+    await this.#add(entries, (entry) => again.get(entry.path) ?? at, blobs, signal)
+    await this.#unsynced.sync(signal)
+    if (again.size === 0) return { manifest, mtimes }
+    const repaired = manifest.pages.map(({ entries }, page) =>
+      entries.map(({ path }, i) => again.get(path) ?? mtimes[page]?.[i] ?? at),
+    )
+    return { manifest, mtimes: repaired }
+  }
+
+  #at(path: string): string {
+    return path === '' ? this.folder : `${this.folder}/${path}`
+  }
+
+  /** Removes an entry, and the folders that held nothing else. */
+  async #remove({ kind, path }: Entry, signal: AbortSignal): Promise<void> {
+    await this.#disk.pace(signal)
+    if (kind !== 'folder') await unless(ABSENT, () => this.#disk.unlink(this.#at(path)))
+    let folder = kind === 'folder' ? path : parentOf(path)
+    for (; folder !== ''; folder = parentOf(folder)) {
+      if ((await unless(['ENOTEMPTY', 'EEXIST'], () => this.#disk.rmdir(this.#at(folder)))) === null) break
+      this.#folders.delete(folder)
+      this.#unsynced.delete(this.#at(folder))
+    }
+    this.#unsynced.add(this.#at(folder))
+  }
+
+  async #add(
+    entries: readonly Entry[],
+    mtimeOf: (entry: Entry) => number,
+    blobs: BlobReader,
+    signal: AbortSignal,
+  ): Promise<void> {
+    const lacking = new Map<string, Lacking[]>()
+    for (const entry of entries) {
+      await this.#disk.pace(signal)
+      await this.#makePlace(entry)
+      if (entry.kind !== 'file') continue
+      if (!lacking.has(entry.hash)) lacking.set(entry.hash, [])
+      lacking.get(entry.hash)?.push([entry, mtimeOf(entry)])
+    }
+    if (lacking.size === 0) return
+    for await (const { hash, content } of blobs.read([...lacking.keys()], signal)) {
+      const [first, ...equal] = lacking.get(hash) ?? []
+      if (first === undefined) break
+      await this.#write(first, content, signal)
+      // They are copies, since they may differ in mode and mtime.
+      for (const file of equal) await this.#write(file, contentOf(this.#at(first[0].path)), signal)
+      lacking.delete(hash)
+    }
+    for (const [file] of lacking.values())
+      throw new SourceError('SRC_FAILED', `the content of ${quoted(file?.[0].path ?? '')} did not arrive`)
+  }
+
+  async #write([entry, mtime]: Lacking, content: Content, signal: AbortSignal): Promise<void> {
+    const path = this.#at(entry.path)
+    const digest = createHash('sha256')
+    let bytes = 0
+    await this.#disk.pace(signal)
+    const fd = await this.#disk.open(path, 'wx', 0o600)
+    try {
+      for await (const chunk of content) {
+        bytes += chunk.length
+        if (bytes > entry.bytes) break
+        digest.update(chunk)
+        await this.#disk.writeFile(fd, chunk)
+        this.#garbage.add(chunk.length)
+        this.#unsynced.add(path, chunk.length)
+        if (this.#unsynced.isDue) await this.#unsynced.sync(signal)
+        await this.#disk.pace(signal)
+      }
+      if (bytes !== entry.bytes || digest.digest('hex') !== entry.hash)
+        throw new SourceError('SRC_FAILED', `the content of ${quoted(entry.path)} has arrived damaged`)
+      await this.#disk.fchmod(fd, modeOf(entry))
+      await this.#disk.futimes(fd, mtime, mtime)
+      this.#unsynced.add(path)
+    } finally {
+      await this.#disk.close(fd)
+    }
+  }
+
+  /** Makes the folders above an entry, and the entry itself unless it is a file. */
+  async #makePlace(entry: Entry): Promise<void> {
+    const folder = entry.kind === 'folder' ? entry.path : parentOf(entry.path)
+    if (!this.#folders.has(folder)) await this.#makeFolder(folder)
+    this.#unsynced.add(this.#at(folder))
+    if (entry.kind === 'link') await this.#disk.symlink(entry.target, this.#at(entry.path))
+  }
+
+  /** It never takes what is there for a folder: where case does not count, that could be a link of another spelling. */
+  async #makeFolder(path: string): Promise<void> {
+    if (path !== '' && !this.#folders.has(parentOf(path))) await this.#makeFolder(parentOf(path))
+    if ((await unless(['EEXIST'], () => this.#disk.mkdir(this.#at(path)))) === null)
+      refuse(path, 'is the same name as another on this file system')
+    await this.#disk.chmod(this.#at(path), 0o755)
+    this.#folders.add(path)
+    this.#unsynced.add(this.#at(parentOf(path)))
+    this.#unsynced.add(this.#at(path))
+  }
+}
+
+/** Opens the file only when it is read. */
+async function* contentOf(path: string): AsyncIterable<Uint8Array> {
+  yield* createReadStream(path)
+}
