@@ -89,7 +89,7 @@ export class OriginWatcher {
       const source = this.#source()
       if (source !== null && lease.holds() && this.#waitMs() <= 0) await this.#fetch(source, signal)
     }, signal)
-    return lease.holds() ? 0 : RETRY.firstMs
+    return lease.holds() ? Math.max(0, this.#waitMs()) : RETRY.firstMs
   }
 
   #source(): Source | null {
