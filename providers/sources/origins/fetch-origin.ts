@@ -19,6 +19,8 @@ type Order = Omit<FetchJob<Origin>, 'tree'> & { readonly name: string; readonly 
 export const fetchAny: Fetcher<Origin> = async (job) => {
   const { origin } = job
   switch (origin.kind) {
+    case 'git':
+      return (await import('./git/fetch.ts')).fetchGit({ ...job, origin })
     default:
       throw new SourceError('SRC_REFUSED', 'the host that fetches knows no such kind of origin; upgrade it')
   }
