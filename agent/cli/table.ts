@@ -1,5 +1,8 @@
 import { visible } from '../visible-text.ts'
 
+const LABEL_WIDTH = 10
+export const STALE_NOTE = 'warning: this node has no leader, so it may have missed changes'
+
 /** The lines of a table: columns aligned with spaces, one line per row, or `empty` if there are no rows. */
 export function renderTable(
   headers: readonly string[],
@@ -32,4 +35,23 @@ export function cell(value: unknown): string {
 export function holderText(holder: unknown, isStale: boolean): string {
   if (!isStale) return cell(holder)
   return holder === null ? 'unknown' : `unknown (last: ${cell(holder)})`
+}
+
+/** Aligned rows, the first after a label and the others below it. No rows give no lines. */
+export function section(label: string, rows: readonly (string | readonly string[])[]): readonly string[] {
+  const cells = rows.map((row) => [row].flat())
+  const blanks = Array.from({ length: Math.max(0, ...cells.map((row) => row.length)) }, () => '')
+  return renderTable(blanks, cells, '')
+    .slice(1)
+    .map((line, i) => `${(i === 0 ? `${label}:` : '').padEnd(LABEL_WIDTH)}${line}`)
+}
+
+/** An ISO 8601 time in the zone of the caller: "2026-01-31 12:00:07". */
+export function localTime(iso: string): string {
+  const time = new Date(iso)
+  if (Number.isNaN(time.getTime())) return iso
+  return new Date(time.getTime() - time.getTimezoneOffset() * 60_000)
+    .toISOString()
+    .slice(0, 19)
+    .replace('T', ' ')
 }

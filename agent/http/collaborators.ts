@@ -111,10 +111,8 @@ export interface FeatureViews {
   fence?: Fence
   /** The projects that a node still serves and that are about to leave it. A drain waits for them. */
   leavingProjects?: (node: string) => readonly string[]
-  /** The projects that follow or mount a source, sorted. Call `refreshProjects` first where a right depends on it. */
+  /** The projects that follow or mount a source, sorted. Call `projectsGuard` first where a right depends on it. */
   projectsUsing?: (source: string) => string[]
-  /** Resolves when `projectsUsing` shows every write that has ended. @throws ConsensusError */
-  refreshProjects?: (call: CallOptions) => Promise<void>
   /** The value of a secret of `constellation secrets`; null if there is none that this node can read. */
   clusterSecret?: (name: string) => Buffer | null
   /** The names of the sources whose origin needs a secret. */

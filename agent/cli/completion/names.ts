@@ -38,6 +38,7 @@ const SOURCES: Readonly<Record<string, Source>> = {
     },
   },
   project: { path: () => '/api/v1/projects', names: (answer) => named(record(answer).projects) },
+  source: { path: () => '/api/v1/files?hosts=false', names: (answer) => named(record(answer).sources) },
   secret: { path: () => '/api/v1/secrets', names: (answer) => named(record(answer).secrets) },
   lease: { path: () => '/api/v1/leases', names: named },
 }

@@ -15,7 +15,6 @@ import type { ProjectsOptions } from './settings.ts'
 export function setUp(host: Host<ProjectsOptions>): void {
   const store = new ProjectStore(host)
   host.run('the records of projects', store)
-  host.views.refreshProjects = (call) => store.projects.refresh('consistent', call)
   host.views.projectsUsing = (source) =>
     [...store.projects.values.values()]
       .flatMap((project) => (sourcesOf(project).includes(source) ? [project.name] : []))

@@ -20,7 +20,7 @@ export const SOURCES_MAX = 100
 /** What a change of a source needs. */
 export interface Writes {
   readonly records: SourceRecords
-  readonly views: Pick<FeatureViews, 'projectsGuard' | 'projectsUsing'>
+  readonly views: Pick<FeatureViews, 'projectsGuard' | 'projectsUsing' | 'clusterSecret'>
   /** The names of the members whose release lets anybody write the records of sources. */
   unprotectedNodes(): readonly string[]
 }
@@ -149,6 +149,13 @@ async function judge(
   if (users.length > 0) demandDeploy(request, `a project follows or mounts the source "${name}"`)
   if (hasNewOrigin && (old?.origin?.secret ?? next.origin?.secret ?? null) !== null)
     demandDeploy(request, 'an origin with a secret sends it to its server')
+  const secret = next?.origin?.secret
+  // The name is not repeated, for it may be a password by mistake.
+  if (hasNewOrigin && secret && !views.clusterSecret?.(secret))
+    throw new SourceError(
+      'SRC_REFUSED',
+      'the cluster has no secret of the name that --secret gives; store it first with `constellation secrets set NAME`',
+    )
   if (old === null) {
     await records.sources.refresh('stale')
     checkRoom(writes)

@@ -24,7 +24,11 @@ export const onAllHosts: Goal = ({ name, hosts, text }) => {
   const has = (wanted: HostState['state']): boolean => others.some(({ state }) => state === wanted)
   if (has('failed')) return { result: 'failed', text: told, isDoubtful: true }
   if (has('silent'))
-    return { result: 'open', text: `${told}; \`constellation files ${name}\` shows more`, isDoubtful: true }
+    return {
+      result: 'open',
+      text: `${told}; \`constellation files list ${name}\` shows more`,
+      isDoubtful: true,
+    }
   return { result: 'done', text: told }
 }
 

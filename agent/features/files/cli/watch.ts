@@ -78,7 +78,7 @@ export async function watch(
   let undecidedMs = beganMs
   const open = (why: string): Watched => ({
     result: 'open',
-    text: `${why}; \`constellation files ${name}\` shows how far it is`,
+    text: `${why}; \`constellation files list ${name}\` shows how far it is`,
     source,
   })
   while (!signal.aborted) {

@@ -1,0 +1,76 @@
+import { isLike } from '../../../../consensus/records/json.ts'
+import type { Member } from '../../../../discovery/membership/types.ts'
+import { type HostReport, SOURCE_NAME } from '../../../../providers/sources/source.ts'
+import { fieldsOf } from '../../../../runtime/json.ts'
+import { byName } from '../../../../runtime/text.ts'
+import type { Host } from '../../../contract/host.ts'
+import { expectedMembers } from '../../../security/access/announcement.ts'
+import { SOURCES_MAX } from './requests.ts'
+
+/** What a host has of the sources that it was asked about, by name, or why it has not told. */
+export interface HostAnswer {
+  readonly node: string
+  readonly reports: ReadonlyMap<string, HostReport> | 'down' | 'silent' | 'older' | 'off'
+}
+
+const REPORT = 'files'
+const TIMEOUT_MS = 1500
+
+/**
+ * Lets this host tell the others what it has, and answers the function that asks them all.
+ * @param reportOf null if this host keeps no copies
+ */
+export function hostReports(
+  { reports, membership, client }: Pick<Host, 'reports' | 'membership' | 'client'>,
+  reportOf: ((name: string) => HostReport) | null,
+): (names: readonly string[], signal: AbortSignal) => Promise<readonly HostAnswer[]> {
+  reports.offer(REPORT, (question) => reportOf && namesIn(question).map(reportOf))
+  return async (names, signal) => {
+    if (names.length === 0) return []
+    const members = expectedMembers(membership, client.status()).toSorted(byName)
+    const { answers, missing } = await reports.askAll(members.filter(isUp), {
+      name: REPORT,
+      question: () => names,
+      read: (answer) => (answer === null ? ('off' as const) : reportsIn(answer, names)),
+      timeoutMs: TIMEOUT_MS,
+      signal,
+    })
+    const absence = (member: Member) => {
+      if (!isUp(member)) return 'down'
+      const isOlder =
+        member.meta.version === '0.1.0' || missing.get(member)?.message.includes('no such report')
+      return isOlder ? 'older' : 'silent'
+    }
+    return members.map((member) => ({ node: member.name, reports: answers.get(member) ?? absence(member) }))
+  }
+}
+
+function isUp({ status }: Member): boolean {
+  return status === 'alive' || status === 'suspect'
+}
+
+function namesIn(question: unknown): readonly string[] {
+  const isName = (name: unknown): boolean => typeof name === 'string' && SOURCE_NAME.test(name)
+  // A restore may bring more sources than one can add.
+  if (Array.isArray(question) && question.length <= 10 * SOURCES_MAX && question.every(isName))
+    return question
+  throw new Error('the question is no list of sources')
+}
+
+function reportsIn(answer: unknown, names: readonly string[]): ReadonlyMap<string, HostReport> {
+  if (!Array.isArray(answer) || answer.length !== names.length || !answer.every(isReport))
+    throw new Error('the answer is no list of reports')
+  return new Map(answer.map((report, i) => [names[i] ?? '', report]))
+}
+
+function isReport(value: unknown): value is HostReport {
+  const isText = (text: unknown): boolean => text === null || typeof text === 'string'
+  const isTarget = (target: unknown): boolean => {
+    const { folder, revision, error, drift } = fieldsOf(target)
+    const hasDrift = drift === null || isLike({ count: 0, paths: [''] }, drift)
+    return typeof folder === 'string' && isText(revision) && isText(error) && hasDrift
+  }
+  const { revision, error, progress, targets } = fieldsOf(value)
+  const hasProgress = progress === null || isLike({ bytes: 0, bytesInAll: 0 }, progress)
+  return isText(revision) && isText(error) && hasProgress && Array.isArray(targets) && targets.every(isTarget)
+}

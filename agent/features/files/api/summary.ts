@@ -1,0 +1,88 @@
+import {
+  type FetchReport,
+  type HostReport,
+  type Source,
+  short,
+} from '../../../../providers/sources/source.ts'
+import { sizeText } from '../../../../runtime/text.ts'
+import { counted } from '../../../findings/words.ts'
+import type { HostState, SourceSummary } from './answers.ts'
+import type { HostAnswer } from './hosts.ts'
+import { shownUrl, withoutQuery } from './origin.ts'
+
+const ABSENT = {
+  down: 'is down',
+  silent: 'does not answer',
+  older: 'runs a release without sources',
+  off: 'keeps no copies',
+} as const
+const NOTHING: HostReport = { revision: null, progress: null, error: null, targets: [] }
+
+/** A source as callers see it. */
+export function summaryOf(
+  source: Source,
+  report: FetchReport | undefined,
+  answers: readonly HostAnswer[],
+  usedBy: readonly string[],
+): SourceSummary {
+  const { name, origin, everyMs, fetched } = source
+  const revision = source.revisions.at(-1) ?? null
+  const hosts = answers.map((answer) => hostStateOf(source, answer))
+  const on = hosts.filter(({ state }) => state === 'current' || state === 'drifted').length
+  const all = counted(hosts.filter(({ state }) => state !== 'off').length, 'host')
+  return {
+    name,
+    origin: origin && { ...origin, url: shownUrl(origin.url) },
+    everyMs,
+    revision,
+    fetch: fetchOf(source, report),
+    isRolledBack: revision?.cause === 'rollback' && fetched !== null && fetched.id !== revision.id,
+    hosts,
+    text:
+      revision === null
+        ? 'no revision yet'
+        : `${hosts.length > 0 ? `${on} of ${all} ` : ''}on ${short(revision.id)}`,
+    usedBy: [...usedBy],
+  }
+}
+
+/** How the fetches of a source go; null for a pushed one. */
+export function fetchOf(
+  { origin, request, fetched }: Source,
+  report: FetchReport | undefined,
+): SourceSummary['fetch'] {
+  if (origin === null) return null
+  // A snapshot has no reports, and a source that it brings back waits for nothing.
+  if (report === undefined) return { isPending: fetched === null, error: null, node: null, since: null }
+  const error = report.error === null ? null : withoutQuery(report.error, origin.url)
+  return { isPending: report.request !== request, error, node: report.node, since: report.since }
+}
+
+/** How far one host is with the current revision. */
+export function hostStateOf({ name, revisions }: Source, { node, reports }: HostAnswer): HostState {
+  if (typeof reports === 'string')
+    return { node, state: reports, text: ABSENT[reports], ...NOTHING, targets: [] }
+  const { revision, progress, error, targets } = reports.get(name) ?? NOTHING
+  const [state, text] = judged({ revision, progress, error, targets }, revisions.at(-1)?.id)
+  return { node, state, text, revision, progress, error, targets: [...targets] }
+}
+
+function judged(
+  { revision, progress, error, targets }: HostReport,
+  wanted: string | undefined,
+): readonly [HostState['state'], string] {
+  const on = (id: string | null): string => (id === null ? 'has no files' : `is on ${short(id)}`)
+  if (revision !== wanted) {
+    if (error !== null) return ['failed', `${on(revision)}: ${error}`]
+    const copied = progress && `, has copied ${sizeText(progress.bytes)} of ${sizeText(progress.bytesInAll)}`
+    return ['behind', `${on(revision)}${copied ?? ''}`]
+  }
+  const failed = targets.find((target) => target.error !== null)
+  if (failed) return ['failed', `"${failed.folder}" ${on(failed.revision)}: ${failed.error}`]
+  const late = targets.find((target) => target.revision !== wanted)
+  if (late) return ['behind', `has ${short(wanted)}, but "${late.folder}" ${on(late.revision)}`]
+  const drifted = targets.find(({ drift }) => drift !== null && drift.count > 0)
+  if (drifted === undefined) return ['current', on(wanted)]
+  const files = counted(drifted.drift?.count ?? 0, 'file')
+  return ['drifted', `${on(wanted)}, with ${files} changed by hand in "${drifted.folder}"`]
+}
