@@ -26,6 +26,9 @@ import type { Shares } from '../../providers/docker/shares.ts'
 import type { DockerSource } from '../../providers/docker/source.ts'
 import type { ServiceFilesReport } from '../../providers/files/service-files.ts'
 import type { Fence } from '../../providers/guard/fence.ts'
+import type { Copies } from '../../providers/sources/copies.ts'
+import type { SourceRecords } from '../../providers/sources/records.ts'
+import type { TargetReport } from '../../providers/sources/source.ts'
 import type { Additions } from '../../providers/traefik/additions.ts'
 import type { Poll, PollLog } from '../../providers/traefik/polls.ts'
 import type { Rendered } from '../../providers/traefik/render.ts'
@@ -111,6 +114,15 @@ export interface FeatureViews {
   fence?: Fence
   /** The projects that a node still serves and that are about to leave it. A drain waits for them. */
   leavingProjects?: (node: string) => readonly string[]
+  /** The sources of `constellation files`, what this host has of them, and the folders that follow them here. */
+  sources?: {
+    readonly records: SourceRecords
+    readonly copies: Copies
+    readonly targets: {
+      set(source: string, report: TargetReport): void
+      remove(source: string, folder: string): void
+    }
+  }
   /** The projects that follow or mount a source, sorted. Call `projectsGuard` first where a right depends on it. */
   projectsUsing?: (source: string) => string[]
   /** The value of a secret of `constellation secrets`; null if there is none that this node can read. */

@@ -13,7 +13,7 @@ export interface Copies {
   /**
    * Gets from other hosts what this one lacks of a revision, and resolves when all of it is on its disk. It is quick where little
    * differs from the current revision. The revision need not be recorded yet.
-   * @throws SourceError `SRC_NOT_FOUND` if no host that answers has it, `SRC_FAILED`, or `SRC_REFUSED` beyond the limits
+   * @throws SourceError `SRC_NOT_FOUND` if no host that answers has it, `SRC_FAILED`, `SRC_BUSY`, or `SRC_REFUSED` beyond the limits
    */
   obtain(name: string, id: string, signal: AbortSignal): Promise<Manifest>
   report(name: string): Omit<HostReport, 'targets'>

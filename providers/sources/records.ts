@@ -19,6 +19,7 @@ export interface SourceChange {
 }
 
 const ATTEMPTS_MAX = 10
+const REMOVALS_MAX = 100
 
 /** The sources and the reports of their fetches in the replicated state, as this node has them. */
 export class SourceRecords {
@@ -26,14 +27,20 @@ export class SourceRecords {
   readonly sources: RecordMap<Source>
   /** By the name of the source. */
   readonly fetches: RecordMap<FetchReport>
+  /** The sources that were removed last, by name. It tells a host that a record is not just missing after a restore. */
+  readonly removals: RecordMap<{ readonly number: number }>
   /** Where the records of each kind lie. */
-  readonly prefixes: Readonly<Record<'sources' | 'fetches', string>>
+  readonly prefixes: Readonly<Record<'sources' | 'fetches' | 'removals', string>>
   readonly #client: RecordsCollaborators['client']
   readonly #listeners = new Listeners()
 
   constructor({ client, keys, log }: RecordsCollaborators) {
     this.#client = client
-    this.prefixes = { sources: `${keys.backedUp}sources/`, fetches: `${keys.transient}fetches/` }
+    this.prefixes = {
+      sources: `${keys.backedUp}sources/`,
+      fetches: `${keys.transient}fetches/`,
+      removals: `${keys.transient}removals/`,
+    }
     const records = <T>(prefix: string, example: object): RecordMap<T> => {
       // A name becomes that of a folder, and a restored archive may hold any.
       const decode = ({ value }: KvEntry, name: string): T | null =>
@@ -42,20 +49,21 @@ export class SourceRecords {
     }
     this.sources = records(this.prefixes.sources, { name: '', request: '', revisions: [{ id: '', at: '' }] })
     this.fetches = records(this.prefixes.fetches, { request: '', node: '', since: '' })
+    this.removals = records(this.prefixes.removals, { number: 0 })
   }
 
   async start(): Promise<void> {
-    await Promise.all([this.sources.start(), this.fetches.start()])
+    await Promise.all([this.sources.start(), this.fetches.start(), this.removals.start()])
   }
 
   async stop(): Promise<void> {
-    await Promise.all([this.sources.stop(), this.fetches.stop()])
+    await Promise.all([this.sources.stop(), this.fetches.stop(), this.removals.stop()])
   }
 
   /** Resolves when the records show every write that has ended. @throws ConsensusError as `read` */
   async refresh(call: CallOptions): Promise<void> {
     await this.#client.read('consistent', call)
-    await Promise.all([this.sources.refresh('stale', call), this.fetches.refresh('stale', call)])
+    await Promise.all([this.sources, this.fetches, this.removals].map((map) => map.refresh('stale', call)))
   }
 
   /** Calls `listener` when a record may have changed. Returns the function that ends the subscription. */
@@ -85,9 +93,25 @@ export class SourceRecords {
               { verb: 'delete', key: this.prefixes.fetches + name },
             ]
           : [{ verb: 'cas', key, index, value: Buffer.from(JSON.stringify(next.source)), flags: 0n }]
-      const operations = [...writes, ...(next.operations ?? [])]
+      const operations = [
+        ...writes,
+        ...(next.operations ?? []),
+        ...this.#noteRemoval(name, next.source === null),
+      ]
       if ((await this.#client.propose({ type: 'kv.txn', operations }, call)).ok) return next.source
     }
     throw new SourceError('SRC_BUSY', `others keep changing the source "${name}"; try again`)
+  }
+
+  #noteRemoval(name: string, isRemoved: boolean): readonly KvOperation[] {
+    const { values } = this.removals
+    const forget = (name: string): KvOperation => ({ verb: 'delete', key: this.prefixes.removals + name })
+    if (!isRemoved) return values.has(name) ? [forget(name)] : []
+    const newestFirst = [...values].sort(([, a], [, b]) => b.number - a.number)
+    const value = Buffer.from(JSON.stringify({ number: (newestFirst[0]?.[1].number ?? 0) + 1 }))
+    return [
+      ...newestFirst.slice(REMOVALS_MAX - 1, REMOVALS_MAX + 1).map(([name]) => forget(name)),
+      { verb: 'set', key: this.prefixes.removals + name, value, flags: 0n },
+    ]
   }
 }

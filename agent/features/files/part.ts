@@ -1,9 +1,18 @@
 import { SourceRecords } from '../../../providers/sources/records.ts'
 import type { Host } from '../../contract/host.ts'
+import { setUpApi } from './api/set-up.ts'
+import { setUpCopies } from './copies.ts'
+import { setUpFetching } from './fetching.ts'
 import type { FilesOptions } from './settings.ts'
+import { Targets } from './sync/targets.ts'
 
 /** Every node keeps a copy of each source and takes commands. One fetches. */
 export function setUp(host: Host<FilesOptions>): void {
   const records = new SourceRecords(host)
   host.run('the records of sources', records)
+  const copies = setUpCopies(host, records)
+  const targets = new Targets(host.clock)
+  host.views.sources = { records, copies, targets }
+  setUpFetching(host, records, copies)
+  setUpApi(host, records, copies, targets)
 }

@@ -19,7 +19,7 @@ export interface WatcherCollaborators {
   readonly node: string
   readonly lease: HeldLease
   readonly records: SourceRecords
-  readonly copies: Pick<Copies, 'blobs' | 'obtain' | 'current' | 'report' | 'onChange'>
+  readonly copies: Pick<Copies, 'blobs' | 'obtain' | 'report' | 'onChange'>
   readonly fetcher: Fetcher<Origin>
   /** The value of a secret of the cluster; null if there is none that this node can read. */
   readonly secret: (name: string) => Buffer | null
@@ -119,16 +119,11 @@ export class OriginWatcher {
     return endedAt + pauseMs - this.#with.clock.now()
   }
 
-  /** Whether this host has failed to copy what the origin held at the last fetch. A revision of a rollback is not there. */
+  /** Whether this host has failed to copy or to repair what the origin held at the last fetch. A revision of a rollback is not there. */
   #isLacking({ name, revisions, fetched }: Source): boolean {
     const { copies } = this.#with
     const id = revisions.at(-1)?.id
-    return (
-      id !== undefined &&
-      id === fetched?.id &&
-      copies.current(name)?.id !== id &&
-      copies.report(name).error !== null
-    )
+    return id !== undefined && id === fetched?.id && copies.report(name).error !== null
   }
 
   async #fetch(source: Source, signal: AbortSignal): Promise<void> {
