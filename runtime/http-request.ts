@@ -5,6 +5,9 @@ import { constants, createGunzip } from 'node:zlib'
 
 const CONNECT_TIMEOUT_MS = 10_000
 
+/** Marks a request whose URL a user chose and whose answer that user can read. Agents refuse it, and repeat it in the refusal. */
+export const FETCH_HEADER = 'constellation-fetch'
+
 /** One request and its limits. */
 export interface HttpRequest {
   /** Default GET. */

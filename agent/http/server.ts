@@ -12,6 +12,7 @@ import { requireCurrentRules } from './base/current-rules.ts'
 import { answerFor } from './base/error-answers.ts'
 import { badRequest } from './base/errors.ts'
 import { installFailureReplies, sendFailure } from './base/failure-replies.ts'
+import { keepOutFetches } from './base/fetches.ts'
 import { closeLingering } from './base/lingering-close.ts'
 import { enforcePermissions } from './base/permissions.ts'
 import { routableUrl } from './base/raw-path.ts'
@@ -85,8 +86,8 @@ const PARAM_LENGTH_MAX = 64 * 1024
  * `fast-path/` answers plain reads and writes of one key before any hook runs. A check for all requests belongs there too.
  *
  * What happens to any other request: `Connections` answers it if it is not valid HTTP. Otherwise the hooks below check, in the order in
- * which they are installed, its host and whether a web page sent it (`base/web-pages.ts`), whether there is room for its connection
- * (`base/connection-limit.ts`) and its body (`base/transfer-limits.ts`), the parameters that all of /v1 has, and the permission
+ * which they are installed, its host and whether a web page or a fetch sent it (`base/web-pages.ts`, `base/fetches.ts`), whether there
+ * is room for its connection (`base/connection-limit.ts`) and its body (`base/transfer-limits.ts`), the parameters that all of /v1 has, and the permission
  * of its route. Then the body is read into a Buffer. The handler of the route parses parameters and body, reads (`reads/`) or proposes
  * (`quota.propose`), and replies (`base/replies.ts`). `base/failure-replies.ts` turns whatever is thrown on the way into an
  * answer.
@@ -126,6 +127,7 @@ export function buildHttpServer(options: HttpOptions, collaborators: HttpCollabo
   collaborators.traceRequests?.(app)
   recordRequests(app, collaborators.auditLog)
   keepOutWebPages(app, collaborators.hosts, collaborators.log)
+  keepOutFetches(app)
   const open = limitConnections(app, limits, collaborators)
   keepWritesInOrder(app)
   limitRequests(app, collaborators.requestLimits)

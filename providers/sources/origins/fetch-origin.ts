@@ -21,6 +21,10 @@ export const fetchAny: Fetcher<Origin> = async (job) => {
   switch (origin.kind) {
     case 'git':
       return (await import('./git/fetch.ts')).fetchGit({ ...job, origin })
+    case 'http':
+      return (await import('./http/fetch.ts')).fetchHttp({ ...job, origin })
+    case 's3':
+      return (await import('./s3/fetch.ts')).fetchS3({ ...job, origin })
     default:
       throw new SourceError('SRC_REFUSED', 'the host that fetches knows no such kind of origin; upgrade it')
   }

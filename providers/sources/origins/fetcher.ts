@@ -17,8 +17,12 @@ export interface Tree {
   /** Takes a file without its content if this host knows that `version` of that path. False if `file` is needed. */
   reuse(file: OriginFile): boolean
   file(file: OriginFile, content: Content): Promise<void>
+  /** Takes a file with the content of the one that it has at the path `from`. False if it has no file there. */
+  copy(file: OriginFile, from: string): boolean
   link(path: string, target: string): void
   folder(path: string): void
+  /** Starts over, while no `file` is under way. `reuse` still knows what it has taken. */
+  clear(): void
 }
 
 /** One look at an origin. */

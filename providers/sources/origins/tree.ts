@@ -1,5 +1,5 @@
 import type { BlobWriter, Content, Stored } from '../blobs.ts'
-import { checkLink, checkPath, type Entry, refuse } from '../entry.ts'
+import { checkLink, checkPath, type Entry, type FileEntry, refuse } from '../entry.ts'
 import { buildManifest, checkCount, type Manifest } from '../manifest.ts'
 import type { OriginFile, Tree } from './fetcher.ts'
 
@@ -12,6 +12,7 @@ export class FetchedTree implements Tree {
   readonly #known: KnownFiles
   readonly #bytesMax: number
   readonly #entries: Entry[] = []
+  readonly #files = new Map<string, FileEntry>()
   readonly #folders = new Set<string>()
   #bytes = 0
 
@@ -37,6 +38,15 @@ export class FetchedTree implements Tree {
     if (version !== undefined) this.#known.set(path, { version, hash, bytes })
   }
 
+  copy({ path, isExecutable }: OriginFile, from: string): boolean {
+    const original = this.#files.get(from)
+    if (original === undefined) return false
+    checkPath(path)
+    this.#count(path, original.bytes)
+    this.#add({ ...original, path, isExecutable })
+    return true
+  }
+
   link(path: string, target: string): void {
     checkPath(path)
     checkLink(path, target)
@@ -49,20 +59,26 @@ export class FetchedTree implements Tree {
     checkCount(this.#folders.add(path).size)
   }
 
+  clear(): void {
+    this.#entries.length = 0
+    this.#files.clear()
+    this.#folders.clear()
+    this.#bytes = 0
+  }
+
   /** @throws SourceError as `buildManifest` */
   async manifest(): Promise<Manifest> {
     const folders = Array.from(this.#folders, (path): Entry => ({ kind: 'folder', path }))
     const manifest = await buildManifest([...this.#entries, ...folders])
     // Files that have gone are forgotten once they are as many as the others.
-    if (this.#known.size > 2 * manifest.files) {
-      const paths = new Set(this.#entries.map(({ path }) => path))
-      for (const path of this.#known.keys()) if (!paths.has(path)) this.#known.delete(path)
-    }
+    if (this.#known.size > 2 * manifest.files)
+      for (const path of this.#known.keys()) if (!this.#files.has(path)) this.#known.delete(path)
     return manifest
   }
 
   #add(entry: Entry): void {
     checkCount(this.#entries.push(entry))
+    if (entry.kind === 'file') this.#files.set(entry.path, entry)
   }
 
   async *#counted(path: string, content: Content): AsyncGenerator<Uint8Array> {

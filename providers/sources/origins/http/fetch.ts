@@ -1,0 +1,47 @@
+import { checkPath, refuse } from '../../entry.ts'
+import type { HttpOrigin } from '../../source.ts'
+import { isWebPage, peek } from '../archive/format.ts'
+import { unpack } from '../archive/unpack.ts'
+import type { Fetched, FetchJob } from '../fetcher.ts'
+import { bodyOf } from './body.ts'
+import { Client, NETWORK, type Network } from './client.ts'
+import { isCalledArchive, lastNameOf, typeOf } from './naming.ts'
+import { parseUrl, requestFile } from './request.ts'
+import { stampOf } from './stamp.ts'
+
+/** The `Fetcher` of a file or an archive at a URL. */
+export async function fetchHttp(
+  job: FetchJob<HttpOrigin>,
+  network: Network = NETWORK,
+): Promise<Fetched | null> {
+  const { origin, tree, bytesMax } = job
+  const given = parseUrl(origin.url, 'the address of the source')
+  const name = lastNameOf(given) || 'index.html'
+  using client = new Client(origin.ca, job.signal, network)
+  const found = await requestFile(client, job, given, name)
+  if (found === null) return null
+  const { url, download } = found
+  const { headers } = download
+  const stamp = stampOf(url, headers)
+  const isAuto = origin.unpack === 'auto'
+  const isArchive = isAuto
+    ? origin.path !== null || isCalledArchive([given, url], headers)
+    : origin.unpack === 'yes'
+  const body = bodyOf(download, { name, isKept: !isArchive, sha256: origin.sha256 })
+  if (isArchive) {
+    await unpack(body, { ...job, name, path: origin.path, signal: client.signal })
+    return { stamp }
+  }
+  checkPath(name)
+  if (Number(headers['content-length']) > bytesMax)
+    refuse(name, `is larger than ${bytesMax / 2 ** 20} MiB; the setting files.size_max_mb allows more`)
+  const { head, content } = await peek(body)
+  // Login and error pages often come with the status 200, and must not take the place of the file.
+  if (isAuto && typeOf(headers) === 'text/html' && isWebPage(head) && !/\.html?$/i.test(lastNameOf(given)))
+    refuse(
+      name,
+      'is a web page, perhaps a login or an error; check the URL, or keep the page with --unpack no',
+    )
+  await tree.file({ path: name, isExecutable: false }, content)
+  return { stamp }
+}

@@ -1,0 +1,114 @@
+import { STATUS_CODES } from 'node:http'
+import { FETCH_HEADER } from '../../../../runtime/http-request.ts'
+import { quoted } from '../../entry.ts'
+import { SourceError } from '../../errors.ts'
+import type { HttpOrigin } from '../../source.ts'
+import type { FetchJob } from '../fetcher.ts'
+import { isLoopback } from './addresses.ts'
+import type { Client } from './client.ts'
+import type { Download } from './download.ts'
+import { secretLine } from './secret.ts'
+import { conditionOf } from './stamp.ts'
+
+const REDIRECTS_MAX = 10
+const REDIRECTS: readonly number[] = [301, 302, 303, 307, 308]
+
+/** @throws SourceError `SRC_REFUSED` unless the text is a URL of HTTP or HTTPS without a login. `what` is its name in the error. */
+export function parseUrl(text: string, what: string, base?: URL): URL {
+  const url = URL.parse(text, base?.href)
+  if (url?.protocol !== 'http:' && url?.protocol !== 'https:')
+    throw new SourceError('SRC_REFUSED', `${what} is no URL that begins with http:// or https://`)
+  if (url.username + url.password !== '')
+    throw new SourceError('SRC_REFUSED', `${what} holds a login; give that with --user and --secret`)
+  return url
+}
+
+/**
+ * Asks for the file of an origin, through its redirects. Answers where it was found, or null if it is still at `job.stamp`.
+ * @throws SourceError unless the last status is 200
+ */
+export async function requestFile(
+  client: Client,
+  job: FetchJob<HttpOrigin>,
+  first: URL,
+  name: string,
+): Promise<{ readonly url: URL; readonly download: Download } | null> {
+  const login = loginOf(job, first)
+  let url = first
+  for (let redirects = 0; redirects <= REDIRECTS_MAX; redirects++) {
+    const headers = url.origin === first.origin ? login : {}
+    const condition = conditionOf(url, job.stamp)
+    let download = await client.request(url, { ...headers, ...condition }, name)
+    if (download.status === 304 && Object.keys(condition).length > 0) {
+      download.discard()
+      const since = condition['if-modified-since']
+      if (since === undefined) return null
+      // That only says "not newer", which is also true of an older file that was put back.
+      const told = download.headers['last-modified'] ?? (await timeOf(client, url, headers, name))
+      if (told === undefined || Date.parse(told) === Date.parse(since)) return null
+      download = await client.request(url, headers, name)
+    }
+    if (download.status === 200) return { url, download }
+    download.discard()
+    const { location } = download.headers
+    if (!REDIRECTS.includes(download.status) || location === undefined)
+      throw refusalOf(download, url, name, adviceOnLogin(job, headers === login))
+    // Node reads headers as Latin-1, and servers send UTF-8.
+    const next = parseUrl(Buffer.from(location, 'latin1').toString(), `the redirect of "${url.host}"`, url)
+    if (url.protocol === 'https:' && next.protocol === 'http:')
+      throw new SourceError(
+        'SRC_REFUSED',
+        `"${url.host}" redirects from HTTPS to plain HTTP at "${next.host}"`,
+      )
+    url = next
+  }
+  throw new SourceError('SRC_REFUSED', `"${first.host}" redirects more than ${REDIRECTS_MAX} times`)
+}
+
+async function timeOf(
+  client: Client,
+  url: URL,
+  headers: Readonly<Record<string, string>>,
+  name: string,
+): Promise<string | undefined> {
+  const head = await client.request(url, headers, name, 'HEAD')
+  head.discard()
+  return head.status === 200 ? head.headers['last-modified'] : undefined
+}
+
+function loginOf({ origin, secret }: FetchJob<HttpOrigin>, url: URL): Readonly<Record<string, string>> {
+  if (secret === null) return {}
+  if (url.protocol === 'http:' && !isLoopback(url.hostname))
+    throw new SourceError(
+      'SRC_REFUSED',
+      `the secret "${origin.secret}" is not sent over plain HTTP; use https://`,
+    )
+  const line = secretLine(secret, origin.secret)
+  if (origin.user !== null)
+    return { authorization: `Basic ${Buffer.from(`${origin.user}:${line}`).toString('base64')}` }
+  if (!/^[!-~]+$/.test(line.trim()))
+    throw new SourceError(
+      'SRC_REFUSED',
+      `the secret "${origin.secret}" is no token: it has spaces or is not ASCII. A password needs --user`,
+    )
+  return { authorization: `Bearer ${line.trim()}` }
+}
+
+function adviceOnLogin({ origin, secret }: FetchJob<HttpOrigin>, wasSent: boolean): string {
+  if (secret === null)
+    return 'if it needs a login, name a token with --secret, or a password with --user and --secret'
+  if (!wasSent) return 'the secret is not sent there, because a redirect has led to another server'
+  return `check the secret "${origin.secret}"${origin.user === null ? '' : ' and the user'}`
+}
+
+function refusalOf({ status, headers }: Download, url: URL, name: string, onLogin: string): SourceError {
+  if (headers[FETCH_HEADER] !== undefined)
+    return new SourceError('SRC_REFUSED', `"${url.host}" is the API of an agent, which cannot be a source`)
+  const answer = `"${url.host}" answers ${status} ${STATUS_CODES[status] ?? 'Unknown'} for ${quoted(name)}`
+  if (status === 401 || status === 403) return new SourceError('SRC_REFUSED', `${answer}; ${onLogin}`)
+  if (status === 404 || status === 410) return new SourceError('SRC_REFUSED', `${answer}; check the URL`)
+  return new SourceError(
+    status >= 500 || status === 408 || status === 429 ? 'SRC_FAILED' : 'SRC_REFUSED',
+    answer,
+  )
+}
