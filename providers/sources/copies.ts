@@ -10,6 +10,8 @@ export interface Copies {
   current(name: string): Revision | null
   /** Reads a manifest from this host, or else from another. @throws SourceError `SRC_NOT_FOUND` if none has it */
   manifest(name: string, id: string, signal: AbortSignal): Promise<Manifest>
+  /** Reads files of a revision in the same way, each of up to 8 MiB. It stores nothing. @throws as `manifest` */
+  read(name: string, id: string, hashes: readonly string[], signal: AbortSignal): Promise<readonly Buffer[]>
   /**
    * Gets from other hosts what this one lacks of a revision, and resolves when all of it is on its disk. It is quick where little
    * differs from the current revision. The revision need not be recorded yet.

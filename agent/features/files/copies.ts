@@ -1,8 +1,10 @@
 import type { Copies } from '../../../providers/sources/copies.ts'
 import { SourceError } from '../../../providers/sources/errors.ts'
+import { readManifest } from '../../../providers/sources/manifest.ts'
 import type { SourceRecords } from '../../../providers/sources/records.ts'
 import { HostCopies } from '../../../providers/sources/store/host-copies.ts'
-import type { Peers } from '../../../providers/sources/transfer/download.ts'
+import { downloaded } from '../../../providers/sources/store/obtain.ts'
+import { Download, type Peers } from '../../../providers/sources/transfer/download.ts'
 import { PURPOSE, Traffic } from '../../../providers/sources/transfer/protocol.ts'
 import type { Host } from '../../contract/host.ts'
 import type { FilesOptions } from './settings.ts'
@@ -10,13 +12,13 @@ import type { FilesOptions } from './settings.ts'
 /** Has this host keep a copy of each source, and give it to the others. Call it after `host.run` of the records. */
 export function setUpCopies(host: Host<FilesOptions>, records: SourceRecords): Copies {
   const { node, membership, mesh, clock, log } = host
-  if (!host.options().keepsCopies) return noCopies(node)
   const peers: Peers = {
     node,
     membership,
     connect: async (peer, signal) => (await mesh.sockets.open(peer, PURPOSE, signal)).socket,
     traffic: new Traffic(host.metrics),
   }
+  if (!host.options().keepsCopies) return noCopies(records, peers)
   const bytesMax = (): number => host.options().mebibytesMax * 2 ** 20
   const copies = new HostCopies(host.config().dataDir, { records, peers, bytesMax, clock, log })
   mesh.sockets.accept(PURPOSE, (_from, socket) => void copies.serve(socket))
@@ -25,14 +27,22 @@ export function setUpCopies(host: Host<FilesOptions>, records: SourceRecords): C
   return copies
 }
 
-function noCopies(node: string): Copies {
-  const error = `${node} keeps no copies of sources; set files.copies to true there, or use another host`
+/** Such a host can still read what fits into memory, since it may hold the lease that deploys from a source. */
+function noCopies({ sources }: SourceRecords, peers: Peers): Copies {
+  const error = `${peers.node} keeps no copies of sources; set files.copies to true there, or use another host`
   const refuse = (): never => {
     throw new SourceError('SRC_REFUSED', error)
   }
+  const read: Copies['read'] = async (source, id, hashes, signal) => {
+    const revision = sources.values.get(source)?.revisions.find((each) => each.id === id)
+    const download = new Download({ source, id, revision, hostsMax: Infinity, signal }, peers)
+    const found = await downloaded(download, hashes).finally(() => download.close())
+    return hashes.map((hash) => found.get(hash) as Buffer)
+  }
   return {
     blobs: refuse,
-    manifest: async () => refuse(),
+    manifest: (source, id, signal) => readManifest(id, (hashes) => read(source, id, hashes, signal)),
+    read,
     obtain: async () => refuse(),
     current: () => null,
     report: () => ({ revision: null, progress: null, error }),

@@ -108,6 +108,15 @@ export class HostCopies implements Copies {
     return this.#copyOf(name).obtainer.manifest(id, { signal })
   }
 
+  async read(
+    name: string,
+    id: string,
+    hashes: readonly string[],
+    signal: AbortSignal,
+  ): Promise<readonly Buffer[]> {
+    return this.#copyOf(name).obtainer.read(id, hashes, signal)
+  }
+
   async obtain(name: string, id: string, signal: AbortSignal): Promise<Manifest> {
     const copy = this.#copyOf(name)
     const manifest = await copy.obtainer.obtain(id, { signal })

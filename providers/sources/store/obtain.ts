@@ -101,6 +101,12 @@ export class Obtainer {
     return this.#manifest(id, download, options.signal).finally(() => download.close())
   }
 
+  /** As `Copies.read`. */
+  async read(id: string, hashes: readonly string[], signal: AbortSignal): Promise<readonly Buffer[]> {
+    const download = this.#download(id, { signal })
+    return this.#read(hashes, download, signal).finally(() => download.close())
+  }
+
   /** As `Copies.obtain`. It may also throw `SRC_BUSY`. */
   async obtain(id: string, options: ObtainOptions): Promise<Manifest> {
     const { store, bytesMax } = this.#with
@@ -176,34 +182,40 @@ export class Obtainer {
     return new Download({ source: this.#name, id, revision: revisionOf(id), hostsMax, signal }, peers)
   }
 
-  async #manifest(id: string, download: Download, signal: AbortSignal): Promise<Manifest> {
-    if (!HASH.test(id)) throw new SourceError('SRC_NOT_FOUND', 'that is not the id of a revision')
+  /** Small blobs, from this host or else from another. */
+  async #read(
+    hashes: readonly string[],
+    download: Download,
+    signal: AbortSignal,
+  ): Promise<readonly Buffer[]> {
     const { store } = this.#with
     await store.load()
-    const read = async (hashes: readonly string[]): Promise<readonly Buffer[]> => {
-      const found = new Map<string, Buffer>()
-      const take = async (blob: Blob): Promise<void> => void found.set(blob.hash, await manifestBlob(blob))
-      try {
-        for await (const blob of store.read(
-          hashes.filter((hash) => !store.lacks(hash)),
-          signal,
-        ))
-          await take(blob)
-      } catch (error) {
-        // Another host may have what is damaged here.
-        if (!(error instanceof SourceError) || error.code === 'SRC_REFUSED' || error instanceof DiskError)
-          throw error
-        return read(hashes)
-      }
-      await download.get(
-        new Map(hashes.filter((hash) => !found.has(hash)).map((hash) => [hash, MANIFEST_BLOB_BYTES_MAX])),
-        take,
-      )
-      return hashes.map((hash) => found.get(hash) as Buffer)
+    const found = new Map<string, Buffer>()
+    const take = async (blob: Blob): Promise<void> => void found.set(blob.hash, await manifestBlob(blob))
+    try {
+      for await (const blob of store.read(
+        hashes.filter((hash) => !store.lacks(hash)),
+        signal,
+      ))
+        await take(blob)
+    } catch (error) {
+      // Another host may have what is damaged here.
+      if (!(error instanceof SourceError) || error.code === 'SRC_REFUSED' || error instanceof DiskError)
+        throw error
+      return this.#read(hashes, download, signal)
     }
+    const others = await downloaded(
+      download,
+      hashes.filter((hash) => !found.has(hash)),
+    )
+    return hashes.map((hash) => (found.get(hash) ?? others.get(hash)) as Buffer)
+  }
+
+  async #manifest(id: string, download: Download, signal: AbortSignal): Promise<Manifest> {
+    if (!HASH.test(id)) throw new SourceError('SRC_NOT_FOUND', 'that is not the id of a revision')
     return readManifest(
       id,
-      read,
+      (hashes) => this.#read(hashes, download, signal),
       this.#current?.id === id ? this.#current : (this.#lastRead ?? this.#current),
     )
   }
@@ -214,6 +226,19 @@ export function hashesOf({ hash, entries }: Page): string[] {
   const hashes = [hash]
   for (const entry of entries) if (entry.kind === 'file') hashes.push(entry.hash)
   return hashes
+}
+
+/** Gets blobs of up to 8 MiB from other hosts into memory. @throws as `Download.get` */
+export async function downloaded(
+  download: Download,
+  hashes: readonly string[],
+): Promise<ReadonlyMap<string, Buffer>> {
+  const found = new Map<string, Buffer>()
+  await download.get(
+    new Map(hashes.map((hash) => [hash, MANIFEST_BLOB_BYTES_MAX])),
+    async (blob) => void found.set(blob.hash, await manifestBlob(blob)),
+  )
+  return found
 }
 
 async function manifestBlob({ hash, bytes, content }: Blob): Promise<Buffer> {
