@@ -48,8 +48,9 @@ export async function streamBody<T>(
   const limit = request.routeOptions.bodyLimit ?? 0
   const declared = declaredLength(request) ?? 0
   if (declared > limit) throw tooLarge(declared, limit)
-  // `clientSignal` lets a body flow, and nothing may be lost before `use` begins to read.
-  const chunks = chunksOf(request.raw.pause(), limit, request.server.server.requestTimeout)
+  // `clientSignal` lets a body flow, and nothing may be lost before `use` begins to read. This listener makes it stay paused.
+  request.raw.on('readable', () => {})
+  const chunks = chunksOf(request.raw, limit, request.server.server.requestTimeout)
   streamed.add(request.raw)
   try {
     // Without `return`, so that a loop that ends early leaves the rest readable.
