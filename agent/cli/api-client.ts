@@ -39,7 +39,8 @@ export interface ApiRequest {
   readonly query?: Readonly<Record<string, string | boolean | undefined>>
   /** A value to send as the body, in place of `body`. */
   readonly json?: unknown
-  readonly body?: Uint8Array | { readonly length: number; readonly chunks: AsyncIterable<Uint8Array> }
+  /** Without a length it is sent in chunks. */
+  readonly body?: Uint8Array | { readonly length?: number; readonly chunks: AsyncIterable<Uint8Array> }
   readonly headers?: Readonly<Record<string, string>>
   readonly timeoutMs?: number
   /** Aborted when the answer is no longer wanted. */
@@ -141,7 +142,7 @@ export class ApiClient {
       path: `${base.pathname.replace(/\/$/, '')}${path}${queryText(query)}`,
       headers: {
         host: base.host,
-        ...(body === undefined ? {} : { 'content-length': body.length }),
+        ...(body?.length === undefined ? {} : { 'content-length': body.length }),
         ...(this.secret === null ? {} : { 'x-consul-token': this.secret }),
         ...headers,
       },

@@ -5,6 +5,7 @@ import type { Host } from '../../../contract/host.ts'
 import type { FilesOptions } from '../settings.ts'
 import type { Targets } from '../sync/targets.ts'
 import { hostReports } from './hosts.ts'
+import { addPushRoutes } from './push-routes.ts'
 import { writesOf } from './requests.ts'
 import { addSourceRoutes } from './routes.ts'
 
@@ -26,5 +27,12 @@ export function setUpApi(
     ...{ node, copies, askHosts },
     hasLeader: () => client.status().leader !== null,
     wall: () => clock.wall(),
+  })
+  addPushRoutes(host.routes, {
+    ...writesOf(host, records),
+    node,
+    copies,
+    clock,
+    options: () => host.options(),
   })
 }
