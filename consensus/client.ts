@@ -80,6 +80,7 @@ export {
   ROUTES_PREFIX,
   recordBytes,
   SETTINGS_KEY,
+  type SOURCES_PREFIX,
   supersedes,
   textToKey,
   uncordonCommand,

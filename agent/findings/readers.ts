@@ -1,19 +1,24 @@
+import type { Right } from '../security/access/caller.ts'
 import type { Diagnosis } from './diagnosis.ts'
 import type { Finding } from './finding.ts'
 
-/** The check whose details quote what only `project:read` may see, such as names of images and errors of Compose. */
-const GUARDED = 'projects'
+/** The checks whose details need a right on everything of its kind: they quote images, errors of Compose, URLs and paths. */
+const GUARDED: ReadonlyMap<string, Right> = new Map([
+  ['projects', 'project:read'],
+  ['sources', 'files:read'],
+])
 
 /** The findings without the details that a reader may not have. What is wrong and what to do is never held back. */
 export function shownTo<D extends Pick<Diagnosis, 'findings' | 'hidden'>>(
   diagnosis: D,
-  mayReadProjects: boolean,
+  may: (right: Right) => boolean,
 ): D {
-  if (mayReadProjects) return diagnosis
+  const brief = <F extends Finding>(finding: F): F => {
+    const { summary, detail: _, ...rest } = finding
+    const right = GUARDED.get(finding.check)
+    return right === undefined || summary === undefined || may(right)
+      ? finding
+      : ({ ...rest, seen: summary } as F)
+  }
   return { ...diagnosis, findings: diagnosis.findings.map(brief), hidden: diagnosis.hidden.map(brief) }
-}
-
-function brief<F extends Finding>(finding: F): F {
-  const { summary, detail: _, ...rest } = finding
-  return finding.check === GUARDED && summary !== undefined ? ({ ...rest, seen: summary } as F) : finding
 }

@@ -42,7 +42,7 @@ export function addPageRoutes(routes: RouteTable, context: HttpContext): void {
     },
     handler: (request, reply) =>
       sendEventStream(reply, context.parking, (signal) =>
-        feed.texts(signal, () => callerOf(request).may('project:read')),
+        feed.texts(signal, (right) => callerOf(request).may(right)),
       ),
   })
   addStoreRoutes(routes, context)

@@ -58,6 +58,9 @@ export const ACCESS_PREFIX = 'constellation/access/'
 /** Below this, each feature has a prefix for keys that are in backups (`Host.keys`). */
 export const FEATURE_PREFIX = 'constellation/feature-state/'
 
+/** The records of the sources of files, which a restore and access control weigh. */
+export const SOURCES_PREFIX = `${FEATURE_PREFIX}files/sources/`
+
 /** The same for its keys that are in no backup. */
 export const FEATURE_CLAIM_PREFIX = `${CLAIM_PREFIX}feature-state/`
 

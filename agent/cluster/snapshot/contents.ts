@@ -4,6 +4,7 @@ import {
   type KeyRecord,
   REVOKED_PREFIX,
   recordBytes,
+  SOURCES_PREFIX,
 } from '../../../consensus/client.ts'
 import { SECRETS_PREFIX } from '../../security/secrets/names.ts'
 
@@ -29,6 +30,7 @@ export type Part =
   | 'ttl-keys'
   | 'revoked'
   | 'secrets'
+  | 'sources'
   | NonNullable<(typeof PART_OF)[keyof typeof PART_OF]>
 
 const STREAMED: readonly Part[] = ['keys', 'ttl-keys', 'declared', 'routes', 'features']
@@ -39,6 +41,7 @@ export function partOf({ key, ttlMs }: KeyRecord): Part | null {
   if (place === undefined) return ttlMs === undefined ? 'keys' : 'ttl-keys'
   if (ttlMs !== undefined) return null
   if (key.startsWith(SECRETS_PREFIX)) return 'secrets'
+  if (key.startsWith(SOURCES_PREFIX)) return 'sources'
   return key.startsWith(REVOKED_PREFIX) ? 'revoked' : PART_OF[place]
 }
 

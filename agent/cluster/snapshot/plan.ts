@@ -9,6 +9,7 @@ import {
   RESTORE_BYTES_MAX,
   REVOKED_PREFIX,
   recordBytes,
+  SOURCES_PREFIX,
 } from '../../../consensus/client.ts'
 import type { RingStore } from '../../../discovery/keyring/ring-store.ts'
 import { counted } from '../../findings/words.ts'
@@ -22,6 +23,7 @@ import type { Archive } from './archive.ts'
 import type { Contents, Part } from './contents.ts'
 import { areSame, type Decision, type Target, type Verdict } from './decision.ts'
 import { RestoreRefusal } from './errors.ts'
+import { decideSources } from './sources.ts'
 
 /** Locks, the agents' own keys and writes through several nodes at once take a store beyond its bound. */
 const OVERFULL_SHARE = 1.25
@@ -29,7 +31,7 @@ const OVERFULL_SHARE = 1.25
 const ETCD_ROOM_SHARE = 3
 const BOUND = 'kv.store_bytes_max'
 const NOT_IN_OLD_ARCHIVES: readonly Part[] = ['ttl-keys', 'revoked', 'autopilot']
-const LISTED_IF_ANY: readonly Part[] = ['features', 'secrets']
+const LISTED_IF_ANY: readonly Part[] = ['features', 'sources', 'secrets']
 const NEVER_SAVED = [
   'sessions and locks',
   'leases',
@@ -149,7 +151,9 @@ function decide(contents: Contents, target: Target, around: Surroundings): Recor
   }
   const replacing = (part: Part, noun: string, prefix: string): Verdict => {
     const present = contents.count(part) === 0 ? target.view.kvList(prefix) : []
-    const gone = present.filter(({ key }) => !key.startsWith(SECRETS_PREFIX)).length
+    const gone = present.filter(
+      ({ key }) => !key.startsWith(SECRETS_PREFIX) && !key.startsWith(SOURCES_PREFIX),
+    ).length
     return {
       ...whole(part, noun),
       ...(gone > 0 && { detail: `dropped: ${counted(gone, noun)} of this cluster` }),
@@ -167,6 +171,7 @@ function decide(contents: Contents, target: Target, around: Surroundings): Recor
     autopilot: decideAutopilot(whole('autopilot', 'configuration'), target),
     'public-dns': decideZones(replacing('public-dns', 'zone', DNS_PREFIX), target),
     features: replacing('features', 'key', FEATURE_PREFIX),
+    sources: decideSources(contents.records('sources'), target),
     secrets: decideSecrets(contents.records('secrets'), target, around.ring),
   }
 }

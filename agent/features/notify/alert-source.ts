@@ -40,7 +40,7 @@ export function alertSource(cluster: Cluster, toldBefore: readonly Told[] | null
     watch: (listener) =>
       cluster.findings.subscribe((diagnosis) => {
         // Readers of the outbox need no right on projects.
-        latest = shownTo(diagnosis, false)
+        latest = shownTo(diagnosis, () => false)
         listener()
       }),
     situation() {

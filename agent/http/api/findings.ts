@@ -56,7 +56,7 @@ export function addFindingRoutes(routes: RouteTable, context: HttpContext): void
     answer: async (request) => {
       const probe = parseBoolean((firstParam(request.query, 'probe') ?? 'false') || 'true')
       if (probe === null) throw badRequest('probe must be true or false')
-      return shownTo(await context.findings.examine({ probe }), callerOf(request).may('project:read'))
+      return shownTo(await context.findings.examine({ probe }), callerOf(request).may)
     },
   })
   routes.add({
@@ -82,7 +82,7 @@ async function* findingTexts(
   const wakeUp = new WakeUp()
   let next = KEEP_ALIVE_TEXT
   const stop = findings.subscribe((diagnosis) => {
-    const data = shownTo(diagnosis, callerOf(request).may('project:read'))
+    const data = shownTo(diagnosis, callerOf(request).may)
     next = eventText({ event: 'findings', data })
     wakeUp.wake()
   })

@@ -5,7 +5,8 @@ import { HttpError } from './errors.ts'
 
 /*
  * Whoever deploys a project is root on its hosts. While there are no tokens to tell callers apart, that needs the unix socket,
- * which only root and the agent's user can open. So does everything else that would lead there.
+ * which only root and the agent's user can open. So does changing a source or reading a secret, and all that would lead
+ * to one of these.
  */
 
 /** One makes any token, restores snapshots and runs programs as the agent. The other lets a host into the cluster. */
@@ -45,8 +46,11 @@ export function localRefusalOfRights(request: FastifyRequest, rights: readonly s
 }
 
 function refusalWithProjects(request: FastifyRequest): HttpError | null {
-  const hosts = request.server.access.projectHosts
-  if (hosts.length === 0) return null
+  const { projectHosts: hosts, hasSourcesOrSecrets } = request.server.access
+  if (hosts.length === 0)
+    return hasSourcesOrSecrets
+      ? refusal(request, 'this could lead to the sources and secrets of the cluster')
+      : null
   const named = hosts.slice(0, NAMED_MAX).join(', ') + (hosts.length > NAMED_MAX ? ' and others' : '')
   return refusal(request, `this could lead to root on the hosts that run projects (${named})`)
 }

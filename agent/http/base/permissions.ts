@@ -38,7 +38,7 @@ export interface RouteAccess {
   /** Permissions that are needed as well, each on everything of its kind. */
   readonly andPermissions?: readonly Right[] | undefined
   /**
-   * While access control is off, the route needs the unix socket: `always`, or only in a cluster `with-projects`. Routes that
+   * While access control is off, the route needs the unix socket: `always`, or only in a cluster `with-projects`, sources or secrets. Routes that
    * need `project:write`, `files:write`, `secret:read`, `acl:write` or `keyring:write` need not say so (`local-admin.ts`).
    */
   readonly localAdmin?: 'always' | 'with-projects' | undefined

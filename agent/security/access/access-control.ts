@@ -100,6 +100,11 @@ export class AccessControl implements Callers {
     return [...new Set([...recorded, ...(this.runsProjects ? [this.node] : [])])].sort()
   }
 
+  /** Whether the cluster has a source or a secret, so that the ways to any token or key must be closed as with projects. */
+  get hasSourcesOrSecrets(): boolean {
+    return this.#copy.hasGuarded
+  }
+
   /** Whether there are rules that this node does not have. It refuses everybody but root then. */
   get lacksRules(): boolean {
     return this.#status === 'behind' || this.#status === 'foreign'

@@ -23,6 +23,7 @@ export const CLUSTER_EVENT_TYPES = [
   'project-changed',
   'project-placed',
   'project-failed',
+  'source-changed',
   'user-event',
 ] as const
 

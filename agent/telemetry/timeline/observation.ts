@@ -41,6 +41,7 @@ const SENTENCES: Record<ClusterEventType, (data: ClusterEvent['data']) => string
   'project-changed': aboutProject,
   'project-placed': aboutProject,
   'project-failed': aboutProject,
+  'source-changed': ({ source, text }) => `the source ${source} ${text}`,
   'user-event': ({ name }) => `the event ${name} was fired`,
 }
 
@@ -70,6 +71,7 @@ function keyOf(type: ClusterEventType, node: unknown, data: ClusterEvent['data']
   if (type === 'user-event') return `#event ${data.id}`
   if (type.startsWith('certificate-')) return `${type} ${data.fingerprint}`
   if (type.startsWith('project-')) return `${type} ${data.project} ${String(data.text).slice(0, 80)}`
+  if (type === 'source-changed') return `${type} ${data.source} ${data.cause} ${data.revision}`
   if (data.leader) return `#term ${data.term}`
   if (data.holder) return `#lease ${data.fencingToken} ${data.lease}`
   // An agent that starts after a crash notes that it joined, while the others see it recover.

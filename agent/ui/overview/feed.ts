@@ -2,6 +2,7 @@ import { shownTo } from '../../findings/readers.ts'
 import { raftJson } from '../../http/api/raft.ts'
 import { WakeUp } from '../../http/base/event-stream.ts'
 import type { HttpContext } from '../../http/collaborators.ts'
+import type { Right } from '../../security/access/caller.ts'
 import { BEAT_MS, type Overview } from '../model.ts'
 import { hostRows, serviceRows } from './rows.ts'
 import { Witnesses } from './witnesses.ts'
@@ -29,7 +30,7 @@ export class OverviewFeed {
   }
 
   /** Server-sent events, each with an `Update`, until `signal` aborts. A slow reader skips states, so nothing queues. */
-  async *texts(signal: AbortSignal, mayReadProjects: () => boolean): AsyncGenerator<string> {
+  async *texts(signal: AbortSignal, may: (right: Right) => boolean): AsyncGenerator<string> {
     const { catalog, membership, clusterEvents } = this.#context
     const change = new WakeUp()
     let findings: Overview['findings'] = null
@@ -39,7 +40,7 @@ export class OverviewFeed {
       membership.onChange(change.wake),
       clusterEvents.onEvent(change.wake),
       this.#context.findings.subscribe((diagnosis) => {
-        findings = shownTo(diagnosis, mayReadProjects()).findings
+        findings = shownTo(diagnosis, may).findings
         change.wake()
       }),
     ]

@@ -16,6 +16,7 @@ import { addHealthRoutes } from '../../../agent/features/certificates/health/rou
 import { addManageRoutes } from '../../../agent/features/certificates/manage/routes.ts'
 import { addOrderingRoutes } from '../../../agent/features/certificates/ordering/routes.ts'
 import { addDockerRoutes } from '../../../agent/features/docker/routes.ts'
+import { addSourceRoutes } from '../../../agent/features/files/api/routes.ts'
 import { addNotifyRoutes } from '../../../agent/features/notify/routes.ts'
 import { addApiRoutes } from '../../../agent/features/projects/api/routes.ts'
 import { addLogsRoute } from '../../../agent/features/projects/logs/route.ts'
@@ -47,6 +48,7 @@ import { HeldPolls } from '../../../providers/traefik/held-polls.ts'
 import { systemClock } from '../../../runtime/clock.ts'
 import { FakeNetwork } from '../../discovery/fake-mesh.ts'
 import { managedInMemory } from '../features/certificates/managed.ts'
+import { sourcesOver } from '../features/files/api/fixtures.ts'
 import { projectsOver } from '../features/projects/api/fixtures.ts'
 import { loadConfig } from '../tables.ts'
 import { FakeConsensus } from './fake-consensus.ts'
@@ -115,6 +117,7 @@ interface FeatureFakes {
   readonly certificateHealth?: HealthAnswer
   readonly ordering?: Parameters<typeof addOrderingRoutes>[1]
   readonly projects?: Parameters<typeof addApiRoutes>[1]
+  readonly sources?: Parameters<typeof addSourceRoutes>[1]
   readonly docker?: Parameters<typeof addDockerRoutes>[1]
   readonly publicDns?: Parameters<typeof addDnsRoutes>[1]
 }
@@ -128,6 +131,7 @@ function featuresOver(
     certificateHealth,
     ordering,
     projects,
+    sources,
   }: FeatureFakes,
   catalog: Catalog,
   consensus: ConsensusClient,
@@ -155,6 +159,7 @@ function featuresOver(
     isMember: () => true,
     read: () => [],
   })
+  addSourceRoutes(routes, sources ?? sourcesOver(consensus).context)
   addDockerRoutes(routes, docker)
   addTraefikRoutes(routes, 'n1', traefik)
   addReachRoute(routes, {

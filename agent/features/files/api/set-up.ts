@@ -1,7 +1,8 @@
 import type { Copies } from '../../../../providers/sources/copies.ts'
 import type { SourceRecords } from '../../../../providers/sources/records.ts'
-import type { HostReport } from '../../../../providers/sources/source.ts'
 import type { Host } from '../../../contract/host.ts'
+import { type OwnReports, setUpFindings } from '../health/findings.ts'
+import { announceRevisions, setUpMetrics } from '../health/telemetry.ts'
 import type { FilesOptions } from '../settings.ts'
 import type { Targets } from '../sync/targets.ts'
 import { hostReports } from './hosts.ts'
@@ -14,14 +15,23 @@ export function setUpApi(
   host: Host<FilesOptions>,
   records: SourceRecords,
   copies: Copies,
-  targets: Pick<Targets, 'of'>,
+  targets: Targets,
 ): void {
   const { node, client, clock } = host
-  const reportOf = (name: string): HostReport => ({
-    ...copies.report(name),
-    targets: targets.of(name),
-  })
-  const askHosts = hostReports(host, host.options().keepsCopies ? reportOf : null)
+  const reports: OwnReports = {
+    of: (name) => ({ ...copies.report(name), targets: targets.of(name) }),
+    onChange(listener) {
+      const stops = [copies.onChange(listener), targets.onChange(listener)]
+      return () => {
+        for (const stop of stops) stop()
+      }
+    },
+  }
+  const own = host.options().keepsCopies ? reports : null
+  const askHosts = hostReports(host, own?.of ?? null)
+  setUpFindings(host, records, own, askHosts)
+  setUpMetrics(host, records, own)
+  announceRevisions(host, records)
   addSourceRoutes(host.routes, {
     ...writesOf(host, records),
     ...{ node, copies, askHosts },

@@ -28,8 +28,6 @@ export function summaryOf(
   const { name, origin, everyMs, fetched } = source
   const revision = source.revisions.at(-1) ?? null
   const hosts = answers.map((answer) => hostStateOf(source, answer))
-  const on = hosts.filter(({ state }) => state === 'current' || state === 'drifted').length
-  const all = counted(hosts.filter(({ state }) => state !== 'off').length, 'host')
   return {
     name,
     origin: origin && { ...origin, url: shownUrl(origin.url) },
@@ -38,12 +36,37 @@ export function summaryOf(
     fetch: fetchOf(source, report),
     isRolledBack: revision?.cause === 'rollback' && fetched !== null && fetched.id !== revision.id,
     hosts,
-    text:
-      revision === null
-        ? 'no revision yet'
-        : `${hosts.length > 0 ? `${on} of ${all} ` : ''}on ${short(revision.id)}`,
+    text: textOf(source, hosts),
     usedBy: [...usedBy],
   }
+}
+
+function textOf(source: Source, hosts: readonly HostState[]): string {
+  const id = source.revisions.at(-1)?.id
+  if (id === undefined) return 'no revision yet'
+  if (hosts.length === 0) return `on ${short(id)}`
+  if (isLost(source, hosts)) return `no host has ${short(id)}: ${lostRemedy(source)}`
+  const on = hosts.filter(({ state }) => state === 'current' || state === 'drifted').length
+  const all = counted(hosts.filter(({ state }) => state !== 'off').length, 'host')
+  return `${on} of ${all} on ${short(id)}`
+}
+
+/** Whether hosts have failed to copy the current revision, and none that answers has it. */
+export function isLost({ revisions }: Source, hosts: readonly HostState[]): boolean {
+  const id = revisions.at(-1)?.id
+  return (
+    id !== undefined &&
+    hosts.some(({ error }) => error !== null) &&
+    !hosts.some(({ revision }) => revision === id)
+  )
+}
+
+/** What brings the files of a source back that no host has. */
+export function lostRemedy({ origin, revisions, fetched }: Source): string {
+  if (origin === null) return 'push again'
+  return revisions.at(-1)?.id === fetched?.id
+    ? 'the origin is fetched again'
+    : 'roll back to another revision'
 }
 
 /** How the fetches of a source go; null for a pushed one. */

@@ -4,6 +4,8 @@ import {
   ACCESS_PREFIX,
   type CallOptions,
   type ConsensusClient,
+  FEATURE_PREFIX,
+  SOURCES_PREFIX,
   type StateView,
 } from '../../../../consensus/client.ts'
 import { isConsensusError } from '../../../../consensus/errors.ts'
@@ -18,6 +20,8 @@ const FILE = 'access.json'
 const AWAITED = '"awaited"'
 const FILE_EXAMPLE = { clusterId: '', entries: [{ key: '', text: '', createIndex: 0, modifyIndex: 0 }] }
 const SAVE_THROTTLE_MS = 100
+/** What only root may change or read without access control, whether any host runs projects or not. */
+const GUARDED = [SOURCES_PREFIX, `${FEATURE_PREFIX}projects/secrets/`]
 
 interface CopyCollaborators {
   readonly client: Pick<ConsensusClient, 'read' | 'watch' | 'status'>
@@ -42,6 +46,8 @@ export class OwnCopy {
   seenIndex = 0
   /** Whether it may lack a change, because its last attempt to read the replicated state has failed. */
   hasFailed = false
+  /** Whether the cluster has a source or a secret. Only a read that a leader has confirmed ends that. */
+  hasGuarded = false
   readonly #with: CopyCollaborators
   readonly #file: KeptFile
   readonly #follower: Follower
@@ -55,10 +61,18 @@ export class OwnCopy {
       {
         ...collaborators,
         take: (view, isCurrent) => {
+          this.hasGuarded =
+            (this.hasGuarded && !isCurrent) || GUARDED.some((prefix) => view.kvList(prefix).length > 0)
           this.#take(view, isCurrent)
           this.#setFailed(false)
         },
         failed: () => this.#setFailed(true),
+        alsoOn: (wake) => {
+          const stops = GUARDED.map((prefix) => collaborators.client.watch({ kind: 'prefix', prefix }, wake))
+          return () => {
+            for (const stop of stops) stop()
+          }
+        },
       },
     )
   }

@@ -189,7 +189,7 @@ t.test('copies that no host takes, and why', async (t) => {
   t.strictSame([...world.ever], [], 'a copy that is replaced is none')
   world.set('n1', { status: 'up', isAlive: true, isCordoned: true }).set('n2', LOST)
   const seen = /"shop" has 1 of 2 copies, and no host can take another \(n2 is away and n1 is cordoned\)/
-  t.match(shownTo({ findings: world.findings, hidden: [] }, false).findings, [
+  t.match(shownTo({ findings: world.findings, hidden: [] }, () => false).findings, [
     { code: 'project-copies-missing', severity: 'warn', seen },
   ])
   t.match(world.set('n3', LOST).findings, [{ severity: 'fail', seen: /is down/ }])
