@@ -26,6 +26,7 @@ import {
   REVOKED_PREFIX,
   ROUTES_PREFIX,
   SETTINGS_KEY,
+  SOURCES_PREFIX,
   textToKey,
 } from './state/keys.ts'
 import { needsFullRestore, RESTORE_BYTES_MAX } from './state/restore.ts'
@@ -80,6 +81,7 @@ export {
   ROUTES_PREFIX,
   recordBytes,
   SETTINGS_KEY,
+  SOURCES_PREFIX,
   type SOURCES_PREFIX,
   supersedes,
   textToKey,
