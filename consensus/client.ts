@@ -82,7 +82,6 @@ export {
   recordBytes,
   SETTINGS_KEY,
   SOURCES_PREFIX,
-  type SOURCES_PREFIX,
   supersedes,
   textToKey,
   uncordonCommand,
