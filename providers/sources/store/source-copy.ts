@@ -10,7 +10,7 @@ import type { HostReport, Revision } from '../source.ts'
 import type { Peers } from '../transfer/download.ts'
 import type { Bulk } from '../transfer/protocol.ts'
 import { BlobStore } from './blob-store.ts'
-import { COLLECT_MS, Collector } from './collector.ts'
+import { Collector, SHORT_GRACE_MS } from './collector.ts'
 import type { Disk } from './disk.ts'
 import { Obtainer } from './obtain.ts'
 import { hasVanished, NOTHING, readSaved, type Saved, writeSaved } from './saved.ts'
@@ -110,7 +110,7 @@ export class SourceCopy {
   recordsChanged(): void {
     const recorded = this.#recorded()
     if (recorded === null && this.#with.records.removals.values.has(this.#name))
-      this.#collector.within(COLLECT_MS)
+      this.#collector.within(SHORT_GRACE_MS)
     if (isSame(recorded, this.#seen)) return
     if (recorded?.id !== this.#seen?.id) this.#setError(null)
     this.#seen = recorded

@@ -33,6 +33,7 @@ interface DownloadOptions {
 
 interface Link {
   readonly host: Member
+  readonly socket: Socket
   readonly wire: FramedSocket
   readonly end: () => void
 }
@@ -63,7 +64,7 @@ export class Download {
     for (const host of new Set([...(this.#link ? [this.#link.host] : []), ...this.#order.hosts])) {
       if (asked === hostsMax) break
       try {
-        const isNew = this.#link?.host !== host
+        const isNew = this.#link?.host !== host || this.#link.socket.destroyed
         if (isNew && !(await this.#connect(host))) continue
         asked += 1
         await this.#ask(left, take, isNew && host === this.#order.parent)
@@ -117,7 +118,7 @@ export class Download {
       signal.removeEventListener('abort', cut)
       socket.destroy()
     }
-    this.#link = { host, wire: traffic.add(socket), end }
+    this.#link = { host, socket, wire: traffic.add(socket), end }
     signal.addEventListener('abort', cut)
     signal.throwIfAborted()
     return true
