@@ -12,7 +12,7 @@ export const STOPPED_SHOWN_MS = 24 * 3_600_000
 /** Of one source on one host, not counting the agent's own. */
 export const TARGETS_MAX = 16
 export const HAS_STOPPED =
-  '`files sync` has stopped; start it again, or end this notice with `files sync --forget`'
+  '`files sync` has stopped; start it again, or end this notice with `files sync SOURCE FOLDER --forget`'
 
 interface Known {
   readonly report: TargetReport
@@ -61,8 +61,13 @@ export class Targets {
     this.#put(source, { report, stopsAtMs: this.#clock.now() + (hasStopped ? 0 : SILENCE_MS_MAX) })
   }
 
-  /** Drops the report of a client. @throws SourceError `SRC_REFUSED` for a folder of the agent */
+  /** Drops the report of a client. @throws SourceError `SRC_NOT_FOUND`, or `SRC_REFUSED` for a folder of the agent */
   forget(source: string, folder: string): void {
+    if (!this.#foldersOf(source).has(folder))
+      throw new SourceError(
+        'SRC_NOT_FOUND',
+        `this host shows no such folder; see \`constellation files ${source}\``,
+      )
     this.#refuseOwn(source, folder)
     this.remove(source, folder)
   }
