@@ -5,7 +5,7 @@ umask 022
 
 USAGE="Usage: install.sh [OPTIONS]
 
-Installs the agent: the executable, its user, its systemd unit, a commented configuration and a cluster key.
+Installs the agent: the executable, its user, its systemd units, a commented configuration and a cluster key.
 Run it again to upgrade. A configuration or key that exists is never changed.
 
   --binary FILE   the executable (default: dist/constellation beside this script's folder)
@@ -67,6 +67,9 @@ target=$root$program
 etc=$root/etc/constellation
 unit=$root/etc/systemd/system/constellation.service
 reboot_unit=$root/etc/systemd/system/constellation-reboot
+units=$root/etc/systemd/system
+# The instances of the templates: `files sync` and `template`.
+clients=('constellation-files@*.service' 'constellation-template@*.service')
 dropin=$unit.d/floating-address.conf
 sysusers=$root/etc/sysusers.d/constellation.conf
 tmpfiles=$root/etc/tmpfiles.d/constellation.conf
@@ -87,9 +90,10 @@ exists() { [[ -e $1 || -L $1 ]]; }
 install_files() {
   put 0755 "$binary" "$target"
   mkdir -p "$(dirname "$unit")"
-  local each
-  for each in "$unit" "$reboot_unit".{service,timer}; do
-    sed "s#^ExecStart=/usr/local/bin/constellation #ExecStart=$program #" "$here/systemd/${each##*/}" >"$each.new"
+  local shipped each
+  for shipped in "$here"/systemd/*.{service,timer}; do
+    each=$units/${shipped##*/}
+    sed "s#^ExecStart=/usr/local/bin/constellation #ExecStart=$program #" "$shipped" >"$each.new"
     chmod 0644 "$each.new"
     mv -f "$each.new" "$each"
   done
@@ -158,17 +162,23 @@ start_service() {
     fail "not started: correct $etc/constellation.yaml first"
   systemctl enable --quiet constellation.service
   systemctl restart constellation.service || fail 'the service did not start: see journalctl -u constellation'
+  systemctl try-restart "${clients[@]}" || say 'a unit for files or templates did not restart: see systemctl --failed'
   say 'started; check it with scripts/verify.sh, see its log with journalctl -fu constellation'
 }
 
 uninstall() {
+  if systemd_runs && [[ -e $units/constellation-files@.service ]]; then
+    systemctl stop "${clients[@]}" || fail 'the units for files and templates could not be stopped'
+    rm -f "$units"/*.wants/constellation-{files,template}@*.service
+  fi
   if systemd_runs && [[ -e $reboot_unit.timer ]]; then
     systemctl disable --quiet --now constellation-reboot.{timer,service} || fail 'the timer could not be stopped'
   fi
   if systemd_runs && [[ -e $unit ]]; then
     systemctl disable --quiet --now constellation.service || fail 'the service could not be stopped'
   fi
-  rm -f "$unit" "$reboot_unit".{service,timer} "$dropin" "$sysusers" "$tmpfiles" "$target"
+  rm -f "$unit" "$reboot_unit".{service,timer} "$units"/constellation-{files,template}@.service
+  rm -f "$dropin" "$sysusers" "$tmpfiles" "$target"
   if systemd_runs; then systemctl daemon-reload; fi
   say "removed; kept are $etc, $root/var/lib/constellation and the user constellation"
 }

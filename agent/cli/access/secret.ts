@@ -1,3 +1,5 @@
+import { join } from 'node:path'
+import { readOrEmpty } from '../../../runtime/read.ts'
 import { CliError } from '../errors.ts'
 import { inputText, readInput } from '../input.ts'
 import type { CliIo } from '../io.ts'
@@ -12,8 +14,8 @@ const VARIABLES = [
 ]
 
 /**
- * The secret in `file`, else the one that the environment gives; null for none. No option takes the secret itself, because
- * every user of the host can read arguments.
+ * The secret in `file`, else the one that the environment gives, else the credential `constellation-token` of a systemd unit;
+ * null for none. No option takes the secret itself, because every user of the host can read arguments.
  * @throws CliError if the file cannot be read or holds no secret
  */
 export async function findSecret(file: string | undefined, io: CliIo): Promise<string | null> {
@@ -22,7 +24,12 @@ export async function findSecret(file: string | undefined, io: CliIo): Promise<s
     const value = io.env[variable]
     if (value) return variable.endsWith('_FILE') ? readSecret(value, variable, io) : checked(value, variable)
   }
-  return null
+  if (!io.env.CREDENTIALS_DIRECTORY) return null
+  const credential = join(io.env.CREDENTIALS_DIRECTORY, 'constellation-token')
+  // A unit cannot have an optional credential, only a blank one in its place.
+  return readOrEmpty(credential).trim() === ''
+    ? null
+    : readSecret(credential, 'the credential of the unit', io)
 }
 
 /** The secret in a file. `source`: the option or variable that named it. @throws CliError as `findSecret` */

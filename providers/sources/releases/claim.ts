@@ -64,7 +64,9 @@ export class Claim {
     const marker = join(state, 'source')
     const check = async (): Promise<boolean> => {
       const source = (await readIfThere(marker))?.toString().trim()
-      if (source === undefined || source === this.#source) return source !== undefined
+      if (source === this.#source) return true
+      // A misspelt name, of which nothing was ever written, must not keep the folder.
+      if (source === undefined || (await readCurrent(this.#layout)) === null) return false
       throw refused(
         `${quoted(folder)} follows the source ${quoted(source)}; choose another folder, or remove ${quoted(marker)} to hand it over`,
       )

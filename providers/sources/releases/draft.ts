@@ -1,6 +1,8 @@
 import { createHash } from 'node:crypto'
 import { createReadStream } from 'node:fs'
+import { statfs } from 'node:fs/promises'
 import { Garbage } from '../../../runtime/garbage.ts'
+import { sizeText } from '../../../runtime/text.ts'
 import type { BlobReader, Content } from '../blobs.ts'
 import { type Entry, type FileEntry, quoted, refuse } from '../entry.ts'
 import { SourceError } from '../errors.ts'
@@ -113,6 +115,7 @@ export class Draft {
       lacking.get(entry.hash)?.push([entry, mtimeOf(entry)])
     }
     if (lacking.size === 0) return
+    await checkRoom(this.folder, entries)
     for await (const { hash, content } of blobs.read([...lacking.keys()], signal)) {
       const [first, ...equal] = lacking.get(hash) ?? []
       if (first === undefined) break
@@ -170,6 +173,17 @@ export class Draft {
     this.#unsynced.add(this.#at(parentOf(path)))
     this.#unsynced.add(this.#at(path))
   }
+}
+
+/** Otherwise each try would fill the disk to its end, which other programs share. */
+async function checkRoom(folder: string, entries: readonly Entry[]): Promise<void> {
+  const bytes = entries.reduce((sum, entry) => sum + (entry.kind === 'file' ? entry.bytes : 0), 0)
+  const { blocks, bavail, bsize } = await statfs(folder)
+  if (blocks > 0 && bytes > bavail * bsize)
+    throw new SourceError(
+      'SRC_FAILED',
+      `the disk is too full for ${sizeText(bytes)} of new files; make room, or keep fewer releases`,
+    )
 }
 
 /** Opens the file only when it is read. */
