@@ -17,6 +17,7 @@ import { addManageRoutes } from '../../../agent/features/certificates/manage/rou
 import { addOrderingRoutes } from '../../../agent/features/certificates/ordering/routes.ts'
 import { addDockerRoutes } from '../../../agent/features/docker/routes.ts'
 import { addSourceRoutes } from '../../../agent/features/files/api/routes.ts'
+import { addSyncRoutes } from '../../../agent/features/files/api/sync-routes.ts'
 import { addNotifyRoutes } from '../../../agent/features/notify/routes.ts'
 import { addApiRoutes } from '../../../agent/features/projects/api/routes.ts'
 import { addLogsRoute } from '../../../agent/features/projects/logs/route.ts'
@@ -49,6 +50,7 @@ import { systemClock } from '../../../runtime/clock.ts'
 import { FakeNetwork } from '../../discovery/fake-mesh.ts'
 import { managedInMemory } from '../features/certificates/managed.ts'
 import { sourcesOver } from '../features/files/api/fixtures.ts'
+import { syncOver } from '../features/files/sync/fixtures.ts'
 import { projectsOver } from '../features/projects/api/fixtures.ts'
 import { loadConfig } from '../tables.ts'
 import { FakeConsensus } from './fake-consensus.ts'
@@ -118,6 +120,7 @@ interface FeatureFakes {
   readonly ordering?: Parameters<typeof addOrderingRoutes>[1]
   readonly projects?: Parameters<typeof addApiRoutes>[1]
   readonly sources?: Parameters<typeof addSourceRoutes>[1]
+  readonly sync?: Parameters<typeof addSyncRoutes>[1]
   readonly docker?: Parameters<typeof addDockerRoutes>[1]
   readonly publicDns?: Parameters<typeof addDnsRoutes>[1]
 }
@@ -132,6 +135,7 @@ function featuresOver(
     ordering,
     projects,
     sources,
+    sync,
   }: FeatureFakes,
   catalog: Catalog,
   consensus: ConsensusClient,
@@ -160,6 +164,7 @@ function featuresOver(
     read: () => [],
   })
   addSourceRoutes(routes, sources ?? sourcesOver(consensus).context)
+  addSyncRoutes(routes, sync ?? syncOver(consensus).context)
   addDockerRoutes(routes, docker)
   addTraefikRoutes(routes, 'n1', traefik)
   addReachRoute(routes, {

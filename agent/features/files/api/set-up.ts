@@ -9,6 +9,7 @@ import { hostReports } from './hosts.ts'
 import { addPushRoutes } from './push-routes.ts'
 import { writesOf } from './requests.ts'
 import { addSourceRoutes } from './routes.ts'
+import { addSyncRoutes } from './sync-routes.ts'
 
 /** Every node answers about sources and takes their commands, whether it keeps copies or not. */
 export function setUpApi(
@@ -38,6 +39,7 @@ export function setUpApi(
     hasLeader: () => client.status().leader !== null,
     wall: () => clock.wall(),
   })
+  addSyncRoutes(host.routes, { records, copies, targets, client, keepsCopies: own !== null })
   addPushRoutes(host.routes, {
     ...writesOf(host, records),
     node,

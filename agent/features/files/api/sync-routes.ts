@@ -23,7 +23,7 @@ export interface SyncContext {
   readonly copies: Pick<Copies, 'blobs' | 'current' | 'report' | 'onChange'>
   readonly targets: Targets
   readonly client: Pick<ConsensusClient, 'status'>
-  keepsCopies(): boolean
+  readonly keepsCopies: boolean
 }
 
 interface CopyQuery {
@@ -202,7 +202,7 @@ function exists({ records, copies }: SyncContext, name: string): boolean {
 
 function servedName(context: SyncContext, request: FastifyRequest): string {
   const name = sourceName(request)
-  if (context.keepsCopies()) return name
+  if (context.keepsCopies) return name
   throw new SourceError('SRC_REFUSED', 'this host keeps no copies of sources; set files.copies to true here')
 }
 

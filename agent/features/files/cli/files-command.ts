@@ -3,6 +3,7 @@ import { newCommand } from '../../../cli/client-command.ts'
 import { childOf } from '../../../cli/command-tree.ts'
 import type { CliIo } from '../../../cli/io.ts'
 import { pushCommand } from '../push/command.ts'
+import { syncCommand } from '../sync/command.ts'
 import { addCommand, listCommand, managingCommands } from './source-commands.ts'
 
 /** `constellation files`: sources, and the folders that follow them. */
@@ -11,6 +12,7 @@ export function filesCommand(io: CliIo): Command {
   const group = newCommand('files', 'Keep a folder equal on all hosts.', [
     'sudo constellation files add site https://github.com/me/site',
     'sudo constellation files push notes ./notes',
+    'sudo constellation files sync site /srv/site',
     'constellation files',
     'constellation files site',
     'sudo constellation files rollback site',
@@ -18,6 +20,7 @@ export function filesCommand(io: CliIo): Command {
   group.addCommand(list)
   group.addCommand(addCommand(io))
   group.addCommand(pushCommand(io))
+  group.addCommand(syncCommand(io))
   for (const command of managingCommands(io)) group.addCommand(command)
   // `files site diff` is `files diff site`, and without a verb it is `list`. The verb checks all words.
   return group
