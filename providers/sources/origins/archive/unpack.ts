@@ -3,7 +3,7 @@ import { decompress } from './decompress.ts'
 import { formatOf, isWebPage, peek } from './format.ts'
 import type { UnpackJob } from './selection.ts'
 
-const SUPPORTED = 'use tar, tar.gz, tar.zst or zip, or keep it as one file with --unpack no'
+const SUPPORTED = 'use tar, tar.gz, tar.zst or zip, or keep it as one file with --no-unpack'
 
 /**
  * Puts the entries of an archive into `job.tree`. Its first bytes tell its format. It reads `archive` to the end.

@@ -97,7 +97,7 @@ t.test('what is no archive, or none that can be read, is refused', async (t) => 
 t.test('xz and bzip2 are refused by name', needing('tar', 'xz', 'bzip2'), async (t) => {
   const get = await unpacker(t)
   const folder = t.testdir({ a: 'a' })
-  await t.rejects(get('a.tar.xz', sh(folder, 'tar cJ a')), refused(/packed with xz.*--unpack no/))
+  await t.rejects(get('a.tar.xz', sh(folder, 'tar cJ a')), refused(/packed with xz.*--no-unpack/))
   await t.rejects(get('a.tbz2', sh(folder, 'tar cj a')), refused(/packed with bzip2/))
 })
 
