@@ -152,3 +152,20 @@ t.test('the address is checked again after a redirect', async (t) => {
   )
   t.equal(requests.length, 1)
 })
+
+t.test('a proxy is used if the environment says so, but never for loopback', async (t) => {
+  const proxy = await serve(t, (_, response) => response.end('proxy'))
+  const { url, port } = await serve(t, (_, response) => response.end('direct'))
+  const { env } = process
+  t.teardown(() => Object.assign(process, { env }))
+  process.env = { http_proxy: proxy.url }
+  const named = `http://web.example:${port}/f`
+  t.strictSame((await fromHttp(named))?.files, { f: 'direct' })
+  process.env.NODE_USE_ENV_PROXY = '1'
+  t.strictSame((await fromHttp(named))?.files, { f: 'proxy' })
+  t.strictSame(
+    (await fromHttp(`${url}/f`, { value: 'abc' }))?.files,
+    { f: 'direct' },
+    safety('the proxy sees no secret'),
+  )
+})

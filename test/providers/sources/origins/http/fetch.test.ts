@@ -3,6 +3,7 @@ import type { OutgoingHttpHeaders, ServerResponse } from 'node:http'
 import { brotliCompressSync, deflateSync, gzipSync, zstdCompressSync } from 'node:zlib'
 import t, { type Test } from 'tap'
 import { safety } from '../../../../safety.ts'
+import { until } from '../../../../until.ts'
 import { failed, fromHttp, refused, serve } from './harness.ts'
 
 const LONG_AGO = 'Mon, 01 Jan 2024 10:00:00 GMT'
@@ -225,4 +226,10 @@ t.test('errors say what to do, and hold nothing of the query', async (t) => {
     refused(/^the address of the source holds a login; give that with --user and --secret$/),
   )
   await t.rejects(fromHttp('no url'), refused(/is no URL/))
+})
+
+t.test('no connection outlasts its fetch', async (t) => {
+  const { url, requests } = await serve(t, (_, response) => response.write(PAGE.padEnd(1000)))
+  await t.rejects(fromHttp(`${url}/a.tgz`), refused(/is a web page/))
+  await until(() => requests[0]?.socket.destroyed)
 })
