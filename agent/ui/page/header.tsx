@@ -8,6 +8,7 @@ const TABS = [
   'Overview',
   'Services',
   'Projects',
+  'Files',
   'Hosts',
   'Keys',
   'Locks',

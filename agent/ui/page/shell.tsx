@@ -18,6 +18,8 @@ import { ServiceScreen } from './screens/service.tsx'
 import { ServicesScreen } from './screens/services.tsx'
 import { SettingsScreen } from './screens/settings.tsx'
 import { SignInScreen } from './screens/sign-in.tsx'
+import { SourceScreen } from './screens/source.tsx'
+import { SourcesScreen } from './screens/sources.tsx'
 import { TimelineScreen } from './screens/timeline.tsx'
 import { TokensScreen } from './screens/tokens.tsx'
 
@@ -96,6 +98,7 @@ function Screen({ screen, name, search }: Place): VNode {
   if (screen === 'dns') return <DnsScreen />
   if (screen === 'certificates') return <CertificatesScreen />
   if (screen === 'projects') return name ? <ProjectScreen name={name} /> : <ProjectsScreen />
+  if (screen === 'files') return name ? <SourceScreen name={name} /> : <SourcesScreen />
   if (screen === 'timeline') return <TimelineScreen about={name} />
   if (screen === 'settings') return <SettingsScreen />
   if (screen === 'tokens') return <TokensScreen />

@@ -1,11 +1,13 @@
 import t from 'tap'
 import { clusterTest } from '../cluster.ts'
+import { LACKS_GIT } from '../files/git-server.ts'
 import { signingIn } from './access.ts'
 import { hostActions, keyActions, oddNames, settingActions } from './actions.ts'
 import { firstCertificate, manyCertificates } from './certificates.ts'
 import { brokenServices, lostHosts } from './faults.ts'
 import { largeCluster } from './large.ts'
 import { reachedServices } from './reach.ts'
+import { followedSource } from './sources.ts'
 import { launch, Visitor } from './visitor.ts'
 
 const TIMEOUT_MS = 240_000
@@ -34,6 +36,17 @@ clusterTest('the page of a real cluster', { nodes: 3, timeoutMs: TIMEOUT_MS }, a
     })
   }
 })
+
+clusterTest(
+  'the page of a source',
+  { nodes: 3, timeoutMs: TIMEOUT_MS, skip: LACKS_GIT },
+  async (t, cluster) => {
+    const visitor = new Visitor(await browser.newPage(), cluster.agent('n1').ports.http)
+    t.teardown(() => visitor.page.close())
+    await followedSource(t, cluster, visitor)
+    t.same(visitor.complaints, [])
+  },
+)
 
 t.test('60 hosts and 1,000 services', { timeout: TIMEOUT_MS }, (t) => largeCluster(t, browser))
 t.test('500 certificates', { timeout: TIMEOUT_MS }, (t) => manyCertificates(t, browser))
