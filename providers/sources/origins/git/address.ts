@@ -1,8 +1,8 @@
 import { unescape as percentDecoded } from 'node:querystring'
-import { isLoopback } from '../../../../discovery/host-port.ts'
 import { checkPath, quoted } from '../../entry.ts'
 import { SourceError } from '../../errors.ts'
 import type { Credentials, GitOrigin } from '../../source.ts'
+import { checkAddress, isLoopback } from '../http/addresses.ts'
 
 /** Where the URL of a repository leads. */
 export interface GitAddress {
@@ -49,6 +49,9 @@ export function checkGitOrigin(origin: GitOrigin & Credentials): GitAddress {
   if ([origin.user, user].some((name) => name !== null && /^$|\p{Cc}/u.test(name)))
     refuse('that is no valid name of a user')
   topOf(origin)
+  // git resolves names itself. The parser of URLs knows the other ways to write an address, such as one number.
+  const literal = URL.parse(`http://${host}`)?.hostname ?? host
+  checkAddress(literal, literal)
   if (protocol === 'ssh') {
     if (origin.hostKeys.length === 0)
       refuse(`no host key of "${host}" is known; give its public key with --host-key`)

@@ -31,7 +31,7 @@ export function complaintOf(said: string, address: GitAddress, origin: Credentia
   if (said.includes('Host key verification failed')) {
     const shown = /SHA256:[A-Za-z0-9+/]{43}/.exec(said)?.[0] ?? 'of another type'
     return refused(
-      `${server} shows a host key (${shown}) that the source does not name. Somebody may be intercepting the connection. If the server has got a new key, add the source again with that --host-key`,
+      `${server} shows a host key (${shown}) that the source does not name. Somebody may be intercepting the connection. If the server has got a new key, add the source again with --replace and that --host-key`,
     )
   }
   if (/^Load key "key"/m.test(said)) return refused(`ssh cannot read the key in ${secret}; store it again`)

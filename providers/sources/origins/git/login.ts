@@ -2,6 +2,7 @@ import { lstat, mkdtemp, readdir, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { decodeAscii, decodeText } from '../../../../runtime/encoding.ts'
+import { FETCH_HEADER } from '../../../../runtime/http-request.ts'
 import { shellQuote } from '../../../../runtime/shell-quote.ts'
 import { SourceError } from '../../errors.ts'
 import type { GitOrigin } from '../../source.ts'
@@ -68,6 +69,7 @@ function overHttp({ origin, secret }: Job, { protocol, user: inUrl }: GitAddress
   const env = { ...Object.fromEntries(proxies), GIT_ALLOW_PROTOCOL: `https:${protocol}` }
   const files = origin.ca === null ? {} : { 'ca.pem': origin.ca }
   const config = [
+    `http.extraHeader=${FETCH_HEADER}: 1`,
     // These also end a git that has outlived a killed agent.
     ...['http.lowSpeedLimit=1', 'http.lowSpeedTime=120'],
     ...(origin.ca === null ? [] : ['http.sslCAInfo=ca.pem', 'http.sslCAPath=.']),

@@ -46,6 +46,12 @@ t.test('no other protocol, and nothing that looks like an option', async (t) => 
   )
 })
 
+t.test('a link-local address is refused before anything is sent', async (t) => {
+  for (const url of ['http://169.254.0.1/a', 'http://2851995649/a', 'ssh://git@[fe80::1]/a'])
+    t.throws(() => checkGitOrigin(originOf(url)), refused(/link-local/), url)
+  t.doesNotThrow(() => checkGitOrigin(originOf('http://localhost/a', { secret: 'login' })))
+})
+
 t.test('credentials are secrets, and travel encrypted to a known server', async (t) => {
   for (const url of ['https://ann:hunter2@git.example/a', 'https://hunter2@git.example/a'])
     t.throws(() => checkGitOrigin(originOf(url)), refused(/^(?!.*hunter2).*--secret/), safety(url))

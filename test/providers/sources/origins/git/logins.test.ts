@@ -9,6 +9,7 @@ import {
   knownHostKeys,
   scanHostKeys,
 } from '../../../../../providers/sources/origins/git/host-keys.ts'
+import { FETCH_HEADER } from '../../../../../runtime/http-request.ts'
 import { certificate } from '../../../../discovery/health/certificate.ts'
 import { LACKS_GIT, LACKS_SSHD, makeKey } from '../../../../real/files/git-server.ts'
 import { safety } from '../../../../safety.ts'
@@ -92,6 +93,15 @@ t.test('what a server says is one line, without the token or escapes', { skip: L
   t.equal(error.code, 'SRC_FAILED')
   t.match(error.message, /Basic \*\*\*; remote: \*\*\*/, safety('the token is hidden'))
   t.notMatch(error.message, /\p{C}/u)
+})
+
+t.test('requests carry the header by which an agent refuses them', { skip: LACKS_GIT }, async (t) => {
+  const { site, fetch, overHttp } = sceneOf(t)
+  site.commit({ a: '1' })
+  const marks = new Set<unknown>()
+  const server = await overHttp({ intercept: ({ headers }) => !marks.add(headers[FETCH_HEADER]) })
+  await fetch(originOf(server.url('site')))
+  t.strictSame([...marks], ['1'])
 })
 
 t.test('a key over ssh', { skip: LACKS_SSHD }, async (t) => {
