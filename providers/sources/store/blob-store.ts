@@ -1,5 +1,6 @@
 import { Listeners } from '../../../runtime/listeners.ts'
 import type { Blob, Blobs, BlobWriter } from '../blobs.ts'
+import { BLOBS_AT_ONCE, inBatches } from './batches.ts'
 import { Packs, type PacksCollaborators } from './packs.ts'
 import { readBlobs } from './read.ts'
 import { type Keep, sweep } from './sweep.ts'
@@ -49,8 +50,10 @@ export class BlobStore implements Blobs {
   /** The blobs that it has count as just added, so that a sweep leaves them for the caller. */
   async missing(hashes: readonly string[]): Promise<readonly string[]> {
     await this.load()
-    const now = this.#with.clock.wall()
-    return [...new Set(hashes.filter((hash) => !this.#packs.use(hash, now)))]
+    const missing = new Set<string>()
+    for await (const some of inBatches(hashes, BLOBS_AT_ONCE))
+      for (const hash of some) if (this.lacks(hash)) missing.add(hash)
+    return [...missing]
   }
 
   read(hashes: readonly string[], signal: AbortSignal): AsyncIterable<Blob> {

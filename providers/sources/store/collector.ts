@@ -1,9 +1,9 @@
-import { setImmediate as nextTurn } from 'node:timers/promises'
 import type { Logger } from 'pino'
 import type { Clock, Timers } from '../../../runtime/clock.ts'
 import { Loop } from '../../../runtime/loop.ts'
 import { SourceError } from '../errors.ts'
 import type { SourceRecords } from '../records.ts'
+import { inBatches, PAGES_AT_ONCE } from './batches.ts'
 import type { BlobStore } from './blob-store.ts'
 import type { Disk } from './disk.ts'
 import { hashesOf, type Obtainer } from './obtain.ts'
@@ -31,7 +31,6 @@ export const SHORT_GRACE_MS = 10_000
 export const VANISHED_GRACE_MS = 7 * 24 * 3_600_000
 /** So many hosts are asked for a damaged manifest. */
 const HOSTS_MAX = 4
-const PAGES_AT_ONCE = 64
 
 /** Frees the room of the blobs of one source that nobody needs any more. It decides nothing without a leader. */
 export class Collector {
@@ -133,11 +132,10 @@ export class Collector {
           throw error
         })
       hashes.add(id)
-      for (const page of manifest?.pages ?? []) {
-        if (pagesSeen.has(page.hash)) continue
-        for (const hash of hashesOf(page)) hashes.add(hash)
-        if (pagesSeen.add(page.hash).size % PAGES_AT_ONCE === 0) await nextTurn()
-      }
+      const unseen = manifest?.pages.filter(({ hash }) => !pagesSeen.has(hash)) ?? []
+      for (const { hash } of unseen) pagesSeen.add(hash)
+      for await (const pages of inBatches(unseen, PAGES_AT_ONCE))
+        for (const hash of pages.flatMap(hashesOf)) hashes.add(hash)
     }
     return hashes
   }

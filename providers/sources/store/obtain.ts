@@ -1,4 +1,3 @@
-import { setImmediate as nextTurn } from 'node:timers/promises'
 import { SerialQueue } from '../../../runtime/serial-queue.ts'
 import { sizeText } from '../../../runtime/text.ts'
 import { abortable } from '../../../runtime/wait.ts'
@@ -17,6 +16,7 @@ import {
 import { type Revision, short } from '../source.ts'
 import { Download, type Peers } from '../transfer/download.ts'
 import type { Bulk } from '../transfer/protocol.ts'
+import { BLOBS_AT_ONCE, inBatches, PAGES_AT_ONCE } from './batches.ts'
 import type { BlobStore } from './blob-store.ts'
 import { type Disk, DiskError } from './disk.ts'
 
@@ -41,7 +41,8 @@ export interface ObtainOptions {
   readonly progress?: (bytes: number, bytesInAll: number) => void
 }
 
-const PAGES_AT_ONCE = 16
+/** The pages that are known to give their hash when they are written from their entries. */
+const soundPages = new WeakSet<Page>()
 
 /** Completes revisions of one source on this host. */
 export class Obtainer {
@@ -81,7 +82,10 @@ export class Obtainer {
     const damages = this.#damages
     const manifest = await this.obtain(id, options)
     await save()
-    this.#with.store.recorded([id, ...this.#pagesToCheck(manifest).flatMap(hashesOf)])
+    const { store } = this.#with
+    store.recorded([id])
+    for await (const pages of inBatches(this.#pagesToCheck(manifest), PAGES_AT_ONCE))
+      store.recorded(pages.flatMap(hashesOf))
     this.#current = manifest
     this.#wholePages = new Set(
       damages === this.#damages ? [id, ...manifest.pages.map(({ hash }) => hash)] : [],
@@ -151,9 +155,14 @@ export class Obtainer {
   ): Promise<void> {
     const { store, disk, bulk } = this.#with
     options.signal.throwIfAborted()
-    const wanted = new Map(lacking.entries().filter(([hash]) => store.lacks(hash)))
-    if (wanted.size === 0) return
-    const bytesInAll = wanted.values().reduce((sum, bytes) => sum + bytes, 0)
+    const requests: ReadonlyMap<string, number>[] = []
+    for await (const some of inBatches(lacking, BLOBS_AT_ONCE))
+      requests.push(new Map(some.filter(([hash]) => store.lacks(hash))))
+    if (requests.every(({ size }) => size === 0)) return
+    const bytesInAll = requests
+      .values()
+      .flatMap((wanted) => wanted.values())
+      .reduce((sum, bytes) => sum + bytes, 0)
     await disk.demandRoom(bytesInAll)
     let done = 0
     async function* counted(content: Content): AsyncGenerator<Uint8Array> {
@@ -165,11 +174,12 @@ export class Obtainer {
       }
     }
     options.progress?.(0, bytesInAll)
-    await bulk.run(this.#name, bytesInAll, () =>
-      download.get(wanted, async ({ hash, content }) => {
-        done += (await writer.add(counted(content), hash)).bytes
-      }),
-    )
+    const take = async ({ hash, content }: Blob): Promise<void> => {
+      done += (await writer.add(counted(content), hash)).bytes
+    }
+    await bulk.run(this.#name, bytesInAll, async () => {
+      for (const wanted of requests) await download.get(wanted, take)
+    })
     await writer.flush()
   }
 
@@ -258,25 +268,26 @@ async function storeManifest(
   store: BlobStore,
   writer: BlobWriter,
 ): Promise<void> {
-  for (const [i, page] of pages.entries()) {
-    if ((await writer.add([pageBlob(page)])).hash !== page.hash)
-      throw new SourceError('SRC_REFUSED', 'the list of its files is garbled')
-    if (i % PAGES_AT_ONCE === PAGES_AT_ONCE - 1) await nextTurn()
-  }
+  for await (const some of inBatches(pages, PAGES_AT_ONCE))
+    for (const page of some) {
+      if (soundPages.has(page) && !store.lacks(page.hash)) continue
+      if ((await writer.add([pageBlob(page)])).hash !== page.hash)
+        throw new SourceError('SRC_REFUSED', 'the list of its files is garbled')
+      soundPages.add(page)
+    }
   if (store.lacks(manifest.id)) await writer.add([rootBlob(manifest)], manifest.id)
 }
 
 /** The lengths of the lacking files, by hash. A list that lied about them would get round the limit of a revision. */
 async function lackingOf(pages: readonly Page[], store: BlobStore): Promise<ReadonlyMap<string, number>> {
   const lacking = new Map<string, number>()
-  for (const [i, { entries }] of pages.entries()) {
-    for (const entry of entries) {
+  for await (const some of inBatches(pages, PAGES_AT_ONCE)) {
+    for (const entry of some.flatMap(({ entries }) => entries)) {
       if (entry.kind !== 'file') continue
       if (store.lacks(entry.hash)) lacking.set(entry.hash, entry.bytes)
       else if (store.bytesOf(entry.hash) !== entry.bytes)
         refuse(entry.path, 'has another size than the list of files says')
     }
-    if (i % PAGES_AT_ONCE === PAGES_AT_ONCE - 1) await nextTurn()
   }
   return lacking
 }

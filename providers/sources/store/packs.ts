@@ -86,10 +86,10 @@ export class Packs {
   }
 
   /** Whether a blob is here. If so it is kept for a while, since the caller will rely on it. */
-  use(hash: string, now = this.#with.clock.wall()): boolean {
+  use(hash: string): boolean {
     const slot = this.slots.get(hash)
     if (slot === undefined) return false
-    slot.usedAt = now
+    slot.usedAt = this.#with.clock.wall()
     slot.isAwaited = true
     return true
   }

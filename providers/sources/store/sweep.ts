@@ -1,7 +1,7 @@
-import { setImmediate as nextTurn } from 'node:timers/promises'
 import type { Stored } from '../blobs.ts'
+import { BLOBS_AT_ONCE, inBatches } from './batches.ts'
 import { PACK_BLOBS_MAX, PACK_BYTES } from './pack.ts'
-import type { Pack, Packs } from './packs.ts'
+import type { Pack, Packs, Slot } from './packs.ts'
 import { readBlobs } from './read.ts'
 
 /** What a sweep must leave. Times are Unix ms. */
@@ -15,7 +15,6 @@ export interface Keep {
   readonly writtenUntil: number
 }
 
-const SLOTS_AT_ONCE = 20_000
 /** Each small change adds a tiny pack. When there are so many, they are joined. */
 const TINY_PACKS_MAX = 64
 const TINY = { bytes: 128 * 1024, slots: 128 }
@@ -27,17 +26,14 @@ const TINY = { bytes: 128 * 1024, slots: 128 }
 export async function sweep(packs: Packs, keep: Keep, signal: AbortSignal): Promise<boolean> {
   await packs.load()
   let hasSpared = false
-  let count = 0
-  for (const [hash, { pack, usedAt, isAwaited }] of packs.slots) {
-    if (!keep.hashes.has(hash)) {
-      const isSpared =
-        usedAt >= keep.usedSince ||
-        (isAwaited && usedAt >= keep.awaitedSince) ||
-        pack.writtenAt <= keep.writtenUntil
-      if (isSpared) hasSpared = true
+  for await (const hashes of inBatches(packs.slots.keys(), BLOBS_AT_ONCE)) {
+    signal.throwIfAborted()
+    for (const hash of hashes) {
+      const slot = packs.slots.get(hash)
+      if (slot === undefined || keep.hashes.has(hash)) continue
+      if (isSpared(slot, keep)) hasSpared = true
       else packs.drop(hash)
     }
-    if (++count % SLOTS_AT_ONCE === 0) await nextTurn(undefined, { signal })
   }
   await packs.removeUnused()
   const movable = [...packs.all].filter(({ writtenAt }) => writtenAt > keep.writtenUntil)
@@ -45,6 +41,14 @@ export async function sweep(packs: Packs, keep: Keep, signal: AbortSignal): Prom
   const sparse = movable.filter(({ bytes, usedBytes }) => usedBytes < bytes / 2)
   await repack(packs, new Set([...sparse, ...(tiny.length > TINY_PACKS_MAX ? tiny : [])]), signal)
   return hasSpared
+}
+
+function isSpared({ pack, usedAt, isAwaited }: Slot, keep: Keep): boolean {
+  return (
+    usedAt >= keep.usedSince ||
+    (isAwaited && usedAt >= keep.awaitedSince) ||
+    pack.writtenAt <= keep.writtenUntil
+  )
 }
 
 /** Moves the blobs of these packs into new ones. */
