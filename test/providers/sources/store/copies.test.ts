@@ -84,6 +84,16 @@ for (const kind of ['cut', 'stall'] as const)
     t.equal(Math.round(late.traffic.sum('bytesRead') / 200_000), 10)
   })
 
+t.test('a host gives up a sender that lives but sends nothing', async (t) => {
+  const hosts = new Hosts(t)
+  const n1 = await hosts.add('n1')
+  n1.fault = { kind: 'stall', afterBytes: 1 }
+  await n1.push({ a: 'one' })
+  hosts.stallMs = 50
+  const n2 = await hosts.add('n2')
+  t.match(await until(() => n2.error()), /^n1 could not send .*no byte has moved for 0.05 s/)
+})
+
 t.test('transfers that are cut again and again add up', async (t) => {
   const { hosts, n1, n2 } = await two(t)
   n1.fault = { kind: 'cut', afterBytes: 300_000 }

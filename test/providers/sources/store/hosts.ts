@@ -94,6 +94,8 @@ export class Hosts {
   readonly all: TestHost[] = []
   readonly memberChanges = new Listeners<[Member, Member | undefined]>()
   bytesMax = 2 ** 30
+  /** In real time, for the hosts that start from now on. */
+  stallMs = 600_000
   readonly #t: Test
   #revisions = 0
 
@@ -192,7 +194,7 @@ export class TestHost {
       keys: KEYS,
       log: silent,
     })
-    this.traffic = new Traffic(undefined)
+    this.traffic = new Traffic(undefined, this.#hosts.stallMs)
     const peers = {
       node: this.name,
       membership: {
