@@ -6,6 +6,7 @@ import type { TraefikProblem } from '../traefik/problem.ts'
 import { type RenderOptions, renderTraefik } from '../traefik/render.ts'
 import { isObject, type JsonObject } from '../traefik/syntax/json.ts'
 import { type PlannedContainer, plannedContainers } from './containers.ts'
+import { currentBindFindings } from './current-binds.ts'
 import type { Finding, Severity } from './finding.ts'
 import { formFindings } from './form-findings.ts'
 import { announcedNetwork, otherWays } from './network-findings.ts'
@@ -89,6 +90,7 @@ export function lintProject(project: ComposeProject, options: LintOptions): Lint
   const all = [...planned.values()]
   const findings: Finding[] = [
     ...[...project.services].flatMap(([name, tree]) => formFindings(name, tree)),
+    ...[...project.services].flatMap(([name, tree]) => currentBindFindings(name, tree)),
     ...projectFindings(
       project,
       all.map(({ service }) => service),

@@ -10,6 +10,7 @@ import { secretsOf } from './secrets.ts'
 import { checkServices } from './services.ts'
 import { shapesOf } from './shape.ts'
 import { checkShipped, Shipped } from './shipped.ts'
+import { type MountedSource, mountedSources } from './sources.ts'
 import { checkVariables } from './variables.ts'
 import { dataFolders, volumesOf } from './volumes.ts'
 
@@ -20,30 +21,34 @@ export interface Analysis {
   /** Each keeps the project from being deployed. In the order of the files, as are the notes. */
   readonly refusals: readonly Remark[]
   readonly notes: readonly Remark[]
+  /** Where the files name the sources of the shape. */
+  readonly mounted: readonly MountedSource[]
 }
 
-const NOTHING: Shape = { services: [], data: [], secrets: [] }
+type Meaning = Pick<Analysis, 'shape' | 'mounted'>
+
+const NOTHING: Meaning = { shape: { services: [], data: [], secrets: [] }, mounted: [] }
 
 /** Reads a bundle from anybody, without touching the disk. Bad input is answered with refusals. @param name of the project */
 export async function analyse(bundle: Sources, name: string): Promise<Analysis> {
   const remarks = new Remarks()
-  let shape = NOTHING
+  let meaning = NOTHING
   const excess = excessOf(bundle)
   const flaw = excess === null ? flawOf(bundle) : null
   if (excess !== null) remarks.refuse('', excess, SHIP_LESS)
   else if (flaw !== null) remarks.refuse('', flaw, 'send the files as "constellation deploy" does')
   else {
     try {
-      shape = await shapeOf(bundle, name, remarks)
+      meaning = await meaningOf(bundle, name, remarks)
     } catch (error) {
       if (!(error instanceof ComposeError)) throw error
       refuse(error, remarks)
     }
   }
-  return { shape, refusals: remarks.refusals.toSorted(byPlace), notes: remarks.notes.toSorted(byPlace) }
+  return { ...meaning, refusals: remarks.refusals.toSorted(byPlace), notes: remarks.notes.toSorted(byPlace) }
 }
 
-async function shapeOf(bundle: Sources, name: string, remarks: Remarks): Promise<Shape> {
+async function meaningOf(bundle: Sources, name: string, remarks: Remarks): Promise<Meaning> {
   const shipped = new Shipped(bundle)
   const loaded = await load(
     bundle.composeFiles.map((file) => shipped.pathTo(file)),
@@ -57,15 +62,17 @@ async function shapeOf(bundle: Sources, name: string, remarks: Remarks): Promise
   const folders = dataFolders(volumes, (path) => shipped.isFile(path))
   const { secrets, files } = secretsOf(loaded, remarks)
   checkShipped(shipped, { volumes, folders, files }, remarks)
+  const { mounted, others } = mountedSources(loaded, volumes, remarks)
   const data = dataOf(
     loaded,
-    volumes,
+    others,
     folders.map(({ source }) => source),
     remarks,
   )
   const services = shapesOf({ loaded, volumes, data }, remarks)
   checkServices(loaded, services, remarks)
-  return { services, data: data.items, secrets }
+  const sources = Object.fromEntries(mounted.map(({ volume, source }) => [volume, source]))
+  return { shape: { services, data: data.items, secrets, ...(mounted.length > 0 && { sources }) }, mounted }
 }
 
 function textOf(path: string, bytes: Buffer | null): string | null {

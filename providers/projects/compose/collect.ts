@@ -1,10 +1,10 @@
-import { lstatSync } from 'node:fs'
-import { basename, dirname, isAbsolute, relative, resolve } from 'node:path'
+import { basename, dirname, relative, resolve } from 'node:path'
 import { ComposeError } from '../../compose/errors.ts'
 import { excessOf, SHIP_LESS, type Sources } from './bounds.ts'
 import { discover } from './discover.ts'
-import { Gathering, holdsFiles, refusal } from './disk.ts'
+import { type Disk, OWN_DISK, refusal } from './disk.ts'
 import { type Environment, offered } from './environment.ts'
+import { Gathering, holdsFiles } from './gathering.ts'
 import { load, remarkOf } from './load.ts'
 import { inFolders, isOutside } from './mounts.ts'
 import { printable, type Remark, Remarks } from './remark.ts'
@@ -20,6 +20,8 @@ export interface CollectOptions {
   readonly profiles?: readonly string[] | undefined
   /** In place of the name that Compose would give the project. */
   readonly name?: string | undefined
+  /** In place of the caller's machine. */
+  readonly disk?: Disk
 }
 
 /** A folder for data that has files on the caller's machine. They are not shipped, so the remark is a refusal unless a host has them. */
@@ -39,6 +41,8 @@ export interface Collected {
   readonly filledFolders: readonly FilledFolder[]
 }
 
+const STAY_INSIDE = 'put the file into the source, and name it by a relative path'
+
 /**
  * Makes the bundle of a folder or a Compose file. What is missing or cannot be honoured is left to `analyse`, which names it all at once.
  * @throws ProjectError `PRJ_REFUSED` for files that cannot be read, parsed or shipped
@@ -54,7 +58,8 @@ export async function collect(path: string, options: CollectOptions): Promise<Co
 }
 
 async function gather(path: string, options: CollectOptions): Promise<Collected> {
-  const found = discover(path, options.files ?? [], options.env)
+  const { disk = OWN_DISK } = options
+  const found = await discover(disk, path, options.files ?? [], options.env)
   if (found.env.COMPOSE_ENV_FILES)
     throw refusal(
       '',
@@ -63,7 +68,7 @@ async function gather(path: string, options: CollectOptions): Promise<Collected>
     )
   const folder = dirname(found.files[0] ?? '')
   const files = found.files.map((file) => relative(folder, file))
-  const gathering = new Gathering(folder)
+  const gathering = new Gathering(disk, folder)
   const env: Environment = {
     ...offered(found.env),
     ...(options.profiles?.length && { COMPOSE_PROFILES: options.profiles.join(',') }),
@@ -71,19 +76,23 @@ async function gather(path: string, options: CollectOptions): Promise<Collected>
   const told = options.name ?? found.env.COMPOSE_PROJECT_NAME
   const loaded = await load(
     files,
-    (file) => gathering.text(file),
+    (file, where) => gathering.text(file, where),
     { ...env, COMPOSE_PROJECT_NAME: told },
     basename(folder),
-  )
+  ).catch((error: unknown) => {
+    if (error instanceof ComposeError) requireInside(gathering, remarkOf(error).where)
+    throw error
+  })
   // The agent says what is wrong with them.
   const unheard = new Remarks()
   const volumes = volumesOf(loaded, unheard)
   const folders = dataFolders(volumes, (file) => gathering.isFile(file))
   const data = folders.map(({ source }) => source)
   for (const { source, where } of volumes.filter(isRelative))
-    if (inFolders(source, data) === null) gathering.ship(source, where, data)
+    if (inFolders(source, data) === null) await gathering.ship(source, where, data)
   for (const { path: file, name } of secretsOf(loaded, unheard).files)
-    if (!isAbsolute(file)) gathering.ship(file, name.where, data)
+    await gathering.ship(file, name.where, data)
+  requireInside(gathering, files[0] ?? '')
   const bundle = {
     composeFiles: files.map((file) => gathering.inBundle(file)),
     files: gathering.files,
@@ -97,15 +106,24 @@ async function gather(path: string, options: CollectOptions): Promise<Collected>
   if (excess !== null) throw refusal('', excess, SHIP_LESS)
   const filledFolders = folders
     .filter(({ source }) => !isOutside(source))
-    .flatMap((each) => filled(each, folder) ?? [])
+    .flatMap((each) => filled(disk, each, folder) ?? [])
   return { name: options.name ?? loaded.project.name, folder, bundle, filledFolders }
 }
 
-function filled({ source, where, shown, isReadOnly }: Volume, folder: string): FilledFolder | null {
+/** @param where is blamed if no line is known */
+function requireInside({ leftAt }: Gathering, where: string): void {
+  if (leftAt !== null) throw refusal(leftAt || where, 'it names a file outside the source', STAY_INSIDE)
+}
+
+function filled(
+  disk: Disk,
+  { source, where, shown, isReadOnly }: Volume,
+  folder: string,
+): FilledFolder | null {
   const path = resolve(folder, source)
-  const isFilled = holdsFiles(path)
+  const isFilled = holdsFiles(disk, path)
   // A link says that the data belong somewhere else, such as on a larger disk.
-  if (!isFilled && !isLink(path)) return null
+  if (!isFilled && disk.linkTarget(path) === null) return null
   const ship = isReadOnly ? 'move the writable folders out of it' : 'add :ro'
   const first =
     source === '.' ? 'use a named volume or a folder below this one' : `to ship the files, ${ship}`
@@ -118,13 +136,5 @@ function filled({ source, where, shown, isReadOnly }: Volume, folder: string): F
       `${shown} ${isFilled ? 'has files' : 'is a link'} here, but is data, which would begin empty on a host`,
     ),
     remedy: isFilled ? `${first}; to keep them as data, ${keep}` : keep,
-  }
-}
-
-function isLink(path: string): boolean {
-  try {
-    return lstatSync(path).isSymbolicLink()
-  } catch {
-    return false
   }
 }

@@ -1,7 +1,8 @@
 import { dirname, join, resolve } from 'node:path'
 import { readEnvFile } from '../../compose/dotenv.ts'
-import { Gathering, refusal, statOf } from './disk.ts'
+import { type Disk, refusal } from './disk.ts'
 import type { Environment } from './environment.ts'
+import { Gathering } from './gathering.ts'
 
 /** In the order in which Compose prefers them. */
 const NAMES = ['compose.yaml', 'compose.yml', 'docker-compose.yml', 'docker-compose.yaml']
@@ -26,16 +27,31 @@ export interface Discovered {
  * @param given as with `-f`: in that folder, else from the current one
  * @throws ProjectError, ComposeError
  */
-export function discover(path: string, given: readonly string[], env: Environment): Discovered {
-  const start = resolve(path)
-  const stats = statOf(start, '')
-  if (stats === null)
+export async function discover(
+  disk: Disk,
+  path: string,
+  given: readonly string[],
+  env: Environment,
+): Promise<Discovered> {
+  const isFile = (file: string): boolean => disk.stat(file, '')?.kind === 'file'
+  const existing = (files: readonly string[]): readonly string[] => {
+    const missing = files.find((file) => !isFile(file))
+    if (missing !== undefined) throw refusal('', `there is no Compose file "${missing}"`, 'correct the path')
+    return files
+  }
+  const cwd = disk.top ?? '.'
+  const start = resolve(cwd, path)
+  const found = disk.stat(start, '')
+  if (found === null)
     throw refusal('', `there is no "${path}"`, 'name the folder of a project, or its Compose file')
-  const folder = stats.isDirectory() ? start : dirname(start)
-  const named = given.map((file) => (isFile(resolve(folder, file)) ? resolve(folder, file) : resolve(file)))
-  if (!stats.isDirectory()) named.unshift(start)
+  const folder = found.kind === 'folder' ? start : dirname(start)
+  const named = given.map((file) =>
+    isFile(resolve(folder, file)) ? resolve(folder, file) : resolve(cwd, file),
+  )
+  if (found.kind !== 'folder') named.unshift(start)
   if (named.length > 0) return { files: existing(named), env }
-  const dotEnv = readEnvFile('.env', new Gathering(folder).text('.env') ?? '', (name) => env[name])
+  const text = await new Gathering(disk, folder).text('.env')
+  const dotEnv = readEnvFile('.env', text ?? '', (name) => env[name])
   const all = { ...Object.fromEntries([...dotEnv.values].map(([name, { value }]) => [name, value])), ...env }
   if (all.COMPOSE_FILE) {
     const files = existing(
@@ -53,14 +69,4 @@ export function discover(path: string, given: readonly string[], env: Environmen
       'name the folder of a project, or its Compose file',
     )
   return { files: override === undefined ? [main] : [main, override], env }
-}
-
-function isFile(file: string): boolean {
-  return statOf(file, '')?.isFile() ?? false
-}
-
-function existing(files: readonly string[]): readonly string[] {
-  const missing = files.find((file) => !isFile(file))
-  if (missing !== undefined) throw refusal('', `there is no Compose file "${missing}"`, 'correct the path')
-  return files
 }

@@ -20,7 +20,7 @@ const SERVICE = words(`
 const DEPLOY = words(
   'mode endpoint_mode replicas labels rollback_config update_config resources restart_policy placement',
 )
-const OURS = words('shared disposable jobs')
+const OURS = words('shared disposable jobs files')
 
 /** Refuses keys that are misspelt, unknown, or in the wrong place. */
 export function checkKeys({ project, services }: Loaded, remarks: Remarks): void {
@@ -49,7 +49,7 @@ export function checkKeys({ project, services }: Loaded, remarks: Remarks): void
   const ours = fieldOf(project.root, 'x-constellation')
   check(ours, OURS)
   if (ours !== undefined && ours.kind !== 'map' && (ours.kind === 'list' || ours.value !== null))
-    remarks.refuse(ours.where, 'x-constellation is no mapping', `write lists below ${OURS.join(', ')}`)
+    remarks.refuse(ours.where, 'x-constellation is no mapping', `write below it ${OURS.join(', ')}`)
   for (const { tree } of services.values()) {
     check(tree, SERVICE)
     check(fieldOf(tree, 'deploy'), DEPLOY)

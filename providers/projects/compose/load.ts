@@ -26,8 +26,11 @@ export interface Loaded {
   readonly errors: readonly ComposeError[]
 }
 
-/** The text of a file by its tidy path, which is relative to the folder of the project; null if there is none. */
-export type ReadText = (path: string) => string | null
+/**
+ * The text of a file by its tidy path from the folder of the project; null if there is none, or the path is absolute.
+ * @param where the line that names it, if that is known
+ */
+export type ReadText = (path: string, where?: string) => string | null | Promise<string | null>
 
 /** Files that include each other several times multiply the work. */
 const READS_MAX = 1000
@@ -57,7 +60,7 @@ export async function load(
   const errors: ComposeError[] = []
   for (const service of services) {
     try {
-      for (const each of readEnvFiles(service, project, read)) unset.push(each)
+      for await (const each of readEnvFiles(service, project, read)) unset.push(each)
     } catch (error) {
       if (!(error instanceof ComposeError)) throw error
       errors.push(error)
@@ -99,12 +102,16 @@ export function environmentOf({ tree }: Service, project: ComposeProject): Map<s
   )
 }
 
-function* readEnvFiles(service: Service, project: ComposeProject, read: ReadText): Iterable<UnsetVariable> {
+async function* readEnvFiles(
+  service: Service,
+  project: ComposeProject,
+  read: ReadText,
+): AsyncIterable<UnsetVariable> {
   const own = environmentOf(service, project)
   for (const item of itemsOf(fieldOf(service.tree, 'env_file'))) {
     const name = fieldOf(item, 'path') ?? item
     const path = pathFrom(item, scalarText(name))
-    const text = read(path)
+    const text = await read(path, item.where)
     const isOptional = scalarText(fieldOf(item, 'required')) === 'false' && !/^[/~]/.test(scalarText(name))
     if (text === null && !isOptional) throw missingFile('an env file is missing', name)
     if (text === null || scalarText(fieldOf(item, 'format')) === 'raw') continue
@@ -129,8 +136,8 @@ function checkSize({ services }: ComposeProject, file: string): void {
 function bounded(readText: ReadText): ReadText {
   let reads = 0
   let chars = 0
-  return (path) => {
-    const text = posix.isAbsolute(path) ? null : readText(tidy(path))
+  return async (path, where) => {
+    const text = await readText(tidy(path), where)
     chars += text?.length ?? 0
     if (++reads > READS_MAX || chars > CHARS_MAX)
       throw new ComposeError('the Compose files and env files are too long, or name each other too often')

@@ -1,0 +1,83 @@
+import type { Entry, FileEntry } from '../../sources/entry.ts'
+import type { Manifest } from '../../sources/manifest.ts'
+import { type Disk, refusal } from './disk.ts'
+import { pathBelow } from './mounts.ts'
+
+/** As many as Linux follows. */
+const LINKS_MAX = 40
+
+/**
+ * A revision of a source as a disk with the one folder `/NAME`. It looks paths up in the manifest, so no path and no link can
+ * lead to a file of this host, and only the files that are asked for are read.
+ */
+export function revisionDisk(
+  name: string,
+  manifest: Manifest,
+  read: (file: FileEntry) => Promise<Buffer>,
+): Disk {
+  const top = `/${name}`
+  const all = manifest.pages.flatMap(({ entries }) => entries)
+  /** The index of the first entry that does not come before a key. */
+  const from = (key: string): number => {
+    let [low, high] = [0, all.length]
+    while (low < high) {
+      const middle = (low + high) >>> 1
+      if (keyOf(all[middle]?.path ?? '') < key) low = middle + 1
+      else high = middle
+    }
+    return low
+  }
+  const at = (path: string): Entry | null => {
+    const entry = all[from(keyOf(path))]
+    if (entry?.path === path) return entry
+    return path === '' || entry?.path.startsWith(`${path}/`) ? { kind: 'folder', path } : null
+  }
+  const find = (file: string, where: string, followsLast = true): Entry | null => {
+    const ahead = pathBelow(top, file)?.split('/').reverse()
+    if (ahead === undefined) return null
+    const behind: string[] = []
+    let links = 0
+    for (let next = ahead.pop(); next !== undefined; next = ahead.pop()) {
+      if (next === '..' && behind.pop() === undefined) return null
+      if (/^\.{0,2}$/.test(next)) continue
+      const entry = at([...behind, next].join('/'))
+      if (entry === null) return null
+      if (entry.kind !== 'link' || (ahead.length === 0 && !followsLast)) behind.push(next)
+      else if (++links > LINKS_MAX) throw refusal(where, `the link "${file}" leads in a circle`, 'remove it')
+      else ahead.push(...entry.target.split('/').reverse())
+    }
+    return at(behind.join('/'))
+  }
+  return {
+    top,
+    stat(file, where) {
+      const entry = find(file, where)
+      return entry && (entry.kind === 'file' ? entry : { kind: 'folder', bytes: 0, isExecutable: false })
+    },
+    *entries(folder, where) {
+      const path = find(folder, where)?.path
+      if (path === undefined) return
+      const prefix = path === '' ? '' : `${path}/`
+      for (let entry = all[from(keyOf(prefix))]; entry?.path.startsWith(prefix); ) {
+        const [first = '', ...below] = entry.path.slice(prefix.length).split('/')
+        yield { name: first, isFolder: below.length > 0 || entry.kind === 'folder' }
+        entry = all[from(`${keyOf(prefix + first)}\x01`)]
+      }
+    },
+    linkTarget(file) {
+      const entry = find(file, '', false)
+      return entry?.kind === 'link' ? entry.target : null
+    },
+    real: (file) => [top, find(file, '')?.path].filter(Boolean).join('/'),
+    async read(file, where) {
+      const entry = find(file, where)
+      if (entry?.kind !== 'file') throw refusal(where, `"${file}" is no regular file`, '')
+      return read(entry)
+    },
+  }
+}
+
+/** The order of a manifest: `/` comes before every other character. */
+function keyOf(path: string): string {
+  return path.replaceAll('/', '\0')
+}
