@@ -61,6 +61,8 @@ export interface Host<Options = unknown> {
   isAccessOff(): boolean
   /** Says that this node runs projects, so that every node keeps ordinary callers from what would lead to root here. */
   declareProjectHost(): void
+  /** The names of the nodes that have said so, also of those that are away. */
+  projectHosts(): readonly string[]
 
   /** Has the agent start and stop a part. Parts start in the order of these calls, and stop in reverse. */
   run(name: string, part: Part, schedule?: Schedule): void

@@ -30,6 +30,7 @@ export async function setUpFeatures(features: readonly Feature[], core: Core): P
     declareProjectHost: () => {
       core.access.runsProjects = true
     },
+    projectHosts: () => core.access.projectHosts,
     clock: systemClock,
     descriptors: core.descriptors,
     secrets: core.secrets,

@@ -108,9 +108,34 @@ export interface Outcome {
   readonly atMs: number
 }
 
+/** What has become of a revision of a source that a project follows. */
+export interface Taken {
+  /** Its id. */
+  readonly revision: string
+  /** Why it has made no version, each as a line for people. */
+  readonly refusals: readonly string[]
+  /** How often it was refused. */
+  readonly tries?: number
+  /** When it is tried again, in milliseconds since 1970. */
+  readonly retryAtMs?: number
+  /** A rollback has passed it over. */
+  readonly isSkipped?: true
+}
+
 /** The source whose revisions are deployed. */
 export interface Following {
   readonly source: string
+  /** The folder of the project within the source, or its Compose file. */
+  readonly path: string
+  /** As with `-f`. */
+  readonly files: readonly string[]
+  readonly strategy: Strategy
+  /** Names the sealed variables and logins that each revision gets. */
+  readonly given: string
+  /** The version that the last accepted revision has made or found; null if that is to be tried again. */
+  readonly version: number | null
+  /** The last revision that was looked at. */
+  readonly taken: Taken | null
 }
 
 /** Everything that the cluster has decided about a project. It lies in one key, so each change of it is atomic. */
@@ -146,6 +171,9 @@ export interface Project {
 
 /** The field of a node's meta that says that it runs projects. Its value is the platform of the engine, such as `linux/amd64`. */
 export const RUNS_PROJECTS = 'projects'
+
+/** The field of a node's meta that says that it can mount sources. Any other host would start a container on an empty volume. */
+export const MOUNTS_SOURCES = 'mounts'
 
 /** The labels of a project's containers, besides those of Compose. */
 export const LABELS = {

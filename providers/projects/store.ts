@@ -8,7 +8,7 @@ import { packed } from './compose/bounds.ts'
 import { ProjectError } from './errors.ts'
 import type { Project } from './project.ts'
 import type { CopyReport, MoveReport } from './report.ts'
-import type { Bundle } from './version.ts'
+import type { Bundle, Given } from './version.ts'
 
 /** What is known about a secret of the cluster, besides its value. */
 export interface SecretRecord {
@@ -40,8 +40,12 @@ export interface Change {
   readonly operations?: readonly KvOperation[]
 }
 
-/** The sealed names of bundles and of the values of secrets begin with these. Nothing is ever stored twice under one name. */
-export const SEALED = { bundle: 'project-bundle/', secret: 'project-secret/' } as const
+/** The sealed names of bundles, of values of secrets and of what a project is given begin with these. Nothing is ever stored twice under one name. */
+export const SEALED = {
+  bundle: 'project-bundle/',
+  secret: 'project-secret/',
+  given: 'project-given/',
+} as const
 const ATTEMPTS_MAX = 10
 
 /** Projects, secrets and the reports of hosts in the replicated state, as this node has them. */
@@ -126,6 +130,18 @@ export class ProjectStore {
       label: id,
       text: packed(bundle).toString('base64'),
     })
+  }
+
+  /** Null while this node cannot read it. */
+  given(id: string): Given | null {
+    const text = this.#with.secrets.values.get(SEALED.given + id)?.text
+    return text === undefined ? null : JSON.parse(Buffer.from(text, 'base64').toString())
+  }
+
+  /** The operation that stores variables and logins, sealed. */
+  storingGiven(id: string, given: Given): KvOperation {
+    const text = Buffer.from(JSON.stringify(given)).toString('base64')
+    return this.#with.secrets.storing(SEALED.given + id, { label: id, text })
   }
 
   /** Null while this node cannot read it. */

@@ -24,6 +24,9 @@ export interface Bundle {
   readonly logins: readonly Login[]
 }
 
+/** What a project that follows a source keeps of the caller's environment. It is stored sealed, too. */
+export type Given = Pick<Bundle, 'variables' | 'logins'>
+
 /** A place where containers keep what must outlast them. */
 export interface DataItem {
   /**

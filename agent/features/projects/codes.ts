@@ -59,6 +59,14 @@ export const PROJECT_CODES = {
       'The newest version of a project did not get healthy, and was rolled back. This is told until the next version, and for a day at most, unless a changed secret is still not in use. It is a failure if no version has ever run.',
     remedy: 'Read why in `constellation projects history NAME`, correct that, and deploy again.',
   },
+  'project-behind-source': {
+    check: 'projects',
+    severity: 'warn',
+    meaning:
+      'A project follows a source whose newest revision was refused, or did not get healthy. What ran before runs on.',
+    remedy:
+      '`constellation projects NAME` says why. Correct the files and push again; if the cause lay elsewhere, repeat `constellation deploy --from`.',
+  },
   'project-stuck': {
     check: 'projects',
     severity: 'warn',

@@ -4,6 +4,7 @@ import { findCompose } from '../../../providers/projects/runner/compose-program.
 import type { Cluster } from '../../../providers/projects/schedule/cluster.ts'
 import { summaryOf } from '../../../providers/projects/schedule/summary.ts'
 import type { ProjectStore } from '../../../providers/projects/store.ts'
+import type { Revision } from '../../../providers/sources/source.ts'
 import { optionsOf } from '../../config/feature-settings.ts'
 import type { Host } from '../../contract/host.ts'
 import { type Finding, ok } from '../../findings/finding.ts'
@@ -14,6 +15,7 @@ import { finding } from './codes.ts'
 import { failedVersion, stuckMove, stuckRemoval, stuckRollout } from './rules/changes.ts'
 import { awayHosts, missingCopies, troubledCopies } from './rules/copies.ts'
 import { isExpected } from './rules/expected.ts'
+import { undeployedRevision } from './rules/following.ts'
 
 const COMPOSE_LOOK_MS = 10_000
 
@@ -25,7 +27,11 @@ export function setUpFindings(host: Host, store: ProjectStore, clusterOf: () => 
     find: () => {
       if (projects.values.size === 0) return []
       const cluster = clusterOf()
-      return cluster.projects.flatMap((project) => projectFindings(project, cluster))
+      return cluster.projects.flatMap((project) => {
+        const source =
+          project.follows && host.views.sources?.records.sources.values.get(project.follows.source)
+        return projectFindings(project, cluster, source?.revisions.at(-1))
+      })
     },
     summaries: () =>
       projects.values.size === 0 ? [] : [ok('projects', counted(projects.values.size, 'project'))],
@@ -48,14 +54,21 @@ export function setUpFindings(host: Host, store: ProjectStore, clusterOf: () => 
   })
 }
 
-/** What is wrong with one project. What a user has asked for is no finding. */
-export function projectFindings(project: Project, cluster: Cluster): readonly Finding[] {
+/** What is wrong with one project. What a user has asked for is no finding. @param revision the current one of the source that it follows */
+export function projectFindings(project: Project, cluster: Cluster, revision?: Revision): readonly Finding[] {
   const facts = { project, summary: summaryOf(project, cluster), cluster }
+  const behind = undeployedRevision(project, revision)
+  // Both would tell of the same failure, but only that of the version says that nothing runs.
+  const isTold =
+    behind.length > 0 &&
+    project.current !== null &&
+    project.follows?.version === project.versions.at(-1)?.number
   const isWanted = project.wanted === 'running'
   const shouldRun = isWanted && (project.current !== null || project.rollout !== null)
   return [
     ...(shouldRun ? [awayHosts, missingCopies, troubledCopies] : []),
-    ...(isWanted ? [failedVersion] : []),
+    ...(isWanted && !isTold ? [failedVersion] : []),
+    () => behind,
     ...[stuckRemoval, stuckMove, stuckRollout],
   ].flatMap((rule) => rule(facts).map((each) => withNames(each, project.name)))
 }

@@ -1,9 +1,11 @@
 import { sourcesOf } from '../../../providers/projects/schedule/record.ts'
 import { ProjectStore } from '../../../providers/projects/store.ts'
 import type { Host } from '../../contract/host.ts'
+import type { Context } from './api/context.ts'
 import { setUpApi } from './api/set-up.ts'
 import { setUpData } from './data.ts'
 import { setUpFindings } from './findings.ts'
+import { followLoop } from './following/follow.ts'
 import { setUpImages } from './images.ts'
 import { setUpLogs } from './logs/part.ts'
 import { setUpMetrics } from './metrics.ts'
@@ -19,11 +21,15 @@ export function setUp(host: Host<ProjectsOptions>): void {
     [...store.projects.values.values()]
       .flatMap((project) => (sourcesOf(project).includes(source) ? [project.name] : []))
       .sort()
-  const scheduling = setUpScheduling(host, store)
+  const scheduling = setUpScheduling(host, store, (lease, signal) => followLoop(host, context, lease, signal))
   const images = setUpImages(host, store)
   const data = setUpData(host, store)
   setUpRunning(host, store, images, data.local)
-  setUpApi(host, store, { clusterOf: scheduling.clusterOf, pin: images.pin, survey: data.survey })
+  const context: Context = setUpApi(host, store, {
+    clusterOf: scheduling.clusterOf,
+    pin: images.pin,
+    survey: data.survey,
+  })
   setUpLogs(host, store)
   setUpFindings(host, store, scheduling.clusterOf)
   setUpMetrics(host, store, scheduling.clusterOf)

@@ -2,7 +2,7 @@ import { join } from 'node:path'
 import { Follower } from '../../../consensus/records/follower.ts'
 import { COMPOSE_LABELS } from '../../../providers/docker/compose-labels.ts'
 import type { DockerSource } from '../../../providers/docker/source.ts'
-import { LABELS, type Project, RUNS_PROJECTS } from '../../../providers/projects/project.ts'
+import { LABELS, MOUNTS_SOURCES, type Project, RUNS_PROJECTS } from '../../../providers/projects/project.ts'
 import type { Data, Images } from '../../../providers/projects/runner/collaborators.ts'
 import { type Compose, composeAt, findCompose } from '../../../providers/projects/runner/compose-program.ts'
 import type { Roots } from '../../../providers/projects/runner/folders.ts'
@@ -14,6 +14,8 @@ import { Loop } from '../../../runtime/loop.ts'
 import { optionsOf } from '../../config/feature-settings.ts'
 import type { Host } from '../../contract/host.ts'
 import { DOCKER_SETTINGS } from '../docker/settings.ts'
+import { FILES_SETTINGS } from '../files/settings.ts'
+import { createMounts } from './mounts.ts'
 import { createTraffic } from './traffic.ts'
 
 /** How long a starting agent waits for a leader before it goes by the records on its disk, which may be out of date. */
@@ -28,20 +30,28 @@ export function setUpRunning(host: Host, store: ProjectStore, images: Images, da
   if (!settings?.projects || containers === undefined || fence === undefined || data === null) return
   const { engine, source } = containers
   let compose: Compose | null = null
-  const runner = new Runner(
+  const mounts = createMounts(host, engine, () => runner.sources)
+  const runner: Runner = new Runner(
     { node, roots: rootsOf(host) },
     {
-      ...{ engine, store, images, data, fence, timers, log },
+      ...{ engine, store, images, data, mounts, fence, timers, log },
       compose: () => compose,
       traffic: createTraffic(host),
       isServedElsewhere: (project) => isServedElsewhere(host, store, project),
     },
-    () => reporting.wake(),
+    () => {
+      reporting.wake()
+      mounts.sweep()
+    },
   )
   const reporting = reportingOf(node, { reports: () => runner.reports, store, client, timers, log })
   let platform: string | null = null
   // Without its engine a host can neither start nor restart a container, so others must take its copies.
-  const announce = (): void => host.meta.set({ [RUNS_PROJECTS]: source.standing.connected ? platform : null })
+  const announce = (): void => {
+    const offered = source.standing.connected ? platform : null
+    const canMount = offered !== null && optionsOf(host.config(), FILES_SETTINGS).keepsCopies
+    host.meta.set({ [RUNS_PROJECTS]: offered, [MOUNTS_SOURCES]: canMount ? 'yes' : null })
+  }
   const offer = async (signal: AbortSignal): Promise<number> => {
     const program = await findCompose(signal)
     if (program === null) return COMPOSE_SEARCH_MS
@@ -78,7 +88,12 @@ export function setUpRunning(host: Host, store: ProjectStore, images: Images, da
   host.run('the copies of projects', {
     start: async () => {
       await runner.load()
-      unsubscribe = [followContainers(source, runner), source.onChange(announce)]
+      await mounts.start()
+      unsubscribe = [
+        followContainers(source, runner),
+        source.onChange(announce),
+        source.onChange(() => mounts.sweep()),
+      ]
       waiting = timers.after(LEADER_WAIT_MS, begin)
       offering.start()
       reporting.start()
@@ -90,6 +105,7 @@ export function setUpRunning(host: Host, store: ProjectStore, images: Images, da
       for (const each of unsubscribe) each()
       await Promise.all([records.stop(), offering.stop(), reporting.stop()])
       await runner.stop()
+      await mounts.stop()
     },
   })
 }

@@ -24,8 +24,11 @@ export interface Scheduling {
   clusterOf(): Cluster
 }
 
+/** A loop that runs beside the scheduler. The signal ends with the tenure of the lease. */
+type Beside = (lease: HeldLease, signal: AbortSignal) => Loop
+
 /** Places projects and drives their rollouts and moves, on the node that holds the lease `projects`. */
-export function setUpScheduling(host: Host, store: ProjectStore): Scheduling {
+export function setUpScheduling(host: Host, store: ProjectStore, beside: Beside): Scheduling {
   const view = new ClusterView(host, store)
   host.run('the view of projects', view)
   offerCpu(host, store)
@@ -41,7 +44,8 @@ export function setUpScheduling(host: Host, store: ProjectStore): Scheduling {
     stopWaiting()
     host.leases.define(PROJECTS_LEASE)
   })
-  const task = (lease: HeldLease, signal: AbortSignal) => schedule(host, store, view, lease, signal)
+  const task = (lease: HeldLease, signal: AbortSignal) =>
+    schedule(host, store, view, lease, beside(lease, signal), signal)
   host.run(
     'the scheduler of projects',
     whileHeld(host.leases, PROJECTS_LEASE, task, { log: host.log, survivesLapse: true }),
@@ -54,6 +58,7 @@ async function schedule(
   store: ProjectStore,
   view: ClusterView,
   lease: HeldLease,
+  beside: Loop,
   signal: AbortSignal,
 ): Promise<void> {
   const { client, clock, log } = host
@@ -79,7 +84,7 @@ async function schedule(
     if (await load.measure(stopped)) rounds.wake()
     return LOAD_EVERY_MS
   }
-  const loops = [rounds, new Loop({ retryMs: LOAD_EVERY_MS }, { step: measure, failed })]
+  const loops = [rounds, beside, new Loop({ retryMs: LOAD_EVERY_MS }, { step: measure, failed })]
   for (const loop of loops) loop.start()
   if (!signal.aborted) await once(signal, 'abort')
   await Promise.all(loops.map((loop) => loop.stop()))

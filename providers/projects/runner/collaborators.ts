@@ -33,6 +33,25 @@ export interface Data {
   remove(project: Project, signal: AbortSignal): Promise<void>
 }
 
+/** How a copy waits for a source. */
+export interface MountWait {
+  /** The copy has run before, so any revision will do. */
+  readonly isRepair: boolean
+  /** Hears what it waits for, in words. */
+  readonly tell: (text: string) => void
+  readonly signal: AbortSignal
+}
+
+/** The sources that containers of this host mount. */
+export interface Mounts {
+  /** The parent of `current`. */
+  folderOf(source: string): string
+  /** Resolves when that folder has a release. From then on it gets each revision. @throws NotYet; the reason of the signal */
+  open(source: string, wait: MountWait): Promise<void>
+  /** Call it before each start. @throws NotYet if the folder has no release */
+  require(source: string): Promise<void>
+}
+
 export type { Share }
 
 /** The requests that Traefik sends to the containers of this host. Containers are named by their full ids. */
@@ -56,6 +75,7 @@ export interface RunnerCollaborators {
   readonly store: Pick<ProjectStore, 'bundle' | 'secretValue'>
   readonly images: Images
   readonly data: Data
+  readonly mounts: Mounts
   readonly traffic: Traffic
   readonly fence: Fence
   /** Whether a copy on another host can take all requests now. */

@@ -4,13 +4,14 @@ import { Loop } from '../../../runtime/loop.ts'
 import { ProjectError } from '../errors.ts'
 import type { Project } from '../project.ts'
 import type { CopyReport } from '../report.ts'
+import { mountedBy } from '../schedule/record.ts'
 import type { RunnerCollaborators } from './collaborators.ts'
 import { fencingOf } from './fencing.ts'
 import { type Condition, Keeper } from './keeper.ts'
 import { dropPlain } from './retreat.ts'
 import { isPassing, NoData } from './setbacks.ts'
 import { Site, type SiteOptions } from './site.ts'
-import { perform, taskOf } from './task.ts'
+import { numbersIn, perform, taskOf } from './task.ts'
 
 const RETRY = { firstMs: 500, maxMs: 15_000 }
 
@@ -112,6 +113,13 @@ export class Copy {
   get claims(): boolean {
     const { isGuarded, memory, name } = this.#site
     return isGuarded || (memory.now.isFenced && this.#site.with.fence.standing(name) === 'may-run')
+  }
+
+  /** The sources that the versions of its assignment mount. */
+  get sources(): readonly string[] {
+    const { assignment, project } = this.#site
+    const numbers = assignment === undefined ? [] : numbersIn(assignment)
+    return mountedBy(project.versions.filter(({ number }) => numbers.includes(number)))
   }
 
   /** It has no assignment, and nothing is left of it but its files. */

@@ -2,6 +2,7 @@ import { messageOf } from '../../../runtime/errors.ts'
 import { Loop } from '../../../runtime/loop.ts'
 import { readLabels } from '../../docker/labels.ts'
 import type { CopyReport } from '../report.ts'
+import { mountedBy } from '../schedule/record.ts'
 import type { ProjectContainer } from './containers.ts'
 import { endOf, restartPauseMs, restarts, troubleOf } from './decisions.ts'
 import type { Tracked } from './memory.ts'
@@ -190,12 +191,13 @@ export class Keeper {
     this.wake()
   }
 
-  /** Checks the data, and writes the secrets again, which a reboot or a restart of the agent has removed. */
+  /** Checks the data and the sources, and writes the secrets again, which a reboot or a restart of the agent has removed. */
   async #prepare({ version: number }: Tracked, signal: AbortSignal): Promise<void> {
     const site = this.#site
     const known = site.project.versions.find((each) => each.number === number)
     const version = known ?? site.version(site.assignment?.version ?? 0)
     await site.openData(version, signal)
+    for (const source of mountedBy([version])) await site.with.mounts.require(source)
     // A container that mounts no secret starts without Compose. For any other the engine says what is missing.
     await site.versions
       .open(version, signal)

@@ -19,6 +19,8 @@ export interface DataMount {
 export interface MountSources {
   readonly bundle: Bundle
   readonly folders: Pick<Folders, 'source' | 'shipped' | 'secrets'>
+  /** Where this host has the releases of a source. */
+  readonly folderOf: (source: string) => string
   /** The values of the cluster's secrets, by name. */
   readonly secrets: ReadonlyMap<string, Buffer>
   /** The values of the variables that `secrets` and `configs` name with `environment`. */
@@ -44,7 +46,14 @@ export function mountsOf(service: string, model: Model, version: Version, source
   const useOfMount = ({ type, source = '', target }: ModelMount) =>
     useOf({ service, type, source, target }, layout)
   const { volumes = [], secrets = [], configs = [] } = model.services[service] ?? {}
+  const mounted = new Map(Object.entries(version.shape.sources ?? {}))
   for (const mount of volumes) {
+    const source = mount.type === 'volume' ? mounted.get(mount.source ?? '') : undefined
+    if (source !== undefined) {
+      const bound = { type: 'bind', source: sources.folderOf(source), target: mount.target }
+      result.mounts.push({ ...bound, read_only: true, bind: { create_host_path: false } })
+      continue
+    }
     const use = useOfMount(mount)
     const volume = mount.type === 'volume' ? model.volumes?.[mount.source ?? ''] : undefined
     if (use.kind === 'system') result.mounts.push(mount)

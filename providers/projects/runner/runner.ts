@@ -109,6 +109,11 @@ export class Runner {
     return reports
   }
 
+  /** The sources that the copies are to mount. */
+  get sources(): ReadonlySet<string> {
+    return new Set(this.#copies.values().flatMap(({ copy }) => copy.sources))
+  }
+
   #concerns({ name, assignments }: Project): boolean {
     return assignments.some(({ node }) => node === this.#options.node) || this.#present.has(name)
   }

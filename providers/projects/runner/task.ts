@@ -1,5 +1,6 @@
 import { abortable } from '../../../runtime/wait.ts'
 import type { Assignment } from '../project.ts'
+import { mountedBy } from '../schedule/record.ts'
 import type { DataItem } from '../version.ts'
 import { digestOf } from './folders.ts'
 import type { Plan } from './plan.ts'
@@ -65,15 +66,18 @@ export async function perform(site: Site, attempt: Attempt): Promise<void> {
   }
 }
 
-function numbersIn({ version, beside, prepare }: Assignment): number[] {
+/** The versions that a host is to run or to prepare. */
+export function numbersIn({ version, beside, prepare }: Assignment): number[] {
   return [...new Set([version ?? [], beside?.version ?? [], prepare].flat())]
 }
 
-async function prepare(site: Site, number: number, { tell, onChange, signal }: Attempt): Promise<Prepared> {
+async function prepare(site: Site, number: number, attempt: Attempt): Promise<Prepared> {
+  const { tell, onChange, signal } = attempt
   const { memory, versions } = site
   const version = site.version(number)
   const plan = await versions.open(version, signal)
   await site.with.images.fetch(version, versions.bundleOf(version).logins, tell, signal)
+  for (const source of mountedBy([version])) await site.with.mounts.open(source, attempt)
   const data = await site.with.data.itemsOf(version, signal)
   signal.throwIfAborted()
   const prepared = [...new Set([...memory.now.prepared, number])].sort((a, b) => a - b)

@@ -4,6 +4,7 @@ import { SerialQueue } from '../../../runtime/serial-queue.ts'
 import { ProjectError } from '../errors.ts'
 import type { ProjectStore } from '../store.ts'
 import type { Bundle, Version } from '../version.ts'
+import type { Mounts } from './collaborators.ts'
 import type { Compose, ComposeCall } from './compose-program.ts'
 import { digestOf, type Folders } from './folders.ts'
 import type { Memory } from './memory.ts'
@@ -15,6 +16,7 @@ import { NotYet } from './setbacks.ts'
 interface VersionsCollaborators {
   readonly folders: Folders
   readonly memory: Memory
+  readonly mounts: Pick<Mounts, 'folderOf'>
   readonly store: Pick<ProjectStore, 'bundle' | 'secretValue'>
   /** Null while this host has none. */
   readonly compose: () => Compose | null
@@ -103,7 +105,8 @@ export class Versions {
     const variables = await this.#variablesOf(model, version, bundle, signal)
     for (const { environment = {} } of Object.values(model.services))
       values.push(...Object.values(environment).filter((value) => value !== null))
-    const plan = planOf(model, version, { bundle, folders, secrets, variables })
+    const folderOf = (source: string): string => this.#with.mounts.folderOf(source)
+    const plan = planOf(model, version, { bundle, folders, folderOf, secrets, variables })
     const first =
       memory.now.inputs[id] ?? Object.fromEntries(plan.services.map((each) => [each.name, each.inputs]))
     await memory.change({ inputs: { ...memory.now.inputs, [id]: first } })

@@ -11,6 +11,8 @@ export interface Node {
   readonly isAlive: boolean
   /** Of its engine, such as `linux/amd64`; null if it runs no projects. */
   readonly platform: string | null
+  /** Whether its containers can mount sources. */
+  readonly mountsSources?: boolean
   /** The lowest is preferred. */
   readonly priority: number
   /** Its `node.meta`; null until the catalog has that. */

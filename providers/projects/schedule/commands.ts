@@ -53,7 +53,11 @@ export function scaled(project: Project, change: Partial<Placement>, cluster: Cl
 /** Stops all copies, and gives up a rollout. A move goes on, and starts nothing at its end. @throws ProjectError `PRJ_REFUSED` */
 export function stopped(project: Project, cluster: Cluster): Project {
   requireNotRemoved(project)
-  return assign({ ...interrupted(project, 'stopped', cluster), wanted: 'stopped' }, cluster)
+  const { follows, rollout } = project
+  // The revision has not had its chance, so it gets one after `start`.
+  const isCut = follows !== undefined && rollout?.to === follows.version && rollout.step !== 'rolling-back'
+  const next = isCut ? { ...project, follows: { ...follows, version: null, taken: null } } : project
+  return assign({ ...interrupted(next, 'stopped', cluster), wanted: 'stopped' }, cluster)
 }
 
 /** Starts a stopped project with the present secrets, and has copies that have failed try again. @throws ProjectError `PRJ_REFUSED` */
@@ -78,7 +82,7 @@ export function removed(
   const wanted = withData ? 'removed-with-data' : 'removed'
   if (project.wanted === wanted) return project
   const { move } = project
-  const idle = interrupted(project, 'removed', cluster)
+  const idle = interrupted(without(project, 'follows'), 'removed', cluster)
   const base = move === null ? idle : ended(idle, move, 'given-up', 'the project was removed', cluster.nowMs)
   const unfinished = [...cluster.reportsOf(project.name).values()].filter(
     ({ generation, state, running }) => generation > 0 || state !== 'ready' || running !== null,

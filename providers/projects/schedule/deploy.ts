@@ -23,6 +23,8 @@ export interface Deploy {
   /** For files that have not changed, `bundle` must be that of the version that has them. */
   readonly content: Content
   readonly by: string
+  /** For the history, in place of `deploy`. */
+  readonly cause?: string
   /** What is left out stays as it is. */
   readonly placement?: Partial<Placement> | undefined
   readonly strategy?: Strategy | undefined
@@ -45,7 +47,7 @@ export function deployed(old: Project | null, deploy: Deploy, cluster: Cluster):
   const local = deploy.content.shape.data.filter(({ scope }) => scope === 'local').map(({ key }) => key)
   const conflict = whyNotWithData(placement, local)
   if (conflict !== null) throw refused(conflict)
-  const { healthyWithinMs = base.healthyWithinMs, strategy = ROLLING, by } = deploy
+  const { healthyWithinMs = base.healthyWithinMs, strategy = ROLLING, by, cause = 'deploy' } = deploy
   const isTurningBack = base.rollout?.step === 'rolling-back'
   const target = versionOf(base, base.rollout?.to ?? base.current)
   if (!isTurningBack && target !== undefined && isSameContent(target, deploy.content)) {
@@ -55,7 +57,7 @@ export function deployed(old: Project | null, deploy: Deploy, cluster: Cluster):
   const idle = superseded(base, by, cluster)
   const homes = idle.homes.length > 0 ? idle.homes : (deploy.homes ?? [])
   const next = withPlacement({ ...idle, homes, healthyWithinMs }, placement, cluster)
-  const rolling = withRollout(next, { ...contentOf(deploy.content), by, cause: 'deploy' }, strategy, cluster)
+  const rolling = withRollout(next, { ...contentOf(deploy.content), by, cause }, strategy, cluster)
   return checked(withPlacementsOfRollout(rolling, idle), cluster)
 }
 

@@ -2,7 +2,7 @@ import { compareText } from '../../../runtime/text.ts'
 import type { Hosts, Project } from '../project.ts'
 import type { Version } from '../version.ts'
 import { type Cluster, hasDone, type Node, nodeOf, troubleOf } from './cluster.ts'
-import { liveVersions } from './record.ts'
+import { liveVersions, mountedBy } from './record.ts'
 
 /** Whether `--on` allows a node. */
 export function isAmong(on: Hosts, node: Node): boolean {
@@ -27,7 +27,7 @@ export function whyNot(project: Project, name: string, cluster: Cluster): string
   return whyUnfit(project.name, liveVersions(project), node, cluster)
 }
 
-/** Why the images or the fixed ports of some versions do not fit a node; null if they do. */
+/** Why the images, the sources or the fixed ports of some versions do not fit a node; null if they do. */
 export function whyUnfit(
   project: string,
   versions: readonly Version[],
@@ -38,6 +38,9 @@ export function whyUnfit(
     .flatMap(({ images }) => Object.entries(images))
     .find(([, { platforms }]) => !runsOn(platforms, node.platform))
   if (foreign !== undefined) return `${node.name} is ${node.platform}, and the image "${foreign[0]}" is not`
+  const [source] = mountedBy(versions)
+  if (source !== undefined && node.platform !== null && !node.mountsSources)
+    return `${node.name} cannot mount the source "${source}": it has files.copies off, or an older release`
   const ports = portsOf(versions)
   for (const other of ports.length === 0 ? [] : cluster.projects) {
     if (other.name === project || !occupies(other, node.name)) continue

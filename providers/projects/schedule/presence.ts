@@ -1,5 +1,5 @@
 import type { Member } from '../../../discovery/membership/types.ts'
-import { RUNS_PROJECTS } from '../project.ts'
+import { MOUNTS_SOURCES, RUNS_PROJECTS } from '../project.ts'
 import type { Node } from './cluster.ts'
 
 /** How long a host may be silent, from the first suspicion on. */
@@ -62,6 +62,7 @@ export class Presence {
         status: this.#statusOf(member, now),
         isAlive: member.status === 'alive',
         platform: member.meta[RUNS_PROJECTS] ?? null,
+        mountsSources: member.meta[MOUNTS_SOURCES] !== undefined,
         priority: Number(member.meta.priority ?? '100'),
         ...factsOf(member),
       }

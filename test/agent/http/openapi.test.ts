@@ -64,6 +64,8 @@ t.test('every route is described, with its permission', async (t) => {
     'POST /api/v1/projects/*/move',
     'POST /api/v1/projects/*/stop',
     'POST /api/v1/projects/*/start',
+    'PUT /api/v1/projects/*/source',
+    'DELETE /api/v1/projects/*/source',
     'GET /api/v1/files',
     'GET /api/v1/files/*',
     'PUT /api/v1/files/*',

@@ -227,6 +227,7 @@ export class Bench {
         stop: (id, ...rest) => step('stop', [id]).then(() => engine.stop(id, ...rest)),
       },
       compose: () => this.#compose,
+      mounts: { folderOf: () => '', open: async () => {}, require: async () => {} },
       store: {
         bundle: (id) => this.#bundles.get(id) ?? null,
         secretValue: (id) => this.secrets.get(id) ?? null,

@@ -1,6 +1,7 @@
 import { type Static, type TSchema, Type } from 'typebox'
 import type { Hosts, Placement, Strategy } from '../../../../providers/projects/project.ts'
 import type { Bundle } from '../../../../providers/projects/version.ts'
+import { SOURCE_NAME } from '../../../../providers/sources/source.ts'
 import { nullable } from '../../../http/base/schemas.ts'
 
 /* The bodies of requests and answers below /api/v1/projects and /api/v1/secrets. No answer holds a file, a variable or a secret. */
@@ -45,6 +46,14 @@ const StrategySchema = typed<Strategy>(
     ),
   ]),
 )
+const Variables = Type.Record(Type.String(), Type.String())
+const Logins = Type.Array(
+  Type.Object(
+    { registry: Type.String(), username: Type.String(), password: Type.String({ maxLength: 16_384 }) },
+    exactly,
+  ),
+  { maxItems: 100 },
+)
 const BundleSchema = typed<Bundle>(
   Type.Object(
     {
@@ -55,14 +64,8 @@ const BundleSchema = typed<Bundle>(
           exactly,
         ),
       ),
-      variables: Type.Record(Type.String(), Type.String()),
-      logins: Type.Array(
-        Type.Object(
-          { registry: Type.String(), username: Type.String(), password: Type.String({ maxLength: 16_384 }) },
-          exactly,
-        ),
-        { maxItems: 100 },
-      ),
+      variables: Variables,
+      logins: Logins,
     },
     exactly,
   ),
@@ -88,6 +91,16 @@ const Refusal = Type.Object({
 })
 export type Refusal = Static<typeof Refusal>
 
+const DEPLOY_OPTIONS = {
+  placement: Type.Optional(
+    Type.Partial(Type.Object(PLACEMENT), { ...exactly, description: 'What is left out stays as it is' }),
+  ),
+  strategy: Type.Optional(StrategySchema),
+  healthyWithinMs: Type.Optional(Type.Integer({ minimum: 1_000, maximum: 86_400_000 })),
+  dryRun: Type.Optional(flag('Only answer the plan')),
+  confirmation: Type.Optional(Confirmation),
+}
+
 export const DeployRequest = Type.Object(
   {
     bundle: BundleSchema,
@@ -103,17 +116,29 @@ export const DeployRequest = Type.Object(
         description: 'Where the files lie on the host of this agent, to find data beside them',
       }),
     ),
-    placement: Type.Optional(
-      Type.Partial(Type.Object(PLACEMENT), { ...exactly, description: 'What is left out stays as it is' }),
-    ),
-    strategy: Type.Optional(StrategySchema),
-    healthyWithinMs: Type.Optional(Type.Integer({ minimum: 1_000, maximum: 86_400_000 })),
-    dryRun: Type.Optional(flag('Only answer the plan')),
-    confirmation: Type.Optional(Confirmation),
+    ...DEPLOY_OPTIONS,
   },
   exactly,
 )
 export type DeployRequest = Static<typeof DeployRequest>
+
+const PathInSource = (description: string) => Type.String({ minLength: 1, maxLength: 1024, description })
+
+export const FollowRequest = Type.Object(
+  {
+    source: Type.String({ pattern: SOURCE_NAME.source }),
+    path: Type.Optional(PathInSource('The folder of the project within the source, or its Compose file')),
+    files: Type.Optional(Type.Array(PathInSource('A Compose file, as with -f'), { maxItems: 20 })),
+    variables: Type.Optional(Variables),
+    logins: Type.Optional(Logins),
+    ...DEPLOY_OPTIONS,
+  },
+  {
+    ...exactly,
+    description: 'The variables, the logins and the strategy also count for each later revision',
+  },
+)
+export type FollowRequest = Static<typeof FollowRequest>
 
 export const Plan = Type.Object({
   project: Type.String(),
@@ -143,6 +168,11 @@ export const Plan = Type.Object({
   ),
   adopts: Type.Array(Type.String(), { description: 'Hosts whose containers or data it takes over' }),
   secrets: Names,
+  sources: Type.Optional(
+    Type.Array(
+      Type.Object({ name: Type.String(), use: Type.Enum(['follows', 'mounts']), text: Type.String() }),
+    ),
+  ),
   notes: Type.Array(Type.Object({ where: nullable(Type.String()), message: Type.String() })),
   refusals: Type.Array(Refusal, {
     description: 'With any, nothing is deployed, and the rest may be incomplete',
@@ -231,6 +261,16 @@ export const ProjectDetail = Type.Object({
       places: Type.Array(Type.Object({ node: Type.String(), place: text('A volume or a path') })),
     }),
   ),
+  follows: Type.Optional(
+    Type.Object({
+      source: Type.String(),
+      path: text('Within the source'),
+      state: Type.Enum(['current', 'deploying', 'waiting', 'refused', 'failed', 'held']),
+      text: text('What has become of the current revision, in one line'),
+      refusals: Type.Array(text('With file and line')),
+    }),
+  ),
+  mounts: Type.Optional(Type.Array(Type.Object({ volume: Type.String(), source: Type.String() }))),
   history: Type.Array(
     Type.Object({
       number: Type.Integer(),

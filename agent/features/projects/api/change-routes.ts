@@ -14,8 +14,9 @@ import {
   stopped,
 } from '../../../../providers/projects/schedule/commands.ts'
 import { rolledBack } from '../../../../providers/projects/schedule/deploy.ts'
+import { heldAt } from '../../../../providers/projects/schedule/following.ts'
 import { type MoveOrder, moved } from '../../../../providers/projects/schedule/move-command.ts'
-import { liveVersions, versionOf } from '../../../../providers/projects/schedule/record.ts'
+import { liveVersions, mountedBy, versionOf } from '../../../../providers/projects/schedule/record.ts'
 import { badRequest } from '../../../http/base/errors.ts'
 import { leaderCall, operationCall } from '../../../http/base/leader-call.ts'
 import { firstParam } from '../../../http/base/query.ts'
@@ -67,8 +68,14 @@ export function addChangeRoutes(routes: Routes, context: Context): void {
     'End a rollout, or deploy an earlier version with the present secrets.',
     RollbackRequest,
     ({ to }, { request }) =>
-      (project, cluster) =>
-        requireRunnable(context, project, rolledBack(project, { to, by: authorOf(request) }, cluster)),
+      (project, cluster) => {
+        const next = requireRunnable(
+          context,
+          project,
+          rolledBack(project, { to, by: authorOf(request) }, cluster),
+        )
+        return heldAt(next, next.follows && context.sources.get(next.follows.source)?.revisions.at(-1))
+      },
   )
   add(
     'promote',
@@ -107,7 +114,12 @@ export function addChangeRoutes(routes: Routes, context: Context): void {
   })
 }
 
-async function change(context: Context, reply: FastifyReply, command: Command): Promise<ProjectDetail> {
+/** Carries out a command about the project of the request, and answers that. */
+export async function change(
+  context: Context,
+  reply: FastifyReply,
+  command: Command,
+): Promise<ProjectDetail> {
   const name = nameIn(reply.request)
   const decide = () => {
     const old = projectAt(context, name)
@@ -125,13 +137,19 @@ function deletesVolumes(request: FastifyRequest): boolean {
 }
 
 /** An earlier version must pass the checks of a deploy that depend on what has happened since. */
-function requireRunnable({ store }: Context, old: Project, next: Project): Project {
+function requireRunnable({ store, sources }: Context, old: Project, next: Project): Project {
   const [before, version] = [versionOf(old, old.current), next.versions.at(-1)]
   if (version === undefined || version.number === old.versions.at(-1)?.number) return next
   if (store.bundle(version.bundle) === null)
     throw new ProjectError(
       'PRJ_REFUSED',
       'no key of this cluster opens the files of that version; deploy them again',
+    )
+  const gone = mountedBy([version]).find((name) => sources.get(name) === undefined)
+  if (gone !== undefined)
+    throw new ProjectError(
+      'PRJ_REFUSED',
+      `that version mounts the source "${gone}", which is gone; add it again`,
     )
   refuseIf((before && dataChanges(before.shape, version.shape, old.homes).refusals[0]) ?? null)
   return next

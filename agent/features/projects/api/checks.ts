@@ -12,6 +12,7 @@ export function refusalsOf(context: Context, inquiry: Inquiry): readonly Refusal
     ...inquiry.analysis.refusals.map((each) => ({ ...each, where: each.where || null })),
     ...unreachable(context, inquiry),
     ...missingSecrets(context, inquiry),
+    ...missingSources(context, inquiry),
     ...inquiry.pinned.refusals.map(({ image, message, remedy }) => {
       const service = inquiry.analysis.shape.services.find((each) => each.image === image)
       const where = inquiry.outlines.get(service?.name ?? '')?.where ?? null
@@ -57,6 +58,14 @@ function* missingSecrets({ store }: Context, { analysis, outlines }: Inquiry): I
       message: `the secret ${JSON.stringify(name)} ${record === undefined ? 'is not set' : 'has a value that no key of this cluster opens'}`,
       remedy: `run \`constellation secrets set ${/^[\w.-]+$/.test(name) ? name : 'NAME'}\``,
     }
+  }
+}
+
+function* missingSources({ sources }: Context, { analysis }: Inquiry): Iterable<Refusal> {
+  for (const { source, where } of analysis.mounted) {
+    if (sources.get(source) !== undefined) continue
+    const remedy = `make it with \`constellation files add ${source} URL\` or \`constellation files push ${source} DIR\``
+    yield { where, message: `there is no source "${source}"`, remedy }
   }
 }
 

@@ -14,6 +14,8 @@ export interface Context extends Records, Pick<Pinner, 'pin'> {
     shape: Shape,
     options: { readonly signal: AbortSignal; readonly folder?: string },
   ): Promise<Survey>
+  /** The names of the nodes that run projects, or did so when they last ran. */
+  projectHosts(): readonly string[]
   /** Where visitors find a project. */
   urlsOf(name: string): string[]
   /** The names of the sources whose origin needs a secret. */

@@ -1,10 +1,12 @@
 import type { DataPlace, Project } from '../../../../providers/projects/project.ts'
 import { type Cluster, statusOf } from '../../../../providers/projects/schedule/cluster.ts'
+import { standingOf } from '../../../../providers/projects/schedule/following.ts'
 import { isGuarded, liveVersions } from '../../../../providers/projects/schedule/record.ts'
 import { type CopySummary, type Summary, summaryOf } from '../../../../providers/projects/schedule/summary.ts'
 import type { DataItem } from '../../../../providers/projects/version.ts'
 import { compareText } from '../../../../runtime/text.ts'
 import type { ProjectDetail, ProjectSummary } from './answers.ts'
+import type { Sources } from './sources.ts'
 
 type Copy = ProjectDetail['copies'][number]
 
@@ -73,6 +75,19 @@ export function projectDetail(
       secrets: Object.keys(secrets),
     })),
     outcomes: project.outcomes.map(({ of, result, text, atMs }) => ({ of, result, text, at: time(atMs) })),
+  }
+}
+
+/** The sources that a project follows and mounts. */
+export function sourcesDetail(project: Project, sources: Sources): Pick<ProjectDetail, 'follows' | 'mounts'> {
+  const { follows } = project
+  const mounted = Object.entries(liveVersions(project).at(-1)?.shape.sources ?? {})
+  const standing = follows && standingOf(project, follows, sources.get(follows.source)?.revisions.at(-1))
+  return {
+    ...(standing && {
+      follows: { source: follows.source, path: follows.path, ...standing, refusals: [...standing.refusals] },
+    }),
+    ...(mounted.length > 0 && { mounts: mounted.map(([volume, source]) => ({ volume, source })) }),
   }
 }
 

@@ -1,3 +1,4 @@
+import type { KvOperation } from '../../../../consensus/client.ts'
 import type { Project } from '../../../../providers/projects/project.ts'
 import type { Cluster } from '../../../../providers/projects/schedule/cluster.ts'
 import { isGuarded, versionOf } from '../../../../providers/projects/schedule/record.ts'
@@ -15,6 +16,8 @@ export interface Change {
   /** The one that will run. */
   readonly version: Version
   readonly hosts: readonly string[]
+  /** What must commit with `next`, besides its bundle. */
+  readonly operations: readonly KvOperation[]
 }
 
 /** What happens to each service. */

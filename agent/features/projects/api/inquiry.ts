@@ -10,12 +10,15 @@ import type { Shape } from '../../../../providers/projects/version.ts'
 import { badRequest } from '../../../http/base/errors.ts'
 import type { DeployRequest } from './answers.ts'
 import type { Context } from './context.ts'
+import type { FromSource } from './from-source.ts'
 import { type Outline, outlinesOf } from './outline.ts'
 
 /** What files, registries and hosts say about a deploy. Asking takes long, so it is done once, however often the write is tried. */
 export interface Inquiry {
   readonly name: string
   readonly request: DeployRequest
+  /** Null for files that the caller has sent. */
+  readonly from: FromSource | null
   readonly analysis: Analysis
   /** The name for its bundle, unless a version has the same. */
   readonly bundle: string
@@ -32,7 +35,7 @@ export async function inquire(
   context: Context,
   name: string,
   request: DeployRequest,
-  { projectHosts, signal }: { readonly projectHosts: readonly string[]; readonly signal: AbortSignal },
+  { from, signal }: { readonly from: FromSource | null; readonly signal: AbortSignal },
 ): Promise<Inquiry> {
   const old = context.store.projects.values.get(name)
   const analysis = await analyse(request.bundle, name)
@@ -46,11 +49,11 @@ export async function inquire(
   ])
   // Gossip does not say that a host runs projects while its engine is down, nor once the host is forgotten.
   const { nodes } = context.clusterOf()
-  const unasked = projectHosts.filter(
-    (host) => !nodes.some((node) => node.name === host && node.platform !== null),
-  )
+  const unasked = context
+    .projectHosts()
+    .filter((host) => !nodes.some((node) => node.name === host && node.platform !== null))
   return {
-    ...{ name, request, analysis, pinned },
+    ...{ name, request, from, analysis, pinned },
     survey: survey && { ...survey, silent: [...new Set([...survey.silent, ...unasked])].sort() },
     bundle: randomUUID(),
     outlines: shape.services.length > 0 ? await outlinesOf(request.bundle, name) : new Map(),

@@ -17,6 +17,7 @@ import { type Change, dataEffects, serviceEffects } from './effects.ts'
 import { type Inquiry, storedBundle } from './inquiry.ts'
 import type { Decision } from './records.ts'
 import { bytesOf, namesInUse, roomRefusal } from './sealed.ts'
+import { causeOf, sourceEffects, withFollowing } from './source-effects.ts'
 
 /** Each node watches all records, and the scheduler looks at each in every step. */
 const PROJECTS_MAX = 256
@@ -42,7 +43,7 @@ export function planOf(context: Context, inquiry: Inquiry, by: string): Decision
     ...(remarks?.refusals ?? []),
     ...[roomRefusal(bytes) ?? []].flat(),
   ]
-  const facts = factsOf(inquiry, old, change, cluster)
+  const facts = { ...factsOf(inquiry, old, change, cluster), ...sourceEffects(context, inquiry) }
   const notes = [...analysis.notes, ...(remarks?.notes ?? [])].map((each) => ({
     where: each.where || null,
     message: 'remedy' in each && each.remedy ? `${each.message}; ${each.remedy}` : each.message,
@@ -56,15 +57,22 @@ export function planOf(context: Context, inquiry: Inquiry, by: string): Decision
   const answer = { ...facts, notes, refusals, confirmation } as Plan
   if (facts.changesNothing) return { answer }
   const operations = stored === null ? [context.store.storingBundle(bundle, request.bundle)] : []
-  return { answer, project: change.next, operations }
+  return { answer, project: change.next, operations: [...operations, ...change.operations] }
 }
 
 function changeOf(
   context: Context,
-  { name, request, analysis: { shape }, pinned: { images }, survey }: Inquiry,
+  inquiry: Inquiry,
   { old, bundle, by }: { readonly old: Project | null; readonly bundle: string; readonly by: string },
   cluster: Cluster,
 ): Change | { readonly refusals: readonly Refusal[] } {
+  const {
+    name,
+    request,
+    analysis: { shape },
+    pinned: { images },
+    survey,
+  } = inquiry
   const refusal = (message: string, remedy = '') => ({ refusals: [{ where: null, message, remedy }] })
   // Both have a refusal already.
   if (shape.services.length === 0 || !hasHosts(context)) return { refusals: [] }
@@ -80,15 +88,17 @@ function changeOf(
     name,
     content: { bundle, shape, images, secrets },
     by,
+    cause: causeOf(inquiry),
     placement,
     strategy,
     healthyWithinMs,
   }
   try {
-    const next = withFirstHosts(deployed(old, { ...deploy, homes: survey?.homes }, cluster), survey, cluster)
-    const version = versionOf(next, next.rollout?.to ?? next.current)
+    const made = withFirstHosts(deployed(old, { ...deploy, homes: survey?.homes }, cluster), survey, cluster)
+    const version = versionOf(made, made.rollout?.to ?? made.current)
     if (version === undefined) throw new Error(`the deploy of "${name}" has made no version`)
-    return { old, next, version, hosts: previewOf(next, cluster).hosts.toSorted() }
+    const { next, operations } = withFollowing(context, inquiry, made, version.number)
+    return { old, next, version, operations, hosts: previewOf(next, cluster).hosts.toSorted() }
   } catch (error) {
     if (error instanceof ProjectError) return refusal(error.message)
     throw error
@@ -106,6 +116,9 @@ function remarksOf(inquiry: Inquiry, { old, next, version, hosts }: Change, clus
     asked !== (next.rollout?.strategy.kind ?? 'rolling') &&
       `--${asked} has no effect: it needs a version that runs, and another one to deploy`,
     old?.wanted === 'stopped' && 'the project is stopped, and this starts it',
+    old?.follows !== undefined &&
+      old.follows.source !== next.follows?.source &&
+      `the project stops following the source "${old.follows.source}"`,
   ]
   return {
     refusals: [...found.refusals, ...(data?.refusals ?? [])],

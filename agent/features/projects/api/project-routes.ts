@@ -1,16 +1,20 @@
+import { isDeepStrictEqual } from 'node:util'
 import type { FastifyReply, FastifyRequest } from 'fastify'
 import { ProjectError } from '../../../../providers/projects/errors.ts'
 import type { Project } from '../../../../providers/projects/project.ts'
+import { mountedBy } from '../../../../providers/projects/schedule/record.ts'
+import type { Source } from '../../../../providers/sources/source.ts'
 import { suggest } from '../../../../runtime/suggest.ts'
 import { byName } from '../../../../runtime/text.ts'
 import { badRequest, HttpError } from '../../../http/base/errors.ts'
 import { leaderCall, operationCall } from '../../../http/base/leader-call.ts'
-import { admitted } from '../../../http/base/permissions.ts'
+import { admitted, demand } from '../../../http/base/permissions.ts'
 import { clientSignal } from '../../../http/base/replies.ts'
 import type { Routes } from '../../../http/route-table.ts'
 import { DeployAnswer, DeployRefusal, DeployRequest, ProjectDetail, ProjectList } from './answers.ts'
 import type { Context } from './context.ts'
-import { projectDetail, projectSummary, shownSummary } from './detail.ts'
+import { projectDetail, projectSummary, shownSummary, sourcesDetail } from './detail.ts'
+import type { FromSource } from './from-source.ts'
 import { commit, isCurrent, refresh } from './records.ts'
 import { answering, authorOf, bodyOf, nameIn, refusalText } from './requests.ts'
 
@@ -18,6 +22,14 @@ import { answering, authorOf, bodyOf, nameIn, refusalText } from './requests.ts'
 const BODY_BYTES_MAX = 4 << 20
 /** What Compose allows, and short enough for the names of containers and volumes that begin with it. */
 const NAME = /^[a-z0-9][a-z0-9_-]{0,62}$/
+
+export const DEPLOY_RESPONSES = {
+  200: { description: 'The plan, and unless it was a dry run the project', json: DeployAnswer },
+  400: 'The name or the body is wrong',
+  409: 'The plan is no longer the confirmed one',
+  413: 'The body is too large',
+  422: { description: 'The plan has refusals, and nothing has changed', json: DeployRefusal },
+}
 
 /** The routes that show projects, and the one that deploys. */
 export function addProjectRoutes(routes: Routes, context: Context): void {
@@ -55,14 +67,10 @@ export function addProjectRoutes(routes: Routes, context: Context): void {
     summary: 'Deploy a project, or only plan that. It answers when the rollout has begun.',
     body: DeployRequest,
     bodyLimit: BODY_BYTES_MAX,
-    responses: {
-      200: { description: 'The plan, and unless it was a dry run the project', json: DeployAnswer },
-      400: 'The name or the body is wrong',
-      409: 'The plan is no longer the confirmed one',
-      413: 'The body is too large',
-      422: { description: 'The plan has refusals, and nothing has changed', json: DeployRefusal },
-    },
-    answer: answering((request, reply) => deploy(context, request, reply)),
+    responses: DEPLOY_RESPONSES,
+    answer: answering(async (request, reply) =>
+      deploy(context, reply, projectName(request), await bodyOf(request, DeployRequest), null),
+    ),
   })
 }
 
@@ -83,44 +91,68 @@ export function projectAt({ store }: Context, name: string, mayBeStale = false):
 /** The answer about one project. */
 export function detailOf(context: Context, project: Project, mayBeStale = false): ProjectDetail {
   const detail = projectDetail(project, context.clusterOf(), mayBeStale)
-  return { ...detail, urls: context.urlsOf(project.name), mayBeStale }
+  return {
+    ...detail,
+    ...sourcesDetail(project, context.sources),
+    urls: context.urlsOf(project.name),
+    mayBeStale,
+  }
 }
 
-async function deploy(
-  context: Context,
-  request: FastifyRequest,
-  reply: FastifyReply,
-): Promise<DeployAnswer | DeployRefusal> {
+/** What `:name` stands for. @throws HttpError 400 if no project can have that name */
+export function projectName(request: FastifyRequest): string {
   const name = nameIn(request)
   if (!NAME.test(name))
     throw badRequest(
       'the name of a project has up to 63 small letters, digits, - and _, and begins with a letter or digit',
     )
-  const body = await bodyOf(request, DeployRequest)
+  return name
+}
+
+/** Answers a request to deploy files, which were sent or are those of a revision. */
+export async function deploy(
+  context: Context,
+  reply: FastifyReply,
+  name: string,
+  body: DeployRequest,
+  from: FromSource | null,
+): Promise<DeployAnswer | DeployRefusal> {
+  const { request } = reply
   // The readers of Compose files are of no use to an agent that never gets a deploy.
   const [{ inquire }, { planOf }] = await Promise.all([import('./inquiry.ts'), import('./plan.ts')])
   await refresh(context, leaderCall(reply))
-  const inquiry = await inquire(context, name, body, {
-    projectHosts: request.server.access.projectHosts,
-    signal: clientSignal(reply),
-  })
+  const inquiry = await inquire(context, name, body, { from, signal: clientSignal(reply) })
   // Registries and hosts may have taken long enough for the token to be revoked.
   await admitted(request)
+  const sources = [...new Set([from?.source.name ?? [], mountedBy([inquiry.analysis])].flat())]
+  demand(
+    request,
+    sources.map((source) => ['files:read', source]),
+  )
   const decide = () => {
     const decision = planOf(context, inquiry, authorOf(request))
     const { answer: plan, project = context.store.projects.values.get(name) } = decision
     if (body.dryRun === true) return { answer: { plan, project: undefined } }
-    if (body.confirmation && plan.confirmation && body.confirmation.digest !== plan.confirmation.digest) {
-      const text = `the project or the cluster has changed since that plan, so nothing was deployed; deploy again to see the new plan`
+    // Until this commits, somebody who may not deploy can change the source.
+    const isOutdated = from !== null && !isSameSource(context.sources.get(from.source.name), from)
+    if (
+      isOutdated ||
+      (body.confirmation && plan.confirmation && body.confirmation.digest !== plan.confirmation.digest)
+    ) {
+      const text = `the ${isOutdated ? 'source' : 'project or the cluster'} has changed since that plan, so nothing was deployed; deploy again to see the new plan`
       throw new HttpError<'PRJ_PLAN_CHANGED'>('PRJ_PLAN_CHANGED', 409, text)
     }
     return { ...decision, answer: { plan, project } }
   }
-  const { plan, project } = await commit(context, name, decide, operationCall(reply))
+  const { plan, project } = await commit(context, name, decide, operationCall(reply), sources)
   const [first, ...more] = plan.refusals
   if (first === undefined || body.dryRun === true)
     return { plan, project: project ? detailOf(context, project) : null }
   reply.code(422)
   const message = refusalText(first) + (more.length > 0 ? ` (and ${more.length} more in the plan)` : '')
   return { error: { code: 'PRJ_REFUSED', message }, plan }
+}
+
+function isSameSource(now: Source | undefined, { source, revision }: FromSource): boolean {
+  return now?.revisions.at(-1)?.id === revision.id && isDeepStrictEqual(now.origin, source.origin)
 }

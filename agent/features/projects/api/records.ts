@@ -4,12 +4,14 @@ import { ProjectError } from '../../../../providers/projects/errors.ts'
 import type { Project } from '../../../../providers/projects/project.ts'
 import type { ProjectStore } from '../../../../providers/projects/store.ts'
 import type { Host } from '../../../contract/host.ts'
+import type { Sources } from './sources.ts'
 
 const ATTEMPTS_MAX = 20
 
 /** The replicated state of projects and secrets. */
 export interface Records extends Pick<Host, 'keys'> {
   readonly store: ProjectStore
+  readonly sources: Sources
   readonly client: Pick<Host['client'], 'read' | 'propose' | 'status'>
   readonly secrets: Pick<Host['secrets'], 'values' | 'locked' | 'refresh' | 'storing' | 'removing'>
 }
@@ -28,6 +30,7 @@ export interface Decision<Answer> {
  *
  * These writes follow one another, because each changes one shared key by compare-and-set. So a deploy never names a secret or a
  * bundle that is being removed, and two deploys cannot pass a bound together. The scheduler only competes for the key of `project`.
+ * @param sources must not change between the decision and the write
  * @throws ProjectError `PRJ_BUSY`; ConsensusError as `read` and `propose`; what `decide` throws
  */
 export async function commit<Answer>(
@@ -35,6 +38,7 @@ export async function commit<Answer>(
   project: string | null,
   decide: () => Decision<Answer>,
   call: CallOptions,
+  sources: readonly string[] = [],
 ): Promise<Answer> {
   const { client, store, keys } = records
   const [revisionKey, projectKey] = [`${keys.backedUp}revision`, store.prefixes.projects + project]
@@ -43,6 +47,9 @@ export async function commit<Answer>(
     const [revisionIndex = 0, projectIndex = 0] = [revisionKey, projectKey].map(
       (key) => view.kvGet(key)?.modifyIndex,
     )
+    const checks = sources
+      .map(records.sources.keyOf)
+      .map((key) => unchanged(key, view.kvGet(key)?.modifyIndex))
     await refresh(records, call)
     const decision = decide()
     const operations = [
@@ -50,7 +57,7 @@ export async function commit<Answer>(
       ...(decision.operations ?? []),
     ]
     if (operations.length === 0) return decision.answer
-    operations.unshift(swap(revisionKey, revisionIndex, randomUUID()))
+    operations.unshift(swap(revisionKey, revisionIndex, randomUUID()), ...checks)
     if (!(await client.propose({ type: 'kv.txn', operations }, call)).ok) continue
     await refresh(records, call).catch(() => {
       // The write has committed, whatever has become of the leader since.
@@ -66,21 +73,29 @@ export async function guard(records: Records, isExclusive: boolean, call: CallOp
   const index = (await records.client.read('consistent', call)).view.kvGet(key)?.modifyIndex ?? 0
   await refresh(records, call)
   if (isExclusive) return swap(key, index, randomUUID())
-  return index === 0 ? { verb: 'check-not-exists', key } : { verb: 'check-index', key, index }
+  return unchanged(key, index)
 }
 
 /** Resolves when records and sealed values show every write that has ended. @throws ConsensusError as `read` */
-export async function refresh({ store, secrets }: Records, call: CallOptions): Promise<void> {
+export async function refresh({ store, secrets, sources }: Records, call: CallOptions): Promise<void> {
   await Promise.all([store.refresh(call), secrets.refresh(call)])
+  await sources.refresh(call)
 }
 
 /** Waits briefly for the newest state. False if this node has to go on with what it has. */
 export async function isCurrent(records: Records, call: CallOptions): Promise<boolean> {
   if (records.client.status().leader === null) return false
-  return records.store.refresh(call).then(
-    () => true,
-    () => false,
-  )
+  return records.store
+    .refresh(call)
+    .then(() => records.sources.refresh(call))
+    .then(
+      () => true,
+      () => false,
+    )
+}
+
+function unchanged(key: string, index = 0): KvOperation {
+  return index === 0 ? { verb: 'check-not-exists', key } : { verb: 'check-index', key, index }
 }
 
 function swap(key: string, index: number, text: string): KvOperation {

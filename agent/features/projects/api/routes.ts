@@ -1,6 +1,7 @@
 import type { Routes } from '../../../http/route-table.ts'
 import { addChangeRoutes } from './change-routes.ts'
 import type { Context } from './context.ts'
+import { addFollowRoutes } from './follow-routes.ts'
 import { addProjectRoutes } from './project-routes.ts'
 import { addSecretRoutes } from './secret-routes.ts'
 
@@ -8,5 +9,6 @@ import { addSecretRoutes } from './secret-routes.ts'
 export function addApiRoutes(routes: Routes, context: Context): void {
   addProjectRoutes(routes, context)
   addChangeRoutes(routes, context)
+  addFollowRoutes(routes, context)
   addSecretRoutes(routes, context, () => context.clusterOf().nowMs)
 }

@@ -38,6 +38,7 @@ export function namesInUse({ store }: Records, changed?: Project): ReadonlySet<s
   return new Set([
     ...versions.map(({ bundle }) => SEALED.bundle + bundle),
     ...revisions.map((revision) => SEALED.secret + revision),
+    ...projects.values().flatMap(({ follows }) => (follows ? [SEALED.given + follows.given] : [])),
   ])
 }
 
@@ -105,6 +106,6 @@ function unusedNames(records: Records): readonly string[] {
   if (store.projects.unreadable.size + store.secrets.unreadable.size > 0) return []
   const inUse = namesInUse(records)
   return [...secrets.values.keys(), ...secrets.locked].filter(
-    (name) => (name.startsWith(SEALED.bundle) || name.startsWith(SEALED.secret)) && !inUse.has(name),
+    (name) => Object.values(SEALED).some((prefix) => name.startsWith(prefix)) && !inUse.has(name),
   )
 }

@@ -8,6 +8,7 @@ import type { Context } from './context.ts'
 import { guard } from './records.ts'
 import { addApiRoutes } from './routes.ts'
 import { sweepLoop } from './sealed.ts'
+import { sourcesOver } from './sources.ts'
 import { urlsOf } from './urls.ts'
 
 /** Every node answers about projects and takes their commands, whether it runs any or not. */
@@ -15,13 +16,15 @@ export function setUpApi(
   host: Host,
   store: ProjectStore,
   parts: Pick<Context, 'clusterOf' | 'pin' | 'survey'>,
-): void {
+): Context {
   const { client, secrets, keys, membership } = host
   const docker = () => optionsOf(host.config(), DOCKER_SETTINGS)
   if (docker()?.projects) host.declareProjectHost()
   const context: Context = {
     ...{ client, secrets, keys, store },
     ...parts,
+    sources: sourcesOver(host.views),
+    projectHosts: () => host.projectHosts(),
     urlsOf: (name) => urlsOf(host, name),
     sourcesUsing: (secret) => host.views.sourcesUsing?.(secret) ?? [],
     reachesUnpublished: () =>
@@ -42,4 +45,5 @@ export function setUpApi(
     start: async () => sweeping.start(),
     stop: () => sweeping.stop(),
   })
+  return context
 }

@@ -1,6 +1,6 @@
 import type { Placement } from '../../../../providers/projects/project.ts'
 import type { ApiClient } from '../../../cli/api-client.ts'
-import { connect } from '../../../cli/client-command.ts'
+import { type ClientOptions, connect } from '../../../cli/client-command.ts'
 import { CliError } from '../../../cli/errors.ts'
 import type { CliIo } from '../../../cli/io.ts'
 import { Dialogue } from '../../../cli/setup/dialogue.ts'
@@ -78,6 +78,15 @@ export async function runMove(io: CliIo, name: string, to: string, options: Move
     ...(empty ? { empty } : {}),
     ...(existing ? { existing } : {}),
   })
+}
+
+/** `projects unfollow`. */
+export async function runUnfollow(io: CliIo, name: string, options: ClientOptions): Promise<void> {
+  const api = await connect(options, io)
+  const { follows } = await call<ProjectDetail>(api, pathOf(name))
+  const project = await call<ProjectDetail>(api, pathOf(name, 'source'), { method: 'DELETE' })
+  if (options.json === true) io.writeJson({ project })
+  else io.print(follows ? `${name} no longer follows ${follows.source}.` : `${name} follows no source.`)
 }
 
 /** `projects remove`. */

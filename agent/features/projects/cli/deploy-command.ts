@@ -25,11 +25,17 @@ export function deployCommand(io: CliIo): Command {
       'sudo constellation deploy ./shop --canary 10',
       'sudo constellation deploy ./worker --on meta.zone=attic --copies 2..5 --cpu 70',
       'sudo constellation deploy -f compose.yaml -f compose.prod.yaml --name shop',
+      'sudo constellation deploy --from infra stacks/shop --copies 2',
     ],
   )
     .argument(
       '[folder]',
-      'the folder of the project, or its Compose file (default: the current folder)',
+      'the folder of the project, or its Compose file (default: the current folder, or the top of the source)',
+      nonEmpty,
+    )
+    .option(
+      '--from <source>',
+      'take the files from this source of `constellation files`, now and at each of its revisions',
       nonEmpty,
     )
     .option('-f, --file <file>', 'Compose file; repeat it to merge several', repeated)

@@ -1,11 +1,14 @@
 import { analyse } from '../../../../providers/projects/compose/analyse.ts'
 import { collect } from '../../../../providers/projects/compose/collect.ts'
+import { OWN_DISK } from '../../../../providers/projects/compose/disk.ts'
+import { offered } from '../../../../providers/projects/compose/environment.ts'
 import { loginsFor } from '../../../../providers/projects/images/logins.ts'
 import type { Hosts, Placement, Strategy } from '../../../../providers/projects/project.ts'
+import type { ApiClient } from '../../../cli/api-client.ts'
 import { CliError } from '../../../cli/errors.ts'
 import type { CliIo } from '../../../cli/io.ts'
 import { connectPrivately } from '../../../cli/private-line.ts'
-import type { DeployAnswer, DeployRequest } from '../api/answers.ts'
+import type { DeployAnswer, DeployRequest, FollowRequest } from '../api/answers.ts'
 import { call, pathOf } from './calls.ts'
 import { goalAfter } from './goals.ts'
 import { planLines, refusalLines, refusedText } from './plan.ts'
@@ -13,6 +16,8 @@ import { type WatchOptions, watchChange } from './watch.ts'
 import { section } from './words.ts'
 
 export interface DeployOptions extends WatchOptions {
+  /** The name of a source. */
+  readonly from?: string
   readonly file?: readonly string[]
   readonly profile?: readonly string[]
   readonly name?: string
@@ -31,8 +36,11 @@ export interface DeployOptions extends WatchOptions {
 /** `constellation deploy`. The agent gets the request twice: for the plan, and then to carry out exactly that plan. */
 export async function runDeploy(io: CliIo, path: string, options: DeployOptions): Promise<void> {
   const api = await connectPrivately(options, io, 'the files and logins of a project')
-  const { name, request } = await requestOf(io, path, options)
-  const put = (json: DeployRequest) => call<DeployAnswer>(api, pathOf(name), { method: 'PUT', json })
+  const { name, request: whole } = await requestOf(io, api, path, options)
+  const { from, file = [] } = options
+  const request = from === undefined ? whole : following(whole, { source: from, path, files: [...file] })
+  const url = from === undefined ? pathOf(name) : pathOf(name, 'source')
+  const put = (json: DeployRequest | FollowRequest) => call<DeployAnswer>(api, url, { method: 'PUT', json })
   const { plan } = await put({ ...request, dryRun: true })
   const isLast = options.dryRun === true || plan.refusals.length > 0
   if (options.json === true && isLast) io.writeJson({ plan, project: null })
@@ -41,7 +49,7 @@ export async function runDeploy(io: CliIo, path: string, options: DeployOptions)
     throw new CliError('CLI_FAILED', refusedText(plan))
   }
   const tell = (lines: readonly string[]): void => (options.json === true ? undefined : io.print(lines))
-  tell([...planLines(plan), ...sentAlong(request), ''])
+  tell([...planLines(plan), ...sentAlong(whole, from !== undefined), ''])
   if (isLast)
     return tell([
       plan.changesNothing ? 'This would change nothing.' : 'This was a dry run, so nothing has changed.',
@@ -54,12 +62,18 @@ export async function runDeploy(io: CliIo, path: string, options: DeployOptions)
 
 async function requestOf(
   io: CliIo,
+  api: ApiClient,
   path: string,
   options: DeployOptions,
 ): Promise<{ readonly name: string; readonly request: DeployRequest }> {
   const { env } = io
+  const { from } = options
+  const disk =
+    from === undefined ? OWN_DISK : await (await import('./from-source.ts')).openSource(io, api, from)
   const { name, folder, bundle, filledFolders } = await collect(path, {
-    env,
+    disk,
+    // A COMPOSE_FILE of this shell does not mean files of a source.
+    env: from === undefined ? env : { ...offered(env), COMPOSE_PROJECT_NAME: env.COMPOSE_PROJECT_NAME },
     files: options.file,
     profiles: options.profile,
     name: options.name,
@@ -82,15 +96,23 @@ async function requestOf(
   return { name, request }
 }
 
+/** The agent reads the files of a source by itself, now and later, so it gets only what they take from here. */
+function following(
+  { bundle: { variables, logins }, folder: _, filledFolders: __, ...options }: DeployRequest,
+  where: Pick<FollowRequest, 'source' | 'path' | 'files'>,
+): FollowRequest {
+  return { ...where, variables, logins: [...logins], ...options }
+}
+
 function strategyOf({ canary, keepOld }: DeployOptions): Strategy {
   if (canary !== undefined) return { kind: 'canary', percent: canary }
   return { kind: keepOld === true ? 'keep-old' : 'rolling' }
 }
 
 /** What comes from outside the files is easily missed, and `sudo` hides most of it. Only the names are shown. */
-function sentAlong({ bundle: { variables, logins } }: DeployRequest): readonly string[] {
+function sentAlong({ bundle: { variables, logins } }: DeployRequest, isKept: boolean): readonly string[] {
   const names = Object.keys(variables).filter((name) => name !== 'PWD')
-  return section('Sends', [
+  return section(isKept ? 'Keeps' : 'Sends', [
     ...(names.length === 0 ? [] : [`${names.join(', ')} from your environment`]),
     ...(logins.length === 0 ? [] : [`your login for ${logins.map(({ registry }) => registry).join(', ')}`]),
   ])

@@ -55,7 +55,7 @@ export function secretGoal(newest: number): Goal {
   return (project) => {
     if (project === null) return REMOVED
     const { history, rollout, summary } = project
-    const next = history.find(({ number, cause }) => number > newest && cause.includes('secret'))
+    const next = history.find(({ number, cause }) => number > newest && cause.startsWith('the secret'))
     if (next !== undefined) return versionGoal(next.number, 'done')(project)
     if (rollout?.step === 'waiting')
       return {

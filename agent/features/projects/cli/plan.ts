@@ -28,6 +28,13 @@ export function planLines(plan: Plan): readonly string[] {
       plan.data.map(({ key, text }) => [key, text]),
     ),
     ...section('Secrets', plan.secrets.length === 0 ? [] : [plan.secrets.join(', ')]),
+    ...section(
+      'Sources',
+      (plan.sources ?? []).map(({ name, use, text }) => [
+        name,
+        use === 'follows' ? `is followed, from ${text}` : text,
+      ]),
+    ),
     ...section('Adopts', plan.adopts.length === 0 ? [] : [`what it has on ${plan.adopts.join(', ')}`]),
     ...section('Notes', plan.notes.map(placed)),
   ]

@@ -24,7 +24,8 @@ export function projectsCommand(io: CliIo): Command {
   ])
   const verbs = [historyCommand, logsCommand, rollbackCommand, promoteCommand, scaleCommand, moveCommand]
   group.addCommand(list)
-  for (const build of [...verbs, stopCommand, startCommand, removeCommand]) group.addCommand(build(io))
+  for (const build of [...verbs, stopCommand, startCommand, unfollowCommand, removeCommand])
+    group.addCommand(build(io))
   // `projects shop logs` is `projects logs shop`, and without a verb it is `list`. The verb checks all words.
   return group
     .argument('[project]', 'show this project; its name may also stand before a command')
@@ -96,7 +97,7 @@ function logsCommand(io: CliIo): Command {
 function rollbackCommand(io: CliIo): Command {
   return changing(
     'rollback',
-    'Go back to an earlier version. An update that is under way or waits is given up. Otherwise the old files and images become a new version; data and secrets stay as they are.',
+    'Go back to an earlier version. An update that is under way or waits is given up. Otherwise the old files and images become a new version; data, secrets and mounted sources stay as they are. A followed source deploys again with its next change of the project.',
     'shop',
     'shop 3',
   )
@@ -158,6 +159,16 @@ function startCommand(io: CliIo): Command {
   return changing('start', 'Start a project that was stopped.', 'shop').action(
     async (name: string, options: WatchOptions) => (await changes()).runChange(io, name, 'start', options),
   )
+}
+
+function unfollowCommand(io: CliIo): Command {
+  return about(
+    'unfollow',
+    'Stop deploying the revisions of a source. What runs stays, and so do its mounts.',
+    'shop',
+  )
+    .option(...JSON_OPTION)
+    .action(async (name: string, options: ClientOptions) => (await changes()).runUnfollow(io, name, options))
 }
 
 function removeCommand(io: CliIo): Command {

@@ -66,6 +66,7 @@ function detailLines(project: ProjectDetail): readonly string[] {
     ]),
     ...section('State', [`${summary.state}: ${summary.text}`]),
     ...section('Wanted', [placementText(summary.placement)]),
+    ...section('Follows', followsLines(project)),
     ...section('URL', urls),
     ...section(
       'Copies',
@@ -88,9 +89,19 @@ function detailLines(project: ProjectDetail): readonly string[] {
         places.length === 0 ? [[key, scope]] : places.map(({ node, place }) => [key, `${place} on ${node}`]),
       ),
     ),
+    ...section(
+      'Mounts',
+      (project.mounts ?? []).map(({ volume, source }) => `the source ${source} as the volume ${volume}`),
+    ),
     ...section('Secrets', secrets.length === 0 ? [] : [secrets.join(', ')]),
     ...section('Last', last === undefined ? [] : [`${localTime(last.at)}  ${last.text}`]),
   ]
+}
+
+function followsLines({ follows }: ProjectDetail): readonly string[] {
+  if (follows === undefined) return []
+  const { source, path, text, refusals } = follows
+  return [`${source}${path === '.' ? '' : `, ${path}`}: ${text}`, ...refusals]
 }
 
 function historyLines({ history, outcomes, rollout }: ProjectDetail): readonly string[] {

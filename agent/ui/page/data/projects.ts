@@ -44,6 +44,14 @@ export interface ProjectDetail {
     readonly scope: string
     readonly places: readonly { readonly node: string; readonly place: string }[]
   }[]
+  readonly follows?: {
+    readonly source: string
+    readonly path: string
+    readonly state: string
+    readonly text: string
+    readonly refusals: readonly string[]
+  }
+  readonly mounts?: readonly { readonly volume: string; readonly source: string }[]
   readonly history: readonly {
     readonly number: number
     readonly at: string
@@ -82,10 +90,12 @@ export interface Secret {
   readonly sources: readonly string[]
 }
 
-/** By the state of a project or of a copy. Any other is on its way, or at rest on purpose. */
+/** By the state of a project, of a copy, or of the revision that it follows. Any other is on its way, or at rest on purpose. */
 const TONES: Readonly<Record<string, Standing['tone']>> = {
   running: 'good',
   ready: 'good',
+  current: 'good',
+  refused: 'bad',
   degraded: 'warn',
   sick: 'warn',
   down: 'bad',

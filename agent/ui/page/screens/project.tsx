@@ -35,6 +35,7 @@ export function ProjectScreen({ name }: { readonly name: string }): VNode {
         {(project) => (
           <>
             <Copies project={project} hosts={hosts} />
+            <Sources project={project} />
             {project.data.length > 0 && <Data project={project} />}
             <History project={project} />
             <Logs name={name} />
@@ -103,6 +104,30 @@ function Copies({ project, hosts }: Props & { readonly hosts: readonly string[] 
           </tr>
         )}
       </Table>
+    </Section>
+  )
+}
+
+function Sources({ project: { follows, mounts = [] } }: Props): VNode | null {
+  if (follows === undefined && mounts.length === 0) return null
+  return (
+    <Section title="Sources">
+      {follows && (
+        <>
+          <p>
+            <State of={standingOf(follows.state)} /> It follows {follows.source}
+            {follows.path !== '.' && `, ${follows.path}`}: <Prose text={follows.text} />
+          </p>
+          {follows.refusals.length > 0 && <pre>{follows.refusals.join('\n')}</pre>}
+        </>
+      )}
+      {mounts.length > 0 && (
+        <Facts
+          facts={mounts.map(
+            ({ volume, source }) => [`volume:${volume}`, `the source ${source}, read-only`] as const,
+          )}
+        />
+      )}
     </Section>
   )
 }

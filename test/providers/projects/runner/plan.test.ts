@@ -28,6 +28,7 @@ function plan(model: Model, { files = {}, revision = 'r1', number = 1 } = {}): P
   const sources = {
     bundle: bundleOf(files),
     folders,
+    folderOf: (source: string) => `/mounts/${source}`,
     secrets: new Map([['word', Buffer.from('x')]]),
     variables: {},
   }

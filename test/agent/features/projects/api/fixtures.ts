@@ -1,4 +1,5 @@
 import type { Context } from '../../../../../agent/features/projects/api/context.ts'
+import { sourcesOver } from '../../../../../agent/features/projects/api/sources.ts'
 import type { ConsensusClient } from '../../../../../consensus/client.ts'
 import { type Survey, surveyOf } from '../../../../../providers/projects/data/survey.ts'
 import type { Node } from '../../../../../providers/projects/schedule/cluster.ts'
@@ -36,6 +37,7 @@ export function projectsOver(client: ConsensusClient) {
     hasKey: true,
     hasTunnels: true,
     older: [] as string[],
+    projectHosts: [] as string[],
     /** The sources that use each secret. */
     sources: {} as Record<string, string[]>,
   }
@@ -94,6 +96,8 @@ export function projectsOver(client: ConsensusClient) {
       }
     },
     survey: async () => ({ ...surveyOf(new Map(), []), ...world.survey }),
+    projectHosts: () => world.projectHosts,
+    sources: sourcesOver({}),
     urlsOf: () => [],
     sourcesUsing: (secret) => world.sources[secret] ?? [],
     reachesUnpublished: () => world.hasTunnels,

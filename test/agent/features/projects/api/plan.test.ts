@@ -190,7 +190,7 @@ t.test('a project goes where its data or its plain containers are', async (t) =>
 })
 
 t.test('a project with data does not begin empty while they may be elsewhere', async (t) => {
-  const { plan, world, access } = await projectServer(t)
+  const { plan, world } = await projectServer(t)
   world.survey = { silent: ['n2'] }
   t.match(
     refused(await plan(WITH_DB)),
@@ -202,7 +202,7 @@ t.test('a project with data does not begin empty while they may be elsewhere', a
   world.survey = { outdated: [{ node: 'n1', places: DB }] }
   t.match(refused(await plan(WITH_DB)), [/left behind by a move/])
   world.survey = {}
-  access.runsProjects = true
+  world.projectHosts = ['n1']
   world.nodes[0] = host('n1', { status: 'away', platform: null })
   t.match(refused(await plan(WITH_DB)), [/n1 did not say/], safety('so may one whose engine is down'))
 })

@@ -1,0 +1,59 @@
+import { ProjectError } from '../../../../providers/projects/errors.ts'
+import { without } from '../../../../providers/projects/schedule/record.ts'
+import { ROLLING } from '../../../../providers/projects/schedule/versions.ts'
+import { SourceError } from '../../../../providers/sources/errors.ts'
+import { leaderCall } from '../../../http/base/leader-call.ts'
+import { demand } from '../../../http/base/permissions.ts'
+import { clientSignal } from '../../../http/base/replies.ts'
+import type { Routes } from '../../../http/route-table.ts'
+import { FollowRequest, ProjectDetail } from './answers.ts'
+import { change } from './change-routes.ts'
+import type { Context } from './context.ts'
+import { DEPLOY_RESPONSES, deploy, projectName } from './project-routes.ts'
+import { refresh } from './records.ts'
+import { answering, bodyOf } from './requests.ts'
+
+/** Its variables and logins are kept sealed, in one key. */
+const BODY_BYTES_MAX = 128 << 10
+
+/** The routes that let a project follow a source, and end that. */
+export function addFollowRoutes(routes: Routes, context: Context): void {
+  routes.add({
+    method: 'PUT',
+    url: '/api/v1/projects/:name/source',
+    permission: 'project:write',
+    summary: 'Deploy the current revision of a source and each later one, or only plan that.',
+    body: FollowRequest,
+    bodyLimit: BODY_BYTES_MAX,
+    responses: { ...DEPLOY_RESPONSES, 404: 'There is no such source, or it has no revision' },
+    answer: answering(async (request, reply) => {
+      const name = projectName(request)
+      const body = await bodyOf(request, FollowRequest)
+      const { source: named, path = '.', files = [], variables = {}, logins = [], ...options } = body
+      demand(request, [['files:read', named]])
+      const { requestFrom } = await import('./from-source.ts')
+      await refresh(context, leaderCall(reply))
+      const source = context.sources.get(named)
+      const revision = source?.revisions.at(-1)
+      if (source === undefined || revision === undefined)
+        throw new ProjectError(
+          'PRJ_NOT_FOUND',
+          `there is no source "${named}" with files; \`constellation files\` lists the sources`,
+        )
+      const strategy = options.strategy ?? ROLLING
+      const from = { source, revision, path, files, strategy, given: { variables, logins } }
+      const collected = await requestFrom(context, name, from, clientSignal(reply)).catch((error) => {
+        throw error instanceof SourceError ? new ProjectError('PRJ_BUSY', error.message) : error
+      })
+      return deploy(context, reply, name, { ...collected, ...options }, from)
+    }),
+  })
+  routes.add({
+    method: 'DELETE',
+    url: '/api/v1/projects/:name/source',
+    permission: 'project:write',
+    summary: 'Stop following a source. What runs or rolls out stays.',
+    responses: { 200: { description: 'OK', json: ProjectDetail }, 404: 'There is no such project' },
+    answer: answering((_request, reply) => change(context, reply, (project) => without(project, 'follows'))),
+  })
+}

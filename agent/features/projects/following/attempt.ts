@@ -1,0 +1,108 @@
+import { isDeepStrictEqual } from 'node:util'
+import type { KvOperation } from '../../../../consensus/client.ts'
+import { ProjectError } from '../../../../providers/projects/errors.ts'
+import type { Following, Project } from '../../../../providers/projects/project.ts'
+import {
+  dueAtMs,
+  isRepeated,
+  withRefusals,
+  withTaken,
+} from '../../../../providers/projects/schedule/following.ts'
+import { SourceError } from '../../../../providers/sources/errors.ts'
+import type { Context } from '../api/context.ts'
+import { type FromSource, requestFrom } from '../api/from-source.ts'
+import { type Inquiry, inquire, storedBundle } from '../api/inquiry.ts'
+import { planOf } from '../api/plan.ts'
+import { commit, type Decision, refresh } from '../api/records.ts'
+import { refusalText } from '../api/requests.ts'
+
+/** They lie in the record of the project. */
+const REFUSALS_KEPT = 5
+/** While no host gives the files of a revision. That says nothing about them, so it is tried until one does. */
+const UNREAD_RETRY_MS = 15_000
+
+type Followed = Project & { readonly follows: Following }
+
+/**
+ * Deploys the current revision of the source that a project follows, if that is due, or records why not. Both commit together with
+ * the note that the revision is taken, so no revision is deployed twice. Answers the new record; null if nothing was written.
+ * @param guard of the lease
+ * @throws ProjectError `PRJ_BUSY`; ConsensusError; the reason of the signal
+ */
+export async function attempt(
+  context: Context,
+  name: string,
+  guard: KvOperation,
+  signal: AbortSignal,
+): Promise<Project | null> {
+  await refresh(context, { signal })
+  const due = dueOf(context, name)
+  if (due === null) return null
+  const { project, source, revision } = due
+  const given = context.store.given(project.follows.given)
+  const examined =
+    given === null
+      ? new ProjectError(
+          'PRJ_FAILED',
+          'no key of this cluster opens the variables and logins of the project; run `constellation deploy --from` again',
+        )
+      : await examine(context, name, { ...project.follows, source, revision, given }, signal)
+  const decide = (): Decision<Project | null> => {
+    // A newer revision, a rollback or another deploy has come between.
+    const now = dueOf(context, name)
+    if (now?.revision.id !== revision.id || !isDeepStrictEqual(now.project.follows, project.follows))
+      return { answer: null }
+    const { project: next, operations = [] } = outcomeOf(context, now.project, revision.id, examined)
+    return { answer: next, project: next, operations: [guard, ...operations] }
+  }
+  return commit(context, name, decide, { signal }, [source.name])
+}
+
+function dueOf({ store, sources, clusterOf }: Context, name: string) {
+  const project = store.projects.values.get(name)
+  const source = project?.follows && sources.get(project.follows.source)
+  const revision = source?.revisions.at(-1)
+  if (!project || !source || !revision || dueAtMs(project, revision) > clusterOf().nowMs) return null
+  return { project: project as Followed, source, revision }
+}
+
+async function examine(
+  context: Context,
+  name: string,
+  from: FromSource,
+  signal: AbortSignal,
+): Promise<Inquiry | ProjectError | SourceError> {
+  try {
+    return await inquire(context, name, await requestFrom(context, name, from, signal), { from, signal })
+  } catch (error) {
+    signal.throwIfAborted()
+    if (error instanceof ProjectError || error instanceof SourceError) return error
+    throw error
+  }
+}
+
+function outcomeOf(
+  context: Context,
+  project: Followed,
+  revision: string,
+  examined: Inquiry | ProjectError | SourceError,
+): { readonly project: Project; readonly operations?: readonly KvOperation[] } {
+  const { nowMs } = context.clusterOf()
+  const { follows } = project
+  const refused = (refusals: readonly string[], isFinal: boolean) => ({
+    project: withRefusals(project, revision, refusals.slice(0, REFUSALS_KEPT), { isFinal, nowMs }),
+  })
+  if (examined instanceof ProjectError) return refused([examined.message], examined.code === 'PRJ_REFUSED')
+  if (examined instanceof SourceError) {
+    const taken = { revision, refusals: [examined.message], retryAtMs: nowMs + UNREAD_RETRY_MS }
+    return { project: { ...project, follows: { ...follows, taken } } }
+  }
+  const { request, analysis, pinned, from } = examined
+  const bundle = storedBundle(context, project, request) ?? ''
+  if (isRepeated(project, { bundle, shape: analysis.shape, images: pinned.images, secrets: {} }))
+    return { project: withTaken(project, follows, revision, follows.version) }
+  const by = from?.revision.cause === 'fetch' ? `source ${follows.source}` : (from?.revision.by ?? '')
+  const { answer: plan, project: next = project, operations = [] } = planOf(context, examined, by)
+  if (plan.refusals.length === 0) return { project: next, operations }
+  return refused(plan.refusals.map(refusalText), analysis.refusals.length > 0)
+}

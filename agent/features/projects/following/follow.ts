@@ -1,0 +1,65 @@
+import type { HeldLease } from '../../../../consensus/client.ts'
+import { isConsensusError } from '../../../../consensus/errors.ts'
+import { dueAtMs, standingOf } from '../../../../providers/projects/schedule/following.ts'
+import { Loop } from '../../../../runtime/loop.ts'
+import { pause } from '../../../../runtime/wait.ts'
+import type { Host } from '../../../contract/host.ts'
+import type { Context } from '../api/context.ts'
+
+/** Registries and hosts may take long to answer about one project, which must not hold up all others. */
+const AT_ONCE_MAX = 4
+const RETRY_MS = 1_000
+/** After an error that nobody has foreseen. */
+const FAILED_MS = 60_000
+
+/** Deploys the new revisions of the sources that projects follow, until the tenure of the lease ends with `signal`. */
+export function followLoop(
+  { log, views, clock: timers }: Pick<Host, 'log' | 'views' | 'clock'>,
+  context: Context,
+  lease: Pick<HeldLease, 'guard' | 'holds'>,
+  signal: AbortSignal,
+): Loop {
+  const { store, sources, clusterOf } = context
+  const busy = new Set<string>()
+  const take = async (name: string): Promise<void> => {
+    try {
+      const { attempt } = await import('./attempt.ts')
+      const next = await attempt(context, name, lease.guard, signal)
+      if (next?.follows === undefined) return
+      const { text } = standingOf(next, next.follows, sources.get(next.follows.source)?.revisions.at(-1))
+      log.info({ project: name, decision: text }, 'a project has followed its source')
+    } catch (err) {
+      const isPassing = signal.aborted || isConsensusError(err) || !lease.holds()
+      log[isPassing ? 'debug' : 'warn']({ err, project: name }, 'a project cannot follow its source now')
+      await pause(isPassing ? RETRY_MS : FAILED_MS, signal)
+    } finally {
+      busy.delete(name)
+      loop.wake()
+    }
+  }
+  const step = (): number => {
+    const due = [...store.projects.values.values()].flatMap((project) => {
+      const revision = project.follows && sources.get(project.follows.source)?.revisions.at(-1)
+      const atMs = revision === undefined ? Infinity : dueAtMs(project, revision)
+      return atMs === Infinity || busy.has(project.name) ? [] : [{ name: project.name, atMs }]
+    })
+    if (due.length === 0) return Infinity
+    const { nowMs, isSettled } = clusterOf()
+    // Until then hosts may only seem to be missing, and a sound revision would be refused.
+    if (!isSettled || !lease.holds()) return RETRY_MS
+    for (const { name } of due.filter(({ atMs }) => atMs <= nowMs).slice(0, AT_ONCE_MAX - busy.size)) {
+      busy.add(name)
+      void take(name)
+    }
+    return Math.min(...due.map(({ atMs }) => (atMs > nowMs ? atMs - nowMs : Infinity)))
+  }
+  const loop: Loop = new Loop(
+    { retryMs: RETRY_MS },
+    {
+      ...{ step, timers },
+      failed: (err) => log.warn({ err }, 'projects cannot follow their sources now'),
+      watch: (wake) => [store.onChange(wake), views.sources?.records.onChange(wake) ?? (() => {})],
+    },
+  )
+  return loop
+}

@@ -1,0 +1,92 @@
+import type { Logger } from 'pino'
+import { backoffMs } from '../../../runtime/backoff.ts'
+import type { Timers } from '../../../runtime/clock.ts'
+import { messageOf } from '../../../runtime/errors.ts'
+import { Loop } from '../../../runtime/loop.ts'
+import type { Copies } from '../../sources/copies.ts'
+import type { Releases } from '../../sources/releases/releases.ts'
+import type { TargetReport } from '../../sources/source.ts'
+
+export interface MountedSourceCollaborators {
+  readonly copies: Pick<Copies, 'current' | 'manifest' | 'blobs' | 'onChange'>
+  readonly timers: Timers
+  readonly log: Logger
+}
+
+const RETRY = { firstMs: 1_000, maxMs: 30_000 }
+
+/** Keeps the folder that containers mount at the revision that this host has of a source. It needs no quorum. */
+export class MountedSource {
+  /** Null until it has looked at the folder. */
+  report: TargetReport | null = null
+  readonly #name: string
+  readonly #folder: string
+  readonly #with: MountedSourceCollaborators
+  readonly #onChange: () => void
+  readonly #loop: Loop
+  #releases: Releases | null = null
+  #failures = 0
+  /** The revision that the last step was about. */
+  #wanted: string | undefined
+
+  /** @param onChange hears that `report` has changed */
+  constructor(name: string, folder: string, collaborators: MountedSourceCollaborators, onChange: () => void) {
+    this.#name = name
+    this.#folder = folder
+    this.#with = collaborators
+    this.#onChange = onChange
+    const { copies, timers } = collaborators
+    this.#loop = new Loop(
+      { retryMs: () => backoffMs(RETRY, this.#failures++) },
+      {
+        timers,
+        step: (signal) => this.#step(signal),
+        failed: (error) => this.#failed(error),
+        watch: (wake) => [copies.onChange(() => copies.current(name)?.id === this.#wanted || wake())],
+      },
+    )
+    this.#loop.start()
+  }
+
+  /** Has it look at the folder again. */
+  check(): void {
+    this.#loop.wake()
+  }
+
+  /** Leaves the folder as it is. */
+  async stop(): Promise<void> {
+    await this.#loop.stop()
+    this.#releases?.close()
+  }
+
+  async #step(signal: AbortSignal): Promise<number> {
+    const { copies } = this.#with
+    const { Releases } = await import('../../sources/releases/releases.ts')
+    this.#releases ??= new Releases({ folder: this.#folder, source: this.#name })
+    const revision = copies.current(this.#name)
+    const error = revision?.id === this.#wanted ? (this.report?.error ?? null) : null
+    this.#wanted = revision?.id
+    const had = (await this.#releases.current())?.manifest.id ?? null
+    this.#tell(had, error)
+    if (revision !== null && revision.id !== had) {
+      const manifest = await copies.manifest(this.#name, revision.id, signal)
+      await this.#releases.publish(revision, manifest, copies.blobs(this.#name), signal)
+    }
+    this.#tell(revision?.id ?? had, null)
+    this.#failures = 0
+    return this.#releases.prune(signal)
+  }
+
+  #failed(err: unknown): void {
+    const error = messageOf(err)
+    if (error !== this.report?.error)
+      this.#with.log.warn({ err, source: this.#name }, 'cannot write a source that containers mount')
+    this.#tell(this.report?.revision ?? null, error)
+  }
+
+  #tell(revision: string | null, error: string | null): void {
+    if (this.report?.revision === revision && this.report.error === error) return
+    this.report = { folder: this.#folder, revision, error, drift: null }
+    this.#onChange()
+  }
+}

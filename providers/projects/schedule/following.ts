@@ -1,0 +1,120 @@
+import { type Revision, short } from '../../sources/source.ts'
+import type { Following, Project, Taken } from '../project.ts'
+import { isRemoved, versionOf, without } from './record.ts'
+import { type Content, isSameContent } from './versions.ts'
+
+/* What follows from the record of a project that follows a source, and from the current revision of that. */
+
+/** The pauses before the further tries of a revision whose refusal does not lie in its files, as when a registry is down. */
+const RETRY_MS = [10_000, 60_000, 300_000, 1_800_000]
+
+/** How far a project is from the current revision of its source. */
+export interface Standing {
+  /** `held`: a user has rolled it back. */
+  readonly state: 'current' | 'deploying' | 'waiting' | 'refused' | 'failed' | 'held'
+  /** One line for people. */
+  readonly text: string
+  readonly refusals: readonly string[]
+}
+
+/** Such as `commit 1a2b3c4`. */
+export function revisionText({ id, commit }: Pick<Revision, 'id' | 'commit'>): string {
+  return commit === null ? `revision ${short(id)}` : `commit ${short(commit)}`
+}
+
+/** When the revision is to be tried, in milliseconds since 1970; Infinity for never, or not while the project is as it is. */
+export function dueAtMs(project: Project, revision: Revision): number {
+  const { follows } = project
+  if (follows === undefined || hindranceOf(project) !== null) return Infinity
+  return follows.taken?.revision === revision.id ? (follows.taken.retryAtMs ?? Infinity) : 0
+}
+
+/** The record after a revision has made or found `version`. */
+export function withTaken(
+  project: Project,
+  follows: Omit<Following, 'taken' | 'version'>,
+  revision: string,
+  version: Following['version'],
+): Project {
+  return { ...project, follows: { ...follows, version, taken: { revision, refusals: [] } } }
+}
+
+/** The record after a revision was refused. Unless that `isFinal`, it gets a few more tries. */
+export function withRefusals(
+  project: Project & { readonly follows: Following },
+  revision: string,
+  refusals: readonly string[],
+  { isFinal, nowMs }: { readonly isFinal: boolean; readonly nowMs: number },
+): Project {
+  const before = project.follows.taken
+  const tries = (before?.revision === revision ? (before.tries ?? 0) : 0) + 1
+  const pauseMs = isFinal ? undefined : RETRY_MS[tries - 1]
+  const taken: Taken = { revision, refusals, tries, ...(pauseMs && { retryAtMs: nowMs + pauseMs }) }
+  return { ...project, follows: { ...project.follows, taken } }
+}
+
+/** After a user's rollback only a later revision is deployed, and not one that was waiting or is to be tried again. */
+export function heldAt(project: Project, revision: Revision | undefined): Project {
+  const { follows } = project
+  if (follows === undefined || revision === undefined) return project
+  const taken: Taken =
+    follows.taken?.revision === revision.id
+      ? without(follows.taken, 'retryAtMs')
+      : { revision: revision.id, refusals: [], isSkipped: true }
+  return { ...project, follows: { ...follows, taken } }
+}
+
+/**
+ * Whether a revision gives the files and images that the one before it gave. It then makes no version, also if that one has failed
+ * or was rolled back: a changed README must not bring it back.
+ */
+export function isRepeated(project: Project, content: Content): boolean {
+  const last = versionOf(project, project.follows?.version ?? null)
+  return last !== undefined && hasSameFiles(last, content)
+}
+
+/** @param revision the current one of its source, if it has one */
+export function standingOf(project: Project, follows: Following, revision: Revision | undefined): Standing {
+  const { taken } = follows
+  const is = (state: Standing['state'], text: string, refusals: readonly string[] = []): Standing => ({
+    ...{ state, text, refusals },
+  })
+  if (revision === undefined) return is('waiting', 'the source has no revision')
+  const what = revisionText(revision)
+  if (taken?.revision !== revision.id) return is('waiting', `${what} ${hindranceOf(project) ?? 'is next'}`)
+  if (taken.refusals.length > 0)
+    return is(
+      'refused',
+      `${what} was refused${taken.retryAtMs === undefined ? '' : ', and will be tried again'}`,
+      taken.refusals,
+    )
+  const held = is('held', `${what} is not deployed, because of a rollback; the next change of the project is`)
+  if (taken.isSkipped) return held
+  const { rollout, current, outcomes } = project
+  if (rollout?.to === follows.version && rollout.step !== 'rolling-back')
+    return is('deploying', `${what} is version ${rollout.to}, which ${ROLLOUT[rollout.step]}`)
+  const coming = rollout === null || rollout.step === 'rolling-back' ? current : rollout.to
+  const [made, running] = [versionOf(project, follows.version), versionOf(project, coming)]
+  // Only changes of secrets can have pushed it out of the history without a trace.
+  if (made === undefined || (running !== undefined && hasSameFiles(made, running)))
+    return is('current', `${what} is deployed`)
+  const outcome = outcomes.findLast(({ of }) => of === follows.version)
+  if (rollout?.to === follows.version)
+    return is('deploying', `${what} is being rolled back: ${rollout.reason}`)
+  return outcome?.result === 'failed' ? is('failed', `${what}: ${outcome.text}`) : held
+}
+
+const ROLLOUT = { preparing: 'is being prepared', updating: 'rolls out', waiting: 'waits to be promoted' }
+
+/** Why no revision is deployed now, as the end of a sentence about one; null if one may be. */
+function hindranceOf(project: Project): string | null {
+  const { wanted, rollout, move } = project
+  if (wanted === 'stopped' || isRemoved(project)) return 'is deployed when the project is started'
+  if (rollout?.step === 'waiting') return `is deployed when version ${rollout.to} is promoted`
+  if (rollout !== null) return `is deployed after version ${rollout.to}`
+  return move === null ? null : 'is deployed after the move'
+}
+
+function hasSameFiles(a: Content, b: Content): boolean {
+  return isSameContent({ ...a, secrets: {} }, { ...b, secrets: {} })
+}
