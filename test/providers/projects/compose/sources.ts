@@ -2,7 +2,11 @@ import { chmodSync, mkdirSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { type Analysis, analyse } from '../../../../providers/projects/compose/analyse.ts'
 import type { Sources } from '../../../../providers/projects/compose/bounds.ts'
+import type { Disk } from '../../../../providers/projects/compose/disk.ts'
 import { remarkLine } from '../../../../providers/projects/compose/remark.ts'
+import { revisionDisk } from '../../../../providers/projects/compose/revision-disk.ts'
+import type { Entry } from '../../../../providers/sources/entry.ts'
+import { buildManifest, hashOf } from '../../../../providers/sources/manifest.ts'
 
 /** The content of files, by their paths. A path that ends with a slash is an empty folder. */
 export type Files = Readonly<Record<string, string | Buffer>>
@@ -39,4 +43,26 @@ export function write(folder: string, files: Files): string {
     if (path.endsWith('.sh')) chmodSync(file, 0o755)
   }
   return folder
+}
+
+/** As `Files`, with links. */
+export type Tree = Readonly<Record<string, Files[string] | { readonly link: string }>>
+
+/** A revision of a source with these files. Scripts are executable. */
+export async function diskOf(name: string, tree: Tree): Promise<Disk> {
+  const blobs = new Map<string, Buffer>()
+  const entries = Object.entries(tree).map(([path, content]): Entry => {
+    if (path.endsWith('/')) return { kind: 'folder', path: path.slice(0, -1) }
+    if (typeof content === 'object' && 'link' in content) return { kind: 'link', path, target: content.link }
+    const bytes = Buffer.from(content)
+    blobs.set(hashOf(bytes), bytes)
+    return {
+      kind: 'file',
+      path,
+      hash: hashOf(bytes),
+      bytes: bytes.length,
+      isExecutable: path.endsWith('.sh'),
+    }
+  })
+  return revisionDisk(name, await buildManifest(entries), async ({ hash }) => blobs.get(hash) as Buffer)
 }

@@ -1,14 +1,20 @@
 import type { Context } from '../../../../../agent/features/projects/api/context.ts'
-import { sourcesOver } from '../../../../../agent/features/projects/api/sources.ts'
 import type { ConsensusClient } from '../../../../../consensus/client.ts'
 import { type Survey, surveyOf } from '../../../../../providers/projects/data/survey.ts'
 import type { Node } from '../../../../../providers/projects/schedule/cluster.ts'
 import { ProjectStore } from '../../../../../providers/projects/store.ts'
+import { SourceError } from '../../../../../providers/sources/errors.ts'
+import { SourceRecords } from '../../../../../providers/sources/records.ts'
 import { silent } from '../../../../consensus/cluster.ts'
+import { diskOf, type Tree } from '../../../../providers/projects/compose/sources.ts'
 
 const KEYS = {
   backedUp: 'constellation/feature-state/projects/',
   transient: 'constellation/claim/feature-state/projects/',
+}
+const FILES_KEYS = {
+  backedUp: 'constellation/feature-state/files/',
+  transient: 'constellation/claim/feature-state/files/',
 }
 const SEALED_PREFIX = 'constellation/feature-state/secrets/'
 
@@ -19,6 +25,7 @@ export function host(name: string, more: Partial<Node> = {}): Node {
     status: 'up',
     isAlive: true,
     platform: 'linux/amd64',
+    mountsSources: true,
     priority: 100,
     meta: {},
     isCordoned: false,
@@ -36,6 +43,10 @@ export function projectsOver(client: ConsensusClient) {
     pins: 0,
     hasKey: true,
     hasTunnels: true,
+    /** The files of revisions, by id. */
+    trees: {} as Record<string, Tree>,
+    /** How far the clock is ahead. */
+    aheadMs: 0,
     older: [] as string[],
     projectHosts: [] as string[],
     /** The sources that use each secret. */
@@ -67,10 +78,11 @@ export function projectsOver(client: ConsensusClient) {
     onChange: () => () => {},
   }
   const store = new ProjectStore({ client, keys: KEYS, secrets, log: silent })
+  const records = new SourceRecords({ client, keys: FILES_KEYS, log: silent })
   const context: Context = {
     ...{ client, keys: KEYS, secrets, store },
     clusterOf: () => ({
-      nowMs: Date.now(),
+      nowMs: Date.now() + world.aheadMs,
       nodes: world.nodes,
       isSettled: true,
       projects: [...store.projects.values.values()],
@@ -97,7 +109,16 @@ export function projectsOver(client: ConsensusClient) {
     },
     survey: async () => ({ ...surveyOf(new Map(), []), ...world.survey }),
     projectHosts: () => world.projectHosts,
-    sources: sourcesOver({}),
+    sources: {
+      get: (name) => records.sources.values.get(name),
+      keyOf: (name) => records.prefixes.sources + name,
+      refresh: (call) => records.sources.refresh('stale', call),
+      async open(name, id) {
+        const tree = world.trees[id]
+        if (tree === undefined) throw new SourceError('SRC_NOT_FOUND', 'no host has it')
+        return diskOf(name, tree)
+      },
+    },
     urlsOf: () => [],
     sourcesUsing: (secret) => world.sources[secret] ?? [],
     reachesUnpublished: () => world.hasTunnels,
