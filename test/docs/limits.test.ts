@@ -82,6 +82,8 @@ const ROWS: Readonly<Record<string, readonly number[]>> = {
   'Output of a check': source('discovery/health', 'OUTPUT_CHARS_MAX'),
   'Interval of a check': source('discovery/health', 'INTERVAL_MS_MIN'),
   Redirects: source('discovery/health', 'REDIRECTS_MAX'),
+  'HTTP redirects': source('providers/sources/origins/http', 'REDIRECTS_MAX'),
+  'Downloads from S3': source('providers/sources/origins/s3', 'DOWNLOADS_AT_ONCE'),
   'Named networks': source('agent', 'NETWORKS_MAX'),
   'Container restarts': source('providers/docker', 'RESTARTS_MAX'),
   'Service file |': source('providers/files', 'FILE_BYTES_MAX'),

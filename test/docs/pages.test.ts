@@ -104,7 +104,7 @@ t.test('commands and their flags exist', async (t) => {
     const words = line.split(' ').slice(1)
     const [command = '', next = ''] = words
     const isVerb = /^[a-z]/.test(next) && !(command === 'projects' && next === 'shop')
-    const optional = ['services', 'maint', 'projects', 'secrets'].includes(command) && isVerb
+    const optional = ['services', 'maint', 'projects', 'secrets', 'files'].includes(command) && isVerb
     const path =
       optional || ['kv', 'raft', 'snapshot', 'access', 'engine', 'certificates'].includes(command)
         ? [command, next]
