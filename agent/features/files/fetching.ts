@@ -4,7 +4,9 @@ import { type HeldLease, whileHeld } from '../../../consensus/client.ts'
 import type { Copies } from '../../../providers/sources/copies.ts'
 import { fetchAny } from '../../../providers/sources/origins/fetch-origin.ts'
 import { watchOrigins } from '../../../providers/sources/origins/watchers.ts'
+import { withinRoom } from '../../../providers/sources/origins/within-room.ts'
 import type { SourceRecords } from '../../../providers/sources/records.ts'
+import { Disk } from '../../../providers/sources/store/disk.ts'
 import { onPath } from '../../../runtime/program.ts'
 import type { Host } from '../../contract/host.ts'
 import type { FilesOptions } from './settings.ts'
@@ -45,12 +47,9 @@ export function setUpFetching(host: Host<FilesOptions>, records: SourceRecords, 
   host.run('the cache of origins', { start, stop: async () => {} })
   const secret = (name: string): Buffer | null => host.views.clusterSecret?.(name) ?? null
   const bytesMax = (): number => host.options().mebibytesMax * 2 ** 20
+  const fetcher = withinRoom(fetchAny, new Disk(host.config().dataDir, node))
   const task = (lease: HeldLease, signal: AbortSignal): Promise<void> =>
-    watchOrigins(
-      cache,
-      { node, lease, records, copies, fetcher: fetchAny, secret, bytesMax, clock, log },
-      signal,
-    )
+    watchOrigins(cache, { node, lease, records, copies, fetcher, secret, bytesMax, clock, log }, signal)
   host.run('the fetching of sources', whileHeld(leases, FILES_LEASE, task, { log, survivesLapse: true }))
 }
 

@@ -48,9 +48,8 @@ export class Disk {
     const reserve = Math.min(RESERVE_BYTES, (blocks * bsize) / 4) / (freesRoom ? 2 : 1)
     if (bavail * bsize - bytes >= reserve) return
     if (!freesRoom) this.shortages.notify()
-    throw this.#noRoom(
-      `it needs ${sizeText(bytes)} more, and keeps ${sizeText(reserve)} free for the state of the cluster`,
-    )
+    const needs = bytes === 0 ? '' : `needs ${sizeText(bytes)} more, and `
+    throw this.#noRoom(`it ${needs}keeps ${sizeText(reserve)} free for the state of the cluster`)
   }
 
   #noRoom(why: string): DiskError {
