@@ -1,6 +1,14 @@
 // @long
 import { randomBytes } from 'node:crypto'
-import { chmodSync, readdirSync, readFileSync, renameSync, statSync, writeFileSync } from 'node:fs'
+import {
+  chmodSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  statSync,
+  truncateSync,
+  writeFileSync,
+} from 'node:fs'
 import { join } from 'node:path'
 import t from 'tap'
 import { LACKS_GIT, LACKS_SSHD } from '../../../../real/files/git-server.ts'
@@ -109,6 +117,15 @@ t.test('the download and the cache are bounded', { skip: LACKS_GIT }, async (t) 
   const commit = site.commit({ 'public/a': '2' })
   t.has(await fetch(origin), { commit })
   t.equal(bytesIn(folder), 0, 'a cache with more than 100 packs is not kept')
+
+  await fetch(origin)
+  for (let i = 0; i < 3; i++) {
+    const pack = join(folder, `cache.git/objects/pack/${i}.pack`)
+    writeFileSync(pack, '')
+    truncateSync(pack, 40 * 2 ** 20)
+  }
+  await fetch(origin)
+  t.equal(bytesIn(folder), 0, 'nor is one that holds three times its largest download')
 })
 
 t.test('a full disk is named', { skip: LACKS_GIT }, async (t) => {
