@@ -48,7 +48,7 @@ export class HostCopies implements Copies {
   constructor(dataDir: string, collaborators: CopiesCollaborators) {
     const { peers, log } = collaborators
     this.#folder = join(dataDir, 'files', 'copies')
-    this.#with = collaborators
+    this.#with = { ...collaborators, clock: neverBack(collaborators.clock) }
     this.#disk = new Disk(dataDir, peers.node)
     this.#listeners = new Listeners((err) => log.error({ err }, 'a change of a source was not handled'))
     this.#sender = new Sender({
@@ -168,6 +168,19 @@ export class HostCopies implements Copies {
     const unsubscribe = this.onChange(look)
     look()
     await within(this.#with.clock, CATCH_UP_MS, promise, () => {}).finally(unsubscribe)
+  }
+}
+
+/** The collector compares times of use. With a wall clock that is set back, a blob in use would look old. */
+function neverBack(clock: Clock & Timers): Clock & Timers {
+  let latest = 0
+  return {
+    now: () => clock.now(),
+    after: (delayMs, fire) => clock.after(delayMs, fire),
+    wall: () => {
+      latest = Math.max(latest, clock.wall())
+      return latest
+    },
   }
 }
 

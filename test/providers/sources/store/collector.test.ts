@@ -51,6 +51,19 @@ t.test('an upload waits an hour for its record, and then leaves not even a folde
   t.ok(await n1.holds(await n1.push({ a: 'one' }), { a: 'one' }), 'the name can be used again')
 })
 
+t.test('an upload loses nothing when the clock of its host is set back', async (t) => {
+  const { hosts, n1 } = await one(t)
+  await n1.push({ a: 'one' })
+  await n1.store({ bait: randomBytes(2 * MIB) })
+  hosts.clock.advance(1)
+  const writer = await n1.copies.blobs('site').writer()
+  hosts.clock.wallAtStart -= GRACE_MS
+  const { hash } = await writer.add([Buffer.from('two')])
+  await writer.flush()
+  await hosts.passUntil(() => bytesIn(n1.folder()) < MIB, GRACE_MS / 4)
+  t.same(await n1.copies.blobs('site').missing([hash]), [])
+})
+
 t.test('a removed source frees its room at once, also on a host that was away', async (t) => {
   const { hosts, n1 } = await one(t)
   const n2 = await hosts.add('n2')

@@ -41,9 +41,9 @@ const KEYS = { backedUp: 'b/', transient: 't/' }
 
 /** Its wall clock begins a little ahead, so that no file seems to be from the future. */
 export class FakeClock extends FakeTimers {
-  readonly #begunAt = Date.now() + 60_000
+  wallAtStart = Date.now() + 60_000
   wall(): number {
-    return this.#begunAt + this.now()
+    return this.wallAtStart + this.now()
   }
 }
 
