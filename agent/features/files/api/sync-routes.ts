@@ -26,11 +26,8 @@ export interface SyncContext {
   readonly keepsCopies: boolean
 }
 
-interface CopyQuery {
-  readonly tag?: string
-  readonly waitMs?: number
-  readonly consistent?: boolean
-}
+/** The server leaves every parameter a text, whatever its schema says. */
+type CopyQuery = Readonly<Partial<Record<'tag' | 'waitMs' | 'consistent', string>>>
 
 const WAIT_MS_MAX = 60_000
 /** The loss of the leader wakes nobody, so a waiting request looks so often. */
@@ -126,9 +123,10 @@ async function awaitCopy(
 ): Promise<CopyState> {
   const { records, copies } = context
   const name = servedName(context, request)
-  const { tag, waitMs = 0, consistent = false } = request.query as CopyQuery
+  const { tag, waitMs: waitText, consistent } = request.query as CopyQuery
+  const waitMs = Math.min(Number(waitText) || 0, WAIT_MS_MAX)
   const isUnconfirmed =
-    consistent &&
+    consistent === 'true' &&
     !(await records.refresh(leaderCall(reply)).then(
       () => true,
       () => false,
