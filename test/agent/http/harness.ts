@@ -16,6 +16,7 @@ import { addHealthRoutes } from '../../../agent/features/certificates/health/rou
 import { addManageRoutes } from '../../../agent/features/certificates/manage/routes.ts'
 import { addOrderingRoutes } from '../../../agent/features/certificates/ordering/routes.ts'
 import { addDockerRoutes } from '../../../agent/features/docker/routes.ts'
+import { addPushRoutes } from '../../../agent/features/files/api/push-routes.ts'
 import { addSourceRoutes } from '../../../agent/features/files/api/routes.ts'
 import { addSyncRoutes } from '../../../agent/features/files/api/sync-routes.ts'
 import { addNotifyRoutes } from '../../../agent/features/notify/routes.ts'
@@ -50,6 +51,7 @@ import { systemClock } from '../../../runtime/clock.ts'
 import { FakeNetwork } from '../../discovery/fake-mesh.ts'
 import { managedInMemory } from '../features/certificates/managed.ts'
 import { sourcesOver } from '../features/files/api/fixtures.ts'
+import { pushOver } from '../features/files/push/fixtures.ts'
 import { syncOver } from '../features/files/sync/fixtures.ts'
 import { projectsOver } from '../features/projects/api/fixtures.ts'
 import { loadConfig } from '../tables.ts'
@@ -165,6 +167,7 @@ function featuresOver(
   })
   addSourceRoutes(routes, sources ?? sourcesOver(consensus).context)
   addSyncRoutes(routes, sync ?? syncOver(consensus).context)
+  addPushRoutes(routes, pushOver(consensus))
   addDockerRoutes(routes, docker)
   addTraefikRoutes(routes, 'n1', traefik)
   addReachRoute(routes, {

@@ -1,6 +1,5 @@
 import { randomUUID } from 'node:crypto'
 import type { FastifyReply, FastifyRequest } from 'fastify'
-import type { Copies } from '../../../../providers/sources/copies.ts'
 import { HASH } from '../../../../providers/sources/entry.ts'
 import { SourceError } from '../../../../providers/sources/errors.ts'
 import { type Revision, type Source, withRevision } from '../../../../providers/sources/source.ts'
@@ -16,20 +15,20 @@ import type { Routes } from '../../../http/route-table.ts'
 import { Allowance } from '../push/allowance.ts'
 import { PushAnswer, PushPlan, PushTerms } from '../push/answers.ts'
 import { checkSize, MANIFEST_BYTES_MAX } from '../push/limits.ts'
-import { Receiver } from '../push/receiver.ts'
+import { type PushCopies, Receiver } from '../push/receiver.ts'
 import type { FilesOptions } from '../settings.ts'
 import { answering, changeSource, checkChange, sourceName, type Writes } from './requests.ts'
 
 /** What the routes of a push need. */
 export interface PushContext extends Writes {
   readonly node: string
-  readonly copies: Copies
+  readonly copies: PushCopies
   readonly clock: Clock
   options(): FilesOptions
 }
 
 const PATH = '/api/v1/files/:name/push'
-const ACCESS = { permission: 'files:write', resource: nameIn } as const
+const ACCESS = { permission: 'files:write', resource: nameIn, permissionsByBody: ['project:write'] } as const
 const REFUSALS = {
   400: 'That is no name of a source, or no id',
   404: 'A part of the revision is missing; send the manifest again, with all pages and `recheck`',

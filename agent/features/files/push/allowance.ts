@@ -3,11 +3,10 @@ import { SourceError } from '../../../../providers/sources/errors.ts'
 import { ENTRIES_MAX } from '../../../../providers/sources/manifest.ts'
 import { sizeText } from '../../../../runtime/text.ts'
 import { lasting } from '../../../findings/words.ts'
-import { MANIFEST_BYTES_MAX } from './limits.ts'
 
-/** One revision of the largest size may be given up while another comes. */
-const REVISIONS = 2
-const BLOBS_MAX = 3 * ENTRIES_MAX
+/** One revision of the largest size may be given up while another comes, and their manifests need room too. */
+const REVISIONS = 3
+const BLOBS_MAX = REVISIONS * ENTRIES_MAX
 
 interface AllowanceOptions {
   /** Of one revision. */
@@ -36,7 +35,7 @@ export class Allowance {
       if (untilMs > nowMs) break
       this.#forget(key)
     }
-    const bytesMax = REVISIONS * this.#options.bytesMax() + MANIFEST_BYTES_MAX
+    const bytesMax = REVISIONS * this.#options.bytesMax()
     if (this.#bytes + bytes <= bytesMax && this.#blobs.size + blobs <= BLOBS_MAX) return
     throw new SourceError(
       'SRC_BUSY',

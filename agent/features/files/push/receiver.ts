@@ -22,6 +22,9 @@ const CHANGES_LISTED = 1000
 /** A push must not wait long for a manifest that only saves bytes. It may be how somebody replaces files that are lost. */
 const CURRENT_WITHIN_MS = 5000
 
+/** What a push needs of the copies of this host. */
+export type PushCopies = Pick<Copies, 'blobs' | 'current' | 'manifest' | 'obtain'>
+
 /** A manifest that a client offers. */
 interface Offer {
   readonly name: string
@@ -36,11 +39,11 @@ interface Offer {
 
 /** The agent's side of a push. All that lasts from one request to the next is in the store, so a restart loses nothing. */
 export class Receiver {
-  readonly #copies: Copies
+  readonly #copies: PushCopies
   readonly #allowance: Allowance
   readonly #bytesMax: () => number
 
-  constructor(copies: Copies, allowance: Allowance, bytesMax: () => number) {
+  constructor(copies: PushCopies, allowance: Allowance, bytesMax: () => number) {
     this.#copies = copies
     this.#allowance = allowance
     this.#bytesMax = bytesMax
