@@ -61,12 +61,16 @@ t.test('the right for a floating address is given on request, and lasts until th
   t.strictSame(granted, [false, true, true, false])
 })
 
-t.test('the timer for reboots is installed for the same executable, and removed again', async (t) => {
+t.test('the other units are installed for the same executable, and removed again', async (t) => {
   const { install, read, path } = host(t)
   install('--prefix', '/opt/c')
   t.match(
     read('etc/systemd/system/constellation-reboot.service'),
     /^ExecStart=\/opt\/c\/bin\/constellation reboot /m,
+  )
+  t.match(
+    read('etc/systemd/system/constellation-files@.service'),
+    /^ExecStart=\/opt\/c\/bin\/constellation files sync /m,
   )
   t.match(read('etc/systemd/system/constellation-reboot.timer'), /^OnCalendar=/m)
   install('--prefix', '/opt/c', '--uninstall')

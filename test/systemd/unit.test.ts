@@ -35,6 +35,14 @@ t.test('systemd-analyze verify has nothing to say', { skip }, async (t) => {
   t.equal(answer.status, 0)
 })
 
+t.test('nor about the unit of files sync', { skip }, async (t) => {
+  const path = join(t.testdir(), 'constellation-files@site.service')
+  const unit = readFileSync(join(FOLDER, 'constellation-files@.service'), 'utf8')
+  writeFileSync(path, unit.replace('/usr/local/bin/constellation ', '/bin/true '))
+  const answer = spawnSync('systemd-analyze', ['verify', '--man=no', path], { encoding: 'utf8' })
+  t.equal(answer.stderr + answer.stdout, '')
+})
+
 t.test('systemd-analyze verify notices a mistake', { skip }, async (t) => {
   const path = unitWithProgram(t.testdir())
   writeFileSync(path, `${UNIT}\n[Service]\nProtectEverything=yes\n`)

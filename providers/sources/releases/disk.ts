@@ -21,12 +21,19 @@ export interface Disk {
   fchmod(fd: number, mode: number): Later
   futimes(fd: number, accessed: number, modified: number): Later
   close(fd: number): Later
-  /** To be awaited between two files. @throws the reason of the signal */
-  pace(signal: AbortSignal): Later
 }
 
 const TURN_MS = 10
 let turnEndsAt = 0
+
+/** To be awaited between two files. It lets the event loop turn every few milliseconds. @throws the reason of the signal */
+export function pace(signal: AbortSignal): Later {
+  signal.throwIfAborted()
+  if (performance.now() < turnEndsAt) return
+  return nextTurn().then(() => {
+    turnEndsAt = performance.now() + TURN_MS
+  })
+}
 
 /** Several times as fast as `THREADED_DISK`, but a slow disk holds up the whole process. */
 export const BLOCKING_DISK: Disk = {
@@ -44,13 +51,6 @@ export const BLOCKING_DISK: Disk = {
   fchmod: fs.fchmodSync,
   futimes: fs.futimesSync,
   close: fs.closeSync,
-  pace(signal) {
-    signal.throwIfAborted()
-    if (performance.now() < turnEndsAt) return
-    return nextTurn().then(() => {
-      turnEndsAt = performance.now() + TURN_MS
-    })
-  },
 }
 
 /** Never blocks the event loop. Its callers make one call at a time, so they take one of libuv's threads. */
@@ -69,7 +69,6 @@ export const THREADED_DISK: Disk = {
   fchmod: promisify(fs.fchmod),
   futimes: promisify(fs.futimes),
   close: promisify(fs.close),
-  pace: (signal) => signal.throwIfAborted(),
 }
 
 /** The result of a call; null if it fails with one of these codes. */
@@ -97,7 +96,7 @@ export async function removeTree(disk: Disk, path: string | Buffer, signal: Abor
   if ((found.mode & 0o722) !== 0o700) await disk.chmod(path, 0o700)
   const prefix = Buffer.concat([Buffer.from(path), SLASH])
   for (const child of await disk.readdir(path, { withFileTypes: true, encoding: 'buffer' })) {
-    await disk.pace(signal)
+    await pace(signal)
     const below = Buffer.concat([prefix, child.name])
     await (child.isDirectory() ? removeTree(disk, below, signal) : disk.unlink(below))
   }

@@ -7,7 +7,7 @@ import type { BlobReader, Content } from '../blobs.ts'
 import { type Entry, type FileEntry, quoted, refuse } from '../entry.ts'
 import { SourceError } from '../errors.ts'
 import { changesBetween, entriesOf, type Manifest } from '../manifest.ts'
-import { ABSENT, type Disk, removeTree, unless } from './disk.ts'
+import { ABSENT, type Disk, pace, removeTree, unless } from './disk.ts'
 import { alteredIn, parentOf } from './drift.ts'
 import { mtimesOf, nextMtime } from './mtimes.ts'
 import { modeOf, type Tree } from './release.ts'
@@ -41,7 +41,7 @@ export class Draft {
   async link(from: string, signal: AbortSignal): Promise<void> {
     await this.#makeFolder('')
     for (const entry of this.base === null ? [] : entriesOf(this.base.manifest)) {
-      await this.#disk.pace(signal)
+      await pace(signal)
       await this.#makePlace(entry)
       if (entry.kind === 'file')
         await unless(NOT_LINKED, () => this.#disk.link(`${from}/${entry.path}`, this.#at(entry.path)))
@@ -68,7 +68,7 @@ export class Draft {
     const altered = await alteredIn(this.#disk, this.folder, { manifest, mtimes }, signal)
     const again = new Map<string, number>()
     for (const { entry, found } of altered) {
-      await this.#disk.pace(signal)
+      await pace(signal)
       await removeTree(this.#disk, this.#at(entry.path), signal)
       this.#folders.delete(entry.path)
       again.set(entry.path, nextMtime(at, found === null ? undefined : Math.floor(found.mtimeMs / 1000)))
@@ -89,10 +89,12 @@ export class Draft {
 
   /** Removes an entry, and the folders that held nothing else. */
   async #remove({ kind, path }: Entry, signal: AbortSignal): Promise<void> {
-    await this.#disk.pace(signal)
+    await pace(signal)
     if (kind !== 'folder') await unless(ABSENT, () => this.#disk.unlink(this.#at(path)))
     let folder = kind === 'folder' ? path : parentOf(path)
     for (; folder !== ''; folder = parentOf(folder)) {
+      // It has gone with an earlier entry if this one was deleted by hand.
+      if (!this.#folders.has(folder)) continue
       if ((await unless(['ENOTEMPTY', 'EEXIST'], () => this.#disk.rmdir(this.#at(folder)))) === null) break
       this.#folders.delete(folder)
       this.#unsynced.delete(this.#at(folder))
@@ -108,7 +110,7 @@ export class Draft {
   ): Promise<void> {
     const lacking = new Map<string, Lacking[]>()
     for (const entry of entries) {
-      await this.#disk.pace(signal)
+      await pace(signal)
       await this.#makePlace(entry)
       if (entry.kind !== 'file') continue
       if (!lacking.has(entry.hash)) lacking.set(entry.hash, [])
@@ -132,7 +134,7 @@ export class Draft {
     const path = this.#at(entry.path)
     const digest = createHash('sha256')
     let bytes = 0
-    await this.#disk.pace(signal)
+    await pace(signal)
     const fd = await this.#disk.open(path, 'wx', 0o600)
     try {
       for await (const chunk of content) {
@@ -143,7 +145,7 @@ export class Draft {
         this.#garbage.add(chunk.length)
         this.#unsynced.add(path, chunk.length)
         if (this.#unsynced.isDue) await this.#unsynced.sync(signal)
-        await this.#disk.pace(signal)
+        await pace(signal)
       }
       if (bytes !== entry.bytes || digest.digest('hex') !== entry.hash)
         throw new SourceError('SRC_FAILED', `the content of ${quoted(entry.path)} has arrived damaged`)

@@ -1,7 +1,7 @@
 import type { Stats } from 'node:fs'
 import type { Entry } from '../entry.ts'
 import type { TargetReport } from '../source.ts'
-import { ABSENT, type Disk, unless } from './disk.ts'
+import { ABSENT, type Disk, pace, unless } from './disk.ts'
 import { modeOf, type Tree } from './release.ts'
 
 /** An entry that is not on the disk as it was written. */
@@ -27,7 +27,7 @@ export async function alteredIn(
   const uid = process.geteuid?.()
   const altered: Altered[] = []
   for (const [page, { entries }] of manifest.pages.entries()) {
-    await disk.pace(signal)
+    await pace(signal)
     for (const [i, entry] of entries.entries()) {
       const path = `${folder}/${entry.path}`
       const found = await unless(UNREACHABLE, () => disk.lstat(path))
@@ -58,7 +58,7 @@ export async function driftIn(
   const folders = new Set([''])
   const others = new Set<string>()
   for (const { entries } of tree.manifest.pages) {
-    await disk.pace(signal)
+    await pace(signal)
     for (const { kind, path } of entries) {
       ;(kind === 'folder' ? folders : others).add(path)
       for (let above = parentOf(path); !folders.has(above); above = parentOf(above)) folders.add(above)
@@ -66,7 +66,7 @@ export async function driftIn(
   }
   const unread = ['']
   for (let at = unread.pop(); at !== undefined; at = unread.pop()) {
-    await disk.pace(signal)
+    await pace(signal)
     const list = () => disk.readdir(`${folder}/${at}`, { withFileTypes: true, encoding: 'buffer' })
     for (const child of (await unless(UNREACHABLE, list)) ?? []) {
       const path = at === '' ? child.name.toString() : `${at}/${child.name}`
@@ -74,7 +74,7 @@ export async function driftIn(
       else if (!others.has(path)) paths.add(path)
     }
   }
-  return paths.size === 0 ? null : { count: paths.size, paths: [...paths].sort().slice(0, PATHS_SHOWN_MAX) }
+  return paths.size === 0 ? null : { count: paths.size, paths: [...paths.values().take(PATHS_SHOWN_MAX)] }
 }
 
 /** The folder of a path of a manifest; empty at the top. */

@@ -106,7 +106,7 @@ export function addSyncRoutes(routes: Routes, context: SyncContext): void {
     query: Type.Object({ folder: Type.String({ description: 'Its absolute path' }) }),
     responses: {
       200: { description: 'Forgotten' },
-      400: 'The folder is not named',
+      400: 'No source can have that name',
       404: 'No such report',
       422: 'The agent writes that folder itself',
     },
@@ -176,6 +176,8 @@ async function sendBlobs(
   if (readers.size >= READERS_MAX)
     throw new SourceError('SRC_BUSY', `${READERS_MAX} clients are reading files from this host; try again`)
   const { streams } = request.server
+  // With Fastify's own for a streamed answer, the listeners below are more than the ten at which Node warns of a leak.
+  reply.raw.setMaxListeners(20)
   const client = clientSignal(reply)
   streams.enterStream(reply, client)
   // A server that stops waits for its answers, and this one may take minutes.

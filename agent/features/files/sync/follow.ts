@@ -40,10 +40,16 @@ export async function follow(
     if (follower.report !== null && state?.exists) await agent.report(follower.report, hasStopped)
   }
   const tellUnreported = once(target.note)
+  let unreported = 0
   const reports = fixedDelayLoop(REPORT_MS, {
-    step: () => send(false),
-    failed: (error) =>
-      state && tellUnreported(`warning: this folder could not be reported: ${messageOf(error)}`),
+    async step() {
+      await send(false)
+      unreported = 0
+    },
+    failed(error) {
+      // The first may have met the end of the agent, the source or the token, which the poll tells better.
+      if (unreported++ > 0) tellUnreported(`warning: this folder could not be reported: ${messageOf(error)}`)
+    },
   })
   const follower = new Follower(target, repairs, { timers: systemClock, onReport: reports.wake })
   await follower.start()
@@ -51,12 +57,16 @@ export async function follow(
   const tell = once(target.note)
   for (let failures = 0; !signal.aborted; ) {
     try {
-      state = await agent.state({ tag: state?.tag, waitMs: POLL_MS }, signal)
+      const tag: string | undefined = state?.tag
+      state = await agent.state({ tag, waitMs: POLL_MS }, signal)
+      if (failures > 0) follower.retry()
       failures = 0
       tell(situationOf(target, state))
       follower.want(state.revision)
       // An agent that has restarted knows no folders.
       reports.wake()
+      // An agent that is stopping answers at once.
+      if (state.tag === tag) await pause(RETRY.firstMs, signal)
     } catch (error) {
       if (signal.aborted) break
       state = null

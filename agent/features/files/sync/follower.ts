@@ -12,6 +12,15 @@ interface FollowerCollaborators {
   readonly onReport: () => void
 }
 
+/** Why the target is not on a revision. */
+interface Failure {
+  readonly id: string | undefined
+  readonly isCommand: boolean
+  /** Of this kind, in a row. */
+  readonly count: number
+  readonly retryAtMs: number
+}
+
 /** After a failure to write. */
 const WRITE_RETRY = { firstMs: 500, maxMs: 60_000 }
 /** Each try shows the readers a release that has failed before, so tries are rare. */
@@ -29,8 +38,7 @@ export class Follower {
   readonly #loop: Loop
   #report: TargetReport | null = null
   #wanted: Wanted | null = null
-  #failure: { readonly count: number; readonly retryAtMs: number; readonly id: string | undefined } | null =
-    null
+  #failure: Failure | null = null
   #inspectAtMs = 0
   #idle = new AbortController()
   #tidyError: string | null = null
@@ -75,6 +83,13 @@ export class Follower {
     this.#loop.wake()
   }
 
+  /** Ends the pause after a failure to write, for when the agent is back. */
+  retry(): void {
+    if (this.#failure?.isCommand !== false) return
+    this.#failure = { ...this.#failure, count: 0, retryAtMs: 0 }
+    this.#loop.wake()
+  }
+
   async #step(signal: AbortSignal): Promise<number> {
     const { timers } = this.#with
     const wanted = this.#wanted
@@ -113,9 +128,9 @@ export class Follower {
       const text =
         isCommand || wanted === null ? messageOf(error) : `${short(wanted.id)}: ${messageOf(error)}`
       if (isCommand || text !== this.#report?.error) note(`error: ${text}`)
-      const count = this.#failure?.count ?? 0
+      const count = this.#failure?.isCommand === isCommand ? this.#failure.count : 0
       const retryAtMs = this.#with.timers.now() + backoffMs(isCommand ? COMMAND_RETRY : WRITE_RETRY, count)
-      this.#failure = { count: count + 1, retryAtMs, id: isCommand ? error.revision : wanted?.id }
+      this.#failure = { count: count + 1, isCommand, retryAtMs, id: isCommand ? error.revision : wanted?.id }
       this.#tell({ revision: await currentId().catch(() => null), error: text })
       return false
     }
