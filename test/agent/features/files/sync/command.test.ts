@@ -128,8 +128,9 @@ t.test(
       { code: 75, err: 'another `files sync`' },
       safety('two never write one folder'),
     )
+    const told = running.err().length
     await remove('site')
-    await until(() => running.err().endsWith('until there is one\n'))
+    await until(() => running.err().includes('until there is one', told))
     t.strictSame(files(), { a: '1' }, safety('the files of a removed source stay'))
     await follows('2')
 

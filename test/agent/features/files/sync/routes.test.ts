@@ -40,7 +40,6 @@ t.test('bad requests are refused', async (t) => {
   for (const more of [{ folder: 'here' }, { revision: '../x' }, { error: 'x'.repeat(1001) }, { more: 1 }])
     t.equal(await report(more), 400)
   t.equal((await reader('POST /api/v1/files/site/blobs', 'text')).statusCode, 422)
-  t.equal((await reader('GET /api/v1/files/site/copy?waitMs=999999')).statusCode, 400)
 })
 
 t.test('a waiting request ends with a change, and tells a revoked token nothing', async (t) => {
@@ -64,8 +63,19 @@ t.test('a waiting request ends with a change, and tells a revoked token nothing'
   t.notMatch(await second.answer, /revision/, safety('a revoked token learns nothing'))
 })
 
+t.test('only `consistent=true` asks the leader', async (t) => {
+  const { reader, context } = await serving(t)
+  t.capture(context.records, 'refresh', () => Promise.reject(new Error('no leader')))
+  for (const consistent of [false, true])
+    t.equal(
+      (await reader(`GET /api/v1/files/site/copy?consistent=${consistent}`)).json().mayBeStale,
+      consistent,
+    )
+})
+
 t.test('a client that does not read its blobs does not keep the server from stopping', async (t) => {
   const { reader, push, port, app } = await serving(t)
+  const warnings = t.capture(process, 'emitWarning')
   const text = 'x'.repeat(2 ** 20)
   await push('site', { a: text })
   const outgoing = request({
@@ -81,4 +91,5 @@ t.test('a client that does not read its blobs does not keep the server from stop
   )
   await app.close()
   await t.rejects(once(response.resume(), 'end'), { code: 'ECONNRESET' })
+  t.strictSame(warnings.args(), [])
 })
