@@ -8,6 +8,8 @@ export interface UserCommand {
   readonly env: Readonly<Record<string, string | undefined>>
   readonly cwd?: string
   readonly timeoutMs: number
+  /** Its output is dropped. */
+  readonly isQuiet?: boolean
 }
 
 const KILL_AFTER_MS = 5000
@@ -24,7 +26,7 @@ const NOT_STARTED: Readonly<Record<string, string>> = {
  * arguments and none of its output. It never rejects.
  */
 export async function runUserCommand(
-  { argv: [program = '', ...args], env, cwd, timeoutMs }: UserCommand,
+  { argv: [program = '', ...args], env, cwd, timeoutMs, isQuiet }: UserCommand,
   signal: AbortSignal,
 ): Promise<string | null> {
   if (signal.aborted) return 'was stopped'
@@ -53,7 +55,7 @@ export async function runUserCommand(
     const child = spawn(program, args, {
       cwd,
       env: { ...env, ...NO_TOKEN },
-      stdio: ['ignore', 2, 2],
+      stdio: isQuiet ? 'ignore' : ['ignore', 2, 2],
       detached: true,
     })
     group = child.pid

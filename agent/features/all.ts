@@ -10,6 +10,7 @@ import { PUBLIC_DNS } from './public-dns/feature.ts'
 import { REACH } from './reach/feature.ts'
 import { REBOOT } from './reboot/feature.ts'
 import { ROLES } from './roles/feature.ts'
+import { TEMPLATES } from './templates/feature.ts'
 import { TRAEFIK } from './traefik/feature.ts'
 
 /** Every feature, in the order in which they start and in which the docs and `doctor` list them. */
@@ -24,6 +25,7 @@ export const FEATURES: readonly Feature[] = [
   CERTIFICATES,
   PROJECTS,
   FILES,
+  TEMPLATES,
   REBOOT,
   NOTIFY,
 ]

@@ -127,6 +127,8 @@ export interface FeatureViews {
   projectsUsing?: (source: string) => string[]
   /** The value of a secret of `constellation secrets`; null if there is none that this node can read. */
   clusterSecret?: (name: string) => Buffer | null
+  /** Calls `listener` when `clusterSecret` may answer something else. Returns the function that ends this. */
+  onClusterSecrets?: (listener: () => void) => () => void
   /** The names of the sources whose origin needs a secret. */
   sourcesUsing?: (secret: string) => readonly string[]
   /**

@@ -24,7 +24,12 @@ const NO_WRITE = /^\/v1\/(session\/renew\/|txn$)/
 const ACCESS = /^\/(v1\/acl|api\/v1\/access)\//
 /** It has a secret of its own, so it is guarded, and worth a line, also while access control is off. */
 const KEY_EXPORT = '/api/v1/certificates/export'
-const HANDS_OUT_SECRETS: readonly string[] = ['/v1/snapshot', '/v1/operator/keyring', KEY_EXPORT]
+const HANDS_OUT_SECRETS: readonly string[] = [
+  '/v1/snapshot',
+  '/v1/operator/keyring',
+  '/api/v1/secret-values/:name',
+  KEY_EXPORT,
+]
 
 /** Collects what the audit log says about one request, and adds the line when it is answered. */
 export class Trail {

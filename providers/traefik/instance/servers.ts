@@ -1,5 +1,5 @@
 import type { CatalogInstance, Endpoint, Tunnel } from '../../../discovery/catalog/types.ts'
-import { formatHostPort, hostOf } from '../../../discovery/host-port.ts'
+import { formatHostPort, type HostPort, hostOf } from '../../../discovery/host-port.ts'
 import { LabelError } from '../errors.ts'
 import { isObject, type Json, type JsonObject, newObject, objectAt } from '../syntax/json.ts'
 
@@ -51,6 +51,16 @@ export function exactServer(server: JsonObject, { service }: CatalogInstance): J
 /** True if the instance has a port of its own. */
 export function hasPort({ service }: CatalogInstance): boolean {
   return service.port > 0 || (service.endpoints ?? []).length > 0
+}
+
+/** Where this host reaches a TCP port of an instance, by default its main one; or a sentence on why it cannot. */
+export function tcpPlace(instance: CatalogInstance, containerPort?: number): HostPort | string {
+  try {
+    return place('tcp', instance, containerPort?.toString(), '')
+  } catch (error) {
+    if (error instanceof LabelError) return 'it has no TCP port'
+    throw error
+  }
 }
 
 /** The port on which the program behind a load balancer listens, inside its container; undefined for a URL or several servers. */

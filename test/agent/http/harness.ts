@@ -27,6 +27,7 @@ import { addBridgeRoute } from '../../../agent/features/reach/bridge/survey.ts'
 import { addReachRoute } from '../../../agent/features/reach/report/route.ts'
 import { addRebootRoutes } from '../../../agent/features/reboot/routes.ts'
 import { addRolesRoutes } from '../../../agent/features/roles/routes.ts'
+import { addTemplateRoutes } from '../../../agent/features/templates/api/routes.ts'
 import { OwnTraefik } from '../../../agent/features/traefik/own-traefik.ts'
 import { addPollersRoute } from '../../../agent/features/traefik/pollers.ts'
 import { ReloadableTraefik } from '../../../agent/features/traefik/reloadable-traefik.ts'
@@ -123,6 +124,7 @@ interface FeatureFakes {
   readonly projects?: Parameters<typeof addApiRoutes>[1]
   readonly sources?: Parameters<typeof addSourceRoutes>[1]
   readonly sync?: Parameters<typeof addSyncRoutes>[1]
+  readonly templates?: Partial<Parameters<typeof addTemplateRoutes>[1]>
   readonly docker?: Parameters<typeof addDockerRoutes>[1]
   readonly publicDns?: Parameters<typeof addDnsRoutes>[1]
 }
@@ -138,6 +140,7 @@ function featuresOver(
     projects,
     sources,
     sync,
+    templates,
   }: FeatureFakes,
   catalog: Catalog,
   consensus: ConsensusClient,
@@ -196,6 +199,17 @@ function featuresOver(
     test: async () => [],
     retry: async () => 0,
   })
+  addTemplateRoutes(
+    routes,
+    {
+      ...{ node: 'n1', views: {}, catalog, client: consensus, clock: systemClock },
+      leases: { list: () => [], onChange: () => () => {} },
+      readiness: { caughtUpIndex: 1, isStopping: false },
+      membership: { members: () => [] },
+      ...templates,
+    },
+    new AbortController().signal,
+  )
   const views = { ...(traefik && { traefik }), ...(docker && { docker }) }
   return { routes: all, status: [traefikStatus(traefik)], views }
 }

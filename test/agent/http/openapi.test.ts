@@ -84,6 +84,8 @@ t.test('every route is described, with its permission', async (t) => {
     'GET /api/v1/secrets',
     'PUT /api/v1/secrets/*',
     'DELETE /api/v1/secrets/*',
+    'GET /api/v1/secret-values/*',
+    'POST /api/v1/templates/data',
     'GET /api/v1/dns',
     'GET /api/v1/dns/plan',
     'GET /api/v1/dns/export',

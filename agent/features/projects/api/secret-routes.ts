@@ -21,7 +21,7 @@ const SECRETS_MAX = 1000
 /** What Compose allows, so that it is also the name of a file. */
 const NAME = /^\w[\w.-]{0,127}$/
 
-/** /api/v1/secrets. No route answers a value. `wall`: Unix milliseconds. */
+/** /api/v1/secrets. None of these answers a value. `wall`: Unix milliseconds. */
 export function addSecretRoutes(routes: Routes, records: SecretRecords, wall: () => number): void {
   const url = '/api/v1/secrets/:name'
   routes.add({

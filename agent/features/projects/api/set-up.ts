@@ -40,6 +40,7 @@ export function setUpApi(
     const record = store.secrets.values.get(name)
     return record === undefined ? null : store.secretValue(record.revision)
   }
+  host.views.onClusterSecrets = (listener) => store.onChange(listener)
   const sweeping = sweepLoop(context, host)
   host.run('the sealed values of projects', {
     start: async () => sweeping.start(),

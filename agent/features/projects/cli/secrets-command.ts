@@ -21,7 +21,7 @@ export function secretsCommand(io: CliIo): Command {
     .action(async (name: string, options: ClientOptions) => (await secrets()).runRemove(io, name, options))
   return newCommand(
     'secrets',
-    'Keep passwords and keys for projects. A Compose file names one as an external secret, and its containers read it below /run/secrets. No command shows a value.',
+    'Keep passwords and keys for projects. A Compose file names one as an external secret, and its containers read it below /run/secrets. No command prints a value; `constellation template` can write one into a file.',
     ['sudo constellation secrets set db_password', 'constellation secrets list'],
   )
     .addCommand(list, { isDefault: true })

@@ -1,0 +1,68 @@
+import { isIP } from 'node:net'
+import type { CatalogInstance } from '../../../../discovery/catalog/types.ts'
+import { formatHostPort, hostOf } from '../../../../discovery/host-port.ts'
+import { hasPort, tcpPlace } from '../../../../providers/traefik/instance/servers.ts'
+import { labelsOf, placementOf } from '../../../../providers/traefik/placement.ts'
+import { byKey } from '../../../../runtime/text.ts'
+import type { Instance, Service, Texts } from '../data.ts'
+
+type Way = Pick<Instance, 'address' | 'port' | 'endpoint' | 'problem'>
+
+/** A service as templates on the node `self` see it. */
+export function serviceOf(name: string, instances: readonly CatalogInstance[], self: string): Service {
+  const tags = [...new Set(instances.flatMap(({ service }) => service.tags))].sort()
+  return { name, tags, all_instances: instances.map((each) => instanceOf(each, self)) }
+}
+
+/** The same texts in an order that does not depend on how they came to this node. */
+export function sorted(texts: Texts): Texts {
+  return Object.fromEntries(Object.entries(texts).sort(byKey))
+}
+
+function instanceOf(instance: CatalogInstance, self: string): Instance {
+  const { service, node, status } = instance
+  const way = wayTo(instance)
+  const { placement, unsure } = placementOf(labelsOf(instance))
+  const isKeptFree = placement.drain === true || placement.mirror !== undefined || unsure !== null
+  const ports = (service.endpoints ?? []).flatMap(({ protocol, containerPort }) => {
+    const endpoint = protocol === 'tcp' ? wayTo(instance, containerPort).endpoint : null
+    return endpoint === null ? [] : [[containerPort, endpoint] as const]
+  })
+  return {
+    id: service.id,
+    service: service.name,
+    node: node.record.name,
+    local: node.record.name === self,
+    ...way,
+    ip: way.address !== null && isIP(way.address) !== 0 && !way.address.includes('%') ? way.address : null,
+    ports: Object.fromEntries(ports),
+    status,
+    healthy: status !== 'critical' && node.alive && !node.cordoned && !isKeptFree && way.problem === null,
+    weight: placement.weight ?? (status === 'warning' ? service.weights.warning : service.weights.passing),
+    tags: service.tags,
+    meta: sorted(service.meta),
+    labels: sorted(service.labels ?? {}),
+  }
+}
+
+function wayTo(instance: CatalogInstance, containerPort?: number): Way {
+  const own = instance.service.address || instance.node.record.address
+  const place = hasPort(instance) ? tcpPlace(instance, containerPort) : { host: own, port: null }
+  if (typeof place === 'string') return { address: null, port: null, endpoint: null, problem: place }
+  // Anything may be registered as an address.
+  const host = hostOf(place.host)
+  if (host === null)
+    return {
+      address: null,
+      port: null,
+      endpoint: null,
+      problem: 'its address is no IP address and no host name',
+    }
+  const { port } = place
+  return {
+    address: host,
+    port,
+    endpoint: port === null ? null : formatHostPort({ host, port }),
+    problem: null,
+  }
+}

@@ -1,0 +1,37 @@
+import { Context, Drop, toValue } from 'liquidjs'
+import { isMap } from './scope.ts'
+import { Collection, Escaped, Missing, UNREAD } from './values.ts'
+
+/** The state of one rendering. It looks names up in collections, and shows nothing of JavaScript's own objects. */
+export class Rendering extends Context {
+  /** The values of the keys and secrets that have been read. */
+  exact = new Set<unknown>()
+
+  override readProperty(...[object, key]: Parameters<Context['readProperty']>): unknown {
+    // Liquid looks at the clock only between tags, and one filter can loop for long.
+    this.renderLimit.check()
+    if (object === UNREAD || key === UNREAD) return UNREAD
+    if (object instanceof Missing) object.fail()
+    if (key instanceof Missing) key.fail()
+    const name: unknown = toValue(key)
+    if (object instanceof Collection) {
+      if (typeof name === 'string' || typeof name === 'number') return object.one(String(name))
+      throw new Error('the name in the brackets is no text')
+    }
+    if (object instanceof Escaped) return super.readProperty(object.valueOf() as unknown as object, key)
+    // Liquid lets templates see what a Drop, such as `forloop`, inherits.
+    if (object instanceof Drop && String(name) in Drop.prototype) return undefined
+    // Liquid would make up an empty value for a field of nothing.
+    if (object === null) return undefined
+    if (!isMap(object) || Object.hasOwn(object, String(name))) return super.readProperty(object, key)
+    return new Missing(
+      `there is no ${JSON.stringify(name)} here; test for it with \`if\`, or use \`| default: …\``,
+    )
+  }
+
+  override spawn(scope = {}): Context {
+    const child = new Rendering(scope, this.opts, { sync: true }, this)
+    child.exact = this.exact
+    return child
+  }
+}

@@ -1,0 +1,106 @@
+import { type FilterImplOptions, type Liquid, toValue } from 'liquidjs'
+import { isObject } from '../../../../runtime/json.ts'
+import type { Service } from '../data.ts'
+import type { Rendering } from './context.ts'
+import { Unprintable } from './errors.ts'
+import { argument, FORMATS, identifier, isPlain, shell } from './escaping.ts'
+import { sitesOf } from './sites.ts'
+import { Escaped, Missing, UNREAD } from './values.ts'
+
+/** Most characters of a rendering, and so of any text on the way there. */
+export const OUTPUT_CHARS_MAX = 16 * 1024 * 1024
+
+type Handler = Extract<FilterImplOptions, (...args: never[]) => unknown>
+type Call = ThisParameterType<Handler>
+
+const NOT_PLAIN =
+  'this text has a space, a quote, a line break or another character that could add a directive; end it with a filter: ' +
+  'nginx, haproxy, caddy, shell, json or identifier, or raw if you trust whoever can write it'
+
+/** What `{{ }}` prints. Whoever registers a service chooses its texts, so only plain ones pass without a filter. */
+export function printed(this: Call, value: unknown): string {
+  if (value === UNREAD) return ''
+  const text = textOf(value)
+  this.context.memoryLimit.use(text.length)
+  if (value instanceof Escaped || isPlain(text)) return text
+  throw new Unprintable(NOT_PLAIN)
+}
+
+/** Adds the filters for configuration files, and makes Liquid's own refuse what is missing. */
+export function addFilters(liquid: Liquid): void {
+  // A random choice would change the file at each look.
+  const { sample: _sample, ...own } = liquid.filters
+  const builtIn = (name: string): Handler => {
+    const filter = own[name] as FilterImplOptions
+    return typeof filter === 'function' ? filter : filter.handler
+  }
+  const filters: Record<string, Handler> = Object.fromEntries(
+    Object.keys(own).map((name) => [name, builtIn(name)]),
+  )
+  filters.raw = (value) => new Escaped(textOf(value))
+  filters.identifier = (value) => identifier(textOf(value))
+  filters.shell = (value) => new Escaped(shell(textOf(value)))
+  filters.json = filters.jsonify = function (value, ...rest) {
+    return new Escaped(builtIn('json').call(this, toValue(value) ?? null, ...rest))
+  }
+  filters.join = function (value, separator = ' ') {
+    const items: unknown[] = [toValue(value)].flat()
+    const text: string = builtIn('join').call(this, items.map(textOf), separator)
+    // The separator may be data too, so it is trusted only if it stands in the template.
+    const isWritten = this.token.args.every((each) => 'content' in each)
+    const isFit = (item: unknown): boolean => item instanceof Escaped || isPlain(textOf(item))
+    return isWritten && items.every(isFit) ? new Escaped(text) : text
+  }
+  filters.sites = (value, tag) => {
+    const services: unknown[] = [toValue(value)].flat()
+    if (typeof tag === 'string' && services.every(isService)) return sitesOf(services, tag)
+    throw new Error('sites takes services and the name of a tag, as in `services | sites: "proxy.host"`')
+  }
+  for (const [name, format] of Object.entries(FORMATS)) {
+    filters[name] = function (value) {
+      const text = textOf(value)
+      return new Escaped(argument(format, text, isExact(this, text)))
+    }
+  }
+  liquid.unregisterFilter('sample')
+  for (const [name, handler] of Object.entries(filters)) liquid.registerFilter(name, guarded(name, handler))
+}
+
+function guarded(name: string, handler: Handler): Handler {
+  return function (value, ...rest) {
+    const { renderLimit } = this.context
+    renderLimit.check()
+    if (value === UNREAD || rest.includes(UNREAD)) return UNREAD
+    for (const each of name === 'default' ? [] : [value, ...rest]) {
+      if (each instanceof Missing) each.fail()
+      if (typeof each === 'string' && each.length > OUTPUT_CHARS_MAX)
+        throw new Unprintable('this text is too long')
+    }
+    const result = handler.call(this, name === 'default' ? value : toValue(value), ...rest)
+    const { exact } = this.context as Rendering
+    // What is made of a password is a password.
+    if (typeof result === 'string' && [value, ...rest].some((each) => exact.has(toValue(each))))
+      exact.add(result)
+    return result
+  }
+}
+
+function isExact({ context }: Call, text: string): boolean {
+  return (context as Rendering).exact.has(text)
+}
+
+function isService(value: unknown): value is Service {
+  return isObject(value) && Array.isArray(value.all_instances)
+}
+
+function textOf(given: unknown): string {
+  if (given instanceof Missing) given.fail()
+  const value: unknown = toValue(given)
+  if (value === null || value === undefined)
+    throw new Unprintable('this has no value; test for that with `if`, or use `| default: …`')
+  if (typeof value === 'object')
+    throw new Unprintable(
+      'this is a list or an object; use `for`, `| join`, `| json`, or name one of its fields',
+    )
+  return String(value)
+}
