@@ -9,6 +9,7 @@ import { ONCE } from './once.ts'
 import { PAGE } from './page.ts'
 import { PLACEMENT } from './placement.ts'
 import type { ProjectSite } from './site.ts'
+import { SOURCES } from './sources.ts'
 import { BESIDE_SWARM } from './swarm.ts'
 import { VERSIONS } from './versions.ts'
 
@@ -43,6 +44,7 @@ export const GROUPS: readonly Group[] = [
     what: 'bad versions, canary, keep-old, secrets and a fixed port',
     scenes: VERSIONS,
   },
+  { name: 'projects-sources', what: 'a site that mounts and follows a pushed folder', scenes: SOURCES },
   { name: 'projects-swarm', what: 'updates and a lost copy, beside Docker swarm', scenes: BESIDE_SWARM },
   {
     name: 'projects-commands',

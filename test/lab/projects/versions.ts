@@ -1,10 +1,9 @@
 /* The ways from one version of a site to another, each under the visitor. */
 import type { Host } from '../../real/hosts/hosts.ts'
 import { asAdmin, SITE } from '../lab.ts'
-import { nowMs } from '../machines/visitor.ts'
 import { eventually, type Scene } from '../scenes.ts'
 import type { ProjectSite } from './site.ts'
-import { ROUTE } from './visited.ts'
+import { ROUTE, unnoticed } from './visited.ts'
 
 const NAME = 'site'
 const SAMPLE = 300
@@ -59,21 +58,6 @@ async function runs({ lab }: ProjectSite, service = ''): Promise<string[]> {
 
 async function hostsOf(site: ProjectSite): Promise<Host[]> {
   return Object.keys(await site.running(NAME)).map((name) => site.lab.host(name))
-}
-
-/** Has `act` fail no request. One may time out on a busy machine; the scene of many updates counts those too. */
-async function unnoticed(site: ProjectSite, act: () => Promise<void>): Promise<void> {
-  const { visitor } = site.lab
-  visitor.rest(false)
-  await visitor.served(2000)
-  const from = nowMs()
-  await act()
-  const { asked, failed, results, spanMs } = await visitor.outageSince(from)
-  visitor.rest(true)
-  site.options.tell(
-    `${failed} of ${asked} requests failed ${failed > 0 ? JSON.stringify({ ...results, spanMs: Math.round(spanMs) }) : ''}`,
-  )
-  demand(failed === (results.timeout ?? 0), 'the visitor has got errors')
 }
 
 export const VERSIONS: readonly Scene<ProjectSite>[] = [

@@ -66,3 +66,18 @@ export async function timeReplacement(site: ProjectSite, victim: Host): Promise<
   await site.mend()
   return tookMs
 }
+
+/** Has `act` fail no request. One may time out on a busy machine; the scene of many updates counts those too. */
+export async function unnoticed(site: ProjectSite, act: () => Promise<void>): Promise<void> {
+  const { visitor } = site.lab
+  visitor.rest(false)
+  await visitor.served(2000)
+  const from = nowMs()
+  await act()
+  const { asked, failed, results, spanMs } = await visitor.outageSince(from)
+  visitor.rest(true)
+  site.options.tell(
+    `${failed} of ${asked} requests failed ${failed > 0 ? JSON.stringify({ ...results, spanMs: Math.round(spanMs) }) : ''}`,
+  )
+  if (failed !== (results.timeout ?? 0)) throw new Error('the visitor has got errors')
+}

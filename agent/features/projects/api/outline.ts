@@ -71,6 +71,7 @@ function outlineOf(service: Service, loaded: Loaded, files: ReadonlyMap<string, 
   ]
   const inputs = [
     [tree, ...definitions].map(plain),
+    volumes.map(({ source }) => scalarText(fieldOf(root, 'x-constellation', 'files', source))),
     passedOn.map((name) => variables(name)),
     [...files]
       .filter(([file]) => paths.some((path) => path === '.' || pathBelow(path, file) !== null))

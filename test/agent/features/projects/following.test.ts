@@ -225,6 +225,7 @@ t.test('a mount needs its source, and a host that can mount it', async (t) => {
   world.nodes.push(host('n2'))
   t.match(await plan(MOUNTING), { hosts: ['n2'], data: [], sources: [{ name: 'infra', use: 'mounts' }] })
   await run(requestOf(MOUNTING))
+  t.match((await plan(MOUNTING.replace('site: infra', 'site: other'))).services, [{ action: 'side-by-side' }])
   await run(requestOf(WEB))
   await consensus.propose({ type: 'kv.delete', key: context.sources.keyOf('infra') })
   t.match((await root('POST /api/v1/projects/shop/rollback')).body, /which is gone/)
