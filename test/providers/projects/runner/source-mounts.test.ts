@@ -1,5 +1,5 @@
-import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs'
-import { join } from 'node:path'
+import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs'
+import { dirname, join } from 'node:path'
 import t, { type Test } from 'tap'
 import { SourceMounts } from '../../../../providers/projects/runner/source-mounts.ts'
 import type { Blobs } from '../../../../providers/sources/blobs.ts'
@@ -8,11 +8,12 @@ import type { Revision, TargetReport } from '../../../../providers/sources/sourc
 import { systemClock } from '../../../../runtime/clock.ts'
 import { Listeners } from '../../../../runtime/listeners.ts'
 import { silent } from '../../../consensus/cluster.ts'
+import { MEMORY_DIR } from '../../../memory-dir.ts'
 import { safety } from '../../../safety.ts'
 import { until } from '../../../until.ts'
 
 /** Real folders for the source `site`, which has the one file `page`. A test changes `world`. */
-async function mountsIn(t: Test, root = join(t.testdir(), 'mounts')) {
+async function mountsIn(t: Test, root = join(mkdtempSync(join(MEMORY_DIR, 'mounts-')), 'mounts')) {
   const world = {
     current: null as Revision | null,
     newest: null as string | null,
@@ -53,7 +54,10 @@ async function mountsIn(t: Test, root = join(t.testdir(), 'mounts')) {
     ...{ newestOf: () => world.newest, wanted: () => world.wanted, timers: systemClock, log: silent },
   })
   await mounts.start()
-  t.teardown(() => mounts.stop())
+  t.teardown(async () => {
+    await mounts.stop()
+    rmSync(dirname(root), { recursive: true, force: true })
+  })
   const page = () => readFileSync(join(root, 'site/current/page'), 'utf8')
   return {
     ...{ mounts, world, root, page },
@@ -107,11 +111,13 @@ t.test('on a full disk the last release stays, and the folder says why', async (
 })
 
 t.test('nothing starts on a folder whose link is gone, until it is written again', async (t) => {
-  const { mounts, open, arrive, root, page } = await mountsIn(t)
+  const { mounts, open, arrive, root, page, world } = await mountsIn(t)
   await arrive('one')
   await open().seen
-  rmSync(join(root, 'site'), { recursive: true })
+  rmSync(join(root, 'site/current'))
+  world.isFull = true
   await t.rejects(mounts.require('site'), { name: 'NotYet' }, safety('an empty folder'))
+  world.isFull = false
   await until(() => page() === 'one')
 })
 
