@@ -1,9 +1,13 @@
 import { randomUUID } from 'node:crypto'
+import { once } from 'node:events'
 import { readFileSync, writeFileSync } from 'node:fs'
+import { createServer } from 'node:http'
+import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
 import type { Test } from 'tap'
 import type { Part } from '../../../agent/cluster/snapshot/contents.ts'
 import { SECRET_HEADER } from '../../../agent/features/certificates/secret-file.ts'
+import type { SourceDetail } from '../../../agent/features/files/api/answers.ts'
 import { makeCa } from '../../providers/certificates/test-ca.ts'
 import { ZONE } from '../../providers/dns/servers/test-zone.ts'
 import { startWebhook } from '../../providers/dns/servers/webhook.ts'
@@ -121,6 +125,8 @@ export const FEATURES: Readonly<Record<Part, Feature> & Record<string, Feature>>
     look: async (host) => [await host.get('/api/v1/secrets'), await setSecret(host)],
     shows: '"isChanged":false',
   },
+  sources: fetchedSource(),
+  'pushed-source': pushedSource(),
   revoked: {
     use: (host) => host.put(`/api/v1/revoked/${STOLEN}`),
     look: async ({ agent }) =>
@@ -190,6 +196,45 @@ export const FEATURES: Readonly<Record<Part, Feature> & Record<string, Feature>>
     shows: '"cordoned":true',
     isLost: true,
   },
+}
+
+/** No snapshot has its files, so the new hosts must fetch them, although no fetch is scheduled. */
+function fetchedSource(): Feature {
+  let url = ''
+  return {
+    async env(t) {
+      const server = createServer((_request, response) => response.setHeader('etag', '"1"').end('a.example'))
+      await once(server.listen(0, '127.0.0.1'), 'listening')
+      t.teardown(() => server.close().closeAllConnections())
+      url = `http://127.0.0.1:${(server.address() as AddressInfo).port}/hosts.txt`
+      return {}
+    },
+    use: (host) => host.run(`files add blocklist ${url} --every never`),
+    look: (host) => sourceOn(host, 'blocklist'),
+    shows: '3 of 3 hosts',
+  }
+}
+
+function pushedSource(): Feature {
+  let folder = ''
+  return {
+    env(t) {
+      folder = t.testdir({ 'index.html': 'hello' })
+      return {}
+    },
+    use: (host) => host.run(`files push notes ${folder}`),
+    async afterwards(host) {
+      await until(async () => (await host.run('files list notes')).includes(': push again'))
+      await host.run(`files push notes ${folder}`)
+    },
+    look: (host) => sourceOn(host, 'notes'),
+    shows: '3 of 3 hosts',
+  }
+}
+
+async function sourceOn({ agent }: Host, name: string): Promise<unknown> {
+  const { origin, history, text } = await agent.json<SourceDetail>(`/api/v1/files/${name}`)
+  return { origin, history, text }
 }
 
 function setSecret({ agent }: Host): Promise<unknown> {

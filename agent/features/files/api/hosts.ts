@@ -1,5 +1,6 @@
 import { isLike } from '../../../../consensus/records/json.ts'
 import type { Member } from '../../../../discovery/membership/types.ts'
+import { MeshError } from '../../../../discovery/mesh/errors.ts'
 import { type HostReport, SOURCE_NAME } from '../../../../providers/sources/source.ts'
 import { fieldsOf } from '../../../../runtime/json.ts'
 import { byName } from '../../../../runtime/text.ts'
@@ -37,9 +38,10 @@ export function hostReports(
     })
     const absence = (member: Member) => {
       if (!isUp(member)) return 'down'
-      const isOlder =
-        member.meta.version === '0.1.0' || missing.get(member)?.message.includes('no such report')
-      return isOlder ? 'older' : 'silent'
+      const error = missing.get(member)
+      // Only a node that does not know the question refuses it.
+      const isRefused = error instanceof MeshError && error.code === 'MSH_REMOTE'
+      return isRefused || member.meta.version === '0.1.0' ? 'older' : 'silent'
     }
     return members.map((member) => ({ node: member.name, reports: answers.get(member) ?? absence(member) }))
   }

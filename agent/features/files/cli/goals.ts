@@ -45,14 +45,21 @@ export const onTwoHosts: Goal = (source) => {
 
 /** The fetch that was asked for has succeeded, and then as `onAllHosts`. */
 export const fetchedToAllHosts: Goal = (source) => {
-  const { fetch, revision, hosts } = source
+  const { fetch, revision, hosts, isRolledBack } = source
   if (fetch?.isPending === true) {
     if (hosts.some(({ state }) => !['off', 'older', 'down'].includes(state))) return null
     return { result: 'open', text: 'no host that runs can fetch; set files.copies on one', isDoubtful: true }
   }
-  if (!fetch?.error) return onAllHosts(source)
-  const stays = revision === null ? '' : ` (the hosts stay on ${short(revision.id)})`
-  return { result: 'failed', text: `${fetch.error}${stays}` }
+  if (!fetch?.error) {
+    const verdict = onAllHosts(source)
+    if (verdict === null || !isRolledBack) return verdict
+    return { ...verdict, text: `${verdict.text}; the origin has not changed, so the rollback stays` }
+  }
+  const stays =
+    revision === null
+      ? 'the source stays: `files add --replace` corrects it, and `files remove` ends it'
+      : `the hosts stay on ${short(revision.id)}`
+  return { result: 'failed', text: `${fetch.error} (${stays})` }
 }
 
 function lineOf({ node, text }: HostState): string {

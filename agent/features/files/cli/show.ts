@@ -88,7 +88,6 @@ function noteOf({ fetch, hosts, revision, isRolledBack }: SourceSummary): string
 
 function detailLines(source: SourceDetail): readonly string[] {
   const { name, origin, revision, hosts, usedBy } = source
-  const causes = { fetch: 'fetched', push: 'pushed', rollback: 'rolled back to' }
   return [
     ...section('Source', [name]),
     ...section('Origin', [originText(origin), ...(origin === null ? [] : originNotes(origin))]),
@@ -99,7 +98,7 @@ function detailLines(source: SourceDetail): readonly string[] {
         ? []
         : [
             `${short(revision.id)}: ${contentText(revision)}`,
-            `${causes[revision.cause]} ${localTime(revision.at)} by ${revision.by}`,
+            `${revision.cause} at ${localTime(revision.at)} by ${revision.by}`,
             ...(source.isRolledBack ? ['it stays until the origin changes'] : []),
           ],
     ),

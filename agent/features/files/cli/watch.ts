@@ -8,6 +8,7 @@ import { untilSignal } from '../../../process/signals.ts'
 import type { SourceDetail } from '../api/answers.ts'
 import { pathOf, refusalOf } from './calls.ts'
 import { type Goal, onAllHosts, type Verdict } from './goals.ts'
+import { News } from './news.ts'
 
 export interface WatchOptions extends ClientOptions {
   readonly detach?: boolean
@@ -27,14 +28,12 @@ export interface Patience {
   readonly doubtMs: number
   /** How long nothing may change. */
   readonly stallMs: number
-  /** How long a state must last to be told, and the time between two lines about one host. */
+  /** How long a state must last to be told. */
   readonly newsMs: number
 }
 
 const PATIENCE: Patience = { pollMs: 500, doubtMs: 5000, stallMs: 600_000, newsMs: 1000 }
 const EXIT_CODES: Readonly<Record<Verdict['result'], number>> = { done: 0, failed: 1, open: 75 }
-/** A line that differs from the one before only in its numbers waits so many times `newsMs`. */
-const COUNTING = 5
 
 /**
  * Waits until the source has reached the goal, prints how that has ended, and sets the exit code.
@@ -72,7 +71,7 @@ export async function watch(
   { pollMs, doubtMs, stallMs, newsMs }: Patience = PATIENCE,
 ): Promise<Watched> {
   const beganMs = performance.now()
-  const told = new Map<string, { readonly text: string; readonly atMs: number }>()
+  const news = new News(newsMs)
   let source: SourceDetail | null = null
   let last = { state: '', sinceMs: beganMs }
   let undecidedMs = beganMs
@@ -91,14 +90,7 @@ export async function watch(
     else if (verdict.isDoubtful !== true || nowMs - undecidedMs >= doubtMs)
       return { result: verdict.result, text: verdict.text, source }
     const lines = linesOf(answer)
-    for (const [about, text] of lines) {
-      const before = told.get(about)
-      const isCounting = text.replace(/[\d.]+/g, '') === before?.text.replace(/[\d.]+/g, '')
-      const waitMs = isCounting ? COUNTING * newsMs : newsMs
-      if (text === before?.text || nowMs - (before?.atMs ?? beganMs) < waitMs) continue
-      told.set(about, { text, atMs: nowMs })
-      tell(text)
-    }
+    for (const line of news.among(lines, nowMs)) tell(line)
     const state = JSON.stringify([...lines])
     if (state !== last.state) last = { state, sinceMs: nowMs }
     if (nowMs - last.sinceMs >= stallMs) return open(`nothing has changed for ${lasting(stallMs)}`)

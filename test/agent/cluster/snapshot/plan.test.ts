@@ -15,6 +15,7 @@ import {
   type KeyRecord,
   REVOKED_PREFIX,
   SETTINGS_KEY,
+  SOURCES_PREFIX,
 } from '../../../../consensus/client.ts'
 import { Machine } from '../../../consensus/state/machine.ts'
 import { openAuthority, sealAuthority } from '../../security/tls/sealed.ts'
@@ -166,4 +167,41 @@ t.test('a restore adds the secrets that the cluster lacks, and replaces none unl
     /opens the files of 2 versions of projects, 1 secret of projects of the snapshot/,
   )
   t.match(after(projects, { secrets: 'keep' }), ['', /set the secrets of its projects and deploy them again/])
+})
+
+t.test('the report names the sources that change, need a push, or are dropped', async (t) => {
+  const source = (name: string, url: string | null, id: string, request = '') =>
+    record(SOURCES_PREFIX + name, JSON.stringify({ origin: url && { url }, request, revisions: [{ id }] }))
+  const saved = [
+    source('moved', 'a', '1'),
+    source('older', 'a', '1'),
+    source('same', null, '1'),
+    source('up', null, '1'),
+  ]
+  const present = [
+    source('moved', 'b', '1'),
+    source('older', 'a', '2'),
+    source('same', null, '1', 'x'),
+    source('new', null, '1'),
+  ]
+  const { report, records } = plan(saved, { present })
+  t.strictSame(
+    report.parts.find(({ part }) => part === 'sources'),
+    {
+      part: 'sources',
+      outcome: 'restored',
+      detail:
+        '4 sources, without the files; changed, also for the folders and projects that follow: "moved" and "older"; push again unless a host still has the files: "up"; dropped from this cluster: "new"',
+    },
+  )
+  t.strictSame(
+    records.map(({ key }) => key),
+    saved.map(({ key }) => key),
+  )
+  const listed = (given: Given) =>
+    plan([], given).report.parts.filter(({ part }) => /sources|features/.test(part))
+  t.match(listed({ present }), [
+    { part: 'sources', outcome: 'absent', detail: /^dropped from this cluster: "moved", "new"/ },
+  ])
+  t.strictSame(listed({}), [])
 })

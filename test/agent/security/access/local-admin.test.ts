@@ -1,3 +1,4 @@
+import { Socket } from 'node:net'
 import t, { type Test } from 'tap'
 import { projectHostLoop } from '../../../../agent/security/access/project-hosts.ts'
 import { silent } from '../../../consensus/cluster.ts'
@@ -183,4 +184,41 @@ t.test('older nodes get a policy without its rules about projects', async (t) =>
     403,
     'a change through such a node ends the right',
   )
+})
+
+t.test('a source or a secret closes the same doors until it is removed', async (t) => {
+  for (const name of ['files/sources/site', 'projects/secrets/key']) {
+    const key = `constellation/feature-state/${name}`
+    const { consensus, access, anonymous } = await openServer(t)
+    await consensus.propose({ type: 'kv.set', key, value: Buffer.from('{}'), flags: 0n })
+    await until(() => access.hasSourcesOrSecrets)
+    t.equal((await refused(anonymous)).length, DOORS.length, name)
+    await consensus.propose({ type: 'kv.txn', operations: [{ verb: 'delete', key }] })
+    t.same(await refused(anonymous), [], name)
+  }
+})
+
+t.test('rules about files and secrets are new to earlier policies and to older nodes', async (t) => {
+  const { app, access, operator, grant } = await closedServer(t)
+  const rightsOf = (secret: string, name: string) => {
+    const { may } = access.identify(secret, new Socket())
+    return (['files:read', 'files:write', 'secret:read'] as const).filter((right) => may(right, name))
+  }
+  for (const [Name, rights] of Object.entries({
+    'builtin/global-read-only': [],
+    'builtin/projects': [],
+    'builtin/files-read-only': ['files:read'],
+    'builtin/files': ['files:read', 'files:write'],
+    'global-management': ['files:read', 'files:write', 'secret:read'],
+  })) {
+    const { SecretID } = (await operator('PUT /v1/acl/token', { Policies: [{ Name }] })).json()
+    t.same(rightsOf(SecretID, 'a'), rights, Name)
+  }
+  const { secret } = await grant(rules('files site write, files conf-* read, secret db* read, key a read'))
+  t.equal([...access.directory.records.policy.values()].at(-1)?.rules, 'key "a" { policy = "read" }')
+  t.same(rightsOf(secret, 'site'), ['files:read', 'files:write'])
+  t.same(rightsOf(secret, 'conf-a'), ['files:read'])
+  t.same(rightsOf(secret, 'db_password'), ['secret:read'])
+  t.same(rightsOf(secret, 'DB_password'), [], 'that is another secret')
+  t.equal((await clientOf(app, secret)('GET /api/v1/files/other')).statusCode, 403)
 })
