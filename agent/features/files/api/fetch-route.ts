@@ -1,6 +1,5 @@
 import { randomUUID } from 'node:crypto'
 import type { FastifyReply, FastifyRequest } from 'fastify'
-import type { KvOperation } from '../../../../consensus/client.ts'
 import { SourceError } from '../../../../providers/sources/errors.ts'
 import type { FetchReport, Source } from '../../../../providers/sources/source.ts'
 import { parseGoDuration } from '../../../../runtime/duration.ts'
@@ -16,7 +15,7 @@ import { query } from '../../../http/base/schemas.ts'
 import type { Routes } from '../../../http/route-table.ts'
 import { FetchAnswer } from './answers.ts'
 import type { Context } from './context.ts'
-import { answering, noSource, sourceName } from './requests.ts'
+import { answering, judgeFetch, noSource, sourceName } from './requests.ts'
 import { fetchOf } from './summary.ts'
 
 /** The most that GitHub sends to a webhook. */
@@ -26,7 +25,7 @@ const WAIT_MS = { default: 8000, max: 600_000 }
 /** Further requests get their fetch, and do not wait for it. */
 const WAITING_MAX = 64
 
-/** The route that has an origin fetched now. It brings nothing that the schedule would not, so it needs no right to deploy. */
+/** The route that has an origin fetched now. */
 export function addFetchRoute(routes: Routes, context: Context): void {
   const waiting = { count: 0 }
   routes.add({
@@ -34,6 +33,7 @@ export function addFetchRoute(routes: Routes, context: Context): void {
     url: '/api/v1/files/:name/fetch',
     permission: 'files:write',
     resource: nameIn,
+    permissionsByBody: ['project:write'],
     summary: 'Fetch a source now, and wait for the outcome. The body is ignored, so it can be a webhook.',
     query: query({ wait: 'How long to wait, such as 0s or 2m. Default 8s, at most 10m' }),
     streamsBody: true,
@@ -94,10 +94,10 @@ async function askForFetch(context: Context, request: FastifyRequest, reply: Fas
           'SRC_REFUSED',
           `"${name}" has no origin; \`constellation files push\` gives it new files`,
         )
+      const operations = [...(await judgeFetch(context, request, reply, old))]
       // A request that has committed since this one came serves both, so a burst of webhooks does not lose race after race.
       first ??= old.request
       if (old.request !== first) return undefined
-      const operations: KvOperation[] = []
       if (old.fetched !== null && (await records.fetches.at(name).read('stale', call)).index === 0) {
         // A restore has left it without a report, and only one that answers an older request shows that this one is open.
         const report: FetchReport = {

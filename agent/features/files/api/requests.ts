@@ -128,6 +128,24 @@ export async function checkChange(
   return old
 }
 
+/**
+ * Throws unless the caller may have a source fetched now. That brings only what the schedule would, but without a schedule it
+ * decides what a project runs. Answers what must commit with the request for that to hold.
+ * @throws HttpError 403; ConsensusError as `read`
+ */
+export async function judgeFetch(
+  { views }: Writes,
+  request: FastifyRequest,
+  reply: FastifyReply,
+  { name, everyMs }: Source,
+): Promise<readonly KvOperation[]> {
+  if (everyMs !== null) return []
+  const guard = await views.projectsGuard?.(false, operationCall(reply))
+  if (views.projectsUsing?.(name).length)
+    demandDeploy(request, `a project follows or mounts the source "${name}", which has no schedule`)
+  return guard ? [guard] : []
+}
+
 /** Throws unless the change is allowed. Answers what must commit with it for that to hold. */
 async function judge(
   writes: Writes,

@@ -61,7 +61,7 @@ t.test('only who may deploy says where a secret goes', async (t) => {
 })
 
 t.test(
-  'a source that a project uses is changed only by who may deploy, but anybody with it may fetch',
+  'a source that a project uses is changed only by who may deploy, and fetched early by others',
   async (t) => {
     const { grant, operator, record, world } = await sourceServer(t)
     await operator(`PUT ${PATH}`, SITE)
@@ -75,6 +75,13 @@ t.test(
     t.equal((await writer(`POST ${PATH}/rollback`)).statusCode, 403)
     t.equal((await writer(`POST ${PATH}/fetch?wait=0s`)).statusCode, 202)
     t.equal((await operator(`POST ${PATH}/rollback`)).statusCode, 200)
+    await operator(`PUT ${PATH}`, { ...SITE, everyMs: null, replace: true })
+    t.match(await writer(`POST ${PATH}/fetch?wait=0s`), {
+      statusCode: 403,
+      body: /project:write.*no schedule/,
+    })
+    world.users.site = []
+    t.equal((await writer(`POST ${PATH}/fetch?wait=0s`)).statusCode, 202)
   },
 )
 
