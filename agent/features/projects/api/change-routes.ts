@@ -17,6 +17,7 @@ import { rolledBack } from '../../../../providers/projects/schedule/deploy.ts'
 import { heldAt } from '../../../../providers/projects/schedule/following.ts'
 import { type MoveOrder, moved } from '../../../../providers/projects/schedule/move-command.ts'
 import { liveVersions, mountedBy, versionOf } from '../../../../providers/projects/schedule/record.ts'
+import { authorOf, bodyOf, nameIn } from '../../../http/base/api-requests.ts'
 import { badRequest } from '../../../http/base/errors.ts'
 import { leaderCall, operationCall } from '../../../http/base/leader-call.ts'
 import { firstParam } from '../../../http/base/query.ts'
@@ -27,7 +28,7 @@ import { MoveRequest, ProjectDetail, RollbackRequest, ScaleRequest } from './ans
 import type { Context } from './context.ts'
 import { detailOf, projectAt } from './project-routes.ts'
 import { commit, refresh } from './records.ts'
-import { answering, authorOf, bodyOf, nameIn, refuseIf } from './requests.ts'
+import { answering, refuseIf } from './requests.ts'
 
 /** Makes the new record. It is called again after a lost race. */
 type Command = (project: Project, cluster: Cluster) => Project

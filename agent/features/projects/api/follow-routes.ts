@@ -2,6 +2,7 @@ import { ProjectError } from '../../../../providers/projects/errors.ts'
 import { without } from '../../../../providers/projects/schedule/record.ts'
 import { ROLLING } from '../../../../providers/projects/schedule/versions.ts'
 import { SourceError } from '../../../../providers/sources/errors.ts'
+import { bodyOf } from '../../../http/base/api-requests.ts'
 import { leaderCall } from '../../../http/base/leader-call.ts'
 import { demand } from '../../../http/base/permissions.ts'
 import { clientSignal } from '../../../http/base/replies.ts'
@@ -11,7 +12,7 @@ import { change } from './change-routes.ts'
 import type { Context } from './context.ts'
 import { DEPLOY_RESPONSES, deploy, projectName } from './project-routes.ts'
 import { refresh } from './records.ts'
-import { answering, bodyOf } from './requests.ts'
+import { answering } from './requests.ts'
 
 /** Its variables and logins are kept sealed, in one key. */
 const BODY_BYTES_MAX = 128 << 10

@@ -6,6 +6,7 @@ import { mountedBy } from '../../../../providers/projects/schedule/record.ts'
 import type { Source } from '../../../../providers/sources/source.ts'
 import { suggest } from '../../../../runtime/suggest.ts'
 import { byName } from '../../../../runtime/text.ts'
+import { authorOf, bodyOf, nameIn } from '../../../http/base/api-requests.ts'
 import { badRequest, HttpError } from '../../../http/base/errors.ts'
 import { leaderCall, operationCall } from '../../../http/base/leader-call.ts'
 import { admitted, demand } from '../../../http/base/permissions.ts'
@@ -16,7 +17,7 @@ import type { Context } from './context.ts'
 import { projectDetail, projectSummary, shownSummary, sourcesDetail } from './detail.ts'
 import type { FromSource } from './from-source.ts'
 import { commit, isCurrent, refresh } from './records.ts'
-import { answering, authorOf, bodyOf, nameIn, refusalText } from './requests.ts'
+import { answering, refusalText } from './requests.ts'
 
 /** The largest files of a project in Base64, with their paths. */
 const BODY_BYTES_MAX = 4 << 20

@@ -4,11 +4,11 @@ import { type ClientOptions, connect } from '../../../cli/client-command.ts'
 import { CliError } from '../../../cli/errors.ts'
 import type { CliIo } from '../../../cli/io.ts'
 import { Dialogue } from '../../../cli/setup/dialogue.ts'
+import { section } from '../../../cli/table.ts'
 import type { MoveRequest, ProjectDetail, RollbackRequest, ScaleRequest } from '../api/answers.ts'
 import { call, pathOf } from './calls.ts'
 import { goalAfter } from './goals.ts'
 import { type WatchOptions, watchChange } from './watch.ts'
-import { section } from './words.ts'
 
 export interface ScaleOptions extends WatchOptions {
   readonly cpu?: number

@@ -8,12 +8,12 @@ import type { ApiClient } from '../../../cli/api-client.ts'
 import { CliError } from '../../../cli/errors.ts'
 import type { CliIo } from '../../../cli/io.ts'
 import { connectPrivately } from '../../../cli/private-line.ts'
+import { section } from '../../../cli/table.ts'
 import type { DeployAnswer, DeployRequest, FollowRequest } from '../api/answers.ts'
 import { call, pathOf } from './calls.ts'
 import { goalAfter } from './goals.ts'
 import { planLines, refusalLines, refusedText } from './plan.ts'
 import { type WatchOptions, watchChange } from './watch.ts'
-import { section } from './words.ts'
 
 export interface DeployOptions extends WatchOptions {
   /** The name of a source. */

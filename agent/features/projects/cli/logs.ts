@@ -5,11 +5,12 @@ import { type ApiClient, type ApiRequest, readAll } from '../../../cli/api-clien
 import { type ClientOptions, connect } from '../../../cli/client-command.ts'
 import { CliError, NotAnAgentError } from '../../../cli/errors.ts'
 import type { CliIo } from '../../../cli/io.ts'
+import { localTime } from '../../../cli/table.ts'
 import { untilSignal } from '../../../process/signals.ts'
 import type { ProjectDetail } from '../api/answers.ts'
 import { LOG_LIMITS, type LogLine, type LogProblem, unlessSilent } from '../logs/lines.ts'
 import { call, pathOf, refusalOf } from './calls.ts'
-import { localTime, plainText } from './words.ts'
+import { plainText } from './words.ts'
 
 export interface LogsOptions extends ClientOptions {
   readonly follow?: boolean

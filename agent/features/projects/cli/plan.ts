@@ -1,7 +1,8 @@
 import type { Strategy } from '../../../../providers/projects/project.ts'
+import { section } from '../../../cli/table.ts'
 import { lasting } from '../../../findings/words.ts'
 import type { Plan, Refusal } from '../api/answers.ts'
-import { placementText, section, shortDigests } from './words.ts'
+import { placementText, shortDigests } from './words.ts'
 
 /** What a deploy is going to do, for people. */
 export function planLines(plan: Plan): readonly string[] {

@@ -3,7 +3,7 @@ import { type ClientOptions, connect } from '../../../cli/client-command.ts'
 import { CliError } from '../../../cli/errors.ts'
 import type { CliIo } from '../../../cli/io.ts'
 import { connectPrivately } from '../../../cli/private-line.ts'
-import { cell, renderTable } from '../../../cli/table.ts'
+import { cell, localTime, renderTable } from '../../../cli/table.ts'
 import { listed } from '../../../findings/words.ts'
 import { untilSignal } from '../../../process/signals.ts'
 import type { ProjectDetail, SecretAnswer, SecretList } from '../api/answers.ts'
@@ -13,7 +13,6 @@ import { secretGoal } from './goals.ts'
 import { readSecretValue } from './secret-value.ts'
 import { show } from './show.ts'
 import { type WatchOptions, watchAndTell } from './watch.ts'
-import { localTime } from './words.ts'
 
 export interface SetOptions extends WatchOptions {
   readonly file?: string

@@ -1,21 +1,8 @@
 import type { Hosts, Placement } from '../../../../providers/projects/project.ts'
-import { renderTable } from '../../../cli/table.ts'
 import { counted } from '../../../findings/words.ts'
 
-const LABEL_WIDTH = 10
 // biome-ignore lint/suspicious/noControlCharactersInRegex: it finds the colours of a terminal
 const COLOURS = /\u001b\[[\d;]*m/g
-
-export const STALE_NOTE = 'warning: this node has no leader, so it may have missed changes'
-
-/** Aligned rows, the first after a label and the others below it. No rows give no lines. */
-export function section(label: string, rows: readonly (string | readonly string[])[]): readonly string[] {
-  const cells = rows.map((row) => [row].flat())
-  const blanks = Array.from({ length: Math.max(0, ...cells.map((row) => row.length)) }, () => '')
-  return renderTable(blanks, cells, '')
-    .slice(1)
-    .map((line, i) => `${(i === 0 ? `${label}:` : '').padEnd(LABEL_WIDTH)}${line}`)
-}
 
 /** "2 copies on any host", "2 to 5 copies at 70% CPU on hosts with zone=attic, with failback". */
 export function placementText({ on, copies: { min, max }, cpu, isOnce, failsBack }: Placement): string {
@@ -30,16 +17,6 @@ function hostsText(on: Hosts, copies: number): string {
   return `hosts with ${Object.entries(on.meta)
     .map((pair) => pair.join('='))
     .join(', ')}`
-}
-
-/** An ISO 8601 time in the zone of the caller: "2026-01-31 12:00:07". */
-export function localTime(iso: string): string {
-  const time = new Date(iso)
-  if (Number.isNaN(time.getTime())) return iso
-  return new Date(time.getTime() - time.getTimezoneOffset() * 60_000)
-    .toISOString()
-    .slice(0, 19)
-    .replace('T', ' ')
 }
 
 /** The first 12 digits of a digest are enough for people. */
