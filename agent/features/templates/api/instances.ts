@@ -1,4 +1,4 @@
-import { isIP } from 'node:net'
+import { isIP, isIPv6, SocketAddress } from 'node:net'
 import type { CatalogInstance } from '../../../../discovery/catalog/types.ts'
 import { formatHostPort, hostOf } from '../../../../discovery/host-port.ts'
 import { hasPort, tcpPlace } from '../../../../providers/traefik/instance/servers.ts'
@@ -50,7 +50,7 @@ function wayTo(instance: CatalogInstance, containerPort?: number): Way {
   const place = hasPort(instance) ? tcpPlace(instance, containerPort) : { host: own, port: null }
   if (typeof place === 'string') return { address: null, port: null, endpoint: null, problem: place }
   // Anything may be registered as an address.
-  const host = hostOf(place.host)
+  const host = usualForm(hostOf(place.host))
   if (host === null)
     return {
       address: null,
@@ -65,4 +65,10 @@ function wayTo(instance: CatalogInstance, containerPort?: number): Way {
     endpoint: port === null ? null : formatHostPort({ host, port }),
     problem: null,
   }
+}
+
+/** nginx refuses some ways to write an IPv6 address, such as `1:2:3:4:5:6:7::`. */
+function usualForm(host: string | null): string | null {
+  if (host === null || !isIPv6(host) || host.includes('%')) return host
+  return new SocketAddress({ address: host, family: 'ipv6' }).address
 }

@@ -4,20 +4,17 @@ import { Collection, Escaped, Missing, UNREAD } from './values.ts'
 
 /** The state of one rendering. It looks names up in collections, and shows nothing of JavaScript's own objects. */
 export class Rendering extends Context {
-  /** The values of the keys and secrets that have been read. */
-  exact = new Set<unknown>()
+  /** `exact`: the values of the keys and secrets that have been read, and what filters have made of them. */
+  found = { exact: new Set<unknown>(), hasUnread: false }
 
   override readProperty(...[object, key]: Parameters<Context['readProperty']>): unknown {
     // Liquid looks at the clock only between tags, and one filter can loop for long.
     this.renderLimit.check()
-    if (object === UNREAD || key === UNREAD) return UNREAD
+    if (object === UNREAD) return UNREAD
     if (object instanceof Missing) object.fail()
-    if (key instanceof Missing) key.fail()
+
     const name: unknown = toValue(key)
-    if (object instanceof Collection) {
-      if (typeof name === 'string' || typeof name === 'number') return object.one(String(name))
-      throw new Error('the name in the brackets is no text')
-    }
+    if (object instanceof Collection) return this.#lookUp(object, name)
     if (object instanceof Escaped) return super.readProperty(object.valueOf() as unknown as object, key)
     // Liquid lets templates see what a Drop, such as `forloop`, inherits.
     if (object instanceof Drop && String(name) in Drop.prototype) return undefined
@@ -31,7 +28,18 @@ export class Rendering extends Context {
 
   override spawn(scope = {}): Context {
     const child = new Rendering(scope, this.opts, { sync: true }, this)
-    child.exact = this.exact
+    child.found = this.found
     return child
+  }
+
+  #lookUp(collection: Collection, name: unknown): unknown {
+    if (typeof name === 'string' || typeof name === 'number') {
+      const one = collection.one(String(name))
+      this.found.hasUnread ||= one === UNREAD
+      return one
+    }
+    // Liquid has turned what stood in the brackets into nil.
+    if (this.found.hasUnread) return UNREAD
+    throw new Error('the name in the brackets is missing, or is no text')
   }
 }

@@ -26,7 +26,7 @@ export function identifier(text: string): string {
 }
 
 /** How a format takes any text as one argument. */
-interface Format {
+export interface Format {
   /** The characters that no quotes of the format keep from having a meaning. */
   readonly unquotable: RegExp
   readonly said: string

@@ -3,7 +3,7 @@ import { isObject } from '../../../../runtime/json.ts'
 import type { Service } from '../data.ts'
 import type { Rendering } from './context.ts'
 import { Unprintable } from './errors.ts'
-import { argument, FORMATS, identifier, isPlain, shell } from './escaping.ts'
+import { argument, FORMATS, type Format, identifier, isPlain, shell } from './escaping.ts'
 import { sitesOf } from './sites.ts'
 import { Escaped, Missing, UNREAD } from './values.ts'
 
@@ -13,6 +13,8 @@ export const OUTPUT_CHARS_MAX = 16 * 1024 * 1024
 type Handler = Extract<FilterImplOptions, (...args: never[]) => unknown>
 type Call = ThisParameterType<Handler>
 
+const TAKE_NIL = ['default', 'json', 'jsonify', 'inspect']
+const NO_VALUE = 'this has no value; test for that with `if`, or use `| default: …`'
 const NOT_PLAIN =
   'this text has a space, a quote, a line break or another character that could add a directive; end it with a filter: ' +
   'nginx, haproxy, caddy, shell, json or identifier, or raw if you trust whoever can write it'
@@ -59,7 +61,7 @@ export function addFilters(liquid: Liquid): void {
   for (const [name, format] of Object.entries(FORMATS)) {
     filters[name] = function (value) {
       const text = textOf(value)
-      return new Escaped(argument(format, text, isExact(this, text)))
+      return new Escaped(argument(format, text, isExact(this, text, format)))
     }
   }
   liquid.unregisterFilter('sample')
@@ -76,17 +78,22 @@ function guarded(name: string, handler: Handler): Handler {
       if (typeof each === 'string' && each.length > OUTPUT_CHARS_MAX)
         throw new Unprintable('this text is too long')
     }
-    const result = handler.call(this, name === 'default' ? value : toValue(value), ...rest)
-    const { exact } = this.context as Rendering
+    if ((value ?? null) === null && !TAKE_NIL.includes(name)) throw new Unprintable(NO_VALUE)
+    const result: unknown = handler.call(this, name === 'default' ? value : toValue(value), ...rest)
+    const { exact } = (this.context as Rendering).found
     // What is made of a password is a password.
-    if (typeof result === 'string' && [value, ...rest].some((each) => exact.has(toValue(each))))
-      exact.add(result)
+    if (exact.has(toValue(value))) for (const each of [toValue(result)].flat()) exact.add(each)
     return result
   }
 }
 
-function isExact({ context }: Call, text: string): boolean {
-  return (context as Rendering).exact.has(text)
+/** Whether the text is that of a key or a secret, or holds one that the format cannot quote. */
+function isExact({ context }: Call, text: string, { unquotable }: Format): boolean {
+  const { exact } = (context as Rendering).found
+  if (exact.has(text)) return true
+  const isSpoilt = (each: unknown): boolean =>
+    typeof each === 'string' && unquotable.test(each) && text.includes(each)
+  return unquotable.test(text) && exact.values().some(isSpoilt)
 }
 
 function isService(value: unknown): value is Service {
@@ -96,8 +103,7 @@ function isService(value: unknown): value is Service {
 function textOf(given: unknown): string {
   if (given instanceof Missing) given.fail()
   const value: unknown = toValue(given)
-  if (value === null || value === undefined)
-    throw new Unprintable('this has no value; test for that with `if`, or use `| default: …`')
+  if (value === null || value === undefined) throw new Unprintable(NO_VALUE)
   if (typeof value === 'object')
     throw new Unprintable(
       'this is a list or an object; use `for`, `| join`, `| json`, or name one of its fields',

@@ -1,4 +1,6 @@
 import {
+  evalToken,
+  ForTag,
   Liquid,
   LiquidError,
   type Template as Parsed,
@@ -16,6 +18,7 @@ import { Rendering } from './context.ts'
 import { TemplateError, Unprintable } from './errors.ts'
 import { addFilters, OUTPUT_CHARS_MAX, printed } from './filters.ts'
 import { type Data, scopeOf, VARIABLES } from './scope.ts'
+import { Missing, UNREAD } from './values.ts'
 
 export const TEMPLATE_BYTES_MAX = 256 * 1024
 const RENDER_MS_MAX = 10_000
@@ -32,6 +35,17 @@ class FileTag extends Tag {
   render(): void {}
 }
 
+/** Liquid would take what is missing for an empty list. */
+class StrictForTag extends ForTag {
+  override *render(...[context, emitter]: Parameters<ForTag['render']>): ReturnType<ForTag['render']> {
+    const list: unknown = TypeGuards.isPropertyAccessToken(this.collection)
+      ? yield evalToken(this.collection, context)
+      : null
+    if (list instanceof Missing && list !== UNREAD) list.fail()
+    yield* super.render(context, emitter)
+  }
+}
+
 const liquid = new Liquid({
   templates: {},
   strictVariables: true,
@@ -42,6 +56,7 @@ const liquid = new Liquid({
   memoryLimit: ALLOCATIONS_MAX,
 })
 for (const name of ['include', 'render', 'layout']) liquid.registerTag(name, FileTag)
+liquid.registerTag('for', StrictForTag)
 addFilters(liquid)
 
 /** A parsed template. */
@@ -75,7 +90,7 @@ export class Template {
     const exact = new Set<unknown>()
     const options = { sync: true, renderLimit: timeoutMs }
     const context = new Rendering(scopeOf(data, exact), liquid.options, options, { liquid })
-    context.exact = exact
+    context.found.exact = exact
     try {
       const text: string = liquid.renderSync(this.#parsed, context)
       if (text.length <= OUTPUT_CHARS_MAX) return text
