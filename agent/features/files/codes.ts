@@ -19,7 +19,7 @@ export const SOURCE_CODES = {
     severity: 'fail',
     dependsOn: STALE,
     meaning:
-      'No host that answers has had the current revision of a source for 30 s, as after a restore, or when the only host with it is down.',
+      'No host that answers has had the current revision of a source for 30 s, as after a restore, or when the only host with it is down. An origin gets 10 minutes to be fetched again.',
     remedy:
       'Bring back a host that has it. Otherwise push the folder again, or for an origin run `sudo constellation files fetch NAME`, or choose another revision with `files rollback`.',
   },

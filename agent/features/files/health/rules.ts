@@ -52,7 +52,10 @@ function lagging(
   const wanted = source.revisions.at(-1)?.id
   if (wanted === undefined || revision === wanted) return []
   const stalledMs = lastedMs('copy', [revision, progress?.bytes])
-  const hasFailed = error !== null && lastedMs('error', revision) >= GRACE_MS.copy
+  // The cluster mends this by itself, and a large fetch takes its time.
+  const isFetchedAgain = isLost && source.fetched?.id === wanted
+  const graceMs = isFetchedAgain ? GRACE_MS.stall : GRACE_MS.copy
+  const hasFailed = error !== null && lastedMs('error', revision) >= graceMs
   if (hasFailed && isLost) {
     const summary = (it: string): string => `no host that answers has the current revision of ${it}`
     return [about(source, mayName, 'source-lost', null, summary, lostRemedy(source))]
@@ -90,8 +93,12 @@ function folders(
     summary: (it: string) => string,
   ) => (details.length === 0 ? [] : [about(source, mayName, code, node, summary, details.join('; '))])
   return [
-    ...found('source-folder-fails', failing, (it) => `a folder on ${node} does not follow ${it}`),
-    ...found('source-folder-drifted', drifted, (it) => `files of ${it} were changed by hand on ${node}`),
+    ...found('source-folder-fails', failing, (it) => `${node} has a folder that does not follow ${it}`),
+    ...found(
+      'source-folder-drifted',
+      drifted,
+      (it) => `${node} has files of ${it} that were changed by hand`,
+    ),
   ]
 }
 

@@ -103,6 +103,17 @@ t.test('a revision that no host has is one finding for the cluster', async (t) =
   t.match(await pass(0), [{ id: 'source-lost::site', severity: 'fail', seen: /: push again$/ }])
 })
 
+t.test('an origin gets time to be fetched again', async (t) => {
+  const { operator, record, pass, report, world, state } = await watching(t)
+  await operator('PUT /api/v1/files/site', SITE)
+  await record('site', { a: '1' })
+  Object.assign(world.hosts, { n2: 'down', n3: 'down' })
+  await report({ revision: null, error: 'nobody has it' })
+  await until(() => state.asked > 0)
+  t.same(await pass(9 * MINUTE_MS), [])
+  t.match(await pass(MINUTE_MS), [{ code: 'source-lost', seen: /the origin is fetched again/ }])
+})
+
 t.test('a folder that fails, lags for long, or was changed by hand', async (t) => {
   const { record, pass, report } = await watching(t)
   const revision = await record('site', { a: '1' })
