@@ -108,9 +108,9 @@ export class Subject {
         polls: { note: () => {}, list: () => [] },
       },
     })
-    // Otherwise no write would get to the handlers of projects and sources.
+    // Otherwise no write would get to the handlers of projects, secrets and sources.
     server.app.server.prependListener('request', ({ url = '', socket }) => {
-      if (/^\/api\/v1\/(files|projects|secrets)/.test(url))
+      if (/^\/api\/v1\/(files|projects|secret)/.test(url))
         server.app.access.vouch(socket, { name: 'unix:operator', roles: [], isOperator: true })
     })
     const port = await listen(server.app)
