@@ -67,11 +67,13 @@ export function decideSecrets(
 function amounts(records: readonly KeyRecord[]): string {
   const count = (prefix: string): number => records.filter(({ key }) => nameOf(key).startsWith(prefix)).length
   const [bundles, secrets] = [count('project-bundle/'), count('project-secret/')]
-  const keys = records.length - bundles - secrets
+  const given = count('project-given/')
+  const keys = records.length - bundles - secrets - given
   return [
     ...(keys > 0 ? [`${counted(keys, 'private key')} of certificates and ACME accounts`] : []),
     ...(bundles > 0 ? [`the files of ${counted(bundles, 'version')} of projects`] : []),
     ...(secrets > 0 ? [`${counted(secrets, 'secret')} of projects`] : []),
+    ...(given > 0 ? [`the variables and logins of ${counted(given, 'project')}`] : []),
   ].join(', ')
 }
 

@@ -4,16 +4,20 @@ import type { Timers } from '../../../runtime/clock.ts'
 import { messageOf } from '../../../runtime/errors.ts'
 import { Loop } from '../../../runtime/loop.ts'
 import type { Copies } from '../../sources/copies.ts'
+import { changesBetween, type Manifest } from '../../sources/manifest.ts'
 import type { Releases } from '../../sources/releases/releases.ts'
 import type { TargetReport } from '../../sources/source.ts'
 
 export interface MountedSourceCollaborators {
   readonly copies: Pick<Copies, 'current' | 'manifest' | 'blobs' | 'onChange'>
+  /** Throws unless so many bytes can be written, and the state of the cluster still has room. */
+  readonly demandRoom: (bytes: number) => Promise<void>
   readonly timers: Timers
   readonly log: Logger
 }
 
 const RETRY = { firstMs: 1_000, maxMs: 30_000 }
+const BLOCK_BYTES = 4096
 
 /** Keeps the folder that containers mount at the revision that this host has of a source. It needs no quorum. */
 export class MountedSource {
@@ -66,10 +70,14 @@ export class MountedSource {
     const revision = copies.current(this.#name)
     const error = revision?.id === this.#wanted ? (this.report?.error ?? null) : null
     this.#wanted = revision?.id
-    const had = (await this.#releases.current())?.manifest.id ?? null
+    const before = (await this.#releases.current())?.manifest ?? null
+    const had = before?.id ?? null
     this.#tell(had, error)
     if (revision !== null && revision.id !== had) {
       const manifest = await copies.manifest(this.#name, revision.id, signal)
+      // Old releases may be what fills the disk.
+      if (error !== null) await this.#releases.prune(signal)
+      await this.#with.demandRoom(bytesToWrite(before, manifest))
       await this.#releases.publish(revision, manifest, copies.blobs(this.#name), signal)
     }
     this.#tell(revision?.id ?? had, null)
@@ -89,4 +97,10 @@ export class MountedSource {
     this.report = { folder: this.#folder, revision, error, drift: null }
     this.#onChange()
   }
+}
+
+/** Files that have not changed are hard links to those of the release before. */
+function bytesToWrite(before: Manifest | null, next: Manifest): number {
+  const sizes = changesBetween(before, next).map(({ after }) => (after?.kind === 'file' ? after.bytes : 0))
+  return sizes.reduce((sum, bytes) => sum + Math.ceil(bytes / BLOCK_BYTES) * BLOCK_BYTES, 0)
 }

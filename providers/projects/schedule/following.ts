@@ -88,7 +88,7 @@ export function standingOf(project: Project, follows: Following, revision: Revis
       `${what} was refused${taken.retryAtMs === undefined ? '' : ', and will be tried again'}`,
       taken.refusals,
     )
-  const held = is('held', `${what} is not deployed, because of a rollback; the next change of the project is`)
+  const held = is('held', `${what} is held back by a rollback, until a revision changes the project`)
   if (taken.isSkipped) return held
   const { rollout, current, outcomes } = project
   if (rollout?.to === follows.version && rollout.step !== 'rolling-back')

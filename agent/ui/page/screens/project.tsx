@@ -109,25 +109,37 @@ function Copies({ project, hosts }: Props & { readonly hosts: readonly string[] 
 }
 
 function Sources({ project: { follows, mounts = [] } }: Props): VNode | null {
-  if (follows === undefined && mounts.length === 0) return null
+  const rows = [
+    ...(follows === undefined ? [] : [follows]),
+    ...mounts.map(({ volume, source }) => ({
+      source,
+      state: 'mounted',
+      text: `as the volume ${volume}, read-only`,
+      refusals: [],
+    })),
+  ]
+  if (rows.length === 0) return null
+  const note = follows && `It follows ${follows.source}${follows.path === '.' ? '' : `, ${follows.path}`}`
   return (
-    <Section title="Sources">
-      {follows && (
-        <>
-          <p>
-            <State of={standingOf(follows.state)} /> It follows {follows.source}
-            {follows.path !== '.' && `, ${follows.path}`}: <Prose text={follows.text} />
-          </p>
-          {follows.refusals.length > 0 && <pre>{follows.refusals.join('\n')}</pre>}
-        </>
-      )}
-      {mounts.length > 0 && (
-        <Facts
-          facts={mounts.map(
-            ({ volume, source }) => [`volume:${volume}`, `the source ${source}, read-only`] as const,
-          )}
-        />
-      )}
+    <Section title="Sources" note={note}>
+      <Table kind="states" columns={['Source', 'State', 'Details']} rows={rows}>
+        {({ source, state, text, refusals }) => (
+          <tr>
+            <th scope="row">
+              <a href={url`#/files/${source}`}>{source}</a>
+            </th>
+            <td>
+              <State of={standingOf(state)} />
+            </td>
+            <td>
+              <Prose text={text} />
+              {refusals.map((line) => (
+                <small key={line}>{line}</small>
+              ))}
+            </td>
+          </tr>
+        )}
+      </Table>
     </Section>
   )
 }

@@ -166,6 +166,10 @@ t.test('a restore adds the secrets that the cluster lacks, and replaces none unl
     () => plan(projects),
     /opens the files of 2 versions of projects, 1 secret of projects of the snapshot/,
   )
+  t.equal(
+    after([secret('project-given/4', 'x', oldKey)], { oldKey })[1],
+    'restored: the variables and logins of 1 project',
+  )
   t.match(after(projects, { secrets: 'keep' }), ['', /set the secrets of its projects and deploy them again/])
 })
 

@@ -18,6 +18,7 @@ async function mountsIn(t: Test, root = join(mkdtempSync(join(MEMORY_DIR, 'mount
     current: null as Revision | null,
     newest: null as string | null,
     isFull: false,
+    roomBytes: Infinity,
     wanted: new Set(['site']),
     /** The paths that containers mount, and how often the engine was asked for them. */
     mounted: [] as string[],
@@ -47,6 +48,7 @@ async function mountsIn(t: Test, root = join(mkdtempSync(join(MEMORY_DIR, 'mount
       onChange: (listener) => listeners.add(listener),
     },
     engine: { use: (signal, call) => call({ listContainers } as never, signal) },
+    demandRoom: async (bytes) => (bytes > world.roomBytes ? Promise.reject(new Error('no room')) : undefined),
     targets: {
       set: (_source, report) => Object.assign(world, { report }),
       remove: () => Object.assign(world, { report: null }),
@@ -108,6 +110,9 @@ t.test('on a full disk the last release stays, and the folder says why', async (
   t.match(world.report?.error, /full|space/)
   world.isFull = false
   await until(() => page() === 'two' && world.report?.error === null)
+  world.roomBytes = 4096
+  await arrive('x'.repeat(4097))
+  t.same([await open().seen, world.report?.error], ['two', 'no room'], 'also before the reserve is touched')
 })
 
 t.test('nothing starts on a folder whose link is gone, until it is written again', async (t) => {
