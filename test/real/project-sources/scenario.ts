@@ -65,13 +65,10 @@ void t.test('a project mounts and follows a source', { timeout: 390_000 }, async
   }
   const shop = async (): Promise<ProjectDetail> => JSON.parse((await attempt('projects shop --json')).out)
   const stands = (state: string, commit: string) =>
-    until(
-      async () => (await shop()).follows?.state === state && (await shop()).follows?.text.includes(commit),
-      {
-        within,
-        why: shop,
-      },
-    )
+    until(() => shop().then(({ follows }) => follows?.state === state && follows.text.includes(commit)), {
+      within,
+      why: shop,
+    })
   const docker = async (...args: string[]): Promise<string> =>
     (await promisify(execFile)('docker', ['-H', `unix://${engine.socket}`, ...args])).stdout.trim()
   const inside = async (script: string, user = '1234') =>
