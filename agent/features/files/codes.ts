@@ -12,7 +12,7 @@ export const SOURCE_CODES = {
     meaning:
       'Every fetch of a source has failed for two minutes or more. The hosts keep the last good revision.',
     remedy:
-      'Mend what `constellation files list NAME` says, and run `sudo constellation files fetch NAME`. `files add --replace` changes the URL or the credentials.',
+      'Mend what `constellation files list NAME` says, and run `sudo constellation files fetch NAME`. `constellation files add --help` says how to change the URL or the credentials.',
   },
   'source-lost': {
     check: 'sources',
