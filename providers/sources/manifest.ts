@@ -41,6 +41,7 @@ export const ENTRIES_MAX = 100_000
 export const MANIFEST_BLOB_BYTES_MAX = 8 * 2 ** 20
 
 const FORMAT = 'constellation files 1'
+const SLASH = 0x2f
 const PAGE_ENTRIES_MEAN = 128
 const PAGE_ENTRIES_MAX = 512
 /** So many pages are made or read between two turns of the event loop. */
@@ -51,13 +52,12 @@ const PAGES_AT_ONCE = 16
  * @throws SourceError `SRC_REFUSED` for a path or a link that leaves the tree, a path that occurs twice, or too many entries
  */
 export async function buildManifest(given: Iterable<Entry>): Promise<Manifest> {
-  const sorted = Array.from(given, (entry) => ({ entry, key: keyOf(entry.path) })).sort((a, b) =>
-    compare(a.key, b.key),
-  )
+  const sorted = Array.from(given).sort(byPath)
   const pages: Page[] = []
   let entries: Entry[] = []
-  for (const [i, { entry }] of sorted.entries()) {
-    const next = sorted[i + 1]?.entry
+  let at = 0
+  for (const entry of sorted) {
+    const next = sorted[++at]
     const isRepeated = next?.kind === 'folder' && next.path === entry.path
     if (entry.kind === 'folder' && (isRepeated || next?.path.startsWith(`${entry.path}/`))) continue
     check(entry, entries.at(-1))
@@ -125,10 +125,7 @@ export function changesBetween(before: Manifest | null, after: Manifest): readon
   }
   if (old.size === 0) return changes
   for (const [path, entry] of old) changes.push({ path, before: entry, after: null })
-  return changes
-    .map((change) => ({ change, key: keyOf(change.path) }))
-    .sort((a, b) => compare(a.key, b.key))
-    .map(({ change }) => change)
+  return changes.sort(byPath)
 }
 
 /** The SHA-256 that names a blob, in hex. */
@@ -165,21 +162,24 @@ function check(entry: Entry, previous: Entry | undefined): void {
 }
 
 /** What lies below a path follows it at once, so neighbours show whether anything would be written through a link. */
-function checkOrder({ path }: Entry, previous: Entry | undefined): void {
+function checkOrder(entry: Entry, previous: Entry | undefined): void {
+  const { path } = entry
   if (previous === undefined) return
   if (previous.path === path) refuse(path, 'occurs twice')
   if (path[previous.path.length] === '/' && path.startsWith(previous.path))
     refuse(path, `lies below the ${previous.kind} ${quoted(previous.path)}`)
-  if (keyOf(path) < keyOf(previous.path)) garbled()
+  if (byPath(entry, previous) < 0) garbled()
 }
 
 /** Sorts `/` before every other character. */
-function keyOf(path: string): string {
-  return path.replaceAll('/', '\0')
-}
-
-function compare(a: string, b: string): number {
-  return a < b ? -1 : Number(a > b)
+function byPath({ path: a }: Pick<Entry, 'path'>, { path: b }: Pick<Entry, 'path'>): number {
+  const length = Math.min(a.length, b.length)
+  for (let i = 0; i < length; i++) {
+    const x = a.charCodeAt(i)
+    const y = b.charCodeAt(i)
+    if (x !== y) return (x === SLASH ? -1 : x) - (y === SLASH ? -1 : y)
+  }
+  return a.length - b.length
 }
 
 function rowOf(entry: Entry): readonly unknown[] {
