@@ -31,28 +31,23 @@ export async function runPush(io: CliIo, name: string, given: string, options: P
   const top = topOf(given)
   const api = await connect(options, io)
   const terms = await askTerms(api, name)
-  const progress = new ProgressLines({
-    everyMs: PROGRESS_MS,
-    now: () => performance.now(),
-    print: (line) => io.note(line),
-  })
   const startedMs = Date.now()
-  const found = walk(top, excluding(options.exclude ?? []), (files) => progress.at(`Found ${files} files`))
+  const walking = progressOf(io)
+  const found = walk(top, excluding(options.exclude ?? []), (files) => walking.at(`Found ${files} files`))
   if (found.files.length === 0 && found.others.every(({ kind }) => kind === 'folder') && !options.allowEmpty)
     throw new CliError(
       'CLI_FAILED',
       `${quoted(given)} has no files${options.exclude ? ' but excluded ones' : ''}, so every host would lose all of "${name}"; if you mean that, add --allow-empty`,
     )
   checkSize(found.bytes, terms.bytesMax)
-  const tell = (verb: string, bytes: number, bytesInAll: number): void =>
-    progress.at(`${verb} ${sizeText(bytes)} of ${sizeText(bytesInAll)}`)
   const cache = new HashCache(cacheFileOf(top, io.env))
-  const folder = scan(top, found, cache, (bytes) => tell('Read', bytes, found.bytes))
+  const reading = counting(io, 'Read')
+  const folder = scan(top, found, cache, (bytes) => reading(bytes, found.bytes))
   let manifest: Manifest
   let pushed: Uploaded
   try {
     manifest = await buildManifest(entriesIn(folder))
-    const onProgress = (bytes: number, bytesInAll: number): void => tell('Sent', bytes, bytesInAll)
+    const onProgress = counting(io, 'Sent')
     pushed = await upload(
       { api, name, folder, manifest, isDryRun: options.dryRun === true, onProgress },
       terms.pages,
@@ -67,6 +62,23 @@ export async function runPush(io: CliIo, name: string, given: string, options: P
   if (!options.dryRun)
     await watchSource(io, api, name, options, { push }, options.detach ? onTwoHosts : onAllHosts)
   else if (options.json === true) io.writeJson({ push })
+}
+
+function progressOf(io: CliIo): ProgressLines {
+  return new ProgressLines({
+    everyMs: PROGRESS_MS,
+    now: () => performance.now(),
+    print: (line) => io.note(line),
+  })
+}
+
+/** Its time runs from the first call, so a short step after a long one says nothing. */
+function counting(io: CliIo, verb: string): (bytes: number, bytesInAll: number) => void {
+  let progress: ProgressLines | undefined
+  return (bytes, bytesInAll) => {
+    progress ??= progressOf(io)
+    progress.at(`${verb} ${sizeText(bytes)} of ${sizeText(bytesInAll)}`)
+  }
 }
 
 function linesOf(name: string, manifest: Manifest, pushed: Uploaded, shownMax: number): readonly string[] {
