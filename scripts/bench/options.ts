@@ -31,12 +31,14 @@ export interface Part {
   run(options: Options): Promise<readonly string[]>
 }
 
-function count(text: string): number {
+/** An argument that is a whole number above 0. */
+export function count(text: string): number {
   if (!/^[1-9]\d{0,8}$/.test(text)) throw new InvalidArgumentError('Give a whole number above 0.')
   return Number(text)
 }
 
-function counts(text: string): readonly number[] {
+/** Several of them with commas between, in rising order. */
+export function counts(text: string): readonly number[] {
   return [...new Set(text.split(',').map(count))].sort((a, b) => a - b)
 }
 

@@ -15,7 +15,8 @@ const PACKAGES = {
 /** How to ask those for their version that do not know `--version`. */
 const VERSION_FLAGS: Readonly<Record<string, string>> = { ssh: '-V', haproxy: '-v' }
 
-function versionOf(program: string, advice: string): string {
+/** The version that a program tells. @throws Error with `advice` if it cannot be run */
+export function versionOf(program: string, advice: string): string {
   const { error, stdout, stderr } = spawnSync(program, [VERSION_FLAGS[program] ?? '--version'], {
     encoding: 'utf8',
   })
