@@ -46,8 +46,10 @@ export class OwnCopy {
   seenIndex = 0
   /** Whether it may lack a change, because its last attempt to read the replicated state has failed. */
   hasFailed = false
-  /** Whether the cluster has a source or a secret. Only a read that a leader has confirmed ends that. */
+  /** Whether the cluster has a source or a secret. Only a read that a leader has confirmed ends that, and no restart. */
   hasGuarded = false
+  /** What the file says of it. */
+  #hadGuarded = false
   readonly #with: CopyCollaborators
   readonly #file: KeptFile
   readonly #follower: Follower
@@ -64,6 +66,7 @@ export class OwnCopy {
           this.hasGuarded =
             (this.hasGuarded && !isCurrent) || GUARDED.some((prefix) => view.kvList(prefix).length > 0)
           this.#take(view, isCurrent)
+          if (this.hasGuarded !== this.#hadGuarded) this.#save(this.directory)
           this.#setFailed(false)
         },
         failed: () => this.#setFailed(true),
@@ -132,14 +135,18 @@ export class OwnCopy {
     this.seenIndex = view.appliedIndex
     if (isCurrent) this.basis = 'leader'
     const isUsed = entries.length + before.entries.size > 0 || basis === 'unusable'
-    if (isUsed && (this.basis === 'leader' || this.basis === 'file')) this.#save(entries, before)
+    if (isUsed) this.#save(before)
     this.#with.onChange()
   }
 
-  #save(entries: readonly Entry[], before: Directory): void {
+  #save(before: Directory): void {
+    if (this.basis !== 'leader' && this.basis !== 'file') return
+    const { directory, hasGuarded } = this
     const { clusterId } = this.#with.client.status()
-    this.#file.save(() => JSON.stringify({ clusterId, entries }))
-    if (before.onSince('access') === this.directory.onSince('access')) return
+    const more = hasGuarded ? { hasGuarded } : {}
+    this.#file.save(() => JSON.stringify({ clusterId, entries: [...directory.entries.values()], ...more }))
+    if (before.onSince('access') === directory.onSince('access') && hasGuarded === this.#hadGuarded) return
+    this.#hadGuarded = hasGuarded
     this.#file.flush().catch(() => {
       // The file logs the failure and tries again.
     })
@@ -152,6 +159,7 @@ export class OwnCopy {
     if (kept === null) throw new Error('it holds no list of keys')
     if (kept.clusterId !== this.#with.client.status().clusterId) throw new Error('it is from another cluster')
     this.directory = new Directory(kept.entries)
+    this.hasGuarded = this.#hadGuarded = 'hasGuarded' in kept
     this.basis = 'file'
   }
 }

@@ -1,12 +1,15 @@
 import { Socket } from 'node:net'
 import t, { type Test } from 'tap'
 import { projectHostLoop } from '../../../../agent/security/access/project-hosts.ts'
+import type { CallOptions, Consistency } from '../../../../consensus/client.ts'
+import { abortable } from '../../../../runtime/wait.ts'
 import { silent } from '../../../consensus/cluster.ts'
 import { until } from '../../../until.ts'
 import { FakeConsensus } from '../../http/fake-consensus.ts'
 import { asRoot, clientOf, closedServer, openServer, rules, startAccess } from './fixtures.ts'
 
 const KEY = Buffer.alloc(32, 7).toString('base64')
+const NEVER = new Promise<never>(() => {})
 const SCRIPT = { Name: 'c', Args: ['true'], Interval: '10s' }
 /** All that leads to root once a host runs projects. */
 const DOORS: readonly (readonly [line: string, body?: unknown])[] = [
@@ -196,6 +199,40 @@ t.test('a source or a secret closes the same doors until it is removed', async (
     await consensus.propose({ type: 'kv.txn', operations: [{ verb: 'delete', key }] })
     t.same(await refused(anonymous), [], name)
   }
+})
+
+const SOURCE = {
+  type: 'kv.set',
+  key: 'constellation/feature-state/files/sources/site',
+  value: Buffer.from('{}'),
+  flags: 0n,
+} as const
+
+t.test('a node that restarts without state or leader remembers whether there is a source', async (t) => {
+  const consensus = new FakeConsensus()
+  const { access, dataDir } = await startAccess(t, consensus)
+  await consensus.propose(SOURCE)
+  await until(() => access.hasSourcesOrSecrets)
+  await access.stop()
+  const runsScriptAfterRestart = async () => {
+    const restarted = Object.assign(new FakeConsensus(), {
+      leader: null,
+      read: (consistency: Consistency, call?: CallOptions) =>
+        consistency === 'stale'
+          ? new FakeConsensus().read('stale')
+          : abortable(NEVER, call?.signal as AbortSignal),
+    })
+    const node = await openServer(t, { consensus: restarted }, { dataDir })
+    const { statusCode } = await node.anonymous('PUT /v1/agent/check/register', SCRIPT)
+    await node.access.stop()
+    return statusCode !== 403
+  }
+  t.notOk(await runsScriptAfterRestart())
+  await consensus.propose({ type: 'kv.delete', key: SOURCE.key })
+  const confirmed = (await startAccess(t, consensus, { dataDir })).access
+  await confirmed.current({})
+  await confirmed.stop()
+  t.ok(await runsScriptAfterRestart())
 })
 
 t.test('rules about files and secrets are new to earlier policies and to older nodes', async (t) => {
