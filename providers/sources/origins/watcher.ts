@@ -52,6 +52,8 @@ export class OriginWatcher {
   #last: { readonly request: string; readonly endedAt: number; readonly tookMs: number } | null = null
   #failures = 0
   #isRefused = false
+  /** No sooner than this are the other hosts asked whether a revision is lost. */
+  #askAt = -Infinity
 
   constructor(options: WatcherOptions, collaborators: WatcherCollaborators) {
     this.origin = options.origin
@@ -81,13 +83,17 @@ export class OriginWatcher {
   }
 
   async #step(signal: AbortSignal): Promise<number> {
-    const { records, lease, turns } = this.#with
+    const { records, lease, turns, clock } = this.#with
     const waitMs = this.#waitMs()
     if (waitMs > 0) return waitMs
     await turns.run(async () => {
       await records.refresh({ signal })
       const source = this.#source()
-      if (source !== null && lease.holds() && this.#waitMs() <= 0) await this.#fetch(source, signal)
+      if (source === null || !lease.holds() || this.#waitMs() > 0) return
+      const begunAt = clock.now()
+      const isLost = await this.#isLost(source, signal)
+      if (isLost || this.#scheduledMs(source) <= 0) await this.#fetch(source, isLost, signal)
+      this.#askAt = clock.now() + RETRY.firstMs + (clock.now() - begunAt) / REFUSED_SHARE
     }, signal)
     return lease.holds() ? Math.max(0, this.#waitMs()) : RETRY.firstMs
   }
@@ -97,25 +103,29 @@ export class OriginWatcher {
     return source !== undefined && isSameOrigin(source.origin, this.origin) ? source : null
   }
 
-  /** Until the next fetch is due. */
+  /** Until the next fetch is due, or would be if the revision that this host lacks were lost. */
   #waitMs(): number {
     const source = this.#source()
     if (source === null) return Infinity
+    const mayBeLost = this.#failures === 0 && this.#isLacking(source)
+    return Math.min(this.#scheduledMs(source), mayBeLost ? this.#askAt - this.#with.clock.now() : Infinity)
+  }
+
+  /** Until the schedule, a request or a failure calls for a fetch. */
+  #scheduledMs(source: Source): number {
     const everyMs = source.everyMs ?? Infinity
-    const isLacking = this.#isLacking(source)
     if (this.#last === null) {
       const report = this.#with.records.fetches.values.get(source.name)
       const isAnswered = report?.request === source.request && report.error === null
       // A restore brings a source back without its report, and that alone asks for no fetch.
       const isRestored = report === undefined && source.fetched !== null
-      return source.everyMs === null && (isAnswered || isRestored) && !isLacking ? Infinity : 0
+      return source.everyMs === null && (isAnswered || isRestored) ? Infinity : 0
     }
     const { request, endedAt, tookMs } = this.#last
     if (request !== source.request) return 0
     let pauseMs = everyMs
     if (this.#isRefused) pauseMs = Math.max(everyMs, tookMs / REFUSED_SHARE)
     else if (this.#failures > 0) pauseMs = Math.min(everyMs, backoffMs(RETRY, this.#failures - 1))
-    else if (isLacking) pauseMs = Math.min(everyMs, RETRY.firstMs + tookMs / REFUSED_SHARE)
     return endedAt + pauseMs - this.#with.clock.now()
   }
 
@@ -126,13 +136,13 @@ export class OriginWatcher {
     return id !== undefined && id === fetched?.id && copies.report(name).error !== null
   }
 
-  async #fetch(source: Source, signal: AbortSignal): Promise<void> {
+  async #fetch(source: Source, isLost: boolean, signal: AbortSignal): Promise<void> {
     const { records, clock, log } = this.#with
     const begunAt = clock.now()
     let found: Found | null = null
     let failure: unknown = null
     try {
-      found = await this.#download(source, signal)
+      found = await this.#download(source, isLost, signal)
     } catch (error) {
       signal.throwIfAborted()
       failure = error
@@ -150,7 +160,7 @@ export class OriginWatcher {
     this.#isRefused = failure instanceof SourceError && failure.code === 'SRC_REFUSED'
   }
 
-  async #download(source: Source, signal: AbortSignal): Promise<Found | null> {
+  async #download(source: Source, isLost: boolean, signal: AbortSignal): Promise<Found | null> {
     const { name, origin, folder } = this.#options
     const secret = origin.secret === null ? null : this.#with.secret(origin.secret)
     if (origin.secret !== null && secret === null)
@@ -158,7 +168,7 @@ export class OriginWatcher {
         'SRC_FAILED',
         `the secret "${origin.secret}" is missing, or ${this.#with.node} cannot read it; set it with \`constellation secrets set\``,
       )
-    const stamp = (await this.#isLost(source, signal)) ? null : (source.fetched?.stamp ?? null)
+    const stamp = isLost ? null : (source.fetched?.stamp ?? null)
     const order = {
       name,
       origin,

@@ -47,6 +47,8 @@ async function holder(t: Test, first: Partial<Source> = {}) {
     downloads: [] as string[],
     stored: new Set<string>(),
     copyError: null as string | null,
+    /** Other hosts have the revision, but this one has no room for it. */
+    isFull: false,
   }
   const changes = new Listeners()
   const add = async (content) => {
@@ -60,6 +62,7 @@ async function holder(t: Test, first: Partial<Source> = {}) {
       writer: async () => ({ add, flush: async () => {}, close: async () => {} }),
     }),
     async obtain(_name, id) {
+      if (world.isFull) throw new SourceError('SRC_FAILED', 'no room')
       if (!world.stored.has(id)) throw new SourceError('SRC_NOT_FOUND', 'no host has it')
       world.copyError = null
     },
@@ -218,6 +221,19 @@ t.test('a revision that no host has is fetched again in full', async (t) => {
   await until(() => world.stored.has(source().revisions[0]?.id ?? ''), { why: 'it is there again' })
   t.same(world.stamps, [null, null])
   t.equal(source().revisions.length, 1)
+})
+
+t.test('a holder that cannot copy what others have asks the origin no sooner', async (t) => {
+  for (const everyMs of [MINUTE, null]) {
+    const { world, changes, clock, error } = await holder(t, { everyMs })
+    await until(() => error() === null, { why: 'the first fetch is recorded' })
+    Object.assign(world, { isFull: true, copyError: 'no room' })
+    changes.notify()
+    for (let look = 0; look < 5; look++)
+      clock.advance(await until(() => clock.pending().find((ms) => ms < MINUTE / 2), { why: 'it rests' }))
+    await until(() => clock.pending().length === 1, { why: 'it rests' })
+    t.equal(world.stamps.length, 1)
+  }
 })
 
 t.test('a fetch ends with its origin, and leaves no cache', async (t) => {
