@@ -42,7 +42,7 @@ export const MANIFEST_BLOB_BYTES_MAX = 8 * 2 ** 20
 
 const FORMAT = 'constellation files 1'
 const SLASH = 0x2f
-const PAGE_ENTRIES_MEAN = 128
+const PAGE_ENTRIES_MEAN = 64
 const PAGE_ENTRIES_MAX = 512
 /** So many pages are made or read between two turns of the event loop. */
 const PAGES_AT_ONCE = 16
@@ -62,7 +62,7 @@ export async function buildManifest(given: Iterable<Entry>): Promise<Manifest> {
     if (entry.kind === 'folder' && (isRepeated || next?.path.startsWith(`${entry.path}/`))) continue
     check(entry, entries.at(-1))
     entries.push(entry)
-    if (next && entries.length < PAGE_ENTRIES_MAX && crc32(entry.path) % PAGE_ENTRIES_MEAN !== 0) continue
+    if (next && entries.length < PAGE_ENTRIES_MAX && !endsPage(entry)) continue
     pages.push({ hash: hashOf(pageBlob({ entries })), entries })
     entries = []
     if (pages.length % PAGES_AT_ONCE === 0) await nextTurn()
@@ -140,6 +140,11 @@ export function checkCount(entries: number): void {
       'SRC_REFUSED',
       `it has more than ${ENTRIES_MAX} files, the most that a source may hold`,
     )
+}
+
+/** A CRC alone is linear, so numbered names would end many pages in some folders and none in others. The product mixes its bits. */
+function endsPage({ path }: Entry): boolean {
+  return Math.imul(crc32(path), 0x9e3779b1) >>> 0 < 2 ** 32 / PAGE_ENTRIES_MEAN
 }
 
 function manifestOf(pages: readonly Page[]): Manifest {

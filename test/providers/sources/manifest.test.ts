@@ -51,8 +51,12 @@ t.test('the id depends on the files alone, and stays what it is', async (t) => {
   const folder = { kind: 'folder', path: 'a' } as const
   t.equal((await buildManifest([folder, ...entries.toReversed(), folder])).id, manifest.id)
   t.match(manifest, { files: 3, bytes: 8 })
-  const page = `[["a/b","f","${hashOf(Buffer.from('a/b'))}",3],["a.txt","f","${hashOf(Buffer.from('a.txt'))}",5],["empty","d"],["l","l","a/b"]]`
-  t.equal(manifest.id, hashOf(Buffer.from(`constellation files 1\n${hashOf(Buffer.from(page))}`)))
+  const pages = [
+    `[["a/b","f","${hashOf(Buffer.from('a/b'))}",3]]`,
+    `[["a.txt","f","${hashOf(Buffer.from('a.txt'))}",5],["empty","d"],["l","l","a/b"]]`,
+  ]
+  const root = ['constellation files 1', ...pages.map((page) => hashOf(Buffer.from(page)))].join('\n')
+  t.equal(manifest.id, hashOf(Buffer.from(root)))
   const empty = await buildManifest([])
   t.same(await readManifest(empty.id, readerOf(blobsOf(empty))), empty)
 })
@@ -168,4 +172,15 @@ t.test('no chain of accepted links leads out, by the judgement of the kernel', a
     { numRuns: 1000 },
   )
   t.ok(resolved > 20)
+})
+
+void t.test('numbered names give pages of about the same size as any others', async (t) => {
+  const three = (n: number): string => String(Math.floor(n)).padStart(3, '0')
+  const paths = Array.from(
+    { length: 5000 },
+    (_, i) => `part-${three(i / 1500)}/topic-${three((i / 50) % 30)}/page-${three(i % 50)}.html`,
+  )
+  const { pages } = await buildManifest(paths.map((path) => ({ kind: 'folder', path })))
+  const inLargePages = pages.filter(({ entries }) => entries.length > 256).flatMap(({ entries }) => entries)
+  t.ok(inLargePages.length < paths.length / 5, `${inLargePages.length} files would each cost a large page`)
 })
