@@ -5,7 +5,7 @@ export const SECRET_PATH = '/api/v1/secret-values'
 /** Most things that one template reads. */
 export const NEEDS_MAX = 10_000
 /** Most bytes of JSON that one answer has. */
-export const DATA_BYTES_MAX = 16 * 1024 * 1024
+export const DATA_BYTES_MAX = 8 * 1024 * 1024
 /** Longest name of something that a template reads. */
 export const NAME_CHARS_MAX = 1024
 

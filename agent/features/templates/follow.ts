@@ -19,7 +19,7 @@ export interface FollowOptions {
 }
 
 interface FollowCollaborators {
-  readonly reader: Pick<Reader, 'render' | 'refresh'>
+  readonly reader: Pick<Reader, 'render' | 'refresh' | 'forget'>
   /** The template as its file has it now. @throws TemplateError */
   load(): Promise<Template>
   /** @throws Error for the log */
@@ -56,6 +56,8 @@ export class Following {
       try {
         if (failures > 0) {
           await this.#with.reconnect()
+          // The agent may have refused the sum of what an earlier template read.
+          this.#with.reader.forget()
           await this.#with.reader.refresh(0, signal)
         }
         await this.#update(signal)

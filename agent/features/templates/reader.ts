@@ -94,6 +94,11 @@ export class Reader {
     return answer.some(Boolean)
   }
 
+  /** Drops all that was read, so that the next rendering asks only for what it needs itself. */
+  forget(): void {
+    this.#known = new Map()
+  }
+
   #attempt(
     template: Template,
     showsSecrets: boolean,

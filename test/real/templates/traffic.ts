@@ -97,8 +97,15 @@ export async function traffic(t: Test, cluster: Cluster): Promise<void> {
   const check = { TCP: `127.0.0.1:${b.port}`, Interval: '1s' }
   await register(n3, { ID: 'b', Name: 'shop', Port: b.port, Tags: TAGS, Check: check })
   await answeredBy('a', 'b')
+  const before = proxies.map(({ answers }) => answers.length)
   b.stop()
   await gone(b.port)
+  await answeredBy('a')
+  for (const [at, { name, answers }] of proxies.entries()) {
+    // One request may be under way when the instance dies, and one may be tried again while the proxy reloads.
+    const lost = answers.splice(before[at] ?? 0).filter((each) => !['a', 'b'].includes(each))
+    t.ok(lost.length <= 2, `${name} tries another instance: ${lost.length} lost`)
+  }
   await register(n3, { ID: 'a', Name: 'shop', Port: c.port, Tags: TAGS })
   await answeredBy('a', 'c')
   await n2.ask('/v1/agent/service/deregister/a', { method: 'PUT' })

@@ -88,7 +88,7 @@ export class DataQueries {
       const kept = version !== null && seen[at]?.version === version ? seen[at].encoded : undefined
       const encoded = kept ?? (refused === null ? this.#readings.read(need, view) : encode({ refused }))
       seen[at] = { version, encoded }
-      bytes += encoded.json.length
+      bytes += encoded.bytes
       if (bytes > DATA_BYTES_MAX)
         throw new HttpError('HTTP_TOO_LARGE', 413, `a template reads at most ${DATA_BYTES_MAX / 2 ** 20} MiB`)
       if (encoded.digest === need.digest) return null

@@ -11,7 +11,7 @@ import { serviceOf, sorted } from './instances.ts'
 
 /** Encoding more at once would hold the agent up. */
 const PREFIX_KEYS_MAX = 10_000
-const PREFIX_BYTES_MAX = 4 * 1024 * 1024
+const PREFIX_BYTES_MAX = 2 * 1024 * 1024
 
 /** What templates read of the agent. */
 export interface Sources extends Pick<Host, 'node' | 'views'> {
@@ -27,11 +27,13 @@ export interface Sources extends Pick<Host, 'node' | 'views'> {
 export interface Encoded {
   readonly json: string
   readonly digest: string
+  /** What it has cost to make. */
+  readonly bytes: number
 }
 
 export function encode(reading: Reading | string): Encoded {
   const json = typeof reading === 'string' ? reading : JSON.stringify(reading)
-  return { json, digest: hash('sha256', json, 'base64url').slice(0, 22) }
+  return { json, digest: hash('sha256', json, 'base64url').slice(0, 22), bytes: json.length }
 }
 
 /** Reads what templates need from this node's own view. It checks no rights. */
@@ -78,7 +80,7 @@ export class Readings {
         return encode({ value: entry === undefined ? null : entryOf(entry, '') })
       }
       case 'prefix':
-        return encode(below(view, name))
+        return below(view, name)
       case 'secret': {
         const value = views.clusterSecret?.(name) ?? null
         return encode({
@@ -113,13 +115,14 @@ function nodeOf({ record: { name, address, meta }, alive, cordoned }: CatalogNod
   return { name, address, alive, cordoned, local: name === self, meta: sorted(meta) }
 }
 
-function below(view: StateView, prefix: string): Reading<'prefix'> {
+function below(view: StateView, prefix: string): Encoded {
   const entries = listUserEntries(view, textKey(prefix))
   const bytes = entries.reduce((sum, { key, value }) => sum + key.length + value.length, 0)
   if (entries.length <= PREFIX_KEYS_MAX && bytes <= PREFIX_BYTES_MAX)
-    return { value: entries.map((entry) => entryOf(entry, prefix)) }
+    return encode({ value: entries.map((entry) => entryOf(entry, prefix)) })
   const bound = `${PREFIX_KEYS_MAX} keys or ${PREFIX_BYTES_MAX / 2 ** 20} MiB`
-  return { refused: `more than ${bound} are below ${JSON.stringify(prefix)}; name a longer prefix` }
+  const refused = `more than ${bound} are below ${JSON.stringify(prefix)}; name a longer prefix`
+  return { ...encode({ refused }), bytes: PREFIX_BYTES_MAX }
 }
 
 function entryOf(entry: KvEntry, prefix: string): Entry {

@@ -20,7 +20,7 @@ export const CADDY = String.raw`{%- comment %}
 			to {{ instance.endpoint }}
 			{%- endfor %}
 			lb_policy round_robin
-			lb_try_duration 3s
+			lb_retries 5
 			transport http {
 				dial_timeout 2s
 			}

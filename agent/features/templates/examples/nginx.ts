@@ -25,8 +25,9 @@ server {
 {%- if site.instances.size > 0 %}
 
 upstream {{ upstream }} {
+    {%- # Health checks decide. With max_fails, one URL that crashes would take every instance out. %}
     {%- for instance in site.instances %}
-    server {{ instance.endpoint }} weight={{ instance.weight | at_most: 1000 }};
+    server {{ instance.endpoint }} weight={{ instance.weight | at_most: 1000 }} max_fails=0;
     {%- endfor %}
     keepalive 16;
 }

@@ -1,3 +1,4 @@
+import { hash } from 'node:crypto'
 import type { Stats } from 'node:fs'
 import { chmod, lchown, readFile, rename, rm } from 'node:fs/promises'
 import { dirname, resolve } from 'node:path'
@@ -91,7 +92,9 @@ export class Installer {
     if (check.length === 0) return
     // Beside the original, because paths in it are relative to its folder.
     const shown =
-      includedBy === null ? target.candidate : beside(resolve(includedBy), `${process.pid}.candidate`)
+      includedBy === null
+        ? target.candidate
+        : beside(resolve(includedBy), `${hash('sha256', target.path).slice(0, 8)}.candidate`)
     try {
       if (includedBy !== null) await replaceFile(shown, await withCandidate(includedBy, out, target))
       const failure = await this.#run(

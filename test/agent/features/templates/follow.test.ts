@@ -12,6 +12,7 @@ async function follow(changes: readonly (readonly [ms: number, text: string])[],
   const [attempts, notes, ahead] = [[] as string[], [] as string[], [...changes]]
   let [nowMs, text, installed] = [0, 'first', '']
   const reader = {
+    forget() {},
     async render() {
       if (text === 'mistake') throw new TemplateError('t:1:1', 'wrong')
       return { text, hasSecret: false }
