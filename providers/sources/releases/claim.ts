@@ -1,6 +1,7 @@
 import { chmod, lstat, mkdir, readlink, stat } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { replaceFile, syncPath } from '../../../runtime/atomic-file.ts'
+import { FileLock } from '../../../runtime/file-lock.ts'
 import { readIfThere } from '../../../runtime/read.ts'
 import { quoted } from '../entry.ts'
 import { SourceError } from '../errors.ts'
@@ -37,13 +38,11 @@ export async function readCurrent({ current }: Layout): Promise<string | null> {
   throw refused(`${quoted(current)} is ${what} and would be lost; move it away, or choose another folder`)
 }
 
-const SQLITE_BUSY = 5
-
 /** The right of this process to write a target folder. */
 export class Claim {
   readonly #layout: Layout
   readonly #source: string
-  #lock: { readonly inode: number; close(): void } | null = null
+  readonly #lock = new FileLock()
 
   constructor(layout: Layout, source: string) {
     this.#layout = layout
@@ -72,32 +71,13 @@ export class Claim {
       )
     }
     await check()
-    await this.#takeLock(join(state, 'lock'))
+    if (!(await this.#lock.take(join(state, 'lock'))))
+      throw new SourceError('SRC_BUSY', `another \`files sync\` is writing ${quoted(folder)}; stop it first`)
     if (!(await check())) await replaceFile(marker, `${this.#source}\n`)
   }
 
   release(): void {
-    this.#lock?.close()
-    this.#lock = null
-  }
-
-  /** The kernel ends this lock with the process, and it holds between containers. Node offers such a lock only through SQLite. */
-  async #takeLock(path: string): Promise<void> {
-    if (this.#lock !== null && (await unless(ABSENT, () => lstat(path)))?.ino === this.#lock.inode) return
-    this.release()
-    const { DatabaseSync } = await import('node:sqlite')
-    const file = new DatabaseSync(path)
-    try {
-      file.exec('PRAGMA journal_mode = MEMORY; BEGIN EXCLUSIVE')
-      this.#lock = { inode: (await lstat(path)).ino, close: () => file.close() }
-    } catch (error) {
-      file.close()
-      if ((error as { errcode?: number }).errcode !== SQLITE_BUSY) throw error
-      throw new SourceError(
-        'SRC_BUSY',
-        `another \`files sync\` is writing ${quoted(this.#layout.folder)}; stop it first`,
-      )
-    }
+    this.#lock.release()
   }
 }
 
