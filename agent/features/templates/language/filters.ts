@@ -1,4 +1,4 @@
-import { type FilterImplOptions, type Liquid, toValue } from 'liquidjs'
+import { type FilterImplOptions, type Liquid, LiquidError, toValue } from 'liquidjs'
 import { isObject } from '../../../../runtime/json.ts'
 import type { Service } from '../data.ts'
 import type { Rendering } from './context.ts'
@@ -14,6 +14,7 @@ type Handler = Extract<FilterImplOptions, (...args: never[]) => unknown>
 type Call = ThisParameterType<Handler>
 
 const TAKE_NIL = ['default', 'json', 'jsonify', 'inspect']
+const ARITHMETIC = /^(plus|minus|times|divided_by|modulo|abs|ceil|floor|round|at_least|at_most)$/
 const NO_VALUE = 'this has no value; test for that with `if`, or use `| default: …`'
 const NOT_PLAIN =
   'this text has a space, a quote, a line break or another character that could add a directive; end it with a filter: ' +
@@ -26,6 +27,13 @@ export function printed(this: Call, value: unknown): string {
   this.context.memoryLimit.use(text.length)
   if (value instanceof Escaped || isPlain(text)) return text
   throw new Unprintable(NOT_PLAIN)
+}
+
+/** @throws Error unless it is a number, a text that spells one, or has not been read yet */
+export function demandNumber(value: unknown): void {
+  if (value === UNREAD) return
+  const text = textOf(value)
+  if (text.trim() === '' || !Number.isFinite(Number(text))) throw new Unprintable('this is no number')
 }
 
 /** Adds the filters for configuration files, and makes Liquid's own refuse what is missing. */
@@ -79,11 +87,24 @@ function guarded(name: string, handler: Handler): Handler {
         throw new Unprintable('this text is too long')
     }
     if ((value ?? null) === null && !TAKE_NIL.includes(name)) throw new Unprintable(NO_VALUE)
-    const result: unknown = handler.call(this, name === 'default' ? value : toValue(value), ...rest)
     const { exact } = (this.context as Rendering).found
+    // Liquid takes any other text for 0. That stays so for a text of the catalog, which must not hold up the file for all.
+    if (ARITHMETIC.test(name)) for (const each of [value, ...rest]) if (exact.has(each)) demandNumber(each)
+    const result: unknown = handler.call(this, name === 'default' ? value : toValue(value), ...rest)
+    if (result instanceof Iterator) return withPlace(name, result)
     // What is made of a password is a password.
     if (exact.has(toValue(value))) for (const each of [toValue(result)].flat()) exact.add(each)
     return result
+  }
+}
+
+/** A filter such as `where` parses its argument by itself, so an error of Liquid from there knows no place in the template. */
+function* withPlace(name: string, work: unknown): Generator<unknown, unknown, unknown> {
+  try {
+    return yield work
+  } catch (error) {
+    if (!LiquidError.is(error)) throw error
+    throw new Error(`${error.message.replace(/, line:\d+, col:\d+$/, '')}, in the filter ${name}`)
   }
 }
 
@@ -108,5 +129,7 @@ function textOf(given: unknown): string {
     throw new Unprintable(
       'this is a list or an object; use `for`, `| join`, `| json`, or name one of its fields',
     )
+  if (typeof value === 'number' && !Number.isFinite(value))
+    throw new Unprintable('this divides by zero, or is too large')
   return String(value)
 }

@@ -1,6 +1,4 @@
 import {
-  evalToken,
-  ForTag,
   Liquid,
   LiquidError,
   type Template as Parsed,
@@ -17,8 +15,8 @@ import { findGoAction, KEEP_CONSUL_TEMPLATE } from './consul-template.ts'
 import { Rendering } from './context.ts'
 import { TemplateError, Unprintable } from './errors.ts'
 import { addFilters, OUTPUT_CHARS_MAX, printed } from './filters.ts'
+import { StrictForTag } from './for-tag.ts'
 import { type Data, scopeOf, VARIABLES } from './scope.ts'
-import { Missing, UNREAD } from './values.ts'
 
 export const TEMPLATE_BYTES_MAX = 256 * 1024
 const RENDER_MS_MAX = 10_000
@@ -33,17 +31,6 @@ class FileTag extends Tag {
   }
 
   render(): void {}
-}
-
-/** Liquid would take what is missing for an empty list. */
-class StrictForTag extends ForTag {
-  override *render(...[context, emitter]: Parameters<ForTag['render']>): ReturnType<ForTag['render']> {
-    const list: unknown = TypeGuards.isPropertyAccessToken(this.collection)
-      ? yield evalToken(this.collection, context)
-      : null
-    if (list instanceof Missing && list !== UNREAD) list.fail()
-    yield* super.render(context, emitter)
-  }
 }
 
 const liquid = new Liquid({

@@ -113,6 +113,18 @@ t.test('a mistake has its place, and nothing missing becomes an empty text', asy
     ['{{ "a" | append: keys.no }}', /there is no key "no"/],
     ['{{ services[keys.no].instances.size }}', /name in the brackets is missing/],
     ['{% for a in keys.no %}{% endfor %}', /there is no key "no"/],
+    ['\n{% for a in services | sites: "host" %}{% endfor %}', /:2:1: .*no filter.*`assign`/],
+    ['{% for a in services limt: 1 %}{% endfor %}', /:1:1: .*only limit, offset and reversed/],
+    ['{% for a in services limit: keys.no %}{% endfor %}', /there is no key "no"/],
+    ['{% for a in (1..keys.no) %}{% endfor %}', /there is no key "no"/],
+    ['{% for a in (1..this_node.name) %}{% endfor %}', /is no number/],
+    ['{{ secrets.pw | times: 2 }}', /is no number/],
+    ['{{ 2 | plus: secrets.pw }}', /is no number/],
+    ['{{ 8 | divided_by: services.gone.instances.size }}', /divides by zero/],
+    [
+      '\n{% assign a = services | where: "nmae", "web" %}',
+      /:2:1: undefined variable: nmae, in the filter where$/,
+    ],
     ['{{ keys.binary }}', /is not UTF-8/],
     ['{{ leases.free.holder }}', /has no value/],
     ['{{ leases.free.holder | upcase }}', /has no value/],
@@ -126,6 +138,22 @@ t.test('a mistake has its place, and nothing missing becomes an empty text', asy
     [' \n', /^t.liquid: it is empty$/],
   ] as const)
     t.match(mistake(source), expected, source)
+})
+
+t.test('loops and sums take numbers that are texts', async (t) => {
+  const world = { ...WORLD, keys: { n: '3\n' } }
+  t.equal(
+    render('{% for a in (1..keys.n) reversed offset: 1 limit: keys.n %}{{ a }}{% endfor %}', world),
+    '32',
+  )
+  t.equal(
+    render(
+      '{% for a in (1..3) limit: 1 %}{% endfor %}{% for a in (1..3) offset: continue %}{{ a }}{% endfor %}',
+      world,
+    ),
+    '23',
+  )
+  t.equal(render('{{ keys.n | times: 2 }} {{ services.odd.instances[0].meta.note | plus: 1 }}', world), '6 1')
 })
 
 t.test('text of the catalog is not printed unescaped by accident', async (t) => {
