@@ -12,7 +12,7 @@ import type { Host } from '../../contract/host.ts'
 import type { FilesOptions } from './settings.ts'
 
 /** Its holder fetches the sources. */
-export const FILES_LEASE = 'files'
+const FILES_LEASE = 'files'
 /** In the meta of a node that can fetch: `git` if it has that program, else `web`. */
 const FETCHES = 'files'
 

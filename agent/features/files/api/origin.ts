@@ -9,7 +9,7 @@ import type { GivenOrigin } from './answers.ts'
 /* No message here quotes a URL, a user or a certificate: a password may have slipped into any of them. */
 
 /** The fields that only some kinds have. */
-export const FIELDS_OF = {
+const FIELDS_OF = {
   git: ['ref', 'path', 'hostKeys'],
   http: ['unpack', 'path', 'sha256'],
   s3: ['endpoint', 'region'],

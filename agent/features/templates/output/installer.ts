@@ -11,7 +11,7 @@ import { withCandidate } from './including.ts'
 import { beside, explained, type Target, targetOf } from './target.ts'
 
 /** In the words of the check: the path of what it is to look at. */
-export const CANDIDATE = '{}'
+const CANDIDATE = '{}'
 const NEVER = new AbortController().signal
 
 export interface InstallOptions extends Pick<UserCommand, 'env' | 'timeoutMs'> {

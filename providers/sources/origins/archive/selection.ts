@@ -18,7 +18,7 @@ export interface UnpackJob {
 }
 
 /** Folders are entries too, and do not count as files. */
-export const ARCHIVE_ENTRIES_MAX = 2 * ENTRIES_MAX
+const ARCHIVE_ENTRIES_MAX = 2 * ENTRIES_MAX
 
 const ENTRIES_AT_ONCE = 32
 const TOPS_SHOWN = 5
