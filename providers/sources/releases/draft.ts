@@ -24,6 +24,8 @@ export class Draft {
   readonly folder: string
   /** The tree that it begins as. */
   readonly base: Tree | null
+  /** Whether the last look at the release of `base`, taken after `link`, has found no drift. `patch` then spares its own. */
+  isBaseIntact = false
   readonly #disk: Disk
   readonly #unsynced: Unsynced
   readonly #garbage = new Garbage()
@@ -65,7 +67,9 @@ export class Draft {
       signal,
     )
     // A hard link shares every edit of the current release, also one that was made a moment ago. So this comes last.
-    const altered = await alteredIn(this.#disk, this.folder, { manifest, mtimes }, signal)
+    const altered = this.isBaseIntact
+      ? []
+      : await alteredIn(this.#disk, this.folder, { manifest, mtimes }, signal)
     const again = new Map<string, number>()
     for (const { entry, found } of altered) {
       await pace(signal)

@@ -153,10 +153,15 @@ export class Releases {
     })
   }
 
-  /** What was changed by hand in the current release. It costs one `lstat` for each file. */
+  /**
+   * What was changed by hand in the current release. It costs one `lstat` for each file. If it finds nothing after `prepare`, the
+   * next `write` spares those, and so keeps an edit that is made in between.
+   */
   async drift(signal: AbortSignal): Promise<TargetReport['drift']> {
     const current = await this.current()
-    return current && this.#step(() => this.#driftOf(current, signal))
+    const drift = current && (await this.#step(() => this.#driftOf(current, signal)))
+    if (this.#draft?.base === current) this.#draft.isBaseIntact = drift === null
+    return drift
   }
 
   /** Gives the lock back. A prepared release stays until the next `prune`. */

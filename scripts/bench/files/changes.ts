@@ -113,11 +113,14 @@ export async function measureChanges(
     'fastest – slowest',
     'command ended, ms',
     'kB',
-    'time ratio',
+    'readable ratio',
+    'ended ratio',
     'bytes ratio',
   ]
-  const isMet = ratiosOf(singles[0] ?? [], singles[1] ?? []).every((each) => each <= RATIO_MAX)
-  const verdict = `One changed file in at most ${RATIO_MAX} times the time and the bytes of rsync over ssh: ${isMet ? 'met' : 'MISSED'}.`
+  const met = ratiosOf(singles[0] ?? [], singles[1] ?? []).map((each) => each <= RATIO_MAX)
+  const [readable, ended, bytes] = met.map((each) => (each ? 'met' : 'MISSED'))
+  const verdict = `One changed file within ${RATIO_MAX} times rsync over ssh: until it is readable ${readable}, until the command ends ${ended}, bytes ${bytes}.`
+  const isMet = met.every(Boolean)
   return { text: `${table(head, lines)}\n\n${verdict}`, isMet }
 }
 
@@ -133,5 +136,7 @@ function cellsOf(turns: readonly Turn[], peer: readonly Turn[]): readonly (strin
 }
 
 function ratiosOf(turns: readonly Turn[], peer: readonly Turn[]): readonly number[] {
-  return (['readableMs', 'bytes'] as const).map((key) => ratio(medianOf(turns, key), medianOf(peer, key)))
+  return (['readableMs', 'endedMs', 'bytes'] as const).map((key) =>
+    ratio(medianOf(turns, key), medianOf(peer, key)),
+  )
 }

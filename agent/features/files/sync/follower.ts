@@ -118,6 +118,7 @@ export class Follower {
       const isFresh = this.#repairs && Boolean(this.#report?.drift)
       const hasSwitched = await advance(this.#target, wanted, isFresh, signal)
       const revision = await currentId()
+      if (hasSwitched) this.#inspectAtMs = 0
       if (hasSwitched && revision !== null) note(`switched to ${short(revision)}`)
       this.#failure = null
       this.#tell({ revision, error: null, ...(hasSwitched && { drift: null }) })

@@ -122,6 +122,7 @@ for (const [what, change] of Object.entries(BY_HAND)) {
       await publish(SITE)
       t.equal(await releases.drift(NEVER), null)
       if (isPrepared) await releases.prepare(NEVER)
+      t.equal(await releases.drift(NEVER), null)
       change(path)
       t.strictSame(await releases.drift(NEVER), { count: 1, paths: ['css/a.css'] })
       await publish({ ...SITE, more: 'more' })
@@ -131,6 +132,19 @@ for (const [what, change] of Object.entries(BY_HAND)) {
     }
   })
 }
+
+t.test('an edit after the last look lasts for one release, and is drift there', async (t) => {
+  const { publish, releases, path, files } = target(t)
+  await publish(SITE)
+  await releases.prepare(NEVER)
+  await releases.drift(NEVER)
+  fs.writeFileSync(path('index.html'), 'edited')
+  await publish({ ...SITE, more: 'more' })
+  await releases.prepare(NEVER)
+  t.strictSame(await releases.drift(NEVER), { count: 1, paths: ['index.html'] })
+  await publish(SITE)
+  t.strictSame(files(), SITE)
+})
 
 t.test('an edit during a download is not carried on', async (t) => {
   const { publish, trees, path, files } = target(t)
