@@ -46,7 +46,7 @@ function restoreCommand(io: CliIo): Command {
     .addOption(
       choice(
         '--secrets',
-        'the same for certificates, and for the files and secrets of projects (default: add those that the cluster lacks)',
+        'the same for certificates, secrets and the files of projects (default: add those that the cluster lacks)',
       ),
     )
     .option(

@@ -6,7 +6,7 @@ import {
   recordBytes,
   SOURCES_PREFIX,
 } from '../../../consensus/client.ts'
-import { SECRETS_PREFIX } from '../../security/secrets/names.ts'
+import { SECRET_NAMES_PREFIX, SECRETS_PREFIX } from '../../security/secrets/names.ts'
 
 /** The part of a snapshot that each of the agents' own keys belongs to; null for what belongs to the running cluster. */
 const PART_OF = {
@@ -40,7 +40,7 @@ export function partOf({ key, ttlMs }: KeyRecord): Part | null {
   const place = clusterKeyOf(key)
   if (place === undefined) return ttlMs === undefined ? 'keys' : 'ttl-keys'
   if (ttlMs !== undefined) return null
-  if (key.startsWith(SECRETS_PREFIX)) return 'secrets'
+  if (key.startsWith(SECRETS_PREFIX) || key.startsWith(SECRET_NAMES_PREFIX)) return 'secrets'
   if (key.startsWith(SOURCES_PREFIX)) return 'sources'
   return key.startsWith(REVOKED_PREFIX) ? 'revoked' : PART_OF[place]
 }

@@ -14,7 +14,7 @@ import {
 import type { RingStore } from '../../../discovery/keyring/ring-store.ts'
 import { counted } from '../../findings/words.ts'
 import { decideAccess } from '../../security/access/state/restores.ts'
-import { SECRETS_PREFIX } from '../../security/secrets/names.ts'
+import { SECRET_NAMES_PREFIX, SECRETS_PREFIX } from '../../security/secrets/names.ts'
 import { decideSecrets } from '../../security/secrets/restore-map.ts'
 import { decideAuthority } from '../../security/tls/restore.ts'
 import { decodeRecord } from '../settings/record.ts'
@@ -32,6 +32,8 @@ const ETCD_ROOM_SHARE = 3
 const BOUND = 'kv.store_bytes_max'
 const NOT_IN_OLD_ARCHIVES: readonly Part[] = ['ttl-keys', 'revoked', 'autopilot']
 const LISTED_IF_ANY: readonly Part[] = ['features', 'sources', 'secrets']
+/** What features keep, but a restore weighs as parts of their own. */
+const APART = [SECRETS_PREFIX, SECRET_NAMES_PREFIX, SOURCES_PREFIX]
 const NEVER_SAVED = [
   'sessions and locks',
   'leases',
@@ -151,9 +153,7 @@ function decide(contents: Contents, target: Target, around: Surroundings): Recor
   }
   const replacing = (part: Part, noun: string, prefix: string): Verdict => {
     const present = contents.count(part) === 0 ? target.view.kvList(prefix) : []
-    const gone = present.filter(
-      ({ key }) => !key.startsWith(SECRETS_PREFIX) && !key.startsWith(SOURCES_PREFIX),
-    ).length
+    const gone = present.filter(({ key }) => !APART.some((each) => key.startsWith(each))).length
     return {
       ...whole(part, noun),
       ...(gone > 0 && { detail: `dropped: ${counted(gone, noun)} of this cluster` }),

@@ -32,7 +32,7 @@ export const RESTORE_ROUTE = {
     access: 'keep or restore, for tokens, policies and roles',
     'tls-root': 'keep or restore, for the certificate authority',
     secrets:
-      'keep or restore, for certificates and for the files and secrets of projects; without it the cluster gains only those that it lacks',
+      'keep or restore, for certificates, secrets and the files of projects; without it the cluster gains only those that it lacks',
   }),
   bodyLimit: ARCHIVE_BYTES_MAX,
   streamsBody: true,

@@ -4,6 +4,9 @@ import type { SecretKind } from './seal.ts'
 /** Where the secrets of `SealedMap` lie. Release 0.1.0 takes these keys for those of users, who can delete them through its agents. */
 export const SECRETS_PREFIX = `${FEATURE_PREFIX}secrets/`
 
+/** Where the names of `constellation secrets` lie. Each points to a sealed value, so a restore must weigh them together. */
+export const SECRET_NAMES_PREFIX = `${FEATURE_PREFIX}projects/secrets/`
+
 /** The file in `data_dir` with a node's copies: a list of pairs, each a name and its sealed secret. */
 export const COPIES_FILE = 'secrets.json'
 

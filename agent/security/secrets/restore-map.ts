@@ -1,29 +1,34 @@
 import type { KeyRecord } from '../../../consensus/client.ts'
 import type { Decision, Target } from '../../cluster/snapshot/decision.ts'
 import { counted } from '../../findings/words.ts'
-import { kindOf, nameOf, SECRETS_PREFIX } from './names.ts'
+import { kindOf, nameOf, SECRET_NAMES_PREFIX, SECRETS_PREFIX } from './names.ts'
+import { decideNames } from './restore-names.ts'
 import { decodeSealed, encodeSealed, type Keyring, type Secret, seal, unseal } from './seal.ts'
 
 const OR_KEEP = 'or go on without them with --secrets keep (?secrets=keep over HTTP)'
 
 /**
  * Decides which secrets of `SealedMap` the cluster has after a restore. It keeps its own and gains those that it lacks: an old
- * snapshot must not replace a renewed certificate by an expired one. With `restore`, those of the snapshot win. The files and
- * secrets of projects never change under their names, so for them both ways end the same.
+ * snapshot must not replace a renewed certificate by an expired one. With `restore`, those of the snapshot win. The values
+ * of `constellation secrets` never change under their sealed names; `decideNames` applies the same rule to the names that users gave.
  */
 export function decideSecrets(
-  saved: readonly KeyRecord[],
+  part: readonly KeyRecord[],
   { view, isOwn, choices }: Target,
   ring: Keyring,
 ): Decision {
   const { secrets: choice, oldKey } = choices
   const present = view.kvList(SECRETS_PREFIX)
-  if (saved.length === 0) return { outcome: 'absent', detail: '', records: present }
+  const presentNames = view.kvList(SECRET_NAMES_PREFIX)
+  const isName = ({ key }: KeyRecord): boolean => key.startsWith(SECRET_NAMES_PREFIX)
+  const saved = part.filter((record) => !isName(record))
+  const ours = [...present, ...presentNames]
+  if (saved.length === 0) return { outcome: 'absent', detail: '', records: ours }
   if (choice === 'keep') {
     const own = new Set(present.map(({ key }) => key))
     const lacksProjects = saved.some(({ key }) => nameOf(key).startsWith('project-') && !own.has(key))
     const advice = lacksProjects ? '; set the secrets of its projects and deploy them again' : ''
-    return { outcome: 'kept', detail: `those of the snapshot are dropped${advice}`, records: present }
+    return { outcome: 'kept', detail: `those of the snapshot are dropped${advice}`, records: ours }
   }
   const readable = new Set(present.filter((each) => open(each, ring.keys()) !== null).map(({ key }) => key))
   const wanted = saved.filter(({ key }) => choice === 'restore' || !readable.has(key))
@@ -52,15 +57,23 @@ export function decideSecrets(
   }
   const unopened = new Set(locked)
   const restored = wanted.filter((record) => !unopened.has(record))
+  const opening = new Set([...readable, ...restored.map(({ key }) => key)])
+  const names = decideNames(
+    part.filter(isName),
+    presentNames,
+    (key) => opening.has(key),
+    choice === 'restore',
+  )
   const remarks = [
     ...(restored.length > 0 ? [amounts(restored)] : []),
     ...(wanted.length < saved.length
       ? [`this cluster keeps its own for ${amounts(saved.filter(({ key }) => readable.has(key)))}`]
       : []),
     ...(locked.length > 0 ? [`${amounts(locked)} would need --old-key-file`] : []),
+    ...names.remarks,
   ]
-  const outcome = restored.length === 0 ? 'kept' : 'restored'
-  return { outcome, detail: remarks.join('; '), records: [...records.values()] }
+  const outcome = restored.length === 0 && !names.isChanged ? 'kept' : 'restored'
+  return { outcome, detail: remarks.join('; '), records: [...records.values(), ...names.records] }
 }
 
 /** Says what these values are, by the words with which their features begin their names. */
@@ -72,7 +85,7 @@ function amounts(records: readonly KeyRecord[]): string {
   return [
     ...(keys > 0 ? [`${counted(keys, 'private key')} of certificates and ACME accounts`] : []),
     ...(bundles > 0 ? [`the files of ${counted(bundles, 'version')} of projects`] : []),
-    ...(secrets > 0 ? [`${counted(secrets, 'secret')} of projects`] : []),
+    ...(secrets > 0 ? [counted(secrets, 'value of a secret', 'values of secrets')] : []),
     ...(given > 0 ? [`the variables and logins of ${counted(given, 'project')}`] : []),
   ].join(', ')
 }

@@ -197,7 +197,7 @@ void t.test('the secrets of projects stay secret, and survive', { timeout: 390_0
   const next = await newCluster(t, engine, said)
   t.match(
     (await next.attempt(`snapshot restore ${file('snapshot.tgz')}`)).err,
-    /the files of 1 version of projects, 2 secrets of projects.*--old-key-file/,
+    /the files of 1 version of projects, 2 values of secrets.*--old-key-file/,
   )
   t.match(
     await next.run(`snapshot restore --old-key-file ${file('new.key')} ${file('snapshot.tgz')}`),

@@ -160,11 +160,11 @@ t.test('a restore adds the secrets that the cluster lacks, and replaces none unl
   )
   t.equal(
     after(projects, { oldKey })[1],
-    'restored: the files of 2 versions of projects, 1 secret of projects',
+    'restored: the files of 2 versions of projects, 1 value of a secret',
   )
   t.throws(
     () => plan(projects),
-    /opens the files of 2 versions of projects, 1 secret of projects of the snapshot/,
+    /opens the files of 2 versions of projects, 1 value of a secret of the snapshot/,
   )
   t.equal(
     after([secret('project-given/4', 'x', oldKey)], { oldKey })[1],
@@ -208,4 +208,46 @@ t.test('the report names the sources that change, need a push, or are dropped', 
     { part: 'sources', outcome: 'absent', detail: /^dropped from this cluster: "moved", "new"/ },
   ])
   t.strictSame(listed({}), [])
+})
+
+t.test('a secret keeps the value that it got after the snapshot, unless asked, and is named', async (t) => {
+  const oldKey = randomBytes(32)
+  const names = 'constellation/feature-state/projects/secrets/'
+  const secret = (name: string, revision: string, key: Uint8Array = KEY) => {
+    const kind = kindOf(`project-secret/${revision}`)
+    const sealed = seal(kind, { label: revision, text: revision }, { ring: null, keys: () => [key] })
+    return [record(names + name, JSON.stringify({ revision })), record(kind.key, encodeSealed(kind, sealed))]
+  }
+  const after = (saved: readonly KeyRecord[], given: Given) => {
+    const { records, report } = plan(saved, given)
+    const values = records
+      .filter(({ key }) => key.startsWith(names))
+      .map(
+        ({ key, value }) =>
+          `${key.slice(names.length)}=${JSON.parse(Buffer.from(value).toString()).revision}`,
+      )
+    return [
+      values.sort().join(' '),
+      ...report.parts.filter(({ part }) => /^(secrets|features)$/.test(part)).map(({ detail }) => detail),
+    ]
+  }
+  const saved = [...secret('db', 'old'), ...secret('same', 's'), ...secret('gone', 'g')]
+  const present = [...secret('db', 'new'), ...secret('same', 's'), ...secret('later', 'l')]
+  t.match(after(saved, { present, isOwn: true }), [
+    'db=new gone=g later=l same=s',
+    /back again: "gone"; differs from the snapshot and stays, unless --secrets restore: "db"$/,
+  ])
+  t.match(after(saved, { present, secrets: 'restore' }), [
+    'db=old gone=g later=l same=s',
+    /now has the value of the snapshot: "db"$/,
+  ])
+  t.equal(after(saved, { present, secrets: 'keep' })[0], 'db=new later=l same=s')
+  t.same(after([], { present }), ['db=new later=l same=s'])
+  const locked = secret('db', 'old', oldKey)
+  t.equal(after(locked, { isOwn: true })[0], '', 'no name comes back without its value')
+  t.equal(
+    after(saved, { present: secret('db', 'new', oldKey) })[0],
+    'db=old gone=g same=s',
+    'what no key opens is replaced',
+  )
 })
