@@ -106,6 +106,8 @@ export interface Outcome {
   /** One line for people. */
   readonly text: string
   readonly atMs: number
+  /** A later deploy has asked for what runs, so this failure needs no more attention. */
+  readonly isWithdrawn?: true
 }
 
 /** What has become of a revision of a source that a project follows. */

@@ -1,4 +1,4 @@
-import { dirname, join, resolve } from 'node:path'
+import { basename, dirname, join, relative, resolve } from 'node:path'
 import { readEnvFile } from '../../compose/dotenv.ts'
 import { type Disk, refusal } from './disk.ts'
 import type { Environment } from './environment.ts'
@@ -65,8 +65,15 @@ export async function discover(
   if (main === undefined)
     throw refusal(
       '',
-      `"${folder}" has no compose.yaml and no docker-compose.yml`,
+      `${placeText(disk, folder)} has no compose.yaml and no docker-compose.yml`,
       'name the folder of a project, or its Compose file',
     )
   return { files: override === undefined ? [main] : [main, override], env }
+}
+
+/** The paths of a source begin with its name, and are none that a user has typed. */
+function placeText({ top }: Disk, folder: string): string {
+  if (!top) return `"${folder}"`
+  const source = `the source "${basename(top)}"`
+  return folder === top ? source : `"${relative(top, folder)}" in ${source}`
 }

@@ -51,7 +51,7 @@ export function deployed(old: Project | null, deploy: Deploy, cluster: Cluster):
   const isTurningBack = base.rollout?.step === 'rolling-back'
   const target = versionOf(base, base.rollout?.to ?? base.current)
   if (!isTurningBack && target !== undefined && isSameContent(target, deploy.content)) {
-    const next = { ...started(base, cluster), healthyWithinMs }
+    const next = { ...started(withFailureWithdrawn(base), cluster), healthyWithinMs }
     return isDeepStrictEqual(placement, base.placement) ? next : placed(next, placement, cluster)
   }
   const idle = superseded(base, by, cluster)
@@ -101,6 +101,15 @@ export function rolledBack(
     withRollout(superseded(project, by, cluster), { ...content, by, cause }, ROLLING, cluster),
     cluster,
   )
+}
+
+/** Going back to the files that run makes no version, so nothing else would tell that the failed one is no longer wanted. */
+function withFailureWithdrawn(project: Project): Project {
+  const newest = project.versions.at(-1)?.number
+  const outcomes = project.outcomes.map((each) =>
+    each.of === newest && each.result === 'failed' ? { ...each, isWithdrawn: true as const } : each,
+  )
+  return { ...project, outcomes }
 }
 
 /** Shared data that have had one writer get a second only by `--copies`, and not by a list of hosts. */

@@ -13,7 +13,8 @@ export function isAmong(on: Hosts, node: Node): boolean {
 /** Why a node is not up, as a sentence; null if it is. */
 export function whyDown(cluster: Cluster, name: string): string | null {
   const node = nodeOf(cluster, name)
-  if (node === undefined) return `${name} is no member of the cluster`
+  if (node === undefined)
+    return `${name} ${cluster.isSettled ? 'is no member of the cluster' : 'has not been heard of yet'}`
   if (node.status === 'up') return null
   return node.isAlive ? `${name} is starting, runs no projects, or has lost its engine` : `${name} is away`
 }

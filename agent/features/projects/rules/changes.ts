@@ -12,7 +12,7 @@ const DAY_MS = 86_400_000
 /** For a step that waits for nothing but hosts and registries. */
 const STEP_MS = 15 * 60_000
 
-/** The newest version, if it did not get healthy. Deploying the old files again makes no version, so time must end this too. */
+/** The newest version, if it did not get healthy. Nobody may deploy again for long, so time ends this too. */
 export function failedVersion({ project, cluster }: Facts): readonly Finding[] {
   const { name, current, rollout, outcomes, versions } = project
   const newest = versions.at(-1)?.number
@@ -21,7 +21,8 @@ export function failedVersion({ project, cluster }: Facts): readonly Finding[] {
   const outdated = Object.entries(versionOf(project, current)?.secrets ?? {}).some(
     ([secret, revision]) => (cluster.secrets.get(secret)?.revision ?? revision) !== revision,
   )
-  if (current !== null && !outdated && cluster.nowMs - outcome.atMs > DAY_MS) return []
+  const isOver = outcome.isWithdrawn === true || cluster.nowMs - outcome.atMs > DAY_MS
+  if (current !== null && !outdated && isOver) return []
   const rest =
     current === null
       ? 'nothing runs'

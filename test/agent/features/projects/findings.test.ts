@@ -228,6 +228,7 @@ t.test('a version that failed', async (t) => {
   const summary = 'version 2 of the project "shop" failed, and it is back at version 1'
   t.match(world.deploy('2').findings, [{ severity: 'warn', summary, detail: /n1: sesame/ }])
   t.strictSame([...world.ever], ['project-version-failed'])
+  t.strictSame(world.deploy('1').findings, [], 'until the files that run are deployed again')
   t.strictSame(world.deploy('3').findings, [], 'until the next')
   t.strictSame(world.deploy('4').wait(2 * DAY).findings, [], 'or for a day')
   world.deploy('5').secret = 'b'

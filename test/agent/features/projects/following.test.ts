@@ -160,6 +160,17 @@ t.test('a version that has failed comes back only by a change, or by the command
   t.same([causes(), findings()], [['c1', 'c2', 'c3'], []])
 })
 
+t.test('a commit that reverts a failed one ends the findings, and makes no version', async (t) => {
+  const { begin, take, change, record, causes, findings } = await following(t)
+  await begin()
+  await take(release(2))
+  const { rollout } = record()
+  if (rollout) await change(undone(record(), { ...rollout, reason: 'it ends' }, 'version 1 runs', Date.now()))
+  t.not(findings().length, 0)
+  await take(release(1))
+  t.same([causes(), findings()], [['c1', 'c2'], []])
+})
+
 t.test('a rollback stays until the project changes', async (t) => {
   const { begin, take, push, look, finish, causes, standing, root, findings } = await following(t)
   await begin()
