@@ -20,6 +20,11 @@ const START_WAIT_MS = 30_000
 const ASK_AGAIN_MS = 500
 /** Asking the file's status also sees a link that was switched, and works on any file system. */
 const TEMPLATE_LOOK_MS = 1000
+const UNREADABLE: Readonly<Record<string, string>> = {
+  ENOENT: 'there is no such file',
+  EACCES: 'this user may not; use sudo',
+  EISDIR: 'it is a folder',
+}
 
 /** Prints the rendering, with placeholders for secrets. @throws TemplateError, CliError */
 export async function printTemplate(file: string, options: ClientOptions, io: CliIo): Promise<void> {
@@ -94,7 +99,7 @@ async function renderOnce(
 async function load(file: string): Promise<Template> {
   const tooLarge = () => new Error(`it is larger than ${TEMPLATE_BYTES_MAX / 1024} KiB`)
   const bytes = await readUpTo(createReadStream(file), TEMPLATE_BYTES_MAX, tooLarge).catch((error) => {
-    throw new TemplateError(file, `cannot be read: ${messageOf(error)}`)
+    throw new TemplateError(file, `cannot be read: ${UNREADABLE[error?.code] ?? messageOf(error)}`)
   })
   return new Template(file, bytes)
 }

@@ -65,7 +65,7 @@ export function caddy(folder: string, port: number): RealProxy {
   return {
     name: 'caddy',
     template: CADDY.replace('# Written', `${options}$&`)
-      .replace('listen = ":80"', `listen = ":${port}"`)
+      .replace('listen = ":8880"', `listen = ":${port}"`)
       .replace('{{ listen }} {\n', '$&\tbind 127.0.0.1\n'),
     out,
     checkOptions: ['--check', 'caddy validate --adapter caddyfile --config {}'],
@@ -77,5 +77,5 @@ export function caddy(folder: string, port: number): RealProxy {
 }
 
 function listening(template: string, port: number): string {
-  return template.replace(/listen = ":?80"/, `listen = "127.0.0.1:${port}"`)
+  return template.replace(/listen = ":?8880"/, `listen = "127.0.0.1:${port}"`)
 }

@@ -1,11 +1,13 @@
 /** A fragment for the `http` block. */
 export const NGINX = String.raw`{%- comment %}
   Publishes each service with a tag proxy.host=NAME under that host name, and no other service.
+  Port 80 may be Traefik's. Set listen to a free port only: else nginx rejects this and every later reload,
+  though systemctl reports success.
 
   constellation template THIS_FILE --out /etc/nginx/conf.d/constellation.conf \
     --check 'nginx -t -q -c {}' --included-by /etc/nginx/nginx.conf -- systemctl try-reload-or-restart nginx
 {%- endcomment %}
-{%- assign listen = "80" %}
+{%- assign listen = "8880" %}
 {%- assign sites = services | sites: "proxy.host" -%}
 # Written by constellation template. Changes to this file are lost.
 
