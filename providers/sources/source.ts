@@ -97,6 +97,8 @@ export interface TargetReport {
   readonly error: string | null
   /** How many files of the current release were found changed by hand, and the first few. */
   readonly drift: { readonly count: number; readonly paths: readonly string[] } | null
+  /** Nothing follows the source there any more. `stopped`: on purpose, which is no error. `silent`: it has crashed or hangs. */
+  readonly sync?: 'stopped' | 'silent'
 }
 
 /** What one host has of a source. */

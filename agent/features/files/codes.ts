@@ -39,7 +39,7 @@ export const SOURCE_CODES = {
     meaning:
       'A folder of `files sync` or of a mount does not follow its source: its command or a write has failed, `files sync` has stopped, or it has lagged for 30 minutes.',
     remedy:
-      '`constellation files list NAME` says why, and the log of `files sync` on that host has more. Mend the files or the command, or run `sudo constellation files rollback NAME`.',
+      '`constellation files list NAME` says why. After a failed command, mend the files or the command, or roll the source back. Start a sync that has ended, or drop its folder with `files sync --forget`. A failed write is tried again.',
   },
   'source-folder-drifted': {
     check: 'sources',

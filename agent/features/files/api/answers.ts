@@ -87,14 +87,19 @@ const TargetSchema = Type.Unsafe<TargetReport>(
         { description: 'Files changed by hand' },
       ),
     ),
+    sync: Type.Optional(
+      Type.Enum(['stopped', 'silent'], {
+        description: 'Its `files sync` was stopped, or has crashed or hangs',
+      }),
+    ),
   }),
 )
 
 export const HostState = Type.Object({
   node: Type.String(),
-  state: Type.Enum(['current', 'drifted', 'behind', 'failed', 'down', 'silent', 'older', 'off'], {
+  state: Type.Enum(['current', 'drifted', 'stopped', 'behind', 'failed', 'down', 'silent', 'older', 'off'], {
     description:
-      'current: its copy and all its folders are on the current revision. drifted: they are, but files were changed by hand. behind: one is on its way. failed: one cannot follow. down, silent, older: it is away, does not answer, or runs a release without sources. off: it keeps no copies',
+      'current: its copy and all its folders are on the current revision. drifted: they are, but files were changed by hand. stopped: the `files sync` of a folder was stopped, and all else is current. behind: one is on its way. failed: one cannot follow. down, silent, older: it is away, does not answer, or runs a release without sources. off: it keeps no copies',
   }),
   text: text('The state for people'),
   revision: nullable(text('The revision that its agent has whole')),

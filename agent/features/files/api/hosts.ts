@@ -3,7 +3,7 @@ import type { Member } from '../../../../discovery/membership/types.ts'
 import { MeshError } from '../../../../discovery/mesh/errors.ts'
 import { type HostReport, SOURCE_NAME } from '../../../../providers/sources/source.ts'
 import { fieldsOf } from '../../../../runtime/json.ts'
-import { byName } from '../../../../runtime/text.ts'
+import { compareText } from '../../../../runtime/text.ts'
 import type { Host } from '../../../contract/host.ts'
 import { expectedMembers } from '../../../security/access/announcement.ts'
 import { SOURCES_MAX } from './requests.ts'
@@ -22,13 +22,16 @@ const TIMEOUT_MS = 1500
  * @param reportOf null if this host keeps no copies
  */
 export function hostReports(
-  { reports, membership, client }: Pick<Host, 'reports' | 'membership' | 'client'>,
+  { reports, membership, client, peerNames }: Pick<Host, 'reports' | 'membership' | 'client' | 'peerNames'>,
   reportOf: ((name: string) => HostReport) | null,
 ): (names: readonly string[], signal: AbortSignal) => Promise<readonly HostAnswer[]> {
   reports.offer(REPORT, (question) => reportOf && namesIn(question).map(reportOf))
   return async (names, signal) => {
     if (names.length === 0) return []
-    const members = expectedMembers(membership, client.status()).toSorted(byName)
+    const status = client.status()
+    const members = expectedMembers(membership, status)
+    // A host that has started alone has met nobody, and only its Raft group tells whom it lacks.
+    const unmet = status.peers.filter(({ id }) => !members.some((member) => member.id === id))
     const { answers, missing } = await reports.askAll(members.filter(isUp), {
       name: REPORT,
       question: () => names,
@@ -36,14 +39,18 @@ export function hostReports(
       timeoutMs: TIMEOUT_MS,
       signal,
     })
-    const absence = (member: Member) => {
+    const absence = (member: Member): HostAnswer['reports'] => {
       if (!isUp(member)) return 'down'
       const error = missing.get(member)
       // Only a node that does not know the question refuses it.
       const isRefused = error instanceof MeshError && error.code === 'MSH_REMOTE'
       return isRefused || member.meta.version === '0.1.0' ? 'older' : 'silent'
     }
-    return members.map((member) => ({ node: member.name, reports: answers.get(member) ?? absence(member) }))
+    const all: HostAnswer[] = [
+      ...members.map((member) => ({ node: member.name, reports: answers.get(member) ?? absence(member) })),
+      ...unmet.map(({ id }) => ({ node: peerNames.get(id)?.name ?? id, reports: 'down' as const })),
+    ]
+    return all.sort((a, b) => compareText(a.node, b.node))
   }
 }
 

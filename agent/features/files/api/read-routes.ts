@@ -37,7 +37,13 @@ export function addReadRoutes(routes: Routes, context: Context): void {
       const asked = firstParam(request.query, 'hosts') === 'false' ? [] : sources.map(({ name }) => name)
       const answers = await context.askHosts(asked, clientSignal(reply))
       const summaries = sources.map((source) =>
-        summaryOf(source, fetches.get(source.name), answers, usersOf(context, request, source.name)),
+        summaryOf(
+          source,
+          fetches.get(source.name),
+          answers,
+          usersOf(context, request, source.name),
+          mayBeStale,
+        ),
       )
       return { sources: summaries, mayBeStale }
     },
@@ -56,7 +62,7 @@ export function addReadRoutes(routes: Routes, context: Context): void {
     answer: answering(async (request, reply): Promise<SourceDetail> => {
       const { source, report, mayBeStale } = await sourceAt(context, request, reply)
       const answers = await context.askHosts([source.name], clientSignal(reply))
-      const summary = summaryOf(source, report, answers, usersOf(context, request, source.name))
+      const summary = summaryOf(source, report, answers, usersOf(context, request, source.name), mayBeStale)
       return { ...summary, history: [...source.revisions], mayBeStale }
     }),
   })

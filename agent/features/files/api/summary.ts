@@ -24,6 +24,7 @@ export function summaryOf(
   report: FetchReport | undefined,
   answers: readonly HostAnswer[],
   usedBy: readonly string[],
+  mayBeStale: boolean,
 ): SourceSummary {
   const { name, origin, everyMs, fetched } = source
   const revision = source.revisions.at(-1) ?? null
@@ -36,7 +37,7 @@ export function summaryOf(
     fetch: fetchOf(source, report),
     isRolledBack: revision?.cause === 'rollback' && fetched !== null && fetched.id !== revision.id,
     hosts,
-    text: textOf(source, hosts),
+    text: textOf(source, hosts) + (mayBeStale ? ', but no leader confirms that' : ''),
     usedBy: [...usedBy],
   }
 }
@@ -46,7 +47,10 @@ function textOf(source: Source, hosts: readonly HostState[]): string {
   if (id === undefined) return 'no revision yet'
   if (hosts.length === 0) return `on ${short(id)}`
   if (isLost(source, hosts)) return `no host has ${short(id)}: ${lostRemedy(source)}`
-  const on = hosts.filter(({ state }) => state === 'current' || state === 'drifted').length
+  const on = hosts.filter(
+    ({ state, targets }) =>
+      ['current', 'drifted', 'stopped'].includes(state) && targets.every(({ revision }) => revision === id),
+  ).length
   const all = counted(hosts.filter(({ state }) => state !== 'off').length, 'host')
   return `${on} of ${all} on ${short(id)}`
 }
@@ -77,7 +81,10 @@ export function fetchOf(
   if (origin === null) return null
   // A snapshot has no reports, and a source that it brings back waits for nothing.
   if (report === undefined) return { isPending: fetched === null, error: null, node: null, since: null }
-  const error = report.error === null ? null : withoutQuery(report.error, origin.url)
+  // It is read on any host, and was written on the one that fetches.
+  const error =
+    report.error &&
+    withoutQuery(report.error, origin.url).replace(/\bthis host\b(?! key)/g, () => report.node)
   return { isPending: report.request !== request, error, node: report.node, since: report.since }
 }
 
@@ -96,14 +103,22 @@ function judged(
 ): readonly [HostState['state'], string] {
   const on = (id: string | null): string => (id === null ? 'has no files' : `is on ${short(id)}`)
   if (revision !== wanted) {
-    if (error !== null) return ['failed', `${on(revision)}: ${error}`]
+    // A host keeps the error of its last try while it copies. That the files are nowhere is then no longer true.
+    const isOutdated = Boolean(progress?.bytes) && error?.startsWith('no host that answers has')
+    if (error !== null && !isOutdated) return ['failed', `${on(revision)}: ${error}`]
     const copied = progress && `, has copied ${sizeText(progress.bytes)} of ${sizeText(progress.bytesInAll)}`
     return ['behind', `${on(revision)}${copied ?? ''}`]
   }
   const failed = targets.find((target) => target.error !== null)
   if (failed) return ['failed', `"${failed.folder}" ${on(failed.revision)}: ${failed.error}`]
-  const late = targets.find((target) => target.revision !== wanted)
+  const late = targets.find((target) => target.revision !== wanted && target.sync !== 'stopped')
   if (late) return ['behind', `has ${short(wanted)}, but "${late.folder}" ${on(late.revision)}`]
+  const stopped = targets.find(({ sync }) => sync === 'stopped')
+  if (stopped)
+    return [
+      'stopped',
+      `has ${short(wanted)}, but the sync of "${stopped.folder}" was stopped, and it ${on(stopped.revision)}`,
+    ]
   const drifted = targets.find(({ drift }) => drift !== null && drift.count > 0)
   if (drifted === undefined) return ['current', on(wanted)]
   const files = counted(drifted.drift?.count ?? 0, 'file')

@@ -1,7 +1,8 @@
 import { short } from '../../../../providers/sources/source.ts'
-import { abridged } from '../../../../runtime/text.ts'
 import { counted } from '../../../findings/words.ts'
 import type { HostState, SourceDetail } from '../api/answers.ts'
+import { commandLogText, hasCommandFailed } from '../sync/causes.ts'
+import { hostTexts } from './words.ts'
 
 /** How a change has ended. `open`: it is not done, and may still be. */
 export interface Verdict {
@@ -9,6 +10,8 @@ export interface Verdict {
   readonly text: string
   /** It counts only if it lasts, because a host tries again, and its error may be about the revision before. */
   readonly isDoubtful?: boolean
+  /** It must outlast the pause after which a host tries to copy again. */
+  readonly awaitsRetry?: boolean
 }
 
 /** Null while the change is under way. */
@@ -16,13 +19,25 @@ export type Goal = (source: SourceDetail) => Verdict | null
 
 const NAMED_MAX = 3
 
-/** Every host that runs has the current revision, also in its folders. A host that is down is named, and not waited for. */
+/** Every host that runs has the current revision, also in its folders. A host that is down and a sync that was stopped are named, and not waited for. */
 export const onAllHosts: Goal = ({ name, hosts, text }) => {
   if (hosts.some(({ state }) => state === 'behind')) return null
   const others = hosts.filter(({ state }) => state !== 'current' && state !== 'off')
-  const told = [text, ...(others.length > 0 ? [abridged(others.map(lineOf), NAMED_MAX)] : [])].join('; ')
+  // Failures first, because only a few are named.
+  const lines = hostTexts(
+    others.toSorted((a, b) => Number(b.state === 'failed') - Number(a.state === 'failed')),
+  )
+  const more = lines.length > NAMED_MAX ? [`\`constellation files list ${name}\` shows the others`] : []
+  const told = [text, ...lines.slice(0, NAMED_MAX), ...more].join('; ')
   const has = (wanted: HostState['state']): boolean => others.some(({ state }) => state === wanted)
-  if (has('failed')) return { result: 'failed', text: told, isDoubtful: true }
+  if (has('failed')) {
+    const log = hosts.some(({ targets }) => targets.some(hasCommandFailed))
+      ? `. See ${commandLogText(name)}`
+      : ''
+    // Files that were lost and come again make no new revision, so nothing wakes the hosts that have asked in vain.
+    const awaitsRetry = hosts.some(({ error }) => error)
+    return { result: 'failed', text: told + log, isDoubtful: true, awaitsRetry }
+  }
   if (has('silent'))
     return {
       result: 'open',
@@ -58,10 +73,6 @@ export const fetchedToAllHosts: Goal = (source) => {
   const stays =
     revision === null
       ? 'the source stays: `files add --replace` corrects it, and `files remove` ends it'
-      : `the hosts stay on ${short(revision.id)}`
+      : `${hosts.some((host) => host.revision === revision.id) ? 'the hosts stay on' : 'no host has'} ${short(revision.id)}`
   return { result: 'failed', text: `${fetch.error} (${stays})` }
-}
-
-function lineOf({ node, text }: HostState): string {
-  return `${node}: ${text}`
 }

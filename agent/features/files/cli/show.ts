@@ -8,8 +8,9 @@ import type { CliIo } from '../../../cli/io.ts'
 import { cell, localTime, paragraphs, renderTable, STALE_NOTE, section } from '../../../cli/table.ts'
 import { counted } from '../../../findings/words.ts'
 import type { SourceDetail, SourceDiff, SourceList, SourceSummary } from '../api/answers.ts'
+import { commandLogText, hasCommandFailed } from '../sync/causes.ts'
 import { call, FILES_PATH, pathOf } from './calls.ts'
-import { contentText, originText, scheduleText } from './words.ts'
+import { contentText, hostTexts, originText, scheduleText } from './words.ts'
 
 export interface DiffOptions extends ClientOptions {
   readonly host?: string
@@ -61,7 +62,7 @@ async function show<Answer extends { readonly mayBeStale: boolean }>(
   else io.print(render(answer))
 }
 
-function listLines({ sources }: SourceList): readonly string[] {
+function listLines({ sources, mayBeStale }: SourceList): readonly string[] {
   return renderTable(
     ['NAME', 'STATE', 'CHANGED', 'ORIGIN', 'NOTE'],
     sources.map((source) => [
@@ -69,20 +70,21 @@ function listLines({ sources }: SourceList): readonly string[] {
       source.text,
       cell(source.revision && localTime(source.revision.at)),
       originText(source.origin),
-      shorten(noteOf(source), NOTE_CHARS_MAX),
+      shorten(noteOf(source, mayBeStale), NOTE_CHARS_MAX),
     ]),
     'no sources; `constellation files add` and `files push` make one',
   )
 }
 
-/** The first thing that is not as usual. */
-function noteOf({ fetch, hosts, revision, isRolledBack }: SourceSummary): string {
-  if (fetch?.isPending === true) return 'fetching'
+/** What is not as usual, the short texts first, because it is cut. */
+function noteOf({ fetch, hosts, revision, isRolledBack }: SourceSummary, mayBeStale: boolean): string {
+  if (fetch?.isPending === true) return mayBeStale ? 'a fetch waits for a leader' : 'fetching'
   if (fetch?.error) return `the fetch fails: ${fetch.error}`
-  const other =
-    hosts.find(({ state }) => state === 'failed') ??
-    hosts.find(({ state }) => state !== 'current' && state !== 'off')
-  if (other !== undefined && revision !== null) return `${other.node} ${other.text}`
+  const failed = hosts.filter(({ state }) => state === 'failed')
+  const others =
+    failed.length > 0 ? failed : hosts.filter(({ state }) => state !== 'current' && state !== 'off')
+  if (others.length > 0 && revision !== null)
+    return hostTexts(others.toSorted((a, b) => a.text.length - b.text.length)).join('; ')
   return isRolledBack ? 'rolled back' : ''
 }
 
@@ -106,15 +108,32 @@ function detailLines(source: SourceDetail): readonly string[] {
     ...section('State', [source.text]),
     ...section(
       'Hosts',
-      hosts.map(({ node, text }) => [node, text]),
+      hosts.map(({ node, text, state, error }) => [
+        node,
+        state === 'failed' && error === null ? 'has a folder that fails' : text,
+      ]),
     ),
+    ...section('Folders', folderRows(hosts)),
     ...section(
-      'Folders',
-      hosts.flatMap(({ node, targets }) =>
-        targets.map((target) => [node, target.folder, targetText(target)]),
-      ),
+      'Output',
+      hosts.some(({ targets }) => targets.some(hasCommandFailed)) ? [commandLogText(name)] : [],
     ),
   ]
+}
+
+/** Hosts whose folder has the same error share a row. */
+function folderRows(hosts: SourceDetail['hosts']): readonly (readonly string[])[] {
+  const all = hosts.flatMap(({ node, targets }) =>
+    targets.map((target) => ({ node, ...target, text: targetText(target) })),
+  )
+  const groups = Map.groupBy(all, (each) =>
+    each.error === null ? each : JSON.stringify([each.folder, each.text]),
+  )
+  return [...groups.values()].map((same) => [
+    same.map(({ node }) => node).join(', '),
+    same[0]?.folder ?? '',
+    same[0]?.text ?? '',
+  ])
 }
 
 function originNotes(origin: Origin): readonly string[] {
@@ -131,20 +150,20 @@ function originNotes(origin: Origin): readonly string[] {
   ].filter((line) => line !== false)
 }
 
-function fetchLines({ fetch, everyMs }: SourceDetail): readonly string[] {
+function fetchLines({ fetch, everyMs, mayBeStale }: SourceDetail): readonly string[] {
   if (fetch === null) return []
   const failure =
     fetch.error && `fails on ${fetch.node} since ${localTime(fetch.since ?? '')}: ${fetch.error}`
   return [
     scheduleText(everyMs),
-    ...(fetch.isPending ? ['a fetch is under way'] : []),
+    ...(fetch.isPending ? [mayBeStale ? 'a fetch waits for a leader' : 'a fetch is under way'] : []),
     ...(failure ? [failure] : []),
   ]
 }
 
-function targetText({ revision, error, drift }: TargetReport): string {
+function targetText({ revision, error, drift, sync }: TargetReport): string {
   const changed = drift?.count ? `, ${counted(drift.count, 'file')} changed by hand` : ''
-  return `${revision === null ? 'empty' : short(revision)}${changed}${error === null ? '' : `: ${error}`}`
+  return `${revision === null ? 'empty' : short(revision)}${changed}${sync === 'stopped' ? ', its sync was stopped' : ''}${error === null ? '' : `: ${error}`}`
 }
 
 function historyLines({ history, hosts }: SourceDetail): readonly string[] {

@@ -5,7 +5,7 @@ import { CliError } from '../../../cli/errors.ts'
 import type { CliIo } from '../../../cli/io.ts'
 import { lasting } from '../../../findings/words.ts'
 import { untilSignal } from '../../../process/signals.ts'
-import type { SourceDetail } from '../api/answers.ts'
+import type { HostState, SourceDetail } from '../api/answers.ts'
 import { pathOf, refusalOf } from './calls.ts'
 import { type Goal, onAllHosts, type Verdict } from './goals.ts'
 import { News } from './news.ts'
@@ -26,13 +26,15 @@ export interface Patience {
   readonly pollMs: number
   /** How long a doubtful verdict must last. */
   readonly doubtMs: number
+  /** How long one must last that waits for a host's next try to copy. That comes within 10 s. */
+  readonly retryMs: number
   /** How long nothing may change. */
   readonly stallMs: number
   /** How long a state must last to be told. */
   readonly newsMs: number
 }
 
-const PATIENCE: Patience = { pollMs: 500, doubtMs: 5000, stallMs: 600_000, newsMs: 1000 }
+const PATIENCE: Patience = { pollMs: 500, doubtMs: 5000, retryMs: 15_000, stallMs: 600_000, newsMs: 1000 }
 const EXIT_CODES: Readonly<Record<Verdict['result'], number>> = { done: 0, failed: 1, open: 75 }
 
 /**
@@ -68,7 +70,7 @@ export async function watch(
   goal: Goal,
   tell: (line: string) => void,
   signal: AbortSignal,
-  { pollMs, doubtMs, stallMs, newsMs }: Patience = PATIENCE,
+  { pollMs, doubtMs, retryMs, stallMs, newsMs }: Patience = PATIENCE,
 ): Promise<Watched> {
   const beganMs = performance.now()
   const news = new News(newsMs)
@@ -87,7 +89,7 @@ export async function watch(
     if (typeof answer !== 'string') source = answer
     const verdict = typeof answer === 'string' ? null : goal(answer)
     if (verdict === null) undecidedMs = nowMs
-    else if (verdict.isDoubtful !== true || nowMs - undecidedMs >= doubtMs)
+    else if (verdict.isDoubtful !== true || nowMs - undecidedMs >= (verdict.awaitsRetry ? retryMs : doubtMs))
       return { result: verdict.result, text: verdict.text, source }
     const lines = linesOf(answer)
     for (const line of news.among(lines, nowMs)) tell(line)
@@ -105,7 +107,9 @@ function linesOf(answer: SourceDetail | string): ReadonlyMap<string, string> {
   if (answer.fetch?.isPending === true) return new Map([['', 'Fetching']])
   const hosts = answer.hosts.filter(({ state }) => state !== 'off')
   const width = Math.max(0, ...hosts.map(({ node }) => node.length))
-  return new Map(hosts.map(({ node, text }) => [node, `  ${node.padEnd(width)}  ${text}`]))
+  // The verdict tells why.
+  const told = ({ state, text }: HostState): string => (state === 'failed' ? 'fails' : text)
+  return new Map(hosts.map((host) => [host.node, `  ${host.node.padEnd(width)}  ${told(host)}`]))
 }
 
 /** The source, or why the agent cannot tell. One that has just started may show any old state. */

@@ -4,11 +4,13 @@ import {
   type HostReport,
   type Source,
   short,
+  type TargetReport,
 } from '../../../../providers/sources/source.ts'
 import { explained, type Finding } from '../../../findings/finding.ts'
 import { argument, counted, lasting } from '../../../findings/words.ts'
 import { fetchOf, lostRemedy } from '../api/summary.ts'
 import { finding, SOURCE_CODES } from '../codes.ts'
+import { commandLogText, hasCommandFailed } from '../sync/causes.ts'
 
 /** What this host knows about its copy of one source. */
 export interface CopyFacts {
@@ -80,11 +82,16 @@ function folders(
   mayName: boolean,
 ): readonly Finding[] {
   const [failing, drifted]: [string[], string[]] = [[], []]
-  for (const { folder, revision, error, drift } of report.targets) {
+  const remedies = new Set<string>()
+  for (const target of report.targets) {
+    const { folder, revision, error, drift, sync } = target
+    const count = failing.length
     const lateMs =
       report.revision === null || revision === report.revision ? 0 : lastedMs(`/${folder}`, revision)
     if (error !== null) failing.push(`"${folder}": ${error}`)
+    else if (sync === 'stopped') failing.push(`the sync of "${folder}" was stopped`)
     else if (lateMs >= GRACE_MS.folder) failing.push(`"${folder}" has lagged for ${lasting(lateMs)}`)
+    if (failing.length > count) remedies.add(folderRemedy(target, mayName ? source.name : null))
     if (drift?.count) drifted.push(`${counted(drift.count, 'file')} in "${folder}"`)
   }
   const found = (
@@ -93,13 +100,27 @@ function folders(
     summary: (it: string) => string,
   ) => (details.length === 0 ? [] : [about(source, mayName, code, node, summary, details.join('; '))])
   return [
-    ...found('source-folder-fails', failing, (it) => `${node} has a folder that does not follow ${it}`),
+    ...found('source-folder-fails', failing, (it) => `${node} has a folder that does not follow ${it}`).map(
+      (each) => ({ ...each, remedy: [...remedies].join(' ') }),
+    ),
     ...found(
       'source-folder-drifted',
       drifted,
       (it) => `${node} has files of ${it} that were changed by hand`,
     ),
   ]
+}
+
+/** @param source null if the reader may not see its name, nor then that of the folder */
+function folderRemedy(target: TargetReport, source: string | null): string {
+  const name = source ?? 'NAME'
+  if (target.sync !== undefined) {
+    const folder = source === null ? 'FOLDER' : argument(target.folder, 'FOLDER')
+    return `On that host start the sync again, as with \`sudo systemctl restart constellation-files@${name}\`. If the folder is to stay as it is, run \`sudo constellation files sync ${name} ${folder} --forget\` there.`
+  }
+  if (hasCommandFailed(target))
+    return `Read ${commandLogText(name)}. Mend the files or the command, or run \`sudo constellation files rollback ${name}\`.`
+  return `Mend on that host what \`constellation files list ${name}\` says, such as a full disk. It tries again by itself.`
 }
 
 /** Where a policy could hide the name, only the detail has it, which needs `files:read` on all sources. */

@@ -11,8 +11,7 @@ export const SILENCE_MS_MAX = 60_000
 export const STOPPED_SHOWN_MS = 24 * 3_600_000
 /** Of one source on one host, not counting the agent's own. */
 export const TARGETS_MAX = 16
-export const HAS_STOPPED =
-  '`files sync` has stopped; start it again, or end this notice with `files sync SOURCE FOLDER --forget`'
+const IS_SILENT = 'its sync has ended without a word, or hangs'
 
 interface Known {
   readonly report: TargetReport
@@ -34,7 +33,7 @@ export class Targets {
   /** Sorted by folder. */
   of(source: string): readonly TargetReport[] {
     return [...this.#foldersOf(source).values()]
-      .map((known) => (this.#hasStopped(known) ? { ...known.report, error: HAS_STOPPED } : known.report))
+      .map((known) => this.#shown(known))
       .sort((a, b) => compareText(a.folder, b.folder))
   }
 
@@ -58,7 +57,10 @@ export class Targets {
         throw new SourceError('SRC_REFUSED', `a host shows at most ${TARGETS_MAX} folders of one source`)
       folders.delete(stopped.report.folder)
     }
-    this.#put(source, { report, stopsAtMs: this.#clock.now() + (hasStopped ? 0 : SILENCE_MS_MAX) })
+    const nowMs = this.#clock.now()
+    if (hasStopped)
+      this.#put(source, { report: { ...report, error: null, sync: 'stopped' }, stopsAtMs: nowMs })
+    else this.#put(source, { report, stopsAtMs: nowMs + SILENCE_MS_MAX })
   }
 
   /** Drops the report of a client. @throws SourceError `SRC_NOT_FOUND`, or `SRC_REFUSED` for a folder of the agent */
@@ -97,6 +99,13 @@ export class Targets {
     for (const [folder, { stopsAtMs }] of folders)
       if (stopsAtMs !== null && this.#clock.now() >= stopsAtMs + STOPPED_SHOWN_MS) folders.delete(folder)
     return folders
+  }
+
+  #shown(known: Known): TargetReport {
+    const { report } = known
+    return report.sync === undefined && this.#hasStopped(known)
+      ? { ...report, error: IS_SILENT, sync: 'silent' }
+      : report
   }
 
   #hasStopped({ stopsAtMs }: Known): boolean {

@@ -16,6 +16,7 @@ export interface Target {
   readonly revision: string | null
   readonly error: string | null
   readonly drift: { readonly count: number; readonly paths: readonly string[] } | null
+  readonly sync?: 'stopped' | 'silent'
 }
 
 export interface SourceSummary {
@@ -70,6 +71,7 @@ export interface SourceDiff {
 const TONES: Readonly<Record<string, Standing['tone']>> = {
   current: 'good',
   drifted: 'warn',
+  stopped: 'warn',
   silent: 'warn',
   older: 'warn',
   down: 'warn',
@@ -88,14 +90,16 @@ export function sourceStanding({ fetch, revision, hosts, isRolledBack }: SourceS
   if (revision === null) return { tone: 'off', word: fetch?.isPending ? 'fetching' : 'empty' }
   if (has('failed')) return hostStanding('failed')
   if (has('drifted')) return hostStanding('drifted')
+  if (has('stopped')) return { tone: 'warn', word: 'sync stopped' }
   if (has('down', 'silent', 'older')) return { tone: 'warn', word: 'incomplete' }
   if (has('behind')) return hostStanding('behind')
   if (!has('current')) return { tone: 'warn', word: 'no copies' }
   return isRolledBack ? { tone: 'off', word: 'rolled back' } : hostStanding('current')
 }
 
-export function targetStanding({ revision, error, drift }: Target, wanted: Revision | null): Standing {
+export function targetStanding({ revision, error, drift, sync }: Target, wanted: Revision | null): Standing {
   if (error !== null) return hostStanding('failed')
+  if (sync === 'stopped') return hostStanding('stopped')
   return hostStanding(revision !== wanted?.id ? 'behind' : drift?.count ? 'drifted' : 'current')
 }
 

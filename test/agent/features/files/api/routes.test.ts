@@ -1,4 +1,5 @@
 import t from 'tap'
+import type { Host } from '../../../../../agent/contract/host.ts'
 import { hostReports } from '../../../../../agent/features/files/api/hosts.ts'
 import { NodeReports } from '../../../../../discovery/mesh/reports.ts'
 import { FakeMembership } from '../../../../discovery/catalog/fixtures.ts'
@@ -153,18 +154,29 @@ t.test('a host counts only if its folders are on the revision too', async (t) =>
   )
   world.hosts = { n1: { revision: null, error: 'nobody has it' }, n2: 'down' }
   t.match((await operator(`GET ${PATH}`)).json().text, /^no host has \w{7}: push again$/)
+  world.hosts.n1 = {
+    revision: null,
+    error: 'no host that answers has it',
+    progress: { bytes: 1, bytesInAll: 9 },
+  }
+  t.equal((await operator(`GET ${PATH}`)).json().hosts[0].state, 'behind', 'until it has found them')
 })
 
 t.test('each host gets one question, and one that is dead, older or garbled is shown as such', async (t) => {
   const network = new FakeNetwork()
   const membership = new FakeMembership('n1')
   const report = { revision: 'a', progress: null, error: null, targets: [] }
+  // Only the Raft group knows a host that has been down since this one started.
+  const client = new FakeConsensus()
+  const status = client.status()
+  client.status = () => ({ ...status, peers: [{ id: 'id-of-unmet' }] as unknown as typeof status.peers })
+  const peerNames = { get: () => ({ name: 'unmet' }) } as unknown as Host['peerNames']
   const join = async (id: string) => {
     const mesh = network.add(id)
     await mesh.start()
     if (id !== 'n1') await network.meshes.get('n1')?.dial(mesh.advertise)
     membership.set(id)
-    return { reports: new NodeReports({ mesh }), membership, client: new FakeConsensus() }
+    return { reports: new NodeReports({ mesh }), membership, client, peerNames }
   }
   const ask = hostReports(await join('n1'), () => report)
   hostReports(await join('n2'), () => report)
@@ -182,6 +194,7 @@ t.test('each host gets one question, and one that is dead, older or garbled is s
     { node: 'n1', reports: both },
     { node: 'n2', reports: both },
     ...['off', 'older', 'silent'].map((node) => ({ node, reports: node })),
+    { node: 'unmet', reports: 'down' },
   ])
   t.same(network.requests.map(({ to }) => to).sort(), ['n2', 'off', 'older', 'silent'])
 })

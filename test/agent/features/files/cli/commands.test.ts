@@ -164,6 +164,42 @@ t.test('without a leader the sources show with a warning', async (t) => {
   const { files, record, world } = await sourceServer(t)
   await record('site', { a: '1' })
   world.hasLeader = false
-  t.match(await files('site'), { code: 0, out: /3 of 3 hosts/, err: /may have missed changes/ })
+  t.match(await files('site'), {
+    code: 0,
+    out: /3 of 3 hosts on \w{7}, but no leader/,
+    err: /may have missed changes/,
+  })
   t.match(await files('list other'), { code: 1, err: /may have missed it/ })
+})
+
+t.test('what several hosts say is said once, and a sync that was stopped fails nothing', async (t) => {
+  const { files, record, world } = await sourceServer(t)
+  const first = await record('site', { a: '1' })
+  await record('site', { a: '2' })
+  const folder = { folder: '/srv', revision: first, error: null, drift: null }
+  const targets = [{ ...folder, error: 'for abc the command ended with exit code 1' }]
+  world.hosts = { n1: { targets }, n2: { targets }, n3: { targets } }
+  const { out } = await files('list site')
+  t.equal(out.match(/exit code 1/g)?.length, 1)
+  t.match(out, /journalctl -u constellation-files@site/)
+  world.hosts = { n1: { targets: [{ ...folder, revision: null, sync: 'stopped' }] }, n2: 'down', n3: 'down' }
+  t.match(await files('rollback site'), {
+    code: 0,
+    out: /n1: has \w{7}, but the sync of "\/srv" was stopped.*; n2 and n3: are down/,
+  })
+  t.match((await files('')).out, /n2 and n3: are down/)
+})
+
+t.test('an error about the fetching host names it', async (t) => {
+  const { files, record, operator } = await sourceServer(t)
+  await operator('PUT /api/v1/files/site', { origin: { kind: 'http', url: URL } })
+  await record('site', new Error('the program git is missing on this host; install git'))
+  t.match((await files('')).out, /git is missing on n1;/)
+})
+
+t.test('a folder of files sync is not pushed', async (t) => {
+  const { files } = await sourceServer(t)
+  const folder = t.testdir({ '.constellation': {}, releases: { abc: { a: '1' } } })
+  for (const line of [`push site ${folder}`, `site push ${folder}`])
+    t.match(await files(line), { code: 1, err: `its files are in "${folder}/current"` })
 })

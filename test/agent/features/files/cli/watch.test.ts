@@ -20,6 +20,7 @@ const seen = (states: readonly HostState['state'][], more: object = {}) => ({
     node: `n${i + 1}`,
     state,
     text: state,
+    targets: [],
     revision: state === 'current' ? 'new' : null,
   })),
   ...more,
@@ -34,7 +35,14 @@ async function watched(goal: Goal, answers: readonly (object | null)[], patience
     return { status: 200, body: answer }
   }
   const api = { send, parse: (body: unknown) => body } as unknown as ApiClient
-  const all = { pollMs: 1, doubtMs: HOUR_MS, stallMs: HOUR_MS, newsMs: HOUR_MS, ...patience }
+  const all = {
+    pollMs: 1,
+    doubtMs: HOUR_MS,
+    retryMs: HOUR_MS,
+    stallMs: HOUR_MS,
+    newsMs: HOUR_MS,
+    ...patience,
+  }
   const { result, text } = await watch(api, 'site', goal, () => {}, new AbortController().signal, all)
   return { result, text, asked }
 }
@@ -59,6 +67,16 @@ t.test('a failure that lasts ends it, once the other hosts are done', async (t) 
     text: /n2: failed/,
     asked: 2,
   })
+})
+
+t.test('a host that has asked before another had the files gets time for its next try', async (t) => {
+  const { hosts, ...source } = seen(['current', 'failed'])
+  const early = hosts.map((host) =>
+    host.state === 'failed' ? { ...host, error: 'no host that answers has it' } : host,
+  )
+  const answers = [{ ...source, hosts: early }, seen(['current', 'current'])]
+  t.match(await watched(onAllHosts, answers, { doubtMs: 0 }), { result: 'done' })
+  t.match(await watched(onAllHosts, answers.slice(0, 1), { retryMs: 0 }), { result: 'failed' })
 })
 
 t.test('a silent host, a stall and the lack of a fetcher leave it open', async (t) => {

@@ -124,8 +124,16 @@ t.test('a folder that fails, lags for long, or was changed by hand', async (t) =
   t.match(await pass(30 * MINUTE_MS), [
     { code: 'source-folder-fails', seen: /"\/srv" has lagged for 30 min/ },
   ])
-  t.match(await folder({ error: 'the command has failed' }), [
-    { code: 'source-folder-fails', seen: /command/ },
+  t.match(await folder({ error: 'for abc the command has failed' }), [
+    {
+      code: 'source-folder-fails',
+      seen: /command/,
+      remedy: /journalctl -u constellation-files@site.*rollback site/,
+    },
+  ])
+  t.match(await folder({ error: 'the disk is full' }), [{ remedy: /^(?!.*rollback).*tries again by itself/ }])
+  t.match(await folder({ sync: 'stopped' }), [
+    { seen: /was stopped/, remedy: /files sync site \/srv --forget/ },
   ])
   t.match(await folder({ drift: { count: 3, paths: [] } }), [
     { code: 'source-folder-drifted', seen: /3 files in "\/srv"/, remedy: /files diff site --host n1`/ },

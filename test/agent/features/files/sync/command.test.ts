@@ -2,7 +2,6 @@
 import fs from 'node:fs'
 import { join } from 'node:path'
 import t, { type Test } from 'tap'
-import { HAS_STOPPED } from '../../../../../agent/features/files/sync/targets.ts'
 import { scratch } from '../../../../providers/sources/releases/folder.ts'
 import { filesIn } from '../../../../providers/sources/releases/trees.ts'
 import { startCommand } from '../../../../real/command.ts'
@@ -148,7 +147,7 @@ t.test(
     running.signal('SIGTERM')
     fs.writeFileSync(join(folder, 'go'), '')
     t.match(await running.ended, { code: 0 })
-    t.match(report(), { revision: id, error: HAS_STOPPED })
+    t.match(report(), { revision: id, error: null, sync: 'stopped' })
     t.match(await sync('--forget', '--token-file', tokenFile), { code: 0 })
     t.equal(report(), undefined)
   },

@@ -1,6 +1,5 @@
 import t from 'tap'
 import {
-  HAS_STOPPED,
   SILENCE_MS_MAX,
   STOPPED_SHOWN_MS,
   TARGETS_MAX,
@@ -18,9 +17,17 @@ t.test('a silent client is shown as stopped for a day, and a folder of the agent
   now = SILENCE_MS_MAX - 1
   t.strictSame(errors(), [null, null])
   now += 1
-  t.strictSame(errors(), [HAS_STOPPED, null])
+  t.strictSame(errors(), ['its sync has ended without a word, or hangs', null])
   now += STOPPED_SHOWN_MS
   t.strictSame(targets.of('site'), [report('/b')])
+})
+
+t.test('an orderly stop is shown, but is no error', async (t) => {
+  const targets = new Targets({ now: () => 0 })
+  targets.hear('site', { ...report('/a'), error: 'the disk is full' }, true)
+  t.strictSame(targets.of('site'), [{ ...report('/a'), sync: 'stopped' }])
+  targets.hear('site', report('/a'), false)
+  t.strictSame(targets.of('site'), [report('/a')])
 })
 
 t.test('clients cannot grow the list without bound, nor touch a folder of the agent', async (t) => {
