@@ -19,11 +19,7 @@ export function filesCommand(io: CliIo): Command {
   ])
   group.addCommand(list)
   group.addCommand(addCommand(io))
-  group.addCommand(
-    pushCommand(io).hook('preAction', async ({ processedArgs: [, folder] }) =>
-      (await import('../sync/not-pushed.ts')).refuseSyncFolder(folder),
-    ),
-  )
+  group.addCommand(pushCommand(io))
   group.addCommand(syncCommand(io))
   for (const command of managingCommands(io)) group.addCommand(command)
   // `files site diff` is `files diff site`, and without a verb it is `list`. The verb checks all words.

@@ -13,6 +13,7 @@ import { excluding } from './exclude.ts'
 import { cacheFileOf, HashCache } from './hash-cache.ts'
 import { checkSize } from './limits.ts'
 import { entriesIn, scan } from './scan.ts'
+import { refuseSyncFolder } from './sync-folder.ts'
 import { askTerms, type Uploaded, upload } from './upload.ts'
 import { topOf, walk } from './walk.ts'
 
@@ -29,6 +30,7 @@ const CHANGES_SHOWN = 20
 /** `constellation files push`. @throws CliError; SourceError that names what cannot be pushed */
 export async function runPush(io: CliIo, name: string, given: string, options: PushOptions): Promise<void> {
   const top = topOf(given)
+  refuseSyncFolder(given)
   const api = await connect(options, io)
   const terms = await askTerms(api, name)
   const startedMs = Date.now()
@@ -84,11 +86,14 @@ function counting(io: CliIo, verb: string): (bytes: number, bytesInAll: number) 
 function linesOf(name: string, manifest: Manifest, pushed: Uploaded, shownMax: number): readonly string[] {
   const { added, changed, removed, source } = pushed
   const revision = `${short(manifest.id)} (${counted(manifest.files, 'file')}, ${sizeText(manifest.bytes)})`
-  if (source === 'unchanged') return [`No change: "${name}" is at ${revision}`]
+  const sent = sizeText(pushed.upload.bytes)
+  if (source === 'unchanged')
+    return [
+      `No change: "${name}" is at ${revision}${pushed.upload.files > 0 ? `; sent ${sent} that this host had lost` : ''}`,
+    ]
   const shown = pushed.changes.slice(0, shownMax).map(({ path, change }) => `${change.padEnd(7)}  ${path}`)
   const more = added + changed + removed - shown.length
   const counts = `${added} added, ${changed} changed, ${removed} removed`
-  const sent = sizeText(pushed.upload.bytes)
   return [
     ...shown,
     ...(more > 0 ? [`and ${more} more`] : []),
