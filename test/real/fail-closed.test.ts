@@ -116,11 +116,12 @@ t.test('nodes that were away, or have lost their data', { timeout: 200_000 }, as
       t.equal(await keys(), before)
       t.strictSame(await n2.json('/v1/catalog/service/db'), [])
       t.ok(await n2.put('still', 'works'))
-      const { findings } = await n2.json('/api/v1/findings')
-      t.strictSame(
-        findings.filter(({ code }) => code === 'own-cluster').map(({ node }) => node),
-        ['n1'],
-      )
+      const named = await until(async () => {
+        const { findings } = await n2.json('/api/v1/findings')
+        const nodes = findings.filter(({ code }) => code === 'own-cluster').map(({ node }) => node)
+        return nodes.length > 0 && nodes
+      })
+      t.strictSame(named, ['n1'])
     },
   )
 })
