@@ -68,7 +68,12 @@ export async function runDev(options: DevOptions, collaborators: DevCollaborator
     if (stop.aborted) return 0
     if (traefik !== null && url === null) print(`Traefik does not serve the demo; see ${traefik.logFile}`)
     const roles = await askRoles(started, stop)
-    print(hints({ nodes: started, roles, demo: options.demo ? { url } : null }, collaborators.invocation))
+    print(
+      hints(
+        { nodes: started, roles, demo: options.demo ? { url } : null, socket: folder.socketOf('n1') },
+        collaborators.invocation,
+      ),
+    )
     return await watch(started, print, stop)
   } finally {
     await traefik?.stop()
@@ -101,8 +106,13 @@ async function startNode(
   ]
   const copy = options.demo ? await DemoCopy.start(plan.name, folder.path) : null
   const logFile = join(folder.path, `${plan.name}.log`)
+  const socket = folder.socketOf(plan.name)
   // Otherwise `status` would ask to set Docker up on a machine that has it.
-  const env = { CONSTELLATION_PROVIDERS_DOCKER: 'false', ...copy?.env }
+  const env = {
+    CONSTELLATION_PROVIDERS_DOCKER: 'false',
+    ...(socket && { CONSTELLATION_HTTP_SOCKET: socket }),
+    ...copy?.env,
+  }
   const node = new NodeProcess({ plan, args, env, logFile }, collaborators)
   void node.exited.then(() => copy?.stop())
   return node

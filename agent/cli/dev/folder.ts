@@ -15,9 +15,14 @@ export interface DevFolder {
   readonly firstNodes: number
   /** How many nodes run this time. */
   readonly nodes: number
+  /** The unix socket of a node. Null in a kept folder, whose file system may have no sockets, and if the path is too long. */
+  socketOf(node: string): string | null
   /** Removes the folder if it is a temporary one. */
   close(): void
 }
+
+/** The bound of macOS, which is lower than that of Linux. */
+const SOCKET_BYTES_MAX = 103
 
 interface Recorded {
   readonly firstNodes: number
@@ -50,6 +55,10 @@ export async function openFolder(path: string | null, nodes: number | null): Pro
     reused: recorded !== null,
     firstNodes,
     nodes: count,
+    socketOf(node) {
+      const socket = resolve(folder, `${node}.sock`)
+      return path === null && Buffer.byteLength(socket) <= SOCKET_BYTES_MAX ? socket : null
+    },
     close() {
       if (path === null) rmSync(folder, { recursive: true, force: true, maxRetries: 3 })
     },

@@ -9,10 +9,12 @@ export interface Scene {
   readonly roles: ReadonlyMap<string, unknown>
   /** Null without the demo service. `url` is where Traefik serves it, and null without a Traefik. */
   readonly demo: { readonly url: string | null } | null
+  /** The unix socket of the first node, if it has one. */
+  readonly socket: string | null
 }
 
 /** The table of the nodes, and what to try with them. */
-export function hints({ nodes, roles, demo }: Scene, { program }: Invocation): readonly string[] {
+export function hints({ nodes, roles, demo, socket }: Scene, { program }: Invocation): readonly string[] {
   const rows = nodes.map(({ plan, pid }) => [
     plan.name,
     cell(roles.get(plan.name)),
@@ -32,6 +34,7 @@ export function hints({ nodes, roles, demo }: Scene, { program }: Invocation): r
     ...(demo === null
       ? [...plainHints(agent, program), `${kill}: another node takes over`]
       : [...demoHints(demo.url, agent(0), program), `${kill}, with its copy; then ask again`]),
+    ...(socket === null ? [] : ['', `Where the manual says sudo, give --http-addr unix://${socket}`]),
     '',
     'Ctrl-C stops the cluster.',
   ]
