@@ -54,6 +54,9 @@ t.test('without Traefik the demo shows in DNS and the document', { timeout: 110_
 t.test('its URL answers while any node lives', { timeout: 110_000, skip }, async (t) => {
   const dev = new Dev(t, await executable(), ['--demo', '--http-port', String(await freeHttpPort())])
   const rows = await dev.ready()
+  const socket = await until(() => /unix:\/\/\S+\.sock/.exec(dev.text)?.[0], { why: 'it names a socket' })
+  const setSecret = ['secrets', 'set', 'tried', '--http-addr', socket]
+  t.match(await runCommand(await executable(), setSecret, { input: 'x' }), { code: 0 }, 'which root needs')
   const port = Number(/^Demo: +http:\/\/127\.0\.0\.1:(\d+)\//m.exec(dev.text)?.[1])
   const pages: string[] = []
   const visit = async () => {
