@@ -22,3 +22,19 @@ export function didYouMean(command: Command, word: string, others: readonly stri
   const better = suggest(word, [...others, ...childrenOf(command).map((child) => child.name())])
   return better === null ? '' : ` (Did you mean ${better}?)`
 }
+
+/**
+ * Lets the name of a `thing` stand before the verb: `projects shop logs` is `projects logs shop`. Without a verb it is `list`. The
+ * verb checks all words.
+ */
+export function withNameFirst(group: Command, list: Command, thing: string): Command {
+  return group
+    .argument(`[${thing}]`, `show this ${thing}; its name may also stand before a command`)
+    .allowUnknownOption()
+    .allowExcessArguments()
+    .action(async () => {
+      const [name = '', word = '', ...rest] = group.args
+      const verb = name.startsWith('-') ? undefined : childOf(group, word)
+      await (verb ?? list).parseAsync(verb === undefined ? group.args : [name, ...rest], { from: 'user' })
+    })
+}

@@ -1,6 +1,6 @@
 import type { Command } from 'commander'
 import { newCommand } from '../../../cli/client-command.ts'
-import { childOf } from '../../../cli/command-tree.ts'
+import { withNameFirst } from '../../../cli/command-tree.ts'
 import type { CliIo } from '../../../cli/io.ts'
 import { pushCommand } from '../push/command.ts'
 import { syncCommand } from '../sync/command.ts'
@@ -22,14 +22,5 @@ export function filesCommand(io: CliIo): Command {
   group.addCommand(pushCommand(io))
   group.addCommand(syncCommand(io))
   for (const command of managingCommands(io)) group.addCommand(command)
-  // `files site diff` is `files diff site`, and without a verb it is `list`. The verb checks all words.
-  return group
-    .argument('[source]', 'show this source; its name may also stand before a command')
-    .allowUnknownOption()
-    .allowExcessArguments()
-    .action(async () => {
-      const [name = '', word = '', ...rest] = group.args
-      const verb = name.startsWith('-') ? undefined : childOf(group, word)
-      await (verb ?? list).parseAsync(verb === undefined ? group.args : [name, ...rest], { from: 'user' })
-    })
+  return withNameFirst(group, list, 'source')
 }

@@ -2,7 +2,7 @@ import { type Command, Option } from 'commander'
 import type { Placement } from '../../../../providers/projects/project.ts'
 import { nonEmpty } from '../../../cli/argument-values.ts'
 import { type ClientOptions, clientCommand, newCommand } from '../../../cli/client-command.ts'
-import { childOf } from '../../../cli/command-tree.ts'
+import { withNameFirst } from '../../../cli/command-tree.ts'
 import type { CliIo } from '../../../cli/io.ts'
 import type { MoveOptions, RemoveOptions, ScaleOptions } from './changes.ts'
 import { CPU_OPTION, DETACH_OPTION, EXIT_CODES, JSON_OPTION } from './deploy-command.ts'
@@ -26,16 +26,7 @@ export function projectsCommand(io: CliIo): Command {
   group.addCommand(list)
   for (const build of [...verbs, stopCommand, startCommand, unfollowCommand, removeCommand])
     group.addCommand(build(io))
-  // `projects shop logs` is `projects logs shop`, and without a verb it is `list`. The verb checks all words.
-  return group
-    .argument('[project]', 'show this project; its name may also stand before a command')
-    .allowUnknownOption()
-    .allowExcessArguments()
-    .action(async () => {
-      const [name = '', word = '', ...rest] = group.args
-      const verb = name.startsWith('-') ? undefined : childOf(group, word)
-      await (verb ?? list).parseAsync(verb === undefined ? group.args : [name, ...rest], { from: 'user' })
-    })
+  return withNameFirst(group, list, 'project')
 }
 
 /** A command about one project. Each example is what follows the verb. */
