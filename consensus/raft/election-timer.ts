@@ -11,6 +11,8 @@ export class ElectionTimer {
   #timeout = 0
   /** Evidence from outside says that the leader is gone, so this node no longer protects it. */
   #leaderLost = false
+  /** Ticks at each of which this node asks for pre-votes, because the others may learn of the leader's loss a moment later. */
+  #hurriedTicks = 0
   /**
    * Ticks for which this node votes for nobody, because it granted the leader a lease, or may have done so before its
    * start.
@@ -26,6 +28,7 @@ export class ElectionTimer {
   tick(): void {
     this.#elapsed++
     if (this.#leaseTicks > 0) this.#leaseTicks--
+    if (this.#hurriedTicks > 0) this.#hurriedTicks--
   }
 
   /** Restarts with a new random timeout: the role or the term has changed. */
@@ -43,18 +46,23 @@ export class ElectionTimer {
   heardLeader(): void {
     this.#elapsed = 0
     this.#leaderLost = false
+    this.stopHurrying()
   }
 
-  /** The leader seems to be gone: the timeout ends within a few ticks. */
+  /** The leader seems to be gone: a campaign is due at each tick of the longest timeout, which outlasts a granted lease. */
   leaderLost(): void {
     this.#leaderLost = true
-    const soon = this.#timeout - 1 - Math.floor(this.#random() * 4)
-    this.#elapsed = Math.max(this.#elapsed, soon)
+    this.#hurriedTicks = 2 * this.#electionTicks
+  }
+
+  /** Returns to the random timeout, because somebody leads or is being elected. */
+  stopHurrying(): void {
+    this.#hurriedTicks = 0
   }
 
   /** True if it is time to campaign. */
   get isDue(): boolean {
-    return this.#elapsed >= this.#timeout
+    return this.#hurriedTicks > 0 || this.#elapsed >= this.#timeout
   }
 
   /** True once the shortest possible timeout has passed. A leader must hear a quorum within this time. */

@@ -53,6 +53,8 @@ export class Raft {
   readonly #timer: ElectionTimer
   readonly #leadership: Leadership
   readonly #votes = new Map<NodeId, boolean>()
+  /** The last term in which this node gave up its pre-vote round for a rival. */
+  #concededTerm = -1
   /**
    * False while this node's disk takes no writes. If it won an election then, the cluster would have no working leader.
    */
@@ -148,7 +150,7 @@ export class Raft {
 
   /**
    * Evidence (a closed connection, a verdict of the failure detector) suggests that the current leader is gone. This
-   * node campaigns soon, and no longer refuses candidates to protect that leader. If the leader is alive, this does not
+   * node campaigns at its next tick, and no longer refuses candidates to protect that leader. If the leader is alive, this does not
    * disrupt it: most nodes still hear it and keep refusing, and its next message protects it here again.
    */
   leaderUnreachable(): void {
@@ -360,7 +362,8 @@ export class Raft {
     if (mayVote && this.log.isUpToDate(message.index, message.logTerm)) {
       // A grant carries the term asked for: for a pre-vote that is the candidate's next term.
       this.#outgoing.sendAfterPersist(type, message.from, { term: message.term })
-      if (!isPre) {
+      if (isPre) this.#makeWayFor(message)
+      else {
         this.#timer.restart()
         this.vote = message.from
       }
@@ -370,6 +373,22 @@ export class Raft {
       const logTerm = this.log.termAt(commit) ?? 0
       this.#outgoing.sendAfterPersist(type, message.from, { reject: true, commit, logTerm })
     }
+  }
+
+  /**
+   * Keeps this node from standing against a node to which it has just granted a pre-vote. Two pre-candidates grant each
+   * other's, so both would vote for themselves, and the split vote would cost a whole timeout. The one with the older
+   * log concedes, or with equal logs the one with the higher id. It does so once in a term, because its rival may be
+   * cut off from the others.
+   */
+  #makeWayFor({ from, index, logTerm }: Message): void {
+    if (this.role === 'pre-candidate') {
+      const isTie = index === this.log.lastIndex && logTerm === this.log.lastTerm
+      if ((isTie && this.id < from) || this.#concededTerm === this.term) return
+      this.#concededTerm = this.term
+      this.#becomeFollower(this.term, '')
+    }
+    this.#timer.stopHurrying()
   }
 
   /**
@@ -471,6 +490,7 @@ export class Raft {
       invariant(term > this.term, 'the term never decreases')
       this.term = term
       this.vote = ''
+      this.#timer.stopHurrying()
     }
     this.leader = ''
     this.#timer.reset()

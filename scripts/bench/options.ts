@@ -14,6 +14,7 @@ export interface Options {
   readonly nodes: number
   readonly idle: number
   readonly deaths: number
+  readonly kills: number
   readonly valueSizes: readonly number[]
   readonly keyCounts: readonly number[]
   readonly serviceCounts: readonly number[]
@@ -67,6 +68,12 @@ export function commandLine(parts: readonly string[]): Command {
     .option('--nodes <n>', 'membership: agents', count, 30)
     .option('--idle <seconds>', 'membership, memory: how long idle nodes are watched', count, 30)
     .option('--deaths <n>', 'membership: how often one is killed and one leaves', count, 3)
+    .option(
+      '--kills <n>',
+      'failover: how often our leader is killed, if that is more than the rounds',
+      count,
+      100,
+    )
     .option('--value-sizes <a,b>', 'scale: bytes of a value', counts, [100, 4096, 65_536, 524_288])
     .option('--key-counts <a,b>', 'scale: keys in the store', counts, [1000, 10_000, 100_000, 1_000_000])
     .option('--service-counts <a,b>', 'scale: services in the catalog', counts, [10, 100, 1000, 10_000])

@@ -54,26 +54,33 @@ async function kill(side: Side): Promise<number> {
   return gap
 }
 
+function rows(what: string, own: readonly number[], theirs: readonly number[]): Comparison[] {
+  return [
+    [`${what}, ms`, quantile(own, 0.5), quantile(theirs, 0.5)],
+    [`${what}, worst round`, Math.max(...own), Math.max(...theirs)],
+  ]
+}
+
 /** How long writes pause when the leader dies or hands over. */
 export const failover: Part = {
   needs: ['etcd'],
-  uses: ['rounds'],
+  uses: ['rounds', 'kills'],
   async run(options) {
     await using stack = new AsyncDisposableStack()
     const sides = (await foundSides(stack, options)).slice(0, 2)
-    const rows = async (what: string, event: typeof kill): Promise<Comparison[]> => {
-      const [own = [], theirs = []] = await alternate(sides, options.rounds, event)
-      return [
-        [`${what}, ms`, quantile(own, 0.5), quantile(theirs, 0.5)],
-        [`${what}, worst round`, Math.max(...own), Math.max(...theirs)],
-      ]
-    }
+    const [ownTransfers = [], theirTransfers = []] = await alternate(sides, options.rounds, transfer)
+    const [own = [], theirs = []] = await alternate(sides, options.rounds, kill)
+    // A rare slow election shows only in many kills. Only the median of etcd's is needed.
+    const [ours] = sides
+    while (ours !== undefined && own.length < options.kills) own.push(await kill(ours))
+    const thirdMs = quantile(theirs, 0.5) / 3
     return [
       `The longest time without an acknowledged write. A write is sent every ${EVERY_MS} ms without waiting for the one before: to the old leader\nat a transfer, to a follower at a kill. We hold an election when the connection to the leader breaks, while etcd waits for its\ntimeout of 1 s. A host that vanishes breaks no connection, so we then wait for a timeout too.`,
       comparisons('etcd', [
-        ...(await rows('planned transfer', transfer)),
-        ...(await rows('`kill -9` of the leader', kill)),
+        ...rows('planned transfer', ownTransfers, theirTransfers),
+        ...rows('`kill -9` of the leader', own, theirs),
       ]),
+      `${own.filter((ms) => ms < thirdMs).length} of our ${own.length} kills took less than a third of the median of etcd's ${theirs.length}.`,
     ]
   },
 }
