@@ -5,6 +5,7 @@ import type { AutopilotConfig, AutopilotEntry } from './members/autopilot.ts'
 import { isOwnOrOrigin, supersedes } from './members/cluster-id.ts'
 import { cordonCommand, uncordonCommand } from './members/cordon.ts'
 import type { LeaderReport } from './members/server-health.ts'
+import { keyAfter } from './state/key-range.ts'
 import {
   ACCESS_PREFIX,
   AUTHORITY_KEY,
@@ -21,6 +22,7 @@ import {
   keyToText,
   LEASE_PREFIX,
   NOTIFY_PREFIX,
+  prefixEnd,
   REBOOT_PREFIX,
   RESTART_PREFIX,
   REVOKED_PREFIX,
@@ -70,10 +72,12 @@ export {
   INVITATION_PREFIX,
   isAgentSession,
   isOwnOrOrigin,
+  keyAfter,
   keyToText,
   LEASE_PREFIX,
   NOTIFY_PREFIX,
   needsFullRestore,
+  prefixEnd,
   REBOOT_PREFIX,
   RESTART_PREFIX,
   RESTORE_BYTES_MAX,

@@ -72,7 +72,7 @@ export class FeedCopy {
         continue
       }
       const { changes } = this.#state.apply(entry.index, record)
-      if (changes.keys.length > 0 || changes.sessions) this.#watchers.notify(changes)
+      this.#watchers.notify(changes)
     }
     this.#waiters.applied(this.#state.appliedIndex)
   }

@@ -99,7 +99,7 @@ export class Applier {
     const record = decodeLogRecord(entry.data)
     const { result, changes } = this.#state.apply(entry.index, record)
     this.#with.expiry.applied(record.command)
-    if (changes.keys.length > 0 || changes.sessions) this.watchers.notify(changes)
+    this.watchers.notify(changes)
     return result
   }
 

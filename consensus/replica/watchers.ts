@@ -1,22 +1,11 @@
 import type { WatchSelector } from '../client.ts'
-import type { Changes } from '../state/state-machine.ts'
+import type { Changes } from '../state/changes.ts'
+import { lowerBound } from '../state/key-range.ts'
 
 type Listener = () => void
 
 /** If more keys have changed, each watch is looked up among the keys, instead of each key among the watches. */
 const MANY_KEYS = 1000
-
-/** The first of the sorted keys that is not less than `key`. */
-function firstFrom(sorted: readonly string[], key: string): string | undefined {
-  let low = 0
-  let high = sorted.length
-  while (low < high) {
-    const middle = (low + high) >>> 1
-    if ((sorted[middle] as string) < key) low = middle + 1
-    else high = middle
-  }
-  return sorted[low]
-}
 
 function add(map: Map<string, Set<Listener>>, key: string, listener: Listener): () => void {
   const listeners = map.get(key) ?? new Set()
@@ -80,11 +69,12 @@ export class Watchers {
 
   /** Calls every listener that the changes concern, each once. */
   notify(changes: Changes): void {
+    const { keys, ranges, sessions } = changes
+    if (keys.length === 0 && ranges.length === 0 && !sessions) return
     const concerned = new Set<Listener>()
-    const { keys } = changes
-    if (keys.length > MANY_KEYS) this.#findByWatch(keys, concerned)
+    if (keys.length > MANY_KEYS || ranges.length > 0) this.#findByWatch(changes, concerned)
     else this.#findByKey(keys, concerned)
-    if (changes.sessions) for (const listener of this.#sessions.get('') ?? []) concerned.add(listener)
+    if (sessions) for (const listener of this.#sessions.get('') ?? []) concerned.add(listener)
     this.#call(concerned)
   }
 
@@ -98,12 +88,14 @@ export class Watchers {
     }
   }
 
-  #findByWatch(keys: readonly string[], concerned: Set<Listener>): void {
+  #findByWatch({ keys, ranges }: Changes, concerned: Set<Listener>): void {
     const sorted = keys.toSorted()
+    const changed = [{ firstFrom: (key: string) => sorted[lowerBound(sorted, key)] }, ...ranges]
     for (const [key, listeners] of this.#keys)
-      if (firstFrom(sorted, key) === key) for (const listener of listeners) concerned.add(listener)
+      if (changed.some((each) => each.firstFrom(key) === key))
+        for (const listener of listeners) concerned.add(listener)
     for (const [prefix, listeners] of this.#prefixes)
-      if (firstFrom(sorted, prefix)?.startsWith(prefix))
+      if (changed.some((each) => each.firstFrom(prefix)?.startsWith(prefix)))
         for (const listener of listeners) concerned.add(listener)
   }
 

@@ -3,7 +3,6 @@ import type { ByteKey, KvEntry } from './types.ts'
 /** Keys to read and write: the table itself, or the draft of a transaction. */
 export interface KeyStore {
   get(key: ByteKey): KvEntry | undefined
-  list(prefix: ByteKey): KvEntry[]
   put(entry: KvEntry): void
   remove(key: ByteKey): void
 }
@@ -97,5 +96,24 @@ export function deleteKey(store: KeyStore, key: ByteKey, cas?: number): boolean 
   const before = store.get(key)
   if (cas !== undefined && before !== undefined && before.modifyIndex !== cas) return false
   store.remove(key)
+  return true
+}
+
+/**
+ * True if replacing `before` by `entry` would change nothing that a client can see, so that the index of the key stays.
+ */
+export function isSame(before: KvEntry, entry: KvEntry): boolean {
+  return (
+    before.flags === entry.flags &&
+    before.session === entry.session &&
+    before.lockIndex === entry.lockIndex &&
+    before.ttl?.ms === entry.ttl?.ms &&
+    sameBytes(before.value, entry.value)
+  )
+}
+
+function sameBytes(a: Uint8Array, b: Uint8Array): boolean {
+  if (a.length !== b.length) return false
+  for (let i = 0; i < a.length; i++) if (a[i] !== b[i]) return false
   return true
 }

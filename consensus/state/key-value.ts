@@ -1,20 +1,11 @@
-import sortedBTree from 'sorted-btree'
-import { prefixEnd } from './keys.ts'
+import { type KeyRange, rangeOf } from './key-range.ts'
 import { recordBytes } from './size.ts'
+import { SortedMap } from './sorted-map.ts'
+import { type Tombstone, Tombstones } from './tombstones.ts'
 import type { ByteKey, KvEntry, StoreSize } from './types.ts'
 
-type OrderedMap<V> = sortedBTree.default<ByteKey, V>
-
-/** Maximum number of deleted keys remembered. Beyond it the older half is forgotten. */
-const TOMBSTONES_MAX = 20_000
-const TOMBSTONES_PER_RECORD = 256
 /** Maximum number of prefixes whose index is cached until the next change. */
 const NEWEST_MAX = 1_024
-
-const DELETE = { delete: true }
-
-/** A deleted key and the index of its deletion. */
-export type Tombstone = readonly [key: ByteKey, index: number]
 
 /** Indexes of the whole table. `tableIndex`: its last change. `floor`: the newest tombstone that was forgotten. */
 export interface Marks {
@@ -22,45 +13,27 @@ export interface Marks {
   readonly floor: number
 }
 
-function compare(a: ByteKey, b: ByteKey): number {
-  return a < b ? -1 : a === b ? 0 : 1
-}
-
-/** Calls `each` for all values below a prefix, in order. It is several times as fast as an iterator. */
-function forPrefix<V>(tree: OrderedMap<V>, prefix: ByteKey, each: (value: V) => void): void {
-  const end = prefixEnd(prefix)
-  const high = end ?? tree.maxKey()
-  if (high !== undefined && high >= prefix)
-    tree.forRange(prefix, high, end === undefined, (_key, value) => void each(value))
-}
-
 /**
  * The keys and values in bytewise order, with the indexes that blocking queries compare. A deleted key leaves a
  * tombstone, so that a watcher of its prefix sees the index rise.
  */
 export class KeyValueTable {
-  #entries: OrderedMap<KvEntry>
-  #tombstones: OrderedMap<number>
-  /** Largest index among forgotten tombstones. No prefix index is lower. */
-  #floor: number
+  #entries = new SortedMap<KvEntry>(recordBytes)
+  #tombstones = new Tombstones()
+  /** The keys with a TTL. */
+  readonly #expiring = new SortedMap<true>()
+  /** The locked keys, by session. A session that holds none is left out. */
+  readonly #held = new Map<string, SortedMap<true>>()
   /** Index of the last change of any key. */
-  tableIndex: number
+  tableIndex = 1
   /** Cached indexes of the prefixes that were read since the last change. */
   readonly #newest = new Map<ByteKey, number>()
-  #bytes = 0
   /** The last lookup. One write asks for its key several times. */
   #lastKey: ByteKey | null = null
   #lastEntry: KvEntry | undefined
 
-  constructor() {
-    this.#entries = new sortedBTree.default<ByteKey, KvEntry>(undefined, compare)
-    this.#tombstones = new sortedBTree.default<ByteKey, number>(undefined, compare)
-    this.#floor = 0
-    this.tableIndex = 1
-  }
-
   get size(): StoreSize {
-    return { keys: this.#entries.size, bytes: this.#bytes }
+    return { keys: this.#entries.size, bytes: this.#entries.weight }
   }
 
   get(key: ByteKey): KvEntry | undefined {
@@ -72,18 +45,46 @@ export class KeyValueTable {
   }
 
   list(prefix: ByteKey): KvEntry[] {
-    const result: KvEntry[] = []
-    forPrefix(this.#entries, prefix, (entry) => result.push(entry))
-    return result
+    return this.#entries.values(rangeOf(prefix))
+  }
+
+  count(prefix: ByteKey): number {
+    return this.#entries.count(rangeOf(prefix))
+  }
+
+  /** The first key that is not less than this one. */
+  firstFrom(key: ByteKey): ByteKey | undefined {
+    return this.#entries.firstFrom(key)
+  }
+
+  /** The keys with a TTL, in order. */
+  expiring(): ByteKey[] {
+    return this.#expiring.keys()
+  }
+
+  /** The keys that a session holds, in order. */
+  heldBy(session: string): ByteKey[] {
+    return this.#held.get(session)?.keys() ?? []
+  }
+
+  /** The keys that any session holds. */
+  locked(): ByteKey[] {
+    return [...this.#held.values()].flatMap((keys) => keys.keys())
   }
 
   put(entry: KvEntry): void {
-    const before = this.get(entry.key)
-    this.#bytes += recordBytes(entry) - (before === undefined ? 0 : recordBytes(before))
+    const { key, session, ttl, modifyIndex } = entry
+    const before = this.get(key)
+    if (before === undefined) this.#tombstones.remove(key)
+    if (before?.session !== session) {
+      if (before?.session) this.#release(before.session, (keys) => keys.delete(key))
+      if (session !== null) this.#held.getOrInsertComputed(session, () => new SortedMap()).set(key, true)
+    }
+    if (ttl !== undefined) this.#expiring.set(key, true)
+    else if (before?.ttl !== undefined) this.#expiring.delete(key)
     if (this.#newest.size > 0) this.#newest.clear()
     this.touch(entry)
-    if (before === undefined) this.#tombstones.delete(entry.key)
-    this.tableIndex = entry.modifyIndex
+    this.tableIndex = modifyIndex
   }
 
   /** Replaces an entry by one that looks the same to a reader. */
@@ -93,53 +94,38 @@ export class KeyValueTable {
     this.#lastEntry = entry
   }
 
-  /** Removes entries of this table, which must be in order of their keys, and leaves tombstones. */
-  remove(entries: readonly KvEntry[], index: number): void {
-    const first = entries[0]
-    const last = entries.at(-1)
-    if (first === undefined || last === undefined) return
+  /** Removes the keys of a range, leaves tombstones, and answers what it has removed. It does not look at each key. */
+  remove(range: KeyRange, index: number): SortedMap<KvEntry> {
+    const removed = this.#entries.cut(range)
+    if (removed.size === 0) return removed
+    if (this.#expiring.size > 0) this.#expiring.cut(range)
+    const holders =
+      removed.size > this.#held.size ? this.#held.keys() : removed.values(range).map(({ session }) => session)
+    for (const session of holders) if (session !== null) this.#release(session, (keys) => keys.cut(range))
     this.#lastKey = null
-    let next = 0
-    this.#entries.editRange(first.key, last.key, true, (_key, entry) => {
-      if (entry !== entries[next]) return undefined
-      next++
-      this.#bytes -= recordBytes(entry)
-      return DELETE
-    })
-    this.#newest.clear()
+    if (this.#newest.size > 0) this.#newest.clear()
     this.tableIndex = index
-    this.#bury(entries, index)
+    this.#tombstones.add(removed, index)
+    return removed
   }
 
-  /** Which tombstones stay is part of the replicated state: those that stay if the keys are deleted one by one. */
-  #bury(entries: readonly KvEntry[], index: number): void {
-    for (let at = 0; at < entries.length; ) {
-      this.#tombstones.set((entries[at++] as KvEntry).key, index)
-      if (this.#tombstones.size <= TOMBSTONES_MAX) continue
-      this.#forgetTombstones()
-      // From here on all tombstones have one index, so each overflow would forget all of them.
-      if (this.#floor === index) at = entries.length - ((entries.length - at) % (TOMBSTONES_MAX + 1))
-    }
-  }
-
-  #forgetTombstones(): void {
-    const indexes = [...this.#tombstones.values()].sort((a, b) => a - b)
-    this.#floor = indexes[Math.floor(indexes.length / 2)] ?? this.#floor
-    for (const [key, index] of [...this.#tombstones.entries()]) {
-      if (index <= this.#floor) this.#tombstones.delete(key)
-    }
+  #release(session: string, removeFrom: (keys: SortedMap<true>) => void): void {
+    const keys = this.#held.get(session)
+    if (keys === undefined) return
+    removeFrom(keys)
+    if (keys.size === 0) this.#held.delete(session)
   }
 
   prefixIndex(prefix: ByteKey): number {
     if (prefix === '') return Math.max(this.tableIndex, 1)
     const index = this.#newestBelow(prefix)
     if (index === 0) return Math.max(this.tableIndex, 1)
-    return Math.max(index, this.#floor)
+    return Math.max(index, this.#tombstones.floor)
   }
 
   /** An index after which nothing below the prefix has changed; 0 if nothing ever has. */
   lastChange(prefix: ByteKey): number {
-    return Math.max(this.#newestBelow(prefix), this.#floor)
+    return Math.max(this.#newestBelow(prefix), this.#tombstones.floor)
   }
 
   /**
@@ -148,64 +134,45 @@ export class KeyValueTable {
   #newestBelow(prefix: ByteKey): number {
     const known = this.#newest.get(prefix)
     if (known !== undefined) return known
-    const index = this.#walkBelow(prefix)
+    const range = rangeOf(prefix)
+    let index = this.#tombstones.newest(range)
+    this.#entries.forEach(range, ({ modifyIndex }) => {
+      index = Math.max(index, modifyIndex)
+    })
     if (this.#newest.size >= NEWEST_MAX) this.#newest.clear()
     this.#newest.set(prefix, index)
     return index
   }
 
-  #walkBelow(prefix: ByteKey): number {
-    let index = 0
-    const note = (at: number): void => {
-      index = Math.max(index, at)
-    }
-    forPrefix(this.#entries, prefix, ({ modifyIndex }) => note(modifyIndex))
-    forPrefix(this.#tombstones, prefix, note)
-    return index
-  }
-
-  /**
-   * A frozen copy that shares its structure with this table. It costs nothing, and later changes here do not show in
-   * it.
-   */
-  freeze(): KeyValueTable {
+  /** What a snapshot needs. It shares its structure with this table, and later changes here do not show in it. */
+  freeze(): Pick<KeyValueTable, 'records' | 'tombstones' | 'marks'> {
     const copy = new KeyValueTable()
     copy.#entries = this.#entries.clone()
     copy.#tombstones = this.#tombstones.clone()
-    copy.#bytes = this.#bytes
-    copy.#floor = this.#floor
     copy.tableIndex = this.tableIndex
     return copy
   }
 
   *records(): Generator<KvEntry> {
-    yield* this.#entries.values()
+    for (const [, entry] of this.#entries.entries()) yield entry
   }
 
-  /** Tombstones in groups, so that no record of a snapshot outgrows a network frame. */
-  *tombstones(): Generator<Tombstone[]> {
-    let group: Tombstone[] = []
-    for (const [key, index] of this.#tombstones.entries()) {
-      group.push([key, index])
-      if (group.length < TOMBSTONES_PER_RECORD) continue
-      yield group
-      group = []
-    }
-    if (group.length > 0) yield group
+  tombstones(): Generator<Tombstone[]> {
+    return this.#tombstones.groups()
   }
 
   restoreTombstones(tombstones: readonly Tombstone[]): void {
     this.#newest.clear()
-    for (const [key, index] of tombstones) this.#tombstones.set(key, index)
+    this.#tombstones.restore(tombstones)
   }
 
   marks(): Marks {
-    return { tableIndex: this.tableIndex, floor: this.#floor }
+    return { tableIndex: this.tableIndex, floor: this.#tombstones.floor }
   }
 
   /** Call this after everything else was restored. */
   restoreMarks(marks: Marks): void {
-    this.#floor = marks.floor
+    this.#tombstones.floor = marks.floor
     this.tableIndex = marks.tableIndex
   }
 }

@@ -1,8 +1,9 @@
 import { encodeRecord } from './codec.ts'
 import { crc32 } from './crc32.ts'
+import { type KeyRange, keyAfter } from './key-range.ts'
 import { isAddedByRestore } from './keys.ts'
 import { recordBytes } from './size.ts'
-import type { KeyRecord, KvEntry, StateView } from './types.ts'
+import type { ByteKey, KeyRecord, StateView } from './types.ts'
 
 /** A restore is dropped when no part has arrived for this long, in log time. */
 export const RESTORE_IDLE_MS = 60_000
@@ -115,13 +116,18 @@ export function inKeyOrder(records: readonly KeyRecord[]): readonly KeyRecord[] 
   return sorted.filter(({ key }, i) => key !== sorted[i + 1]?.key)
 }
 
-/** The entries whose keys no record has. Both lists must be in order of their keys. */
-export function missingFrom(records: readonly KeyRecord[], entries: readonly KvEntry[]): readonly KvEntry[] {
+/** The ranges before, between and behind the sorted keys in which the view has keys. */
+export function* gapsBetween(
+  sorted: readonly ByteKey[],
+  view: Pick<StateView, 'kvFirstFrom'>,
+): Generator<KeyRange> {
   let at = 0
-  return entries.filter(({ key }) => {
-    while ((records[at]?.key ?? key) < key) at++
-    return records[at]?.key !== key
-  })
+  for (let key = view.kvFirstFrom(''); key !== undefined; ) {
+    while ((sorted[at] ?? key) < key) at++
+    const high = sorted[at]
+    if (high !== key) yield [key, high]
+    key = high === undefined ? undefined : view.kvFirstFrom(keyAfter(high))
+  }
 }
 
 function noSuchRestore(id: string): string {

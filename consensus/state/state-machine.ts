@@ -1,12 +1,24 @@
+import { ChangeList, type Changes } from './changes.ts'
 import { CodecError, decodeRecord, encodeRecord, type LogRecord } from './codec.ts'
 import { Deduplication, type OriginRecord } from './deduplication.ts'
-import { deleteKey, type KeyStore, type LockRules, lockKey, setKey, unlockKey } from './key-operations.ts'
-import { KeyValueTable, type Marks, type Tombstone } from './key-value.ts'
+import { Draft } from './draft.ts'
+import {
+  deleteKey,
+  isSame,
+  type KeyStore,
+  type LockRules,
+  lockKey,
+  setKey,
+  unlockKey,
+} from './key-operations.ts'
+import { type KeyRange, keyAfter, rangeOf } from './key-range.ts'
+import { KeyValueTable, type Marks } from './key-value.ts'
 import { isAddedByRestore, isLeftOutOfBackup } from './keys.ts'
 import { RecentChanges } from './recent-changes.ts'
-import { inKeyOrder, missingFrom, RestoreStaging, type StagingHead } from './restore.ts'
+import { gapsBetween, inKeyOrder, RestoreStaging, type StagingHead } from './restore.ts'
 import { sessionBytes } from './size.ts'
-import { Draft, evaluateTransaction, isSame, readTransaction } from './transaction.ts'
+import type { Tombstone } from './tombstones.ts'
+import { evaluateTransaction, readTransaction } from './transaction.ts'
 import type {
   ByteKey,
   ChangePosition,
@@ -22,13 +34,6 @@ import type {
   TransactionOutcome,
 } from './types.ts'
 import { SEALED } from './types.ts'
-
-/** What one entry has changed, for watchers. */
-export interface Changes {
-  /** Each key once, in the order of the changes. */
-  readonly keys: readonly ByteKey[]
-  readonly sessions: boolean
-}
 
 /** The result of an entry, and what it has changed. */
 export interface Applied {
@@ -67,20 +72,15 @@ export class StateMachine implements StateView {
   #kv = new KeyValueTable()
   readonly #sessions = new Map<string, Session>()
   #sessionBytes = 0
-  /** Keys that each session holds. */
-  readonly #held = new Map<string, Set<ByteKey>>()
   /** Log time until which a key may not be locked again. */
   readonly #lockDelays = new Map<ByteKey, number>()
   readonly #deduplication = new Deduplication()
   readonly #staging = new RestoreStaging()
   readonly #recent = new RecentChanges()
-  /** Keys with a TTL. */
-  readonly #expiring = new Set<ByteKey>()
   #lastAt = 0
   /** Index of the entry that is being applied. */
   #index = 0
-  #changedKeys: ByteKey[] = []
-  #changedSessions = false
+  #changed = new ChangeList()
 
   get size(): StoreSize {
     const { keys, bytes } = this.#kv.size
@@ -98,6 +98,14 @@ export class StateMachine implements StateView {
 
   kvList(prefix: ByteKey): KvEntry[] {
     return this.#kv.list(prefix)
+  }
+
+  kvCount(prefix: ByteKey): number {
+    return this.#kv.count(prefix)
+  }
+
+  kvFirstFrom(key: ByteKey): ByteKey | undefined {
+    return this.#kv.firstFrom(key)
   }
 
   kvFrozen(): Iterable<KvEntry> {
@@ -129,7 +137,7 @@ export class StateMachine implements StateView {
 
   /** The keys with a TTL. */
   *expiringKeys(): Generator<KvEntry> {
-    for (const key of this.#expiring) {
+    for (const key of this.#kv.expiring()) {
       const entry = this.#kv.get(key)
       if (entry !== undefined) yield entry
     }
@@ -140,7 +148,7 @@ export class StateMachine implements StateView {
   }
 
   lockedKeys(session: string): ByteKey[] {
-    return [...(this.#held.get(session) ?? [])].sort()
+    return this.#kv.heldBy(session)
   }
 
   sessions(): Session[] {
@@ -155,8 +163,6 @@ export class StateMachine implements StateView {
   /** Applies one command. A repeated one (same origin and sequence) gets the answer of the first. */
   apply(index: number, record: LogRecord): Applied {
     this.appliedIndex = index
-    this.#changedKeys = []
-    this.#changedSessions = false
     const { origin, sequence, acknowledged, command } = record
     const known = this.#deduplication.find(origin, sequence)
     if (known !== undefined) return { result: known, changes: this.#changes() }
@@ -176,12 +182,16 @@ export class StateMachine implements StateView {
           ? { index, ok: outcome }
           : { index, ok: false, error: outcome }
     this.#deduplication.record(origin, sequence, acknowledged, result)
-    this.#recent.add(index, this.#changedKeys, (key) => this.#kv.get(key))
+    if (this.#changed.ranges.length > 0) this.#recent.reset(index)
+    else this.#recent.add(index, this.#changed.keys, (key) => this.#kv.get(key))
     return { result, changes: this.#changes() }
   }
 
+  /** Hands the changes over. They are not kept, because they may hold all that was deleted. */
   #changes(): Changes {
-    return { keys: this.#changedKeys, sessions: this.#changedSessions }
+    const changes = this.#changed
+    this.#changed = new ChangeList()
+    return changes
   }
 
   #execute(command: Command): boolean | string | TransactionOutcome {
@@ -202,7 +212,7 @@ export class StateMachine implements StateView {
       case 'kv.delete':
         return deleteKey(this.#store, command.key, command.cas)
       case 'kv.deleteTree':
-        this.#removeAll(index, this.#kv.list(command.prefix))
+        this.#removeAll(index, rangeOf(command.prefix))
         return true
       case 'kv.expire':
         return this.#expire(command.key, command.renewIndex)
@@ -216,7 +226,7 @@ export class StateMachine implements StateView {
       case 'log.seal':
         this.seal = { index, members: command.members, term: command.term }
         // No session can be renewed in this log any more.
-        this.#changedSessions = true
+        this.#changed.sessions = true
         return true
       case 'restore.begin':
       case 'restore.beginFull':
@@ -235,7 +245,6 @@ export class StateMachine implements StateView {
 
   readonly #store: KeyStore = {
     get: (key) => this.#kv.get(key),
-    list: (prefix) => this.#kv.list(prefix),
     put: (entry) => this.#put(entry),
     remove: (key) => this.#remove(this.#index, key),
   }
@@ -256,34 +265,16 @@ export class StateMachine implements StateView {
   }
 
   #replace(entry: KvEntry): void {
-    const before = this.#kv.get(entry.key)
-    if (before?.session !== entry.session) {
-      if (before?.session) this.#held.get(before.session)?.delete(entry.key)
-      if (entry.session !== null) this.#held.get(entry.session)?.add(entry.key)
-    }
     this.#kv.put(entry)
-    this.#noteTtl(entry)
-    this.#changedKeys.push(entry.key)
-  }
-
-  #noteTtl(entry: KvEntry): void {
-    if (entry.ttl === undefined) this.#expiring.delete(entry.key)
-    else this.#expiring.add(entry.key)
+    this.#changed.keys.push(entry.key)
   }
 
   #remove(index: number, key: ByteKey): void {
-    const before = this.#kv.get(key)
-    if (before !== undefined) this.#removeAll(index, [before])
+    this.#removeAll(index, [key, keyAfter(key)])
   }
 
-  /** `entries`: of the table, in order of their keys. */
-  #removeAll(index: number, entries: readonly KvEntry[]): void {
-    for (const { key, session, ttl } of entries) {
-      if (session !== null) this.#held.get(session)?.delete(key)
-      if (ttl !== undefined) this.#expiring.delete(key)
-      this.#changedKeys.push(key)
-    }
-    this.#kv.remove(entries, index)
+  #removeAll(index: number, range: KeyRange): void {
+    this.#changed.addDeleted(this.#kv.remove(range, index))
   }
 
   #expire(key: ByteKey, renewIndex: number): boolean {
@@ -293,12 +284,12 @@ export class StateMachine implements StateView {
   }
 
   #transact(operations: readonly KvOperation[]): TransactionOutcome {
-    const draft = new Draft(this.#store)
+    const draft = new Draft(this)
     const outcome = evaluateTransaction(draft, this.#rules, this.#index, operations)
     if (outcome.errors.length === 0) {
       draft.commit({
         replace: (entry) => this.#replace(entry),
-        remove: (entries) => this.#removeAll(this.#index, entries),
+        remove: (range) => this.#removeAll(this.#index, range),
       })
     }
     return outcome
@@ -308,16 +299,15 @@ export class StateMachine implements StateView {
     if (this.#sessions.has(session.id)) return `session "${session.id}" exists`
     this.#sessionBytes += sessionBytes(session)
     this.#sessions.set(session.id, session)
-    this.#held.set(session.id, new Set())
     this.sessionsIndex = index
-    this.#changedSessions = true
+    this.#changed.sessions = true
     return true
   }
 
   #destroySession(index: number, id: string): void {
     const session = this.#sessions.get(id)
     if (session === undefined) return
-    for (const key of [...(this.#held.get(id) ?? [])].sort()) {
+    for (const key of this.#kv.heldBy(id)) {
       const entry = this.#kv.get(key)
       if (entry === undefined) continue
       if (session.behavior === 'delete') this.#remove(index, key)
@@ -326,10 +316,9 @@ export class StateMachine implements StateView {
     }
     this.#sessionBytes -= sessionBytes(session)
     this.#sessions.delete(id)
-    this.#held.delete(id)
     for (const [key, until] of this.#lockDelays) if (until <= this.#lastAt) this.#lockDelays.delete(key)
     this.sessionsIndex = index
-    this.#changedSessions = true
+    this.#changed.sessions = true
   }
 
   /**
@@ -338,9 +327,17 @@ export class StateMachine implements StateView {
    */
   #replaceKeys(index: number, records: readonly KeyRecord[], isFull: boolean): true {
     const sorted = inKeyOrder(records)
-    const goes = ({ key, session, ttl }: KvEntry): boolean =>
-      session === null && ttl === undefined && !isLeftOutOfBackup(key)
-    this.#removeAll(index, missingFrom(sorted, this.#kv.list('')).filter(goes))
+    const staying = sorted
+      .map(({ key }) => key)
+      .concat(
+        this.#kv.expiring(),
+        this.#kv.locked(),
+        this.#kv
+          .list('constellation/')
+          .map(({ key }) => key)
+          .filter(isLeftOutOfBackup),
+      )
+    for (const gap of gapsBetween(staying.sort(), this)) this.#removeAll(index, gap)
     // Watchers count the changes of an entry, so these must come in the order that 0.1.0 gives them.
     const writes = isFull ? sorted : new Map(records.map((record) => [record.key, record])).values()
     for (const { key, value, flags, ttlMs } of writes) {
@@ -417,12 +414,9 @@ export class StateMachine implements StateView {
       case 'session':
         this.#sessionBytes += sessionBytes(record.session)
         this.#sessions.set(record.session.id, record.session)
-        this.#held.set(record.session.id, new Set())
         break
       case 'kv':
         this.#kv.put(record.entry)
-        this.#noteTtl(record.entry)
-        if (record.entry.session !== null) this.#held.get(record.entry.session)?.add(record.entry.key)
         break
       case 'tombstones':
         this.#kv.restoreTombstones(record.tombstones)

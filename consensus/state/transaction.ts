@@ -1,14 +1,7 @@
-import {
-  deleteKey,
-  type KeyStore,
-  type LockRules,
-  lockKey,
-  setKey,
-  unlockKey,
-  type Write,
-} from './key-operations.ts'
+import { Draft, type KeyReader } from './draft.ts'
+import { deleteKey, type LockRules, lockKey, setKey, unlockKey, type Write } from './key-operations.ts'
 import { keyToText } from './keys.ts'
-import type { ByteKey, KvEntry, KvOperation, StateView, TransactionOutcome } from './types.ts'
+import type { ByteKey, KvEntry, KvOperation, TransactionOutcome } from './types.ts'
 
 /**
  * Maximum bytes of keys and values in the result of a transaction that writes. The result stays in the replicated state
@@ -18,7 +11,8 @@ export const RESULT_BYTES_MAX = 4 << 20
 /** The same for a transaction that only reads. Its result is only one answer of this node. */
 export const READ_BYTES_MAX = 64 << 20
 /**
- * Maximum number of keys that all tree operations of one transaction may read together. Nothing else happens meanwhile.
+ * Maximum number of keys that all tree operations of one transaction may look at together. It decides results, so it
+ * and the way to count must be the same in all releases.
  */
 export const TREE_KEYS_MAX = 1_000_000
 /** Approximate bytes of a result besides its key and value. */
@@ -26,152 +20,10 @@ const RESULT_OVERHEAD_BYTES = 128
 
 const NO_VALUE = new Uint8Array()
 
-type KeyReader = Pick<KeyStore, 'get' | 'list'>
-
-interface DraftTarget {
-  replace(entry: KvEntry): void
-  /** `entries`: of the table, in order of their keys. */
-  remove(entries: readonly KvEntry[]): void
-}
-
-/** The keys as they would be after the operations so far. The table below does not change before `commit`. */
-export class Draft implements KeyStore {
-  readonly #below: KeyReader
-  /** Keys that were changed one by one; undefined = deleted. */
-  readonly #changed = new Map<ByteKey, KvEntry | undefined>()
-  /** Prefixes of the deleted trees. Their keys are gone, unless `#changed` has them. */
-  readonly #trees: ByteKey[] = []
-  /** Each key at the place of its first change: alone, or among the entries that went with a tree. */
-  readonly #order: (ByteKey | readonly KvEntry[])[] = []
-  /** Number of keys in `#order`. */
-  #touched = 0
-  #listed = 0
-
-  constructor(below: KeyReader) {
-    this.#below = below
-  }
-
-  get(key: ByteKey): KvEntry | undefined {
-    if (this.#changed.has(key)) return this.#changed.get(key)
-    return this.#isInDeletedTree(key) ? undefined : this.#below.get(key)
-  }
-
-  #isInDeletedTree(key: ByteKey): boolean {
-    return this.#trees.some((prefix) => key.startsWith(prefix))
-  }
-
-  /** How many keys all listings have read together. */
-  get listed(): number {
-    return this.#listed
-  }
-
-  list(prefix: ByteKey): KvEntry[] {
-    let below = this.#below.list(prefix)
-    this.#listed += below.length + this.#touched
-    for (const tree of this.#trees) {
-      if (tree.startsWith(prefix) || prefix.startsWith(tree))
-        below = below.filter(({ key }) => !key.startsWith(tree))
-    }
-    const changed = [...this.#changed].filter(([key]) => key.startsWith(prefix))
-    if (changed.length === 0) return below
-    const entries = new Map(below.map((entry) => [entry.key, entry]))
-    for (const [key, entry] of changed) {
-      if (entry === undefined) entries.delete(key)
-      else entries.set(key, entry)
-    }
-    return [...entries.values()].sort((a, b) => (a.key < b.key ? -1 : 1))
-  }
-
-  put(entry: KvEntry): void {
-    const before = this.get(entry.key)
-    // As in the table. Otherwise a later check in the same transaction would see an index that never exists.
-    this.#change(entry.key, before !== undefined && isSame(before, entry) ? before : entry)
-  }
-
-  remove(key: ByteKey): void {
-    this.#change(key, undefined)
-  }
-
-  /** Deletes a tree without a record for each key. `entries`: its present listing. */
-  removeTree(prefix: ByteKey, entries: readonly KvEntry[]): void {
-    const changed = [...this.#changed.keys()].filter((key) => key.startsWith(prefix))
-    for (const key of changed) this.#changed.set(key, undefined)
-    const untouched = changed.length === 0 ? entries : entries.filter(({ key }) => !this.#changed.has(key))
-    this.#trees.push(prefix)
-    this.#order.push(untouched)
-    this.#touched += untouched.length
-  }
-
-  #change(key: ByteKey, entry: KvEntry | undefined): void {
-    const hasPlace =
-      this.#changed.has(key) || (this.#isInDeletedTree(key) && this.#below.get(key) !== undefined)
-    this.#changed.set(key, entry)
-    if (hasPlace) return
-    this.#order.push(key)
-    this.#touched++
-  }
-
-  /**
-   * Makes the changes in order. `replace` must also write an entry that equals the one below it: a key that was changed
-   * back, or deleted and written again, must get the index that the client was told.
-   */
-  commit(table: DraftTarget): void {
-    for (const step of this.#order) {
-      if (typeof step === 'string') this.#commitKey(table, step)
-      else this.#commitTree(table, step)
-    }
-  }
-
-  #commitKey(table: DraftTarget, key: ByteKey): void {
-    const entry = this.#changed.get(key)
-    const before = this.#below.get(key)
-    if (entry === before) return
-    if (entry !== undefined) table.replace(entry)
-    else if (before !== undefined) table.remove([before])
-  }
-
-  #commitTree(table: DraftTarget, entries: readonly KvEntry[]): void {
-    let from = 0
-    entries.forEach(({ key }, at) => {
-      if (this.#changed.size === 0 || !this.#changed.has(key)) return
-      table.remove(entries.slice(from, at))
-      this.#commitKey(table, key)
-      from = at + 1
-    })
-    table.remove(entries.slice(from))
-  }
-}
-
-/**
- * True if replacing `before` by `entry` would change nothing that a client can see, so that the index of the key stays.
- */
-export function isSame(before: KvEntry, entry: KvEntry): boolean {
-  return (
-    before.flags === entry.flags &&
-    before.session === entry.session &&
-    before.lockIndex === entry.lockIndex &&
-    before.ttl?.ms === entry.ttl?.ms &&
-    sameBytes(before.value, entry.value)
-  )
-}
-
-function sameBytes(a: Uint8Array, b: Uint8Array): boolean {
-  if (a.length !== b.length) return false
-  for (let i = 0; i < a.length; i++) if (a[i] !== b[i]) return false
-  return true
-}
-
 /** Evaluates a transaction that only reads. Writes in it have no effect. */
-export function readTransaction(
-  view: Pick<StateView, 'kvGet' | 'kvList'>,
-  operations: readonly KvOperation[],
-): TransactionOutcome {
-  const store = {
-    get: (key: ByteKey) => view.kvGet(key),
-    list: (prefix: ByteKey) => view.kvList(prefix),
-  }
+export function readTransaction(view: KeyReader, operations: readonly KvOperation[]): TransactionOutcome {
   const rules: LockRules = { hasSession: () => false, isDelayed: () => false }
-  return new Evaluation(new Draft(store), rules, 0, READ_BYTES_MAX).run(operations)
+  return new Evaluation(new Draft(view), rules, 0, READ_BYTES_MAX).run(operations)
 }
 
 /**
@@ -194,6 +46,7 @@ class Evaluation {
   readonly #bytesMax: number
   readonly #results: KvEntry[] = []
   #bytes = 0
+  #treeKeys = 0
   /** The transaction is too large: no further operation is evaluated. */
   #isTooLarge = false
 
@@ -240,7 +93,7 @@ class Evaluation {
       case 'get-or-empty':
         return this.#answer(before ?? emptyEntry(key))
       case 'get-tree':
-        return this.#tree(key, (entries) => this.#answerAll(entries))
+        return this.#lookAt(key) ?? this.#answerAll(this.#draft.list(key))
       case 'check-index':
         if (before === undefined) return `failed to check index, ${name} doesn't exist`
         if (before.modifyIndex !== operation.index)
@@ -260,11 +113,11 @@ class Evaluation {
         return deleteKey(this.#draft, key, operation.index)
           ? null
           : `failed to delete ${name}, index is stale`
-      case 'delete-tree':
-        return this.#tree(key, (entries) => {
-          this.#draft.removeTree(key, entries)
-          return null
-        })
+      case 'delete-tree': {
+        const error = this.#lookAt(key)
+        if (error === null) this.#draft.removeTree(key)
+        return error
+      }
       default:
         return `unknown verb ${(operation as { verb: string }).verb}`
     }
@@ -281,12 +134,11 @@ class Evaluation {
     return this.#answerWritten(operation.key)
   }
 
-  /** Hands the entries of a tree to `use`, unless they are too many. */
-  #tree(prefix: ByteKey, use: (entries: readonly KvEntry[]) => string | null): string | null {
-    const entries = this.#draft.list(prefix)
-    if (this.#draft.listed > TREE_KEYS_MAX)
-      return this.#tooLarge(`the transaction looks at more than ${TREE_KEYS_MAX} keys`)
-    return use(entries)
+  /** Counts the keys of a tree, and those changed so far. Answers why they are too many; null if they are not. */
+  #lookAt(prefix: ByteKey): string | null {
+    this.#treeKeys += this.#draft.reach(prefix)
+    if (this.#treeKeys <= TREE_KEYS_MAX) return null
+    return this.#tooLarge(`the transaction looks at more than ${TREE_KEYS_MAX} keys`)
   }
 
   #answerAll(entries: readonly KvEntry[]): string | null {

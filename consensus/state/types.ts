@@ -202,6 +202,10 @@ export interface StateView {
   kvGet(key: ByteKey): KvEntry | undefined
   /** Entries whose key starts with `prefix`, in bytewise order. */
   kvList(prefix: ByteKey): KvEntry[]
+  /** How many keys start with `prefix`. It does not look at each. */
+  kvCount(prefix: ByteKey): number
+  /** The first key that is not less than this one. */
+  kvFirstFrom(key: ByteKey): ByteKey | undefined
   /** All entries as they are now, in bytewise order. Unlike the view, they stay valid while the caller yields. */
   kvFrozen(): Iterable<KvEntry>
   /**

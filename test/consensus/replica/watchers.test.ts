@@ -13,7 +13,7 @@ function watching(...prefixes: string[]) {
     stops,
     notify(...keys: string[]) {
       called.length = 0
-      watchers.notify({ keys, sessions: false })
+      watchers.notify({ keys, ranges: [], sessions: false })
       return [...called].sort()
     },
   }
@@ -46,6 +46,6 @@ t.test('thousands of changed keys concern the same watchers as a few', async (t)
   const watchers = new Watchers(() => {})
   const called: string[] = []
   for (const key of ['k/', 'k/0', 'k/999', 'z']) watchers.watch({ kind: 'key', key }, () => called.push(key))
-  watchers.notify({ keys, sessions: false })
+  watchers.notify({ keys, ranges: [], sessions: false })
   t.same(called, ['k/0', 'k/999'])
 })

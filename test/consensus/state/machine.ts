@@ -1,13 +1,14 @@
+import type { Changes } from '../../../consensus/state/changes.ts'
 import type { LogRecord } from '../../../consensus/state/codec.ts'
 import { textToKey } from '../../../consensus/state/keys.ts'
-import { type Changes, StateMachine } from '../../../consensus/state/state-machine.ts'
+import { StateMachine } from '../../../consensus/state/state-machine.ts'
 import type { Command, CommandResult, KvEntry, SessionSpec } from '../../../consensus/state/types.ts'
 
 /** A state machine that gets commands one by one, as from a log. */
 export class Machine {
   state = new StateMachine()
   /** What the last command changed. */
-  changes: Changes = { keys: [], sessions: false }
+  changes: Changes = { keys: [], ranges: [], sessions: false }
   index = 0
   at = 1000
   #sequence = 0

@@ -1,7 +1,7 @@
 import t from 'tap'
+import { Draft } from '../../../consensus/state/draft.ts'
 import { keyToText, textToKey } from '../../../consensus/state/keys.ts'
 import {
-  Draft,
   evaluateTransaction,
   READ_BYTES_MAX,
   RESULT_BYTES_MAX,
@@ -181,7 +181,6 @@ t.test('what only reads is bounded too: it is one answer', (t) => {
 })
 
 t.test('operations on trees cannot keep a node busy: the keys they look at are counted together', (t) => {
-  let lists = 0
   const entry = {
     key: 'k',
     value: bytes(''),
@@ -194,20 +193,16 @@ t.test('operations on trees cannot keep a node busy: the keys they look at are c
   // The first deletion looks at each key once, and each further one twice: in the table, and as deleted.
   const entries = Array.from({ length: TREE_KEYS_MAX / 8 }, (_, i) => ({ ...entry, key: `k${i}` }))
   const below = {
-    get: () => entry,
-    list: () => {
-      lists++
-      return entries
-    },
+    kvGet: () => entry,
+    kvList: () => entries,
+    kvCount: () => entries.length,
   }
   const rules = { hasSession: () => true, isDelayed: () => false }
   const deletions = (count: number) => Array(count).fill(operation({ verb: 'delete-tree', key: '' }))
   t.same(evaluateTransaction(new Draft(below), rules, 2, deletions(4)).errors, [])
-  lists = 0
   t.same(evaluateTransaction(new Draft(below), rules, 2, deletions(128)).errors, [
     { operation: 4, what: `the transaction looks at more than ${TREE_KEYS_MAX} keys` },
   ])
-  t.equal(lists, 5)
   t.end()
 })
 

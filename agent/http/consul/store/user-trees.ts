@@ -1,16 +1,21 @@
 import {
   type ByteKey,
   CLUSTER_KEYS,
+  clusterKeyOf,
   type KvOperation,
+  keyAfter,
+  prefixEnd,
   type StateView,
   type TransactionOutcome,
 } from '../../../../consensus/client.ts'
-import { isShared, isUserKey, listUserEntries } from '../../reads/user-keys.ts'
+import { isShared, isUserKey } from '../../reads/user-keys.ts'
 
 /*
  * The replicated commands delete and list everything with a prefix. A prefix such as "" also has keys of the cluster itself, and
  * no command spares them: members of several versions apply the same log. So the operation on such a prefix is made of others here.
  */
+
+type KeyIndex = Pick<StateView, 'kvCount' | 'kvFirstFrom'>
 
 /**
  * The operations that delete what users have below a shared prefix. For each key it is the deletion of the shortest prefix that
@@ -21,33 +26,38 @@ import { isShared, isUserKey, listUserEntries } from '../../reads/user-keys.ts'
  * `written`: further keys that are there by then.
  */
 export function deleteUserTree(
-  view: Pick<StateView, 'kvList'>,
+  view: KeyIndex,
   prefix: ByteKey,
   written: readonly ByteKey[] = [],
 ): readonly KvOperation[] {
-  const present = listUserEntries(view, prefix).map(({ key }) => key)
-  const added = written.filter((key) => key.startsWith(prefix) && isUserKey(key))
   const single = new Set<ByteKey>()
   const trees = new Map<ByteKey, number>()
-  const keys = present.concat(added)
-  for (let at = 0; at < keys.length; ) {
-    const first = at++
-    const key = keys[first] as ByteKey
-    const shared = Math.max(...CLUSTER_KEYS.map((name) => sharedLength(name, key)))
-    const own = key.slice(0, shared + 1)
-    if (shared === key.length) {
-      single.add(key)
-      continue
-    }
-    while (keys[at]?.startsWith(own)) at++
-    trees.set(own, (trees.get(own) ?? 0) + at - first)
+  for (let key = view.kvFirstFrom(prefix); key?.startsWith(prefix); ) {
+    const ofCluster = clusterKeyOf(key)
+    const own = ofCluster === undefined ? ownPrefix(key) : null
+    if (own !== null) trees.set(own, view.kvCount(own))
+    else if (ofCluster === undefined) single.add(key)
+    const passed = own ?? (ofCluster?.endsWith('/') ? ofCluster : null)
+    const next = passed === null ? keyAfter(key) : prefixEnd(passed)
+    key = next === undefined ? undefined : view.kvFirstFrom(next)
   }
-  // Each listing in a transaction costs as much as was deleted before it, so the largest tree comes last.
+  for (const key of written.filter((each) => each.startsWith(prefix) && isUserKey(each))) {
+    const own = ownPrefix(key)
+    if (own === null) single.add(key)
+    else trees.set(own, (trees.get(own) ?? 0) + 1)
+  }
+  // Each tree counts again what was deleted before it towards the bound of a transaction, so the largest tree comes last.
   const bySize = [...trees].sort(([, a], [, b]) => a - b)
   return [
     ...[...single].map((key): KvOperation => ({ verb: 'delete', key })),
     ...bySize.map(([key]): KvOperation => ({ verb: 'delete-tree', key })),
   ]
+}
+
+/** The shortest prefix of a user's key that no key of the cluster can have; null if it has none. */
+function ownPrefix(key: ByteKey): ByteKey | null {
+  const shared = Math.max(...CLUSTER_KEYS.map((name) => sharedLength(name, key)))
+  return shared === key.length ? null : key.slice(0, shared + 1)
 }
 
 function sharedLength(a: ByteKey, b: ByteKey): number {
@@ -67,10 +77,7 @@ interface SparingTransaction {
 }
 
 /** `view`: must be current if a shared prefix is to be deleted. */
-export function sparing(
-  asked: readonly KvOperation[],
-  view: Pick<StateView, 'kvList'> | null,
-): SparingTransaction {
+export function sparing(asked: readonly KvOperation[], view: KeyIndex | null): SparingTransaction {
   const operations: KvOperation[] = []
   const origins: number[] = []
   const written: ByteKey[] = []
