@@ -165,7 +165,7 @@ export interface Config {
     readonly ttlMinMs: number
     readonly ttlFactor: 1 | 2
   }
-  readonly access: { readonly required: boolean }
+  readonly access: { readonly required: boolean; readonly keepsSecrets: boolean }
   readonly etcd: EtcdSettings
   /** Checks of this node and its services. */
   readonly checks: {

@@ -39,6 +39,7 @@ import type { Backups } from '../cluster/snapshot/backups.ts'
 import type { Config } from '../config/types.ts'
 import type { Findings } from '../findings/findings.ts'
 import type { AccessControl } from '../security/access/access-control.ts'
+import type { SecretStore } from '../security/access/state/kept-secrets.ts'
 import type { AuditLog } from '../security/audit/audit-log.ts'
 import type { ClusterAudit } from '../security/audit/cluster-audit.ts'
 import type { RequestLimits } from '../security/limits/request-limits.ts'
@@ -214,6 +215,7 @@ export interface HttpCollaborators {
   readonly events: UserEvents
   readonly settings: ClusterSettings
   readonly keyring: Keys
+  readonly secrets: SecretStore
   readonly https: Pick<Https, 'report' | 'authority'>
   /** The audit log of this node. */
   readonly auditLog: AuditLog

@@ -11,4 +11,11 @@ export const ACCESS_SETTINGS = {
     'This node denies by default from its first start, also before `constellation access enable` and while it cannot reach its cluster.',
     'required',
   ),
+  'access.keep_secrets': setting(
+    flag(),
+    'false',
+    'Keep the secrets of new tokens, encrypted with the cluster key, and show them to callers with `acl:write`, as Consul does.',
+    'keepsSecrets',
+    { class: 'cluster', reloadable: true },
+  ),
 }

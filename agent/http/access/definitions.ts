@@ -3,6 +3,7 @@ import { invalid } from '../../security/access/errors.ts'
 import type { Directory } from '../../security/access/state/directory.ts'
 import {
   type Grants,
+  HIDDEN,
   hashSecret,
   type Identity,
   type Policy,
@@ -11,7 +12,6 @@ import {
 } from '../../security/access/state/records.ts'
 import { bodyBytes, bodyJson } from '../base/body.ts'
 import { Fields } from '../base/fields.ts'
-import { HIDDEN } from './json.ts'
 
 const DESCRIPTION_LENGTH_MAX = 1024
 const LINKS_MAX = 64

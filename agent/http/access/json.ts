@@ -3,9 +3,7 @@ import { ANONYMOUS_SECRET } from '../../security/access/known-callers.ts'
 import { BUILT_IN_TOKEN } from '../../security/access/state/built-in.ts'
 import type { Directory } from '../../security/access/state/directory.ts'
 import type { Grants, Indexes, Policy, Role, Token } from '../../security/access/state/records.ts'
-
-/** What Consul shows in place of a secret that the reader may not see. Here only its hash is known. */
-export const HIDDEN = '<hidden>'
+import { HIDDEN } from '../../security/access/state/records.ts'
 
 /** A policy as Consul shows it. */
 export function policyJson(policy: Policy & Indexes): object {

@@ -1,5 +1,6 @@
 import type { FastifyReply, FastifyRequest } from 'fastify'
 import { Type } from 'typebox'
+import type { Config } from '../../config/types.ts'
 import { Changes } from '../../security/access/state/changes.ts'
 import { assignToken } from '../../security/access/state/edits.ts'
 import { hashSecret, type Purpose } from '../../security/access/state/records.ts'
@@ -26,7 +27,14 @@ const AGENT_TOKENS: ReadonlyMap<string, Purpose> = new Map([
 
 /** Tokens, policies and roles: /v1/acl, /v1/agent/token and /api/v1/access. */
 export function addAccessRoutes(routes: RouteTable, httpContext: HttpContext): void {
-  const context = { ...httpContext, changes: new Changes(httpContext) }
+  const context = {
+    ...httpContext,
+    changes: new Changes(httpContext),
+    // A reload replaces it.
+    get config(): Config {
+      return httpContext.config
+    },
+  }
   addOwnAccessRoutes(routes, context)
   addPolicyAndRoleRoutes(routes, context)
   addTokenRoutes(routes, context)

@@ -16,7 +16,10 @@ export const SCHEMAS = {
   role: some({ ID: Text, Name: Text, ...GRANTS, ...COMMON }),
   token: some({
     AccessorID: Text,
-    SecretID: Type.String({ description: 'Shown when the token is made, and `<hidden>` afterwards' }),
+    SecretID: Type.String({
+      description:
+        'Shown when the token is made, and `<hidden>` afterwards, unless `access.keep_secrets` is on',
+    }),
     ...GRANTS,
     Roles: Links,
     Local: Type.Boolean(),

@@ -1,11 +1,14 @@
 import { randomUUID } from 'node:crypto'
 import type { FastifyReply, FastifyRequest } from 'fastify'
 import { Type } from 'typebox'
+import type { KvOperation } from '../../../consensus/client.ts'
 import { BUILT_IN_TOKEN } from '../../security/access/state/built-in.ts'
 import { type Directory, isValidAt } from '../../security/access/state/directory.ts'
 import { dropRecord, putToken } from '../../security/access/state/edits.ts'
+import { dropSecret, keepSecret, keptSecret, sweepSecrets } from '../../security/access/state/kept-secrets.ts'
 import { hashSecret, type Indexes, type Token } from '../../security/access/state/records.ts'
 import { badRequest, HttpError, notFound } from '../base/errors.ts'
+import { leaderCall } from '../base/leader-call.ts'
 import { callerOf, knownCaller, tokenOf } from '../base/permissions.ts'
 import { firstParam, hasParam } from '../base/query.ts'
 import { setOwnViewHeaders } from '../reads/read-options.ts'
@@ -22,7 +25,7 @@ export function addTokenRoutes(routes: RouteTable, context: AccessContext): void
   addAclRoute(routes, {
     ...write,
     url: '/v1/acl/token',
-    summary: 'Create a token. Only this answer has its secret.',
+    summary: 'Create a token. Only this answer has its secret, unless access.keep_secrets is on.',
     answer: (_request, reply) => create(context, reply),
   })
   addAclRoute(routes, {
@@ -49,7 +52,7 @@ export function addTokenRoutes(routes: RouteTable, context: AccessContext): void
         throw badRequest("Deletion of the request's authorization token is not permitted")
       await change(context, reply, ({ records }) => {
         if (!records.token.has(id)) throw notFound('Cannot find token to delete')
-        return dropRecord('token', id)
+        return [...dropRecord('token', id), dropSecret(context.secrets, id)]
       })
       return true
     },
@@ -91,7 +94,7 @@ function addReads(routes: RouteTable, context: AccessContext): void {
       const directory = await readDirectory(context, reply)
       const token = tokenAt(directory, pathParam(request, 'accessor'))
       const more = hasParam(request.query, 'expanded') ? expansion(token, directory, context.access.node) : {}
-      return { ...tokenJson(token, directory), ...more }
+      return { ...withSecret(directory, token.id, await shownSecret(context, reply, token)), ...more }
     },
   })
   addAclRoute(routes, {
@@ -107,6 +110,21 @@ function addReads(routes: RouteTable, context: AccessContext): void {
       return withSecret(directory, kind === 'anonymous' ? BUILT_IN_TOKEN.default : name, tokenOf(request))
     },
   })
+}
+
+/** The kept secret of a token, if the caller could as well make itself a token with the same rights; else null. */
+async function shownSecret(
+  context: AccessContext,
+  reply: FastifyReply,
+  token: Token,
+): Promise<string | null> {
+  const caller = knownCaller(reply.request)
+  // While access control is off every caller may do all, and would keep the secret for when it is on.
+  const mayRead = context.config.access.keepsSecrets && caller.kind !== 'open' && caller.may('acl:write')
+  if (!mayRead || token.secretHash === '') return null
+  const secret = await keptSecret(context.secrets, token, leaderCall(reply))
+  if (secret !== null) reply.request.trail?.showSecret()
+  return secret
 }
 
 function list({ query }: FastifyRequest, directory: Directory): readonly object[] {
@@ -138,11 +156,24 @@ function expansion(token: Token, directory: Directory, node: string): object {
   }
 }
 
+function putNew(
+  { config, secrets }: AccessContext,
+  directory: Directory,
+  token: Token,
+  secret: string,
+): readonly KvOperation[] {
+  return [
+    ...putToken(directory, token, token.createdAt),
+    ...sweepSecrets(secrets, directory, token.createdAt),
+    ...(config.access.keepsSecrets ? [keepSecret(secrets, token.id, secret)] : []),
+  ]
+}
+
 async function create(context: AccessContext, reply: FastifyReply): Promise<object> {
   const fields = fieldsOf(reply.request)
   const made = { id: uuidOf(fields, 'AccessorID'), secret: uuidOf(fields, 'SecretID'), now: Date.now() }
   const after = await change(context, reply, (directory) =>
-    putToken(directory, parseToken(fields, directory, made), made.now),
+    putNew(context, directory, parseToken(fields, directory, made), made.secret),
   )
   return withSecret(after, made.id, made.secret)
 }
@@ -167,7 +198,7 @@ async function clone(context: AccessContext, reply: FastifyReply, original: stri
     ...(description === '' ? {} : { description }),
   }
   const after = await change(context, reply, (directory) =>
-    putToken(directory, { ...tokenAt(directory, original), ...own }, own.createdAt),
+    putNew(context, directory, { ...tokenAt(directory, original), ...own }, secret),
   )
   return withSecret(after, own.id, secret)
 }

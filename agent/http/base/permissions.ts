@@ -2,6 +2,7 @@ import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify'
 import type { AccessControl } from '../../security/access/access-control.ts'
 import { type Caller, RIGHTS, type Right } from '../../security/access/caller.ts'
 import { alsoNeeded } from '../../security/access/rules/rights.ts'
+import { HIDDEN } from '../../security/access/state/records.ts'
 import { HttpError } from './errors.ts'
 import { LEADER_WAIT_MS } from './leader-call.ts'
 import { localRefusalOf, localRefusalOfRights } from './local-admin.ts'
@@ -174,9 +175,14 @@ export function tokenOf({ query, headers }: FastifyRequest): string | null {
   )
 }
 
-function refusalOfStranger({ server }: FastifyRequest, { kind }: Caller): HttpError | null {
-  if (kind === 'unknown') return new HttpError('HTTP_FORBIDDEN', 403, 'ACL not found')
-  return kind === 'undecided' ? withoutRules(server.access) : null
+function refusalOfStranger(request: FastifyRequest, { kind }: Caller): HttpError | null {
+  if (kind !== 'unknown') return kind === 'undecided' ? withoutRules(request.server.access) : null
+  // A tool has read a token back, and has handed on the placeholder without a word.
+  const advice =
+    tokenOf(request) === HIDDEN
+      ? `: ${HIDDEN} stands for a secret that the cluster has not kept; run \`constellation settings set access.keep_secrets true\`, and create the token again`
+      : ''
+  return new HttpError('HTTP_FORBIDDEN', 403, `ACL not found${advice}`)
 }
 
 /** The answer of a node that lacks the rules. Clients try again, or elsewhere, after a 500. */

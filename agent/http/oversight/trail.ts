@@ -39,6 +39,7 @@ export class Trail {
   #caller: Caller
   #isWrite: boolean
   #isDenied = false
+  #showsSecret: boolean
   #names: readonly string[] | undefined
   #applied: { readonly command: Command; readonly result: CommandResult } | undefined
   #failure: ErrorAnswer | undefined
@@ -55,6 +56,7 @@ export class Trail {
     this.#auditLog = auditLog
     this.#from = clientAddress(request.raw.socket)
     this.#isWrite = isWrite(request)
+    this.#showsSecret = HANDS_OUT_SECRETS.includes(request.routeOptions.url ?? '')
   }
 
   /** The handler is about to act. @throws HttpError 503 for a write that could not be recorded */
@@ -82,6 +84,11 @@ export class Trail {
     this.#isDenied = true
   }
 
+  /** The answer holds a secret, though that of its route seldom does. */
+  showSecret(): void {
+    this.#showsSecret = true
+  }
+
   /** A command of this request has been applied. */
   readonly applied = (command: Command, result: CommandResult): void => {
     this.#applied = { command, result }
@@ -100,7 +107,7 @@ export class Trail {
     const status = this.#failure?.status ?? sentStatus
     const outcome = this.#isDenied ? 'denied' : outcomeOf(status, result, this.#failure?.code)
     const isRefused = outcome === 'denied' || outcome === 'limited'
-    if (!this.#isWrite && !isRefused && !HANDS_OUT_SECRETS.includes(request.routeOptions.url ?? '')) return
+    if (!this.#isWrite && !isRefused && !this.#showsSecret) return
     if (!this.#isStillCovered()) return
     this.#auditLog.add(this.#caller, this.#from, {
       kind: this.#kind(),

@@ -7,6 +7,9 @@ export const SECRETS_PREFIX = `${FEATURE_PREFIX}secrets/`
 /** Where the names of `constellation secrets` lie. Each points to a sealed value, so a restore must weigh them together. */
 export const SECRET_NAMES_PREFIX = `${FEATURE_PREFIX}projects/secrets/`
 
+/** Begins the names of the secrets that `access.keep_secrets` keeps. The accessor of the token follows. */
+export const TOKEN_SECRETS = 'token/'
+
 /** The file in `data_dir` with a node's copies: a list of pairs, each a name and its sealed secret. */
 export const COPIES_FILE = 'secrets.json'
 

@@ -39,6 +39,7 @@ import { buildHttpServer, type HttpLimits } from '../../../agent/http/server.ts'
 import { AccessControl } from '../../../agent/security/access/access-control.ts'
 import { AuditLog } from '../../../agent/security/audit/audit-log.ts'
 import { RequestLimits } from '../../../agent/security/limits/request-limits.ts'
+import { SealedMap } from '../../../agent/security/secrets/sealed-map.ts'
 import { ClusterEventLog } from '../../../agent/telemetry/cluster-events/event-log.ts'
 import type { ConsensusClient } from '../../../consensus/client.ts'
 import { KeyBackup } from '../../../consensus/forwarding/key-backup.ts'
@@ -59,6 +60,8 @@ import { loadConfig } from '../tables.ts'
 import { FakeConsensus } from './fake-consensus.ts'
 import { FakeCatalog, FakeHealth, FakeMembership } from './fake-discovery.ts'
 import { FakeKeyring } from './fake-keyring.ts'
+
+const NO_KEYS = { ring: null, keys: () => [], onChange: () => () => {}, beforeRemoval: () => () => {} }
 
 /** Settings of a node called n1. */
 export const CONFIG: Config = {
@@ -92,7 +95,7 @@ export const CONFIG: Config = {
     recursors: [],
     recursorTimeoutMs: 2_000,
   },
-  access: { required: false },
+  access: { required: false, keepsSecrets: false },
   kv: { valueBytesMax: 524_288, keysMax: 2_000_000, storeBytesMax: 536_870_912 },
   sessions: { ttlMinMs: 10_000, ttlFactor: 2 },
   checks: { scripts: 'off', dockerSocket: '/nonexistent/docker.sock', deregisterMinMs: 60_000 },
@@ -282,6 +285,10 @@ export function harness(
         wall: () => 0,
       }),
       keyring: new FakeKeyring(),
+      secrets: new SealedMap(
+        { dataDir: CONFIG.dataDir },
+        { client: consensus, ring: NO_KEYS, log: pino({ level: 'silent' }) },
+      ),
       ...unprotected(metrics),
       timeline: { read: async () => ({ entries: [], missing: [] }) },
       clusterEvents: new ClusterEventLog({ wall: () => 0, log: pino({ level: 'silent' }) }),

@@ -80,6 +80,9 @@ export interface Entry extends Indexes {
   readonly text: string
 }
 
+/** What Consul shows in place of a secret that the reader may not see. Here it also stands for one that was not kept. */
+export const HIDDEN = '<hidden>'
+
 /** Every change writes this key with check-and-set, so changes follow one another. */
 export const REVISION_KEY = `${ACCESS_PREFIX}revision`
 /** No change is made while this key exists. */
