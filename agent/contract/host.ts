@@ -16,6 +16,7 @@ import type { FeatureViews, StatusField } from '../http/collaborators.ts'
 import type { Routes } from '../http/route-table.ts'
 import type { DescriptorShares } from '../process/descriptors.ts'
 import type { Part } from '../process/parts.ts'
+import type { AccessControl } from '../security/access/access-control.ts'
 import type { SealedMap } from '../security/secrets/sealed-map.ts'
 import type { ClusterEventLog } from '../telemetry/cluster-events/event-log.ts'
 
@@ -57,6 +58,8 @@ export interface Host<Options = unknown> {
   readonly health: CheckRunner
   readonly events: ClusterEventLog
   readonly readiness: AgentReadiness
+  /** The rights of those who send no request. A route asks `callerOf`. */
+  readonly access: Pick<AccessControl, 'forPurpose' | 'withSecretHash'>
   /** Whether access control is known to be off. Otherwise a metric must not name what a policy could hide. */
   isAccessOff(): boolean
   /** Says that this node runs projects, so that every node keeps ordinary callers from what would lead to root here. */

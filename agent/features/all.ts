@@ -7,6 +7,7 @@ import { LOAD_BALANCER } from './load-balancer/feature.ts'
 import { NOTIFY } from './notify/feature.ts'
 import { PROJECTS } from './projects/feature.ts'
 import { PUBLIC_DNS } from './public-dns/feature.ts'
+import { QUERIES } from './queries/feature.ts'
 import { REACH } from './reach/feature.ts'
 import { REBOOT } from './reboot/feature.ts'
 import { ROLES } from './roles/feature.ts'
@@ -26,6 +27,7 @@ export const FEATURES: readonly Feature[] = [
   PROJECTS,
   FILES,
   TEMPLATES,
+  QUERIES,
   REBOOT,
   NOTIFY,
 ]

@@ -13,6 +13,7 @@ import type {
 import type { DigestedCatalog } from '../../discovery/catalog/digest.ts'
 import type { Catalog, LocalCatalog } from '../../discovery/catalog/types.ts'
 import type { ProxyNames } from '../../discovery/dns/proxy-names.ts'
+import type { QueryNames } from '../../discovery/dns/query-names.ts'
 import type { UserEvents } from '../../discovery/events/types.ts'
 import type { HealthRunner } from '../../discovery/health/types.ts'
 import type { HostPort } from '../../discovery/host-port.ts'
@@ -140,6 +141,8 @@ export interface FeatureViews {
   projectsGuard?: (isExclusive: boolean, call: CallOptions) => Promise<KvOperation>
   /** What DNS answers below `any`. */
   proxyNames?: ProxyNames
+  /** What DNS answers below `query`. */
+  queryNames?: QueryNames
   /** Where this host reaches a TCP port of the running container of an instance, published or not; else null. */
   containerPlace?: (instance: string, containerPort: number) => HostPort | null
   /** Whether the container of an instance runs and shares the network of its host, and its ports whose host port the engine picks. */

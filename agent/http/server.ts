@@ -110,6 +110,7 @@ export function buildHttpServer(options: HttpOptions, collaborators: HttpCollabo
   const listings = new KeyListings()
   app.decorate('access', collaborators.access)
   app.decorate('streams', parking)
+  app.decorate('parking', parking)
   const context: HttpContext = {
     ...collaborators,
     config,

@@ -1,4 +1,5 @@
 import type { ProxyNames } from '../../discovery/dns/proxy-names.ts'
+import type { QueryNames } from '../../discovery/dns/query-names.ts'
 import { DnsServer } from '../../discovery/dns/server.ts'
 import type { ClusterKeyring } from '../../discovery/keyring/cluster-keyring.ts'
 import { systemClock } from '../../runtime/clock.ts'
@@ -96,6 +97,10 @@ export function composeCore(below: ConsensusParts): Core {
     find: (service, tag) => below.views.proxyNames?.find(service, tag),
     services: () => below.views.proxyNames?.services() ?? [],
   }
+  const queries: QueryNames = {
+    find: (name, source) => below.views.queryNames?.find(name, source),
+    isAbove: (name) => below.views.queryNames?.isAbove(name) ?? false,
+  }
   const core: Core = {
     ...below,
     ...{ externalNodes, peerNames, foreign, readiness, journal, access, auditLog, revoked },
@@ -125,6 +130,7 @@ export function composeCore(below: ConsensusParts): Core {
         catalog,
         complete: () => readiness.complete && !access.lacksRules,
         proxies,
+        queries,
         log: logger('dns'),
         metrics,
       },

@@ -26,6 +26,7 @@ export async function setUpFeatures(features: readonly Feature[], core: Core): P
     node: settings.running.node.name,
     config: () => settings.running,
     onConfig: (listener) => settings.onChange(listener),
+    access: core.access,
     isAccessOff: () => core.access.status === 'off',
     declareProjectHost: () => {
       core.access.runsProjects = true

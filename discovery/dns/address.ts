@@ -23,6 +23,13 @@ export function hexToAddress(hex: string): string | null {
   return new URL(`http://[${groups.join(':')}]`).hostname.slice(1, -1)
 }
 
+/** Who asks: the address in the client subnet option of a resolver (RFC 7871 §6), else the peer. "" for an unknown family. */
+export function sourceAddress(peer: string, clientSubnet: Buffer | null): string {
+  if (clientSubnet === null || clientSubnet[2] === 0) return peer.replace(/^::ffff:(?=\d+\.)/, '')
+  const digits = [0, 8, 32][clientSubnet.readUInt16BE(0)]
+  return (digits && hexToAddress(clientSubnet.toString('hex', 4).padEnd(digits, '0'))) || ''
+}
+
 /** "::ffff:1.2.3.4" → "::ffff:102:304". */
 function withoutDottedEnd(address: string): string {
   const dotted = /[^:]*\.[^:]*$/.exec(address)?.[0]

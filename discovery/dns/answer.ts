@@ -1,12 +1,14 @@
 import { isIP } from 'node:net'
+import { shuffle } from '../../runtime/shuffle.ts'
 import type { Catalog, CatalogInstance, CatalogNode } from '../catalog/types.ts'
 import { hostOf } from '../host-port.ts'
-import { hexToAddress } from './address.ts'
+import { addressToHex, hexToAddress } from './address.ts'
 import { followAliases, type Lookup } from './alias-chain.ts'
 import { InstanceChooser } from './instances.ts'
 import { type Domains, type ParsedName, parseName, type Reading, soaOwner } from './name.ts'
 import { NameIndex } from './name-index.ts'
 import { isAboveProxy, NO_PROXY_NAMES, type ProxyName, type ProxyNames, proxyRecords } from './proxy-names.ts'
+import { NO_QUERY_NAMES, type QueryNames, type QueryResult } from './query-names.ts'
 import { CLASS_ANY, CLASS_IN, type DnsAnswer, EXTENDED, empty, type ResourceRecord } from './records.ts'
 import { isReverseName, reverseAddress } from './reverse.ts'
 import {
@@ -36,6 +38,8 @@ interface Question {
   /** Name of the type in upper case, such as "A", or `TYPE65` for one without a name here. */
   readonly type: string
   readonly class: number
+  /** The IP address of whoever wants to know. */
+  readonly source?: () => string
 }
 
 /** Most name servers listed for the zone. */
@@ -54,6 +58,7 @@ export class DnsView {
   readonly #catalog: Catalog
   readonly #complete: () => boolean
   readonly #proxies: ProxyNames
+  readonly #queries: QueryNames
   readonly #zone: Zone
   readonly #random: () => number
   readonly #names: NameIndex
@@ -66,7 +71,9 @@ export class DnsView {
     random: () => number,
     complete = () => catalog.synced,
     proxies = NO_PROXY_NAMES,
+    queries = NO_QUERY_NAMES,
   ) {
+    this.#queries = queries
     this.#proxies = proxies
     this.#catalog = catalog
     this.#complete = complete
@@ -90,13 +97,38 @@ export class DnsView {
       const text = 'this agent does not listen for that name; constellation reach says why'
       return empty('SERVFAIL', { code: EXTENDED.other, text })
     }
+    const [first] = parsed.readings
+    if (first?.kind === 'query') return this.#queryAnswer(first.name, scope, question.source)
     const found = this.#resolve(parsed, scope)
-    if (found === null) return this.#noSuchName(parsed, scope)
+    if (found === null) return this.#noSuchName(this.#unhealthy(parsed), scope)
     if (found.answers.length === 0) return because(this.#noHost(parsed), this.#negative('NOERROR', scope))
+    return this.#positive(found, scope)
+  }
+
+  #positive(found: Sections, { name, type }: RecordScope): DnsAnswer {
     const answer: DnsAnswer = { rcode: 'NOERROR', authoritative: true, authorities: [], ...found }
-    const { name, type } = question
     if (type !== 'A' && type !== 'AAAA') return answer
     return { ...answer, ...followAliases(name, answer.answers, this.#lookup(type)) }
+  }
+
+  #queryAnswer(name: string, scope: RecordScope, source: Question['source']): DnsAnswer {
+    const result = this.#queries.find(
+      name,
+      () => this.#names.nodesAt(addressToHex(source?.() ?? '') ?? '')[0],
+    )
+    if (result !== undefined && 'failure' in result)
+      return empty('SERVFAIL', { code: EXTENDED.other, text: result.failure })
+    if (result === undefined || result.instances.length === 0) {
+      if (this.#queries.isAbove(name)) return this.#negative('NOERROR', scope)
+      return this.#noSuchName(result ? 'the query finds no healthy instance' : null, scope)
+    }
+    const found = this.#queryRecords(result, scope)
+    if (found.answers.length === 0) return this.#negative('NOERROR', scope)
+    return { ...this.#positive(found, scope), isForSource: result.isForSource }
+  }
+
+  #queryRecords({ instances, service, ttl }: QueryResult, scope: RecordScope): Sections {
+    return this.#records(instances, scope, ttl ?? this.#ttlOf(service))
   }
 
   #scope({ name, type }: Question, domain: string): RecordScope {
@@ -142,6 +174,11 @@ export class DnsView {
       }
       case 'aboveProxy':
         return isAboveProxy(this.#proxies, reading.name) ? NOTHING : null
+      case 'query': {
+        // An alias has led here.
+        const result = this.#queries.find(reading.name, () => undefined)
+        return result === undefined || 'failure' in result ? null : this.#queryRecords(result, scope)
+      }
       case 'address':
         return address(reading.hex, scope, this.#zone.ttls.node)
       case 'between':
@@ -199,8 +236,10 @@ export class DnsView {
       const above = on === null && (found.aboveTag || (tag === '' && this.#names.isAboveService(service)))
       return above ? NOTHING : null
     }
-    const ttl = this.#ttlOf(service)
-    const instances = shuffle(healthy, this.#random)
+    return this.#records(shuffle(healthy, this.#random), scope, this.#ttlOf(service))
+  }
+
+  #records(instances: readonly CatalogInstance[], scope: RecordScope, ttl: number): Sections {
     if (scope.type === 'SRV') {
       const { answers, additionals, named } = srvRecords(instances, scope, ttl)
       if (named.length === 0) return { answers, additionals }
@@ -275,13 +314,13 @@ export class DnsView {
     return [...records.values()]
   }
 
-  #noSuchName(parsed: ParsedName, scope: RecordScope): DnsAnswer {
+  #noSuchName(why: string | null, scope: RecordScope): DnsAnswer {
     const rcode = this.#missing()
     if (rcode === 'SERVFAIL') {
       const text = 'this node has not exchanged its catalog with another yet'
       return empty(rcode, { code: EXTENDED.notReady, text })
     }
-    return because(this.#unhealthy(parsed), this.#negative(rcode, scope))
+    return because(why, this.#negative(rcode, scope))
   }
 
   /** The code for a missing name. A node that has just started knows only itself, so it cannot say that a name does not exist. */
@@ -362,17 +401,4 @@ function characterStrings(text: string): Buffer[] {
   const strings: Buffer[] = []
   for (let at = 0; at < bytes.length; at += 255) strings.push(bytes.subarray(at, at + 255))
   return strings.length === 0 ? [Buffer.alloc(0)] : strings
-}
-
-/** Fisher–Yates. */
-function shuffle<T>(list: readonly T[], random: () => number): readonly T[] {
-  if (list.length < 2) return list
-  const result = [...list]
-  for (let i = result.length - 1; i > 0; i--) {
-    const j = Math.floor(random() * (i + 1))
-    const swapped = result[i] as T
-    result[i] = result[j] as T
-    result[j] = swapped
-  }
-  return result
 }

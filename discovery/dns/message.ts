@@ -52,7 +52,8 @@ interface EncodeOptions {
 export function encodeAnswer(query: Query, answer: DnsAnswer, options: EncodeOptions): Buffer {
   const writer = new MessageWriter()
   const { edns } = query
-  const opt = edns === null ? null : { ...edns, rcode: RCODES[answer.rcode] }
+  const opt =
+    edns === null ? null : { ...edns, rcode: RCODES[answer.rcode], isForSource: answer.isForSource === true }
   const subnetBytes = edns?.clientSubnet ? edns.clientSubnet.length + 4 : 0
   const room = options.bytesMax - (opt === null ? 0 : OPT_BYTES + subnetBytes)
   for (let i = 0; i < HEADER_BYTES; i += 2) writer.u16(0)
@@ -97,7 +98,8 @@ export function encodeMalformed(message: Malformed): Buffer {
 /** Writes the OPT record alone, to add to the response of a recursor. */
 export function encodeOpt(query: Query): Buffer {
   const writer = new MessageWriter()
-  if (query.edns !== null) writeOpt(writer, { ...query.edns, rcode: 0 }, undefined, TCP_BYTES)
+  if (query.edns !== null)
+    writeOpt(writer, { ...query.edns, rcode: 0, isForSource: false }, undefined, TCP_BYTES)
   return writer.finish()
 }
 
@@ -112,7 +114,12 @@ function writeHeader(
 
 function writeOpt(
   writer: MessageWriter,
-  opt: { readonly rcode: number; readonly dnssecOk: boolean; readonly clientSubnet: Buffer | null },
+  opt: {
+    readonly rcode: number
+    readonly dnssecOk: boolean
+    readonly clientSubnet: Buffer | null
+    readonly isForSource: boolean
+  },
   reason: ExtendedError | undefined,
   bytesMax: number,
 ): void {
@@ -128,9 +135,9 @@ function writeOpt(
   if (opt.clientSubnet !== null) {
     writer.u16(OPTION_CLIENT_SUBNET)
     writer.u16(opt.clientSubnet.length)
-    // Scope 0: the answer is the same for everybody (RFC 7871 §7.2.1).
+    // Scope 0: the answer is the same for everybody. Else it is for the subnet that was sent (RFC 7871 §7.2.1).
     writer.bytes(opt.clientSubnet.subarray(0, 3))
-    writer.u8(0)
+    writer.u8(opt.isForSource ? (opt.clientSubnet[2] ?? 0) : 0)
     writer.bytes(opt.clientSubnet.subarray(4))
   }
   const text = cut(reason?.text ?? '')

@@ -20,6 +20,8 @@ export type Reading =
   | { readonly kind: 'proxy'; readonly service: string; readonly tag: string }
   /** A name without records, but with names below it if that of a proxy ends with `name`. */
   | { readonly kind: 'aboveProxy'; readonly name: string }
+  /** The prepared query that this name or id leads to. It is the only reading of its name. */
+  | { readonly kind: 'query'; readonly name: string }
   | { readonly kind: 'address'; readonly hex: string }
   /** A name without records, but with names below it. The answer must not be NXDOMAIN (RFC 8020), or resolvers stop looking there. */
   | { readonly kind: 'between' }
@@ -34,9 +36,10 @@ export interface ParsedName {
 const SERVICE = 'service'
 const NODE = 'node'
 const ANY = 'any'
-const KINDS: readonly string[] = [SERVICE, NODE, 'addr']
+const QUERY = 'query'
+const KINDS: readonly string[] = [SERVICE, NODE, QUERY, 'addr']
 /** Kinds of names that Consul has and this server does not. No name exists at or below them. */
-const FOREIGN_KINDS: readonly string[] = ['query', 'connect', 'ingress', 'virtual']
+const FOREIGN_KINDS: readonly string[] = ['connect', 'ingress', 'virtual']
 /** Most service names and most positions of a word that are tried, so that a name with 127 labels stays cheap. */
 const SERVICE_LABELS_MAX = 8
 const PLACES_MAX = 4
@@ -47,7 +50,7 @@ const BETWEEN: readonly Reading[] = [{ kind: 'between' }]
  * `[tag.]svc.service[.dc].domain`, `_svc._tag[.service][.dc].domain`, `node.node[.dc].domain`, `hex.addr[.dc].domain`; and for one
  * node `[tag.]svc.service.node.node[.dc].domain`, also written `[tag.]svc[.service].node.node-name[.dc].domain`. Under the first domain
  * there are also the short `svc.domain` and `svc.node-name.domain`. `[tag.]svc.any[.dc].domain` and `_svc._tag.any[.dc].domain` are
- * proxies. Null if the name is in none of the domains.
+ * proxies, and `name.query[.dc].domain` and `_name._tcp.query[.dc].domain` prepared queries. Null if the name is in none of the domains.
  */
 export function parseName(name: string, zone: Domains): ParsedName | null {
   const asked = name.toLowerCase().replace(/\.$/, '')
@@ -88,6 +91,7 @@ function readingsOf(labels: readonly string[], datacenter: string, short: boolea
   }
   if (before.length === 0) return BETWEEN
   if (kind === NODE) return nodeReadings(before)
+  if (kind === QUERY) return queryReadings(before)
   if (kind === 'addr') return before.length === 1 ? [{ kind: 'address', hex: before[0] ?? '' }] : []
   if (before.length <= 2 && before.every(isUnderscored)) return rfc2782(before)
   return serviceReadings(before).map(({ service, tag }) => ({ kind: 'service', service, tag }))
@@ -108,6 +112,14 @@ function serviceReadings(labels: readonly string[]): { service: string; tag: str
     const at = labels.length - 1 - i
     return { service: labels.slice(at).join('.'), tag: labels.slice(0, at).join('.') }
   })
+}
+
+/** In the form of RFC 2782 the protocol means nothing, as in Consul. */
+function queryReadings(before: readonly string[]): readonly Reading[] {
+  const name = before.join('.')
+  if (name === '_tcp' || name === '_udp') return BETWEEN
+  const isRfc2782 = before.length > 1 && isUnderscored(name) && isUnderscored(before.at(-1) ?? '')
+  return [{ kind: 'query', name: isRfc2782 ? before.slice(0, -1).join('.').slice(1) : name }]
 }
 
 function proxyReadings(before: readonly string[]): readonly Reading[] {

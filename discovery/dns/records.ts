@@ -77,6 +77,8 @@ export interface DnsAnswer {
   readonly elsewhere?: boolean
   /** The last answer is an alias of this name, which is outside our zone. */
   readonly aliasOf?: string
+  /** Another client would get another order. */
+  readonly isForSource?: boolean
 }
 
 /** An answer without records. */

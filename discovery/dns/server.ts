@@ -4,12 +4,14 @@ import type { Logger } from 'pino'
 import type { Registry } from 'prom-client'
 import type { Catalog } from '../catalog/types.ts'
 import { isLoopback } from '../host-port.ts'
+import { sourceAddress } from './address.ts'
 import { DnsView, type Zone } from './answer.ts'
 import { listenError, recursorIsSelf } from './errors.ts'
 import { LoopProbe } from './loop-probe.ts'
 import { answerBytesMax, encodeAnswer, encodeMalformed, RD, type Transport } from './message.ts'
 import { DnsMetrics } from './metrics.ts'
 import { NO_PROXY_NAMES, type ProxyNames, visibleProxyNames } from './proxy-names.ts'
+import type { QueryNames } from './query-names.ts'
 import { type Query, readQuery } from './reader.ts'
 import { type DnsAnswer, empty, typeName } from './records.ts'
 import { completeAlias, forward, isAskedFor, unreachable } from './recursion.ts'
@@ -54,6 +56,8 @@ export interface DnsServerCollaborators {
   readonly complete?: () => boolean
   /** The names below `any`. Default none. */
   readonly proxies?: ProxyNames
+  /** The names below `query`. They decide themselves what DNS may show. Default none. */
+  readonly queries?: QueryNames
   readonly log: Logger
   readonly metrics?: Registry
   readonly random?: () => number
@@ -163,8 +167,9 @@ export class DnsServer {
       onlyPassing: settings.onlyPassing ?? false,
       addressesMax: settings.addressesMax ?? 0,
     }
-    const { random = Math.random, complete, proxies = NO_PROXY_NAMES } = this.#collaborators
-    return new DnsView(this.#catalog, zone, random, complete, visibleProxyNames(proxies, this.#showsProxy))
+    const { random = Math.random, complete, queries, proxies = NO_PROXY_NAMES } = this.#collaborators
+    const shown = visibleProxyNames(proxies, this.#showsProxy)
+    return new DnsView(this.#catalog, zone, random, complete, shown, queries)
   }
 
   #apply({ udpAnswersMax = 0, recursors = [], recursorTimeoutMs }: DnsSettings): void {
@@ -294,7 +299,7 @@ export class DnsServer {
       this.#metrics.answered(transport, answer.rcode)
       return response
     }
-    const answer = this.#answer(query)
+    const answer = this.#answer(query, peer)
     if (recursor === null || (query.flags & RD) === 0) return finish(answer)
     if (this.#loopProbe.catches(query.name)) return finish(empty('NXDOMAIN'))
     if (answer.elsewhere === true) return this.#forward(query, recursor, bytesMax, transport, finish)
@@ -315,8 +320,9 @@ export class DnsServer {
     return response
   }
 
-  #answer(query: Query): DnsAnswer {
+  #answer(query: Query, peer: string): DnsAnswer {
     if (query.edns !== null && query.edns.version !== 0) return empty('BADVERS')
-    return this.#view.answer({ name: query.name, type: typeName(query.type), class: query.class })
+    const source = () => sourceAddress(peer, query.edns?.clientSubnet ?? null)
+    return this.#view.answer({ name: query.name, type: typeName(query.type), class: query.class, source })
   }
 }

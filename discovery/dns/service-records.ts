@@ -60,7 +60,8 @@ export function srvRecords(
     if (target === null) continue
     const key = `${target} ${port}`
     if (answers.has(key)) continue
-    const weight = instance.status === 'warning' ? weights.warning : weights.passing
+    // A prepared query can ignore a critical check.
+    const weight = instance.status === 'critical' ? 0 : weights[instance.status]
     const data = { priority: 1, weight: Math.min(Math.max(weight, 0), WEIGHT_MAX), port, target }
     answers.set(key, { name: scope.name, type: 'SRV', ttl, data })
     const targetTtl = target === nodeName(instance.node, scope) ? scope.nodeTtl : ttl

@@ -116,6 +116,11 @@ export class Fields {
     return value === undefined ? undefined : new Fields(value, name)
   }
 
+  /** As `object`, but one that is absent counts as empty. */
+  section(name: string): Fields {
+    return new Fields(this.#get(name) ?? {}, name)
+  }
+
   objects(name: string): readonly Fields[] {
     const value = this.#get(name) ?? []
     if (!Array.isArray(value)) throw decodeFailed(`${name} must be a list`)

@@ -4,7 +4,8 @@ import { type Command, keyToText } from '../../../consensus/client.ts'
 import { REVISION_KEY } from '../../security/access/state/records.ts'
 
 /** The routes whose body says what they are about, and the fields that do. Nothing else of a body reaches the audit log. */
-const NAMING_ROUTES = /^\/v1\/(agent\/(service|check)\/register|catalog\/(de)?register|acl\/(policy|role))/
+const NAMING_ROUTES =
+  /^\/v1\/(agent\/(service|check)\/register|catalog\/(de)?register|acl\/(policy|role)|query)/
 const NAMING_FIELDS = /^(id|name|node|service|serviceid|check|checkid)$/i
 /** People give these routes a secret in place of an accessor or a fingerprint. */
 const MISTAKABLE_ROUTES = /^\/(v1\/acl|api\/v1\/(access|keyring))/

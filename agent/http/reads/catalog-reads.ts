@@ -31,7 +31,7 @@ interface CatalogRoute extends Omit<RouteDescription, 'method' | 'resource'> {
  * @throws HttpError 500 if the catalog is not known by then, so that clients ask again
  */
 export async function catalogKnown(
-  { readiness }: Pick<CatalogContext, 'readiness'>,
+  { readiness }: { readonly readiness: Pick<CatalogContext['readiness'], 'complete' | 'whenComplete'> },
   reply: FastifyReply,
 ): Promise<void> {
   if (readiness.complete || (await readiness.whenComplete(LEADER_WAIT_MS, clientSignal(reply)))) return

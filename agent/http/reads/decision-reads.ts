@@ -7,6 +7,15 @@ import type { HttpContext } from '../collaborators.ts'
 import type { Pass } from './blocking.ts'
 import { type ReadOptions, type ReadState, readOptions, setReadHeaders } from './read-options.ts'
 
+declare module 'fastify' {
+  interface FastifyInstance {
+    /** For the routes of features, which get no `HttpContext`. */
+    readonly parking: HttpContext['parking']
+  }
+}
+
+type DecisionContext = Pick<HttpContext, 'consensus' | 'parking'>
+
 /** The body of an answer; null for 404. A function makes it later, and only if it is sent. It must not use the view. */
 type Body = Buffer | null | ((client: AbortSignal) => Promise<Buffer>)
 
@@ -34,7 +43,7 @@ interface Answer<B> extends ReadState {
  * @throws HttpError, ConsensusError, ClientGoneError
  */
 export async function readDecisions(
-  context: HttpContext,
+  context: DecisionContext,
   request: FastifyRequest,
   reply: FastifyReply,
   query: DecisionQuery,
@@ -49,7 +58,7 @@ export async function readDecisions(
 
 /** The reading and waiting of `readDecisions`. `signal` aborts when the client is gone. `may`: as in `ParkingLot.answer`. */
 export function queryDecisions<B>(
-  context: HttpContext,
+  context: DecisionContext,
   options: ReadOptions,
   query: DecisionQuery<B>,
   signal: AbortSignal,
@@ -87,7 +96,7 @@ export function queryDecisions<B>(
 }
 
 async function readOnce<B>(
-  context: HttpContext,
+  context: DecisionContext,
   options: ReadOptions,
   query: DecisionQuery<B>,
   signal: AbortSignal,
@@ -101,7 +110,7 @@ async function readOnce<B>(
 
 /** Reads, and reads again through the leader if the result is staler than `max_stale` allows. */
 function freshEnough(
-  { consensus }: HttpContext,
+  { consensus }: DecisionContext,
   { maxStaleMs }: ReadOptions,
   consistency: Consistency,
   signal: AbortSignal,
@@ -115,7 +124,7 @@ function freshEnough(
 }
 
 function watch(
-  { consensus }: HttpContext,
+  { consensus }: DecisionContext,
   selector: WatchSelector,
   consistency: Consistency,
   listener: () => void,

@@ -1,5 +1,5 @@
 import type { FastifyRequest } from 'fastify'
-import type { CatalogNode } from '../../../discovery/catalog/types.ts'
+import type { Catalog, CatalogNode } from '../../../discovery/catalog/types.ts'
 import type { PeerId } from '../../../discovery/mesh/types.ts'
 import { firstParam } from '../base/query.ts'
 import type { CatalogContext } from '../collaborators.ts'
@@ -7,6 +7,7 @@ import { nodeNamed } from './catalog-lookups.ts'
 
 /** Something on a node of the catalog. */
 type Placed = { readonly node: CatalogNode }
+type NearContext = Pick<CatalogContext, 'catalog' | 'membership'>
 
 /**
  * Returns the sort that `?near=` asks for: by round trip time from a node, as the network coordinates estimate it. `near` is the
@@ -18,29 +19,40 @@ export function nearestFirst(
   request: FastifyRequest,
 ): <T extends Placed>(items: readonly T[]) => readonly T[] {
   const near = firstParam(request.query, 'near') ?? ''
-  if (near === '') return (items) => items
-  return (items) => {
-    const from = originOf(context, request, near)
-    if (from === null) return items
-    const distance = new Map<PeerId, number>()
-    for (const { node } of items) {
-      const { id } = node.record
-      if (!distance.has(id))
-        distance.set(id, id === from ? 0 : (context.membership.rttMs(from, id) ?? Infinity))
-    }
-    const of = ({ node }: Placed): number => distance.get(node.record.id) ?? Infinity
-    // Compared and not subtracted, because Infinity minus Infinity is NaN.
-    return items.toSorted((a, b) => (of(a) < of(b) ? -1 : of(a) > of(b) ? 1 : 0))
+  return (items) => sortedNear(context, items, near, () => nodeAt(context.catalog, request.ip ?? ''))
+}
+
+/** Sorts as `nearestFirst` does. `source` finds the node that `_ip` stands for. */
+export function sortedNear<T extends Placed>(
+  context: NearContext,
+  items: readonly T[],
+  near: string,
+  source: () => CatalogNode | undefined,
+): readonly T[] {
+  const from = near === '' ? undefined : originOf(context, near, source)
+  if (from === undefined) return items
+  const distance = new Map<PeerId, number>()
+  for (const { node } of items) {
+    const { id } = node.record
+    if (!distance.has(id))
+      distance.set(id, id === from ? 0 : (context.membership.rttMs(from, id) ?? Infinity))
   }
+  const of = ({ node }: Placed): number => distance.get(node.record.id) ?? Infinity
+  // Compared and not subtracted, because Infinity minus Infinity is NaN.
+  return items.toSorted((a, b) => (of(a) < of(b) ? -1 : of(a) > of(b) ? 1 : 0))
+}
+
+/** The first node with the IP address of a client. */
+export function nodeAt(catalog: Catalog, ip: string): CatalogNode | undefined {
+  const address = ip.replace(/^::ffff:(?=\d+\.)/, '')
+  return catalog.nodes().find(({ record }) => record.address === address)
 }
 
 function originOf(
-  { catalog, membership }: CatalogContext,
-  request: FastifyRequest,
+  { catalog, membership }: NearContext,
   near: string,
-): PeerId | null {
+  source: () => CatalogNode | undefined,
+): PeerId | undefined {
   if (near === '_agent') return membership.local().id
-  if (near !== '_ip') return nodeNamed(catalog, near)?.record.id ?? null
-  const address = (request.ip ?? '').replace(/^::ffff:(?=\d+\.)/, '')
-  return catalog.nodes().find(({ record }) => record.address === address)?.record.id ?? null
+  return (near === '_ip' ? source() : nodeNamed(catalog, near))?.record.id
 }

@@ -173,6 +173,12 @@ export class AccessControl implements Callers {
     return this.#isSwitchedOn ? this.#callers.forPurpose(purpose, node) : ANYBODY
   }
 
+  /** The rights of the token whose secret has this `hashSecret`. */
+  withSecretHash(secretHash: string): Caller {
+    if (this.lacksRules) return UNDECIDED
+    return this.#isSwitchedOn ? this.#callers.withSecretHash(secretHash) : ANYBODY
+  }
+
   /** Whether nodes may announce only the services that their tokens may register. */
   get restrictsServices(): boolean {
     return this.directory.onSince('access') !== null && this.directory.onSince('services') !== null

@@ -1,7 +1,17 @@
 import type { Socket } from 'node:net'
 
 /** The kinds of resources that have names. A rule is about one name, or about all names with a prefix. */
-export const NAMED_KINDS = ['key', 'session', 'agent', 'node', 'service', 'event', 'files', 'secret'] as const
+export const NAMED_KINDS = [
+  'key',
+  'session',
+  'agent',
+  'node',
+  'service',
+  'event',
+  'query',
+  'files',
+  'secret',
+] as const
 /** The kinds of which there is only one. */
 export const SINGLE_KINDS = ['operator', 'keyring', 'acl', 'metrics', 'traefik', 'project'] as const
 

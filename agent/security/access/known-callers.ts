@@ -6,6 +6,7 @@ import { hashSecret, type Purpose, type Token } from './state/records.ts'
 const UNKNOWN = uniformCaller('unknown', 'unknown', false)
 /** Consul's clients send this secret to say that they have none. */
 export const ANONYMOUS_SECRET = 'anonymous'
+const ANONYMOUS_HASH = hashSecret(ANONYMOUS_SECRET)
 
 /** The callers of one directory. It remembers only valid secrets, so strangers cannot make it grow. */
 export class KnownCallers {
@@ -23,13 +24,14 @@ export class KnownCallers {
   withSecret(secret: string): Caller {
     let token = this.#tokens.get(secret)
     if (token === undefined) {
-      token =
-        secret === ANONYMOUS_SECRET
-          ? this.directory.records.token.get(BUILT_IN_TOKEN.default)
-          : this.directory.tokenWith(hashSecret(secret))
+      token = this.#tokenWith(hashSecret(secret))
       if (token !== undefined) this.#tokens.set(secret, token)
     }
     return this.#withToken(token)
+  }
+
+  withSecretHash(secretHash: string): Caller {
+    return this.#withToken(this.#tokenWith(secretHash))
   }
 
   forPurpose(purpose: Purpose, node: string): Caller {
@@ -41,6 +43,12 @@ export class KnownCallers {
     if (known !== undefined) return known
     const roles = peer.roles.flatMap((name) => this.directory.named('role', name)?.id ?? [])
     return this.#remember(peer, { kind: 'peer', name: peer.name }, { roles, policies: [], identities: [] })
+  }
+
+  #tokenWith(secretHash: string): Token | undefined {
+    return secretHash === ANONYMOUS_HASH
+      ? this.directory.records.token.get(BUILT_IN_TOKEN.default)
+      : this.directory.tokenWith(secretHash)
   }
 
   #withToken(token: Token | undefined): Caller {

@@ -10,6 +10,9 @@ export const SECRET_NAMES_PREFIX = `${FEATURE_PREFIX}projects/secrets/`
 /** Begins the names of the secrets that `access.keep_secrets` keeps. The accessor of the token follows. */
 export const TOKEN_SECRETS = 'token/'
 
+/** Begins the names of the secrets of the tokens that prepared queries store. */
+export const QUERY_TOKENS = 'query-token/'
+
 /** The file in `data_dir` with a node's copies: a list of pairs, each a name and its sealed secret. */
 export const COPIES_FILE = 'secrets.json'
 

@@ -1,7 +1,7 @@
 import type { KeyRecord } from '../../../consensus/client.ts'
 import type { Decision, Target } from '../../cluster/snapshot/decision.ts'
 import { counted } from '../../findings/words.ts'
-import { kindOf, nameOf, SECRET_NAMES_PREFIX, SECRETS_PREFIX, TOKEN_SECRETS } from './names.ts'
+import { kindOf, nameOf, QUERY_TOKENS, SECRET_NAMES_PREFIX, SECRETS_PREFIX, TOKEN_SECRETS } from './names.ts'
 import { decideNames } from './restore-names.ts'
 import { decodeSealed, encodeSealed, type Keyring, type Secret, seal, unseal } from './seal.ts'
 
@@ -80,7 +80,7 @@ export function decideSecrets(
 function amounts(records: readonly KeyRecord[]): string {
   const count = (prefix: string): number => records.filter(({ key }) => nameOf(key).startsWith(prefix)).length
   const [bundles, secrets] = [count('project-bundle/'), count('project-secret/')]
-  const [given, tokens] = [count('project-given/'), count(TOKEN_SECRETS)]
+  const [given, tokens] = [count('project-given/'), count(TOKEN_SECRETS) + count(QUERY_TOKENS)]
   const keys = records.length - bundles - secrets - given - tokens
   return [
     ...(keys > 0 ? [`${counted(keys, 'private key')} of certificates and ACME accounts`] : []),

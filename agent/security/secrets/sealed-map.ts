@@ -88,6 +88,11 @@ export class SealedMap {
     return this.#isKnown
   }
 
+  /** Whether this node has a cluster key, which `storing` needs. */
+  get canStore(): boolean {
+    return this.#with.ring.keys().length > 0
+  }
+
   /** Tells `listener` the names whose values have changed. Returns the function that ends the subscription. */
   onChange(listener: (names: ReadonlySet<string>) => void): () => void {
     return this.#listeners.add(listener)

@@ -23,6 +23,7 @@ import { addNotifyRoutes } from '../../../agent/features/notify/routes.ts'
 import { addApiRoutes } from '../../../agent/features/projects/api/routes.ts'
 import { addLogsRoute } from '../../../agent/features/projects/logs/route.ts'
 import { addDnsRoutes } from '../../../agent/features/public-dns/routes.ts'
+import { addQueryRoutes } from '../../../agent/features/queries/routes.ts'
 import { addBridgeRoute } from '../../../agent/features/reach/bridge/survey.ts'
 import { addReachRoute } from '../../../agent/features/reach/report/route.ts'
 import { addRebootRoutes } from '../../../agent/features/reboot/routes.ts'
@@ -56,6 +57,7 @@ import { sourcesOver } from '../features/files/api/fixtures.ts'
 import { pushOver } from '../features/files/push/fixtures.ts'
 import { syncOver } from '../features/files/sync/fixtures.ts'
 import { projectsOver } from '../features/projects/api/fixtures.ts'
+import { queriesOver } from '../features/queries/fixtures.ts'
 import { loadConfig } from '../tables.ts'
 import { FakeConsensus } from './fake-consensus.ts'
 import { FakeCatalog, FakeHealth, FakeMembership } from './fake-discovery.ts'
@@ -147,6 +149,7 @@ function featuresOver(
   }: FeatureFakes,
   catalog: Catalog,
   consensus: ConsensusClient,
+  node: Parameters<typeof queriesOver>[2],
 ): FeatureInterfaces {
   const own = new OwnTraefik(
     { dataDir: tmpdir(), bootId: null },
@@ -213,6 +216,7 @@ function featuresOver(
     },
     new AbortController().signal,
   )
+  addQueryRoutes(routes, queriesOver(consensus, catalog, node))
   const views = { ...(traefik && { traefik }), ...(docker && { docker }) }
   return { routes: all, status: [traefikStatus(traefik)], views }
 }
@@ -297,7 +301,7 @@ export function harness(
       revocations: { list: () => [], revoke: async (id) => ({ id, name: id, unconfirmed: [] }) },
       migration: { run: async () => ({ outcome: 'already', pauseMs: 0, absent: [] }) },
       leaseMoves: { move: () => Promise.reject(new Error('there is no lease')), history: async () => [] },
-      features: featuresOver(overrides, catalog, overrides.consensus ?? consensus),
+      features: featuresOver(overrides, catalog, overrides.consensus ?? consensus, { access, dataDir }),
       readiness: {
         ready: () => true,
         reasons: () => [],

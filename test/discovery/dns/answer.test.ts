@@ -178,7 +178,7 @@ t.test('the SOA record of a negative answer lies within the part that a resolver
     ['service.consul', 'service.consul'],
     ['_web._tcp.dc1.consul', 'dc1.consul'],
     ['web.service.dc2.consul', 'consul'],
-    ['x.query.consul', 'consul'],
+    ['x.query.consul', 'query.consul'],
     ['consul', 'consul'],
   ] as const) {
     t.same(names(ask(name, 'MX').authorities), [owner], name)

@@ -5,9 +5,13 @@ import { startCommand } from '../command.ts'
 import { askJson } from '../http.ts'
 
 /** Starts a real Consul named n1 on loopback, which denies by default and ends with the test. */
-export async function startConsul(t: Test, cluster: Cluster): Promise<{ port: number; secret: string }> {
+export async function startConsul(
+  t: Test,
+  cluster: Cluster,
+): Promise<{ port: number; dns: number; secret: string }> {
   const secret = crypto.randomUUID()
-  const [port, server, gossip] = [
+  const [port, server, gossip, dns] = [
+    await cluster.freePort(),
     await cluster.freePort(),
     await cluster.freePort(),
     await cluster.freePort(),
@@ -16,7 +20,7 @@ export async function startConsul(t: Test, cluster: Cluster): Promise<{ port: nu
     disable_update_check = true
     primary_datacenter = "dc1"
     connect { enabled = false }
-    ports { http = ${port} server = ${server} serf_lan = ${gossip} serf_wan = -1 dns = -1 grpc = -1 }
+    ports { http = ${port} server = ${server} serf_lan = ${gossip} serf_wan = -1 dns = ${dns} grpc = -1 }
     acl { enabled = true default_policy = "deny" tokens { master = "${secret}" agent = "${secret}" } }`
   const args = ['agent', '-dev', '-node=n1', '-bind=127.0.0.1', '-log-level=err', '-hcl', settings]
   const consul = startCommand('consul', args, { timeoutMs: 120_000 })
@@ -30,5 +34,5 @@ export async function startConsul(t: Test, cluster: Cluster): Promise<{ port: nu
     why: () => consul.out() + consul.err(),
   })
   await until(() => askJson(port, '/v1/catalog/node/n1', { headers }))
-  return { port, secret }
+  return { port, dns, secret }
 }

@@ -24,7 +24,7 @@ export interface Statement extends Assignment {
 }
 
 // Policies that were written for Consul may have rules about features that do not exist here. They grant nothing.
-const NAMED: readonly string[] = [...NAMED_KINDS, 'query', 'identity']
+const NAMED: readonly string[] = [...NAMED_KINDS, 'identity']
 const SINGLE: readonly string[] = [...SINGLE_KINDS, 'mesh', 'peering']
 /** The kinds that 0.1.0 does not know. */
 const LATER: readonly string[] = ['project', 'files', 'secret']

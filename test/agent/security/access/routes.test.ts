@@ -190,7 +190,10 @@ t.test(
         const { line } = route
         if (!/filtered|demanded/.test(route['x-resource'] ?? '') || line.endsWith('/watch')) continue
         const shows = ({ statusCode, body }: { statusCode: number; body: string }) =>
-          ![400, 403, 404].includes(statusCode) && /mine|"n1/.test(body)
+          ![400, 403, 404].includes(statusCode) &&
+          // Consul's 500 only repeats the path.
+          body !== `Cannot modify non-existent prepared query: '${name}'` &&
+          /mine|"n1/.test(body)
         for (const caller of [anonymous, elsewhere]) {
           const answer = await caller(
             `${line}${line.includes('maintenance') ? '?enable=true' : ''}`,
