@@ -1,6 +1,7 @@
-import { readFile } from 'node:fs/promises'
+import { hash } from 'node:crypto'
+import { readFile, writeFile } from 'node:fs/promises'
 import type { Logger } from 'pino'
-import { replaceFile } from './atomic-file.ts'
+import { exists, replaceFile } from './atomic-file.ts'
 import { SerialQueue } from './serial-queue.ts'
 
 /** Settings of a {@link KeptFile}. */
@@ -12,13 +13,19 @@ interface KeptFileOptions {
   readonly retryMs?: number
 }
 
-/** A file that mirrors a state in memory. It is written in the background, one write at a time, however often the state changes. */
+/**
+ * A file that mirrors a state in memory. It is written in the background, one write at a time, however often the state changes,
+ * and not again with the same text.
+ */
 export class KeptFile {
   readonly path: string
   readonly #throttleMs: number
   readonly #retryMs: number
   readonly #log: Logger
   #render: (() => string) | null = null
+  #mustSync = false
+  /** The last write, if it succeeded. `digest` is null unless it was synced. */
+  #written: { readonly digest: string | null; readonly bytes: number } | null = null
   #timer: NodeJS.Timeout | null = null
   readonly #writes = new SerialQueue()
 
@@ -46,6 +53,15 @@ export class KeptFile {
 
   /** Schedules a write. `render` is called when the write begins. A failure is logged and tried again. */
   save(render: () => string): void {
+    this.#mustSync = true
+    this.refresh(render)
+  }
+
+  /**
+   * As `save`, for JSON that changes all the time and need only survive the end of this process. It overwrites the file without
+   * a sync, so the kernel writes many versions to the disk as one. A power cut may leave the file damaged.
+   */
+  refresh(render: () => string): void {
     this.#render = render
     this.#schedule(this.#throttleMs)
   }
@@ -74,9 +90,24 @@ export class KeptFile {
   async #write(): Promise<void> {
     const render = this.#render
     if (!render) return
+    const before = this.#written
+    const mustSync = this.#mustSync
     this.#render = null
+    this.#mustSync = false
+    this.#written = null
     try {
-      await replaceFile(this.path, render(), { makeFolder: true })
+      const text = Buffer.from(render())
+      if (before !== null && !mustSync) {
+        // Blanks cover the rest of a longer text: between a write and a truncation the file would be damaged.
+        const padded = Buffer.concat([text, Buffer.alloc(Math.max(0, before.bytes - text.length), ' ')])
+        await writeFile(this.path, padded, { flag: 'r+' })
+        this.#written = { digest: null, bytes: padded.length }
+        return
+      }
+      const digest = hash('sha256', text)
+      const isThere = digest === before?.digest && (await exists(this.path))
+      if (!isThere) await replaceFile(this.path, text, { makeFolder: true })
+      this.#written = { digest, bytes: text.length }
     } catch (error) {
       this.#render ??= render
       throw error

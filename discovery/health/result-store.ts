@@ -72,6 +72,11 @@ export class ResultStore {
     this.#file.save(() => this.#render(current()))
   }
 
+  /** As `save`, when only the validity of reports has changed. That happens all day, so it is not synced. */
+  refresh(current: () => readonly KeptResult[]): void {
+    this.#file.refresh(() => this.#render(current()))
+  }
+
   /** Writes the final results of a run and waits until they are on disk. @throws the error of the file system */
   async close(results: readonly KeptResult[]): Promise<void> {
     this.#file.save(() => this.#render(results))

@@ -36,7 +36,7 @@ interface CheckRunnerCollaborators {
   readonly probe?: Probe
 }
 
-/** Reports to ttl checks cause a write of the results at most this often, since each write goes to the disk. */
+/** Reports to ttl checks cause a write of the results at most this often. */
 const KEEP_MS = 1_000
 
 /** A running check: its newest result, and what produces the results. */
@@ -281,7 +281,7 @@ export class CheckRunner implements HealthRunner {
   #keep(): void {
     this.#keepTimer = null
     this.#keptAtMs = this.#timers.now()
-    this.#saveResults()
+    this.#results.refresh(() => this.#currentResults())
   }
 
   #save(): void {

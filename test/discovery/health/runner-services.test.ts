@@ -228,10 +228,10 @@ t.test('reports are kept, but not each of them', async (t) => {
   const dataDir = tempDir(t)
   const results = new ResultStore({ dataDir }, memoryLog())
   let writes = 0
-  const save = results.save.bind(results)
-  results.save = (current) => {
+  const refresh = results.refresh.bind(results)
+  results.refresh = (current) => {
     writes += 1
-    save(current)
+    refresh(current)
   }
   const { runner, timers } = runnerOn(t, new FakeLocal(), { dataDir, results })
   await runner.start()
