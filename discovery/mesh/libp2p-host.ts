@@ -21,7 +21,7 @@ import { quietLogger } from './libp2p-logger.ts'
 import type { MeshLimits } from './limits.ts'
 import type { Refusals } from './refusals.ts'
 import { SOCKETS_MAX } from './sockets/sockets.ts'
-import type { Redeem } from './transport/socket-connection.ts'
+import { type Redeem, SILENCE_MS_MAX } from './transport/socket-connection.ts'
 import { TcpTransport, type TransportComponents } from './transport/tcp-transport.ts'
 
 /** Settings of the libp2p host. */
@@ -37,6 +37,7 @@ interface HostOptions {
   readonly revoked: RevokedPeers
   readonly guests: ReadonlyMap<string, GuestHandler>
   readonly redeem: Redeem
+  readonly behindNat: boolean
 }
 
 const ENCRYPTION_TIMEOUT_MS = 1_000
@@ -58,8 +59,8 @@ export type MeshHost = Awaited<ReturnType<typeof createHost>>
  * wait behind so much of a snapshot.
  */
 const STREAM_WINDOW_BYTES = 256 * 1024
-/** Channels have pings of their own. These only keep a connection without channels from libp2p's timeout of two minutes. */
-const MUXER_PING_MS = 90_000
+/** Channels have pings of their own. These only keep a connection without channels from its timeout. An older peer has a shorter one, and pings by itself. */
+const MUXER_PING_MS = SILENCE_MS_MAX * 0.75
 
 /** Creates the libp2p host without starting it: TCP, noise with the proof of membership, yamux, gossipsub, nothing else. */
 export async function createHost(
@@ -82,6 +83,7 @@ export async function createHost(
     connectionsMax:
       connectionsMax + UNFINISHED_MAX + SPARE_UNFINISHED + SOCKETS_MAX + 2 * options.limits.relayedMax,
     redeem: options.redeem,
+    behindNat: options.behindNat,
   }
   let transport: TcpTransport | undefined
   const transportOf = (components: TransportComponents): TcpTransport => {

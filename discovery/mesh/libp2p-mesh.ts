@@ -435,6 +435,7 @@ export class Libp2pMesh implements Mesh {
         admit: (peer, raw) => this.#connections?.admit(peer, raw) === true,
         guests: this.guests,
         redeem: this.#tickets.redeem,
+        behindNat: this.behindNat,
         revoked: this.revoked,
         runs: {
           note: () => ({ run: this.#identityGuard.own, address: this.advertise }),

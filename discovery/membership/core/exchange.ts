@@ -3,7 +3,10 @@ import type { MemberTable } from './member-table.ts'
 import { bucketCount, bucketOf, digestOf, type StateDigest } from './state-digest.ts'
 import type { NodeId, SyncEntry } from './types.ts'
 
-/** Random coordinates sent with each exchange: coordinates change even if nothing else differs. */
+/**
+ * Random coordinates sent with each exchange: coordinates change even if nothing else differs. They are left out where all are
+ * connected, because there each member probes every other and gets its coordinate with the answer.
+ */
 const PLACES_MAX = 32
 
 /** The coordinate a member had `ageMs` ago. */
@@ -31,8 +34,10 @@ export interface SyncAnswer {
 export class Exchange {
   readonly #table: MemberTable
   readonly #places: CoordinateBook
+  readonly #connectionsMax: number
 
-  constructor(parts: { table: MemberTable; places: CoordinateBook }) {
+  constructor(parts: { table: MemberTable; places: CoordinateBook; connectionsMax: number }) {
+    this.#connectionsMax = parts.connectionsMax
     this.#table = parts.table
     this.#places = parts.places
   }
@@ -82,7 +87,8 @@ export class Exchange {
   }
 
   #somePlaces(now: number): PlaceNews[] {
-    const ids = this.#table.pick(PLACES_MAX, () => true).map(({ id }) => id)
+    const isFullMesh = this.#table.all().length - 1 <= this.#connectionsMax
+    const ids = isFullMesh ? [] : this.#table.pick(PLACES_MAX, () => true).map(({ id }) => id)
     return [this.#table.self.id, ...ids].flatMap((id) => {
       const place = this.#places.entry(id, now)
       return place ? [{ id, ...place }] : []

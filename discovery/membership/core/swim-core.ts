@@ -77,7 +77,11 @@ export class SwimCore {
     this.#links = new Links(ctx, this.#table)
     this.#gossip = new Gossip(now, ctx, { queue: this.#queue, table: this.#table, links: this.#links })
     this.#places = new CoordinateBook(options.self.id, options.random)
-    this.#exchange = new Exchange({ table: this.#table, places: this.#places })
+    this.#exchange = new Exchange({
+      table: this.#table,
+      places: this.#places,
+      connectionsMax: this.#timings.connectionsMax,
+    })
     this.#prober = new Prober(now, ctx, {
       table: this.#table,
       links: this.#links,

@@ -42,7 +42,7 @@ export class Channels {
     this.#log = collaborators.log
     this.#metrics = collaborators.metrics
     this.#now = collaborators.now
-    this.#keepAlives = new KeepAlives(options.limits.keepAliveMs, collaborators.now)
+    this.#keepAlives = new KeepAlives(options.limits.keepAliveMs, collaborators.now, () => this.#links.size)
     this.#lines = new LineLimiter({ intervalMs: 60_000, keysMax: 1_000 }, collaborators)
   }
 

@@ -2,6 +2,8 @@
 interface KeepAliveOptions {
   /** A connection that has been silent this long is pinged. */
   readonly intervalMs: number
+  /** The first ping after a sign of life waits this many intervals. Default 1. */
+  readonly patience?: () => number
   /** After this many unanswered pings in a row the connection is dead. */
   readonly unansweredMax: number
 }
@@ -28,7 +30,9 @@ export class KeepAlive {
 
   /** What to do now. Returns `ping` once per interval, and `dead` on every call once the connection is dead. */
   check(nowMs: number): 'nothing' | 'ping' | 'dead' {
-    if (nowMs - this.#lastMs < this.#options.intervalMs) return 'nothing'
+    const { intervalMs, patience } = this.#options
+    const intervals = this.#unanswered === 0 ? (patience?.() ?? 1) : 1
+    if (nowMs - this.#lastMs < intervals * intervalMs) return 'nothing'
     if (this.#unanswered >= this.#options.unansweredMax) return 'dead'
     this.#lastMs = nowMs
     this.#unanswered += 1
@@ -37,6 +41,11 @@ export class KeepAlive {
 }
 
 const UNANSWERED_MAX = 3
+/**
+ * The membership probes one peer a second, so with many peers each connection is silent for longer. Pings would then be most of
+ * what a node sends. So a connection may be silent for one interval for each so many peers, up to a maximum.
+ */
+const PATIENCE = { peers: 8, max: 4 }
 
 /** One {@link KeepAlive} for each connection. Its streams share it, because a frame on any of them shows that the peer lives. */
 export class KeepAlives {
@@ -44,8 +53,10 @@ export class KeepAlives {
   readonly #now: () => number
   readonly #byConnection = new WeakMap<object, KeepAlive>()
 
-  constructor(intervalMs: number, now: () => number) {
-    this.#options = { intervalMs, unansweredMax: UNANSWERED_MAX }
+  /** `peers`: how many this node talks to. */
+  constructor(intervalMs: number, now: () => number, peers: () => number) {
+    const patience = (): number => Math.min(PATIENCE.max, Math.max(1, peers() / PATIENCE.peers))
+    this.#options = { intervalMs, patience, unansweredMax: UNANSWERED_MAX }
     this.#now = now
   }
 

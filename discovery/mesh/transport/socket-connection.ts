@@ -12,7 +12,7 @@ import { decodeTicket, PRESENTED_BYTES, TICKET_MARK } from './ticket.ts'
 export type Redeem = (ticket: string) => ((socket: Socket) => void) | undefined
 
 /** The multiplexer pings more often than this, so a connection that is silent for so long is dead. */
-const SILENCE_MS_MAX = 120_000
+export const SILENCE_MS_MAX = 800_000
 
 /**
  * A TCP connection as libp2p wants it. An inbound one may begin with a ticket instead: then its socket goes to whoever expects

@@ -25,6 +25,8 @@ export interface TransportComponents {
 
 /** The kernel's probes keep the mapping of a NAT router alive, and find out when it is gone. */
 const SOCKET_OPTIONS = { noDelay: true, keepAlive: true, keepAliveInitialDelay: 15_000 }
+/** Between members the channels ping more often than this, so the kernel's probes would only double their traffic. */
+const MEMBER_PROBE_MS = 90_000
 
 /** Connects to a mesh port. The signal only ends the attempt. @throws the error of the socket, or an `AbortError` */
 export async function connectTo(address: MeshAddress, signal: AbortSignal): Promise<Socket> {
@@ -47,16 +49,18 @@ export class TcpTransport implements Transport {
   readonly #components: TransportComponents
   readonly #redeem: Redeem
   readonly #connectionsMax: number
+  readonly #behindNat: boolean
   readonly #sockets = new Set<Socket>()
   readonly #closed = new AbortController()
 
   constructor(
-    options: { readonly connectionsMax: number; readonly redeem: Redeem },
+    options: { readonly connectionsMax: number; readonly redeem: Redeem; readonly behindNat: boolean },
     components: TransportComponents,
   ) {
     this.#components = components
     setMaxListeners(0, this.#closed.signal)
     this.#redeem = options.redeem
+    this.#behindNat = options.behindNat
     this.#connectionsMax = options.connectionsMax
   }
 
@@ -73,7 +77,9 @@ export class TcpTransport implements Transport {
   ): Promise<Connection> {
     const connection = new SocketConnection(socket, { remoteAddr, direction: 'outbound', log: this.#log() })
     try {
-      return await this.#components.upgrader.upgradeOutbound(connection, options)
+      const upgraded = await this.#components.upgrader.upgradeOutbound(connection, options)
+      this.#probeSeldom(socket)
+      return upgraded
     } catch (error) {
       connection.abort(asError(error))
       throw error
@@ -88,6 +94,7 @@ export class TcpTransport implements Transport {
     socket.once('close', () => this.#sockets.delete(socket))
     this.#components.upgrader
       .upgradeInbound(connection, { signal: this.#closed.signal })
+      .then(() => this.#probeSeldom(socket))
       .catch((error: unknown) => connection.abort(asError(error)))
   }
 
@@ -111,6 +118,10 @@ export class TcpTransport implements Transport {
 
   dialFilter(addresses: Multiaddr[]): Multiaddr[] {
     return addresses
+  }
+
+  #probeSeldom(socket: Socket): void {
+    if (!this.#behindNat) socket.setKeepAlive(true, MEMBER_PROBE_MS)
   }
 
   #log(): ReturnType<ComponentLogger['forComponent']> {

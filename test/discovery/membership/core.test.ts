@@ -361,6 +361,16 @@ t.test('places travel with the full exchange', async (t) => {
   t.equal(b.core.places.get('me'), null, 'nobody else says where this node is')
 })
 
+t.test('an exchange passes on the places of others only where not all are connected', async (t) => {
+  const offered = (connectionsMax: number): string[] => {
+    const b = new Bench(['a', 'c', 'd'], { connectionsMax })
+    const coordinate = { vec: [0.01, 0, 0, 0, 0, 0, 0, 0], height: 0, adjustment: 0, error: 1 }
+    b.do((core) => core.merge('x', [{ member: member('a'), ageMs: 0, place: { coordinate, ageMs: 0 } }], 0))
+    return b.core.offer(0).places.map(({ id }) => id)
+  }
+  t.same([offered(3), offered(2)], [['me'], ['me', 'a']])
+})
+
 t.test('helper: pings for others, relays the ack, nacks in time', async (t) => {
   const b = new Bench(['a', 'c'])
   const request: SwimMessage = { type: 'ping-req', seq: 77, target: 'c', updates: [] }

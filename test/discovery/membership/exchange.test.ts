@@ -14,7 +14,7 @@ import { member } from './sim.ts'
 
 function coreOf(id: string, members: readonly MemberRecord[], now = 0): SwimCore {
   const self = { id, name: id, address: `${id}:1`, incarnation: 1, meta: {} }
-  const core = new SwimCore({ self, random: seededRandom(1) }, now)
+  const core = new SwimCore({ self, random: seededRandom(1), timings: { connectionsMax: 128 } }, now)
   for (const other of members) if (other.id !== id) core.join(other, now)
   return core
 }

@@ -1,5 +1,5 @@
 import t from 'tap'
-import { KeepAlive } from '../../../discovery/mesh/channels/keep-alive.ts'
+import { KeepAlive, KeepAlives } from '../../../discovery/mesh/channels/keep-alive.ts'
 import { LineLimiter } from '../../../discovery/mesh/line-limiter.ts'
 
 t.test('a silent stream is asked once per interval and dead after three unanswered questions', async (t) => {
@@ -11,6 +11,20 @@ t.test('a silent stream is asked once per interval and dead after three unanswer
   t.equal(keepAlive.check(300), 'ping')
   t.equal(keepAlive.check(399), 'nothing')
   t.equal(keepAlive.check(400), 'dead')
+})
+
+t.test('with many peers the first question comes later, and the others as soon as ever', async (t) => {
+  const askedAt = (peers: number): number[] => {
+    const keepAlive = new KeepAlives(
+      100,
+      () => 0,
+      () => peers,
+    ).of({})
+    return Array.from({ length: 100 }, (_, i) => i * 10).filter((now) => keepAlive.check(now) === 'ping')
+  }
+  t.same(askedAt(8), [100, 200, 300])
+  t.same(askedAt(24), [300, 400, 500])
+  t.same(askedAt(99), [400, 500, 600])
 })
 
 t.test('one sign of life forgives all silence', async (t) => {

@@ -68,7 +68,11 @@ function link() {
     { peer: 'p', protocol: '/x', limits: DEFAULT_LIMITS },
     {
       connections,
-      keepAlives: new KeepAlives(1_000, () => clock.now),
+      keepAlives: new KeepAlives(
+        1_000,
+        () => clock.now,
+        () => 1,
+      ),
       metrics: new MeshMetrics(),
       now: () => clock.now,
     },
