@@ -4,6 +4,7 @@ import { Registry } from 'prom-client'
 import { CORDONS } from '../consensus/client.ts'
 import { dropFileServices, ServiceFiles } from '../providers/files/service-files.ts'
 import { systemClock } from '../runtime/clock.ts'
+import { coarseTimers } from '../runtime/coarse-timers.ts'
 import { OutlivedHosts } from './cluster/external/outlived-hosts.ts'
 import { OwnIds } from './cluster/external/own-ids.ts'
 import { LeaseYield } from './cluster/lease-eligibility/lease-yield.ts'
@@ -288,13 +289,15 @@ export class Agent {
       now: systemClock.now,
     })
     this.#leaseYield = leaseYield
-    const beat = setInterval(() => {
+    const beat = (): void => {
+      timer = coarseTimers.after(BEAT_MS, beat)
       core.foreign.check()
       // Two clusters would have two holders of each lease, so the smaller side gives its leases up.
       leaseYield.check(core.foreign.reason !== null)
       core.readiness.beat()
-    }, BEAT_MS)
-    parts.add('beat', () => clearInterval(beat))
+    }
+    let timer = coarseTimers.after(BEAT_MS, beat)
+    parts.add('beat', () => timer.cancel())
   }
 
   async #startServiceFiles({ catalog, health }: Core): Promise<void> {

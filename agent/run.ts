@@ -1,6 +1,7 @@
 import type { Logger } from 'pino'
 import { systemClock } from '../runtime/clock.ts'
-import { pause } from '../runtime/wait.ts'
+import { coarseTimers } from '../runtime/coarse-timers.ts'
+import { pause, pauseBy } from '../runtime/wait.ts'
 import { Agent } from './agent.ts'
 import { AddressFollower } from './cluster/own-address/follower.ts'
 import type { Applied } from './cluster/settings/node-settings.ts'
@@ -99,7 +100,7 @@ class AgentProcess {
     await this.#ready(agent.statusLine())
     const statusTimer = setInterval(() => void this.#notifier.status(agent.statusLine()), STATUS_MS)
     try {
-      while (!signal.aborted && !(await address.look())) await pause(LOOK_MS, signal)
+      while (!signal.aborted && !(await address.look())) await pauseBy(coarseTimers, LOOK_MS, signal)
     } finally {
       clearInterval(statusTimer)
     }

@@ -6,6 +6,13 @@ export async function pause(ms: number, signal: AbortSignal): Promise<void> {
   await delay(ms, undefined, { signal }).catch(() => {})
 }
 
+/** As `pause`, by these timers. */
+export async function pauseBy(timers: Timers, ms: number, signal: AbortSignal): Promise<void> {
+  const over = Promise.withResolvers<void>()
+  const timer = timers.after(ms, over.resolve)
+  await abortable(over.promise, signal).catch(() => timer.cancel())
+}
+
 /** The result of `work`, or that of `late` if the work takes longer than `ms`. Late work is not stopped. */
 export async function within<T>(timers: Timers, ms: number, work: T | Promise<T>, late: () => T): Promise<T> {
   const expiry = Promise.withResolvers<void>()

@@ -6,6 +6,8 @@ import { MetricGroup } from '../../runtime/metrics.ts'
 const SAMPLE_MS = 100
 /** The library's own sampling cannot be turned off, so it gets this interval. */
 const SELDOM_MS = 3_600_000
+/** The sampling begins with a scrape, and ends when there was none for this long. */
+const UNSCRAPED_MS = 600_000
 const LAG_PREFIX = 'nodejs_eventloop_lag_'
 
 /**
@@ -15,7 +17,7 @@ const LAG_PREFIX = 'nodejs_eventloop_lag_'
 export function collectRuntimeMetrics(registry: Registry): void {
   collectDefaultMetrics({ register: registry, eventLoopMonitoringPrecision: SELDOM_MS })
   const intervals = monitorEventLoopDelay({ resolution: SAMPLE_MS })
-  intervals.enable()
+  const unscraped = setTimeout(() => intervals.disable(), UNSCRAPED_MS).unref()
   const lag = (intervalNs: number): number => Math.max(0, intervalNs - SAMPLE_MS * 1e6)
   const statistics = Object.entries({
     min: () => lag(intervals.min),
@@ -33,6 +35,8 @@ export function collectRuntimeMetrics(registry: Registry): void {
       `${statistic}_seconds`,
       `Lag of the event loop since the last scrape: ${statistic}.`,
       () => {
+        intervals.enable()
+        unscraped.refresh()
         if (intervals.count === 0) return 0
         const seconds = nanoseconds() / 1e9
         // A scrape collects the gauges in this order.

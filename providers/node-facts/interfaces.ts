@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs'
-import { networkInterfaces } from 'node:os'
+import { type NetworkInterfaceInfo, networkInterfaces } from 'node:os'
 import { hexToAddress } from '../../discovery/dns/address.ts'
 
 /** An address of an interface that is up. */
@@ -17,10 +17,15 @@ const FLEETING = 0x01 | 0x08 | 0x20 | 0x40
 
 /** The addresses of this host without the IPv6 addresses that are temporary, deprecated or not usable yet. */
 export function systemInterfaces(): readonly InterfaceAddress[] {
+  return lastingAddresses().map(({ name, address }) => ({ name, address }))
+}
+
+/** As `systemInterfaces`, with all that the system tells of each address. */
+export function lastingAddresses(): readonly (InterfaceAddress & NetworkInterfaceInfo)[] {
   // The systemd unit hides /proc/net, but not the same files below /proc/self.
   const fleeting = fleetingAddresses(orElse(() => readFileSync('/proc/self/net/if_inet6', 'latin1'), ''))
   return Object.entries(orElse(networkInterfaces, {}))
-    .flatMap(([name, addresses = []]) => addresses.map(({ address }) => ({ name, address })))
+    .flatMap(([name, addresses = []]) => addresses.map((info) => ({ ...info, name })))
     .filter(({ address }) => !fleeting.has(address))
 }
 

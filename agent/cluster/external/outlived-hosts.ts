@@ -1,6 +1,7 @@
 import type { Logger } from 'pino'
 import type { ConsensusClient } from '../../../consensus/client.ts'
 import { isConsensusError } from '../../../consensus/errors.ts'
+import { coarseTimers } from '../../../runtime/coarse-timers.ts'
 import { fixedRateLoop, type Loop } from '../../../runtime/loop.ts'
 import { retractOperations } from './declaration.ts'
 import { nodeKey } from './keys.ts'
@@ -31,6 +32,7 @@ export class OutlivedHosts {
   constructor(collaborators: OutlivedHostsCollaborators) {
     this.#with = collaborators
     this.#loop = fixedRateLoop(EVERY_MS, {
+      timers: coarseTimers,
       step: (signal) => this.check(signal),
       failed: (err) => collaborators.log.error({ err }, 'looking for hosts whose agent left failed'),
     })

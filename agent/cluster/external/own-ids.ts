@@ -3,6 +3,7 @@ import type { ConsensusClient, KvEntry, StateView } from '../../../consensus/cli
 import { isConsensusError } from '../../../consensus/errors.ts'
 import { CatalogError } from '../../../discovery/catalog/errors.ts'
 import type { Catalog, LocalCatalog } from '../../../discovery/catalog/types.ts'
+import { coarseTimers } from '../../../runtime/coarse-timers.ts'
 import { fixedRateLoop, type Loop } from '../../../runtime/loop.ts'
 import { parseExternalKey, partPrefix } from './keys.ts'
 import { decodeService, type ExternalService } from './values.ts'
@@ -31,6 +32,7 @@ export class OwnIds {
   constructor(collaborators: OwnIdsCollaborators) {
     this.#with = collaborators
     this.#loop = fixedRateLoop(EVERY_MS, {
+      timers: coarseTimers,
       step: (signal) => this.#round(signal),
       watch: (wake) => this.#watch(wake),
       failed: (err) =>

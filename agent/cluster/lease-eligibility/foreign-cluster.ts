@@ -37,6 +37,8 @@ export class ForeignCluster {
   #reason: string | null = null
   #strays: readonly Stray[] = []
   #staying: readonly string[] = []
+  /** The members of the last `check`, if all were of this node's cluster. The list is the same object until one changes. */
+  #united: readonly Member[] | null = null
   #reportedAt = Number.NEGATIVE_INFINITY
 
   constructor(collaborators: {
@@ -68,11 +70,14 @@ export class ForeignCluster {
 
   /** Checks again. While there are two clusters, both sides log one line a minute. */
   check(): void {
+    const members = this.#membership.members()
+    if (members === this.#united) return
     const own = this.#consensus.status().clusterId
     const sides = this.#sides()
-    const bySize = orderOfSides(this.#membership.members())
+    const bySize = orderOfSides(members)
     const others = [...sides].filter(([id]) => id !== own).sort(bySize)
     const other = others.find(([id]) => own !== null && supersedes(id, own)) ?? others[0]
+    this.#united = own !== null && other === undefined ? members : null
     if (own === null || other === undefined) {
       this.#reason = null
       this.#strays = []
@@ -108,7 +113,9 @@ export class ForeignCluster {
     for (const member of this.#membership.members()) {
       const id = member.meta.cluster ?? ''
       if (id === '' || !isAlive(member)) continue
-      sides.set(id, [...(sides.get(id) ?? []), member.name])
+      const names = sides.get(id) ?? []
+      names.push(member.name)
+      sides.set(id, names)
     }
     return sides
   }

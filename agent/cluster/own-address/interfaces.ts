@@ -1,9 +1,8 @@
 import { createSocket } from 'node:dgram'
 import { once } from 'node:events'
 import { isIP, isIPv6 } from 'node:net'
-import { networkInterfaces } from 'node:os'
 import { isLinkLocal } from '../../../providers/node-facts/addresses.ts'
-import { systemInterfaces } from '../../../providers/node-facts/interfaces.ts'
+import { lastingAddresses } from '../../../providers/node-facts/interfaces.ts'
 
 /** Bridges that lead only to containers and virtual machines of this host. `br0` and `vmbr0` usually lead to the LAN. */
 export const INNER_BRIDGE = /^(docker|br-[0-9a-f]{12}$|podman|cni|virbr|lxcbr|lxdbr|incusbr|veth[0-9a-f]{7})/
@@ -22,20 +21,14 @@ export interface HostAddress {
 
 /** The lasting addresses at which other hosts may reach this one. Interfaces without a link are left out. Never throws. */
 export function hostAddresses(): readonly HostAddress[] {
-  const lasting = new Set(systemInterfaces().map(({ address }) => address))
-  // A sandbox may forbid the list of interfaces.
-  if (lasting.size === 0) return []
-  return Object.entries(networkInterfaces()).flatMap(([device, entries = []]) =>
-    entries
-      .filter(({ address, internal }) => lasting.has(address) && !internal && !isLinkLocal(address))
-      .filter(() => !INNER_BRIDGE.test(device))
-      .map(({ address: ip, cidr, mac }) => ({
-        ip,
-        prefix: Number(cidr?.split('/')[1] ?? (isIPv6(ip) ? 128 : 32)),
-        device,
-        mac: mac === NO_MAC ? null : mac,
-      })),
-  )
+  return lastingAddresses()
+    .filter(({ name, address, internal }) => !internal && !isLinkLocal(address) && !INNER_BRIDGE.test(name))
+    .map(({ name, address: ip, cidr, mac }) => ({
+      ip,
+      prefix: Number(cidr?.split('/')[1] ?? (isIPv6(ip) ? 128 : 32)),
+      device: name,
+      mac: mac === NO_MAC ? null : mac,
+    }))
 }
 
 /** Whether this is an IP address that the host lacks. It tries to bind it, because the list leaves out interfaces without a link. */

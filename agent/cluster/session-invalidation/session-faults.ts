@@ -1,5 +1,5 @@
 import type { Session } from '../../../consensus/client.ts'
-import type { Catalog } from '../../../discovery/catalog/types.ts'
+import type { Catalog, CatalogNode } from '../../../discovery/catalog/types.ts'
 import { checkIds, type SessionFault, sessionFault } from './session-checks.ts'
 
 /** A session that must end, and why. */
@@ -30,12 +30,16 @@ export class SessionFaults {
   /** For each session, the start of its agent after which it was made; null if that is not known. */
   readonly #madeUnder = new Map<string, string | null>()
 
+  /** The nodes behind `#starts`. The list is the same object until one changes. */
+  #noted: readonly CatalogNode[] | null = null
+
   constructor(options: { readonly graceMs: number }) {
     this.#graceMs = options.graceMs
   }
 
   /** Forgets everything. Call it after a pause, in which anything may have happened. */
   restart(): void {
+    this.#noted = null
     this.#starts.clear()
     this.#since.clear()
     this.#madeUnder.clear()
@@ -44,8 +48,9 @@ export class SessionFaults {
   /**
    * Notes which agents have (re)started and which sessions are new. Call it regularly on every node, so that a new leader knows.
    */
-  observe(catalog: Pick<Catalog, 'nodes'>, sessions: readonly Session[], now: number): void {
+  observe(catalog: Pick<Catalog, 'nodes'>, all: readonly Session[], now: number): void {
     this.#noteStarts(catalog, now)
+    const sessions = all.filter((session) => checkIds(session).length > 0)
     const ids = new Set(sessions.map(({ id }) => id))
     for (const id of this.#madeUnder.keys()) if (!ids.has(id)) this.#madeUnder.delete(id)
     for (const { id, node } of sessions) {
@@ -57,7 +62,10 @@ export class SessionFaults {
   }
 
   #noteStarts(catalog: Pick<Catalog, 'nodes'>, now: number): void {
-    const living = catalog.nodes().filter(({ alive }) => alive)
+    const nodes = catalog.nodes()
+    if (nodes === this.#noted) return
+    this.#noted = nodes
+    const living = nodes.filter(({ alive }) => alive)
     const names = new Set(living.map(({ record }) => record.name))
     for (const name of this.#starts.keys()) if (!names.has(name)) this.#starts.delete(name)
     for (const { record } of living) {

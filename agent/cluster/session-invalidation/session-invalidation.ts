@@ -3,6 +3,7 @@ import type { Counter, Registry } from 'prom-client'
 import type { ConsensusClient } from '../../../consensus/client.ts'
 import { isConsensusError } from '../../../consensus/errors.ts'
 import type { Catalog } from '../../../discovery/catalog/types.ts'
+import { coarseTimers } from '../../../runtime/coarse-timers.ts'
 import { fixedRateLoop, type Loop } from '../../../runtime/loop.ts'
 import { MetricGroup } from '../../../runtime/metrics.ts'
 import { type SessionEnd, SessionFaults } from './session-faults.ts'
@@ -57,6 +58,7 @@ export class SessionInvalidation {
     this.#retryMs = options.retryMs ?? 2000
     this.#with = collaborators
     this.#loop = fixedRateLoop(this.#everyMs, {
+      timers: coarseTimers,
       step: (signal) => this.check(signal),
       failed: (err) => collaborators.log.error({ err }, 'looking for sessions to end failed'),
     })

@@ -7,6 +7,7 @@ import { isOwnOrOrigin } from '../../../consensus/client.ts'
 import { isConsensusError } from '../../../consensus/errors.ts'
 import { replaceFile, targetOf } from '../../../runtime/atomic-file.ts'
 import type { Clock } from '../../../runtime/clock.ts'
+import { coarseTimers } from '../../../runtime/coarse-timers.ts'
 import { fixedRateLoop } from '../../../runtime/loop.ts'
 import { makeDirectory } from '../../process/data-dir.ts'
 import { type ArchiveMeta, peekClusterId, readArchive } from './archive.ts'
@@ -53,6 +54,7 @@ export class SnapshotSchedule {
   readonly #with: SnapshotScheduleCollaborators
   readonly #abort = new AbortController()
   readonly #loop = fixedRateLoop(CHECK_MS, {
+    timers: coarseTimers,
     step: () => this.check(),
     failed: (err) => this.#with.log.error({ err }, 'the schedule of snapshots failed'),
   })

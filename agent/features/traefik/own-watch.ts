@@ -1,3 +1,4 @@
+import { coarseTimers } from '../../../runtime/coarse-timers.ts'
 import { fixedDelayLoop } from '../../../runtime/loop.ts'
 import { isLoopback } from '../../config/host-port.ts'
 import type { Host } from '../../contract/host.ts'
@@ -32,6 +33,7 @@ export function watchOwnTraefik(host: Host, own: OwnTraefik, pollers: Pollers): 
     )
   }
   const loop = fixedDelayLoop(LOOK_MS, {
+    timers: coarseTimers,
     step: async () => {
       if (own.routes()?.state !== 'none') silentSince = null
       else silentSince ??= clock.now()
