@@ -174,7 +174,7 @@ export class ConsensusNode {
           index: await this.#afterCommitNews(from, this.#replica.confirmRead(request.mayUseLease === true)),
         }
       case 'renew':
-        return this.#raftClient.answerRenewal(request)
+        return this.#renew(from, request)
       case 'shorten':
         this.#replica.shorten(request.session, request.receipt, request.leftMs)
         return {}
@@ -193,7 +193,7 @@ export class ConsensusNode {
         this.#replica.retire(request.clusterId)
         return {}
       case 'join':
-        return this.#admit(from, request.empty)
+        return (request.fed === true && this.#staysClient(from)) || this.#admit(from, request.empty)
       case 'follow':
         return this.#feed.answer(from, request)
       case 'snapshotProgress':
@@ -229,6 +229,19 @@ export class ConsensusNode {
           .catch(failed)
       }),
     )
+  }
+
+  async #renew(from: string, request: Extract<RpcRequest, { op: 'renew' }>): Promise<RpcResponses['renew']> {
+    const answer = await this.#raftClient.answerRenewal(request)
+    const mayStand = answer === null && request.standing === true && this.#replica.isLeader
+    return mayStand && this.#replica.renewStanding(from, request.session) ? 'standing' : answer
+  }
+
+  /** The answer to a client for which there is still no place. All clients keep asking, and nothing depends on it, so no quorum is asked. */
+  #staysClient(from: string): RpcResponses['join'] | null {
+    const { identity, isLeader, members } = this.#replica
+    if (!isLeader || identity === null || members.has(from) || members.hasPlace()) return null
+    return { clusterId: identity.clusterId, client: { voters: [], learners: [] } }
   }
 
   /** Lets the commit index reach a peer before the answer does, so that its copy shows what the answer speaks of. */

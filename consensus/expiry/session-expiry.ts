@@ -56,6 +56,11 @@ export class SessionExpiry implements Expiry {
     return session
   }
 
+  /** As `renew`, for a caller that promises nothing. Does nothing where that would throw. */
+  prolong(id: string): void {
+    if (this.#with.state().seal === null && !this.#timers.isEnding(id)) this.#arm(id)
+  }
+
   /** Lets a session end in `leftMs` if `receipt` is that of its latest renewal. Answers whether its end has come forward. */
   shorten(id: string, receipt: string, leftMs: number): boolean {
     return (

@@ -121,6 +121,12 @@ export class LocalCopy implements LocalReplica {
     follower.start(members, leader)
   }
 
+  /** True if this node knows a leader, and is either a member that reads its own copy or a client that is fed. */
+  get isSettled(): boolean {
+    if (this.leader === '' || this.#replica.diskFull !== null) return false
+    return this.#replica.isMember ? this.#follower === null : this.#isFed
+  }
+
   /** True from `follow` until the replica takes over again. */
   get isClient(): boolean {
     return this.#isClient

@@ -1,6 +1,7 @@
 import { randomUUID } from 'node:crypto'
 import type { RenewOptions, Session } from '../client.ts'
 import { noLeader } from '../errors.ts'
+import { STANDING_MS } from '../expiry/standing-renewals.ts'
 import { callRpc, type RpcRequest, type RpcResponses } from '../transport/rpc.ts'
 import type { Transport } from '../transport/transport.ts'
 import type { Deadline, Deadlines } from './deadline.ts'
@@ -8,7 +9,7 @@ import type { LeaderCalls } from './leader-calls.ts'
 import type { LocalReplica } from './local-copy.ts'
 
 type Request = Extract<RpcRequest, { op: 'renew' }>
-type Answer = NonNullable<RpcResponses['renew']>
+type Answer = Exclude<RpcResponses['renew'], 'standing' | null>
 
 /** An unanswered renewal is relayed this often. TCP repeats a lost segment after 200 ms at the earliest. */
 const RELAY_EVERY_MS = 150
@@ -18,6 +19,8 @@ const HURRY_EVERY_MS = 50
  * without ever learning that it should give them up.
  */
 const SILENCE_MS_MAX = 4000
+/** A node that has had no heartbeat for this long renews its session itself. */
+const HEARTBEAT_MS_MAX = 1000
 
 interface RenewalsCollaborators {
   readonly replica: LocalReplica
@@ -32,6 +35,9 @@ interface RenewalsCollaborators {
 export class Renewals {
   readonly #with: RenewalsCollaborators
   #relays = 0
+  /** The session that the leader renews with each answer to a heartbeat, until a time on the monotonic clock. */
+  #standing: { readonly session: string; readonly until: number } | null = null
+  #stopWatching = (): void => {}
 
   constructor(collaborators: RenewalsCollaborators) {
     this.#with = collaborators
@@ -40,7 +46,20 @@ export class Renewals {
   /** `ConsensusClient.renewSession`. */
   async renew(id: string, options: RenewOptions = {}): Promise<Session | null> {
     const { unconfirmed = false, relayed = false, hurriesElection = false, onGranted } = options
-    const request: Request = { op: 'renew', session: id, unconfirmed, ...(onGranted && { receipt: true }) }
+    if (this.#standing?.session === id) {
+      const { replica, deadlines } = this.#with
+      const session = replica.state.session(id)
+      const stands = deadlines.clock.now() < this.#standing.until && replica.lastContactMs < HEARTBEAT_MS_MAX
+      if (unconfirmed && stands && session !== undefined) return session
+      this.#endStanding()
+    }
+    const request: Request = {
+      op: 'renew',
+      session: id,
+      unconfirmed,
+      ...(onGranted && { receipt: true }),
+      ...(unconfirmed && { standing: true }),
+    }
     const answer = await (relayed || hurriesElection
       ? this.#askUrgently(request, options)
       : this.#ask(request, this.#with.deadlines.begin(options)))
@@ -69,7 +88,12 @@ export class Renewals {
         const unconfirmed = request.unconfirmed === true && known.session !== null
         if (unconfirmed && this.#prolongHere(request.session)) return known
         if (leader === replica.id) return await deadline.race(this.#renewHere(request), noLeader)
+        const sentAt = this.#with.deadlines.clock.now()
         const answer = (await calls.call(leader, { ...request, unconfirmed }, deadline)) ?? known
+        if (answer === 'standing') {
+          if (replica.leader === leader) this.#beginStanding(request.session, sentAt)
+          return known
+        }
         // Only a state at least as new as the leader's may say "no such session".
         if (answer.session === null) await applied(answer.index, deadline)
         return answer
@@ -77,6 +101,18 @@ export class Renewals {
         await calls.pause(deadline, error)
       }
     }
+  }
+
+  /** Any change of the leader or the members ends it: a new leader knows nothing of it, and a former voter is asked less often. */
+  #beginStanding(session: string, sentAt: number): void {
+    this.#endStanding()
+    this.#standing = { session, until: sentAt + STANDING_MS - HEARTBEAT_MS_MAX }
+    this.#stopWatching = this.#with.replica.onStatus(() => this.#endStanding())
+  }
+
+  #endStanding(): void {
+    this.#standing = null
+    this.#stopWatching()
   }
 
   /** `#ask`, and for as long as there is no answer, what the options allow besides. */
@@ -111,7 +147,7 @@ export class Renewals {
     if (way === undefined || replica.isLeader) return
     const options = { ...deadline.rest, timeoutMs: Math.max(1, deadline.leftMs) }
     callRpc(transport, way.id, { ...request, relay: true }, options).then(
-      (answer) => answer?.session && granted(answer),
+      (answer) => answer !== 'standing' && answer?.session && granted(answer),
       () => {},
     )
   }

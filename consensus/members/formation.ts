@@ -1,7 +1,8 @@
 import { randomUUID } from 'node:crypto'
 import type { Logger } from 'pino'
 import type { Clock } from '../../runtime/clock.ts'
-import { fixedDelayLoop } from '../../runtime/loop.ts'
+import { coarseTimers } from '../../runtime/coarse-timers.ts'
+import { Loop } from '../../runtime/loop.ts'
 import { ConsensusError, isConsensusError } from '../errors.ts'
 import type { LocalCopy } from '../forwarding/local-copy.ts'
 import type { Replica } from '../replica/replica.ts'
@@ -30,6 +31,8 @@ export interface PeerDirectory {
 }
 
 const STEP_MS = 200
+/** Ticks between two steps of a node that has its place and a leader. A change of its status ends that pause. */
+const SETTLED_TICKS = 10
 /** A member that has known no leader for this many ticks asks whether it still is a member. */
 const ORPHAN_TICKS = 50
 /** A client asks again for a place in the Raft group after about this many ticks. */
@@ -62,10 +65,17 @@ export class Formation {
   readonly #transport: Transport
   readonly #directory: PeerDirectory
   readonly #log: Logger
-  readonly #loop = fixedDelayLoop(STEP_MS, {
-    step: () => this.#step(),
-    failed: (err) => this.#log.warn({ err }, 'forming a cluster failed; trying again'),
-  })
+  readonly #settledMs: number
+  #pace: 'usual' | 'resting' | 'roused' = 'usual'
+  readonly #loop: Loop = new Loop(
+    { retryMs: STEP_MS },
+    {
+      timers: coarseTimers,
+      watch: () => [this.#copy, this.#replica].map((each) => each.onStatus(() => this.#rouse())),
+      step: () => this.#round(),
+      failed: (err) => this.#log.warn({ err }, 'forming a cluster failed; trying again'),
+    },
+  )
   #firstStep: Promise<void> | null = null
   readonly #abort = new AbortController()
   readonly #lastReports = { info: Number.NEGATIVE_INFINITY, warn: Number.NEGATIVE_INFINITY }
@@ -98,6 +108,7 @@ export class Formation {
     this.#expect = options.bootstrapExpect
     this.#orphanMs = ORPHAN_TICKS * options.tickMs
     this.#clientMs = CLIENT_TICKS * options.tickMs
+    this.#settledMs = Math.max(STEP_MS, SETTLED_TICKS * options.tickMs)
     this.#clock = collaborators.clock
     this.#lastLeaderAt = this.#clock.now()
     this.#replica = collaborators.replica
@@ -143,6 +154,23 @@ export class Formation {
    */
   #isOrphan(): boolean {
     return this.#clock.now() - this.#lastLeaderAt > this.#orphanMs
+  }
+
+  #rouse(): void {
+    if (this.#pace !== 'resting') return
+    this.#pace = 'roused'
+    this.#loop.wake()
+  }
+
+  /** Answers the pause until the next one. After a rest the usual pause comes first, because a status seldom changes only once. */
+  async #round(): Promise<number> {
+    const wasRoused = this.#pace === 'roused'
+    this.#pace = 'usual'
+    if (wasRoused) return STEP_MS
+    await this.#step()
+    if (!this.#copy.isSettled) return STEP_MS
+    this.#pace = 'resting'
+    return this.#settledMs
   }
 
   async #step(): Promise<void> {
@@ -199,9 +227,10 @@ export class Formation {
       tried.add(target)
       let leader = ''
       try {
-        const { clusterId, client } = await this.#call(target, { op: 'join', empty: ours === undefined })
+        const fed = this.#copy.isClient && this.#copy.isSettled
+        const { clusterId, client } = await this.#call(target, { op: 'join', empty: ours === undefined, fed })
         await this.#exclusive(() => this.#replica.initialise(clusterId, null))
-        if (client !== null) this.#copy.follow(client, target)
+        if (client !== null && client.voters.length > 0) this.#copy.follow(client, target)
         return
       } catch (error) {
         if (error instanceof RpcRefusal) leader = error.leader

@@ -73,7 +73,8 @@ export class Members {
     this.#with = collaborators
     const { aliveMs, askedEvery } = options
     this.#serverHealth = new ServerHealth(askedEvery)
-    this.#reachability = new Reachability({ silentMs: aliveMs, settleMs: aliveMs })
+    // A learner cannot answer before it is asked, which on average is half its interval after a loss began.
+    this.#reachability = new Reachability({ silentMs: aliveMs + askedEvery.learnerMs / 2, settleMs: aliveMs })
   }
 
   /** Forgets when each node answered: this node has become leader, or was paused and could hear nobody. */

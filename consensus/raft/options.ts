@@ -66,7 +66,7 @@ export const RAFT_DEFAULTS = {
  * may be lost. Only the retry of lost messages waits for a heartbeat, and heartbeats are most of what an idle cluster
  * costs.
  */
-export const PACE = { heartbeatTicks: 2, learnerHeartbeatTicks: 4 } as const
+export const PACE = { heartbeatTicks: 2, learnerHeartbeatTicks: 8 } as const
 
 const NO_HARD_STATE: HardState = { term: 0, vote: '', commit: 0 }
 

@@ -1,5 +1,6 @@
 import type { Clock } from '../../runtime/clock.ts'
 import { lostEntries } from '../errors.ts'
+import type { StandingRenewals } from '../expiry/standing-renewals.ts'
 import type { Members } from '../members/members.ts'
 import type { Raft } from '../raft/raft.ts'
 import { LostEntriesError, type Message } from '../raft/types.ts'
@@ -21,6 +22,7 @@ interface DriverCollaborators {
   readonly reads: Pick<ReadConfirmations, 'settle'>
   readonly duties: Pick<LeaderDuties, 'ticked' | 'noticePause' | 'perform'>
   readonly members: Pick<Members, 'heard' | 'lost'>
+  readonly standing: Pick<StandingRenewals, 'heard'>
   readonly snapshots: Pick<Snapshots, 'expire'>
   readonly clock: Clock
   readonly noticeStatus: () => void
@@ -104,12 +106,13 @@ export class Driver {
 
   /** Hands a message from another node to the protocol. */
   step(raft: Raft, message: Message): void {
-    const { participation, duties, members, clock } = this.#with
+    const { participation, duties, members, standing, clock } = this.#with
     const { from } = message
     if (this.isLeader) {
       // After a pause of the process, messages may be read before the tick that notices the pause.
       duties.noticePause(clock.now())
       members.heard(from)
+      standing.heard(from)
     }
     try {
       raft.step(message)

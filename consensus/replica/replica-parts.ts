@@ -2,10 +2,12 @@ import { randomUUID } from 'node:crypto'
 import { allExpiries } from '../expiry/expiry.ts'
 import { KeyExpiry } from '../expiry/key-expiry.ts'
 import { SessionExpiry } from '../expiry/session-expiry.ts'
+import { StandingRenewals } from '../expiry/standing-renewals.ts'
 import { decidedAutopilot } from '../members/autopilot.ts'
 import { cordonedNodes, drainingNodes } from '../members/cordon.ts'
 import { MemberOrders } from '../members/member-orders.ts'
 import { Members } from '../members/members.ts'
+import { isVoter } from '../raft/configuration.ts'
 import { PACE, RAFT_DEFAULTS } from '../raft/options.ts'
 import type { Raft } from '../raft/raft.ts'
 import { Snapshots } from '../snapshots/snapshots.ts'
@@ -95,15 +97,15 @@ export function composeReplica(
   const applier = new Applier({ ...results, listenerFailed, fail })
 
   // What this node does while it leads.
+  const askedEvery = { voterMs: PACE.heartbeatTicks * tickMs, learnerMs: PACE.learnerHeartbeatTicks * tickMs }
+  const askedEveryMs = (node: string): number => {
+    const protocol = raft()
+    if (protocol === null || !protocol.progress.has(node)) return Number.POSITIVE_INFINITY
+    return isVoter(protocol.configuration, node) ? askedEvery.voterMs : askedEvery.learnerMs
+  }
+  const standing = new StandingRenewals({ clock, state, askedEveryMs, prolong: (id) => sessions.prolong(id) })
   const members = new Members(
-    {
-      ...options,
-      aliveMs: ALIVE_ELECTIONS * electionMs,
-      askedEvery: {
-        voterMs: PACE.heartbeatTicks * tickMs,
-        learnerMs: PACE.learnerHeartbeatTicks * tickMs,
-      },
-    },
+    { ...options, aliveMs: ALIVE_ELECTIONS * electionMs, askedEvery },
     {
       ...collaborators,
       raft,
@@ -143,7 +145,7 @@ export function composeReplica(
     onReported: pump,
   })
   const outputs = { store, writer, outbox, applier, reads }
-  const inputs = { duties, members, snapshots, clock }
+  const inputs = { duties, members, standing, snapshots, clock }
   const driver = new Driver({ participation, ...outputs, ...inputs, noticeStatus })
   const accepting = { participation, driver, store, writer, proposals }
   const intake = new ProposalIntake({ ...accepting, clock, state, metrics })
@@ -166,6 +168,7 @@ export function composeReplica(
     readLease,
     reads,
     sessions,
+    standing,
     expiry,
     members,
     orders,

@@ -14,6 +14,7 @@ import type { Pledge, StoredState, StoreIdentity } from '../storage/log-store.ts
 import type { SnapshotProgress } from '../transport/rpc.ts'
 import { REPLICA_DEFAULTS, type ReplicaCollaborators, type ReplicaOptions } from './replica-options.ts'
 import { composeReplica, type ReplicaParts } from './replica-parts.ts'
+import { Ticker } from './ticker.ts'
 import type { Watchers } from './watchers.ts'
 
 /**
@@ -26,7 +27,7 @@ export class Replica {
   readonly #options: Required<ReplicaOptions>
   readonly #with: ReplicaCollaborators
   readonly #parts: ReplicaParts
-  #ticker: NodeJS.Timeout | null = null
+  readonly #ticker: Ticker
   #starting: Promise<void> | null = null
   #stopping: Promise<void> | null = null
 
@@ -39,6 +40,13 @@ export class Replica {
       leadershipChanged: (term) => this.#leadershipChanged(term),
     })
     this.orders = this.#parts.orders
+    const { driver, status } = this.#parts
+    this.#ticker = new Ticker(this.#options.tickMs, {
+      clock: collaborators.clock,
+      tick: () => driver.tick(),
+      mayAct: () => driver.raft?.isVoter() ?? true,
+    })
+    status.listen(() => this.#ticker.adapt())
   }
 
   // ---- what it is ----------------------------------------------------------------------------------------------
@@ -131,7 +139,7 @@ export class Replica {
     await this.#parts.belonging.open()
     if (this.#parts.participation.isStopping) return
     this.#parts.duties.start(this.#with.clock.now())
-    this.#ticker = setInterval(() => this.#parts.driver.tick(), this.#options.tickMs)
+    this.#ticker.start()
   }
 
   async #takePart(stored: StoredState): Promise<void> {
@@ -188,7 +196,7 @@ export class Replica {
   }
 
   async #stop(): Promise<void> {
-    if (this.#ticker !== null) clearInterval(this.#ticker)
+    this.#ticker.stop()
     this.#parts.participation.stop()
     this.#parts.store.giveUp()
     this.#parts.snapshots.stop()
@@ -222,6 +230,7 @@ export class Replica {
 
   /** `Inbox.receive`: takes a frame from the peer `from`, which the transport has authenticated. */
   receive(from: string, payload: Uint8Array): void {
+    this.#ticker.catchUp()
     this.#parts.inbox.receive(from, payload)
   }
 
@@ -232,11 +241,13 @@ export class Replica {
 
   /** `Inbox.receiveSnapshot`. @throws ConsensusError, CodecError */
   receiveSnapshot(from: string, part: SnapshotPart): Promise<void> {
+    this.#ticker.catchUp()
     return this.#parts.inbox.receiveSnapshot(from, part)
   }
 
   /** The connection to a peer broke, or the failure detector gave it up. */
   peerLost(peer: string): void {
+    this.#ticker.catchUp()
     this.#parts.driver.peerLost(peer)
   }
 
@@ -282,6 +293,11 @@ export class Replica {
   /** `SessionExpiry.renew`. It promises time only on a leader that has just confirmed its leadership. @throws ConsensusError */
   renew(id: string, receipt?: string): Session | null {
     return this.#parts.sessions.renew(id, receipt)
+  }
+
+  /** `StandingRenewals.begin`. */
+  renewStanding(node: string, session: string): boolean {
+    return this.#parts.standing.begin(node, session)
   }
 
   /** `SessionExpiry.shorten`. Somebody waits for the end of such a session, so it is not left to the next tick. */

@@ -21,8 +21,8 @@ export type RpcRequest =
     }
   | { readonly op: 'readIndex'; readonly mayUseLease: boolean }
   /**
-   * `unconfirmed`: see `RenewOptions`. `relay`: pass it on to the leader. `receipt`: the answer should have one. An older node
-   * ignores all three.
+   * `unconfirmed`: see `RenewOptions`. `relay`: pass it on to the leader. `receipt`: the answer should have one.
+   * `standing`: asks for `StandingRenewals`. An older node ignores all four.
    */
   | {
       readonly op: 'renew'
@@ -30,6 +30,7 @@ export type RpcRequest =
       readonly unconfirmed?: boolean
       readonly relay?: boolean
       readonly receipt?: boolean
+      readonly standing?: boolean
     }
   /** The holder needs only `leftMs` more of the renewal with this receipt. */
   | { readonly op: 'shorten'; readonly session: string; readonly receipt: string; readonly leftMs: number }
@@ -44,8 +45,11 @@ export type RpcRequest =
   | { readonly op: 'ping' }
   /** The cluster of the receiver was recovered without it and continues as `clusterId`. */
   | { readonly op: 'superseded'; readonly clusterId: string }
-  /** `empty`: the node has no log; true unless it restarted as a member or a client. */
-  | { readonly op: 'join'; readonly empty: boolean }
+  /**
+   * `empty`: the node has no log; true unless it restarted as a member or a client. `fed`: it is a client with a feeder, so the
+   * answer may list no members.
+   */
+  | { readonly op: 'join'; readonly empty: boolean; readonly fed?: boolean }
   | FollowRequest
   /** On etcd: a member tells the leader how far it has applied the log. */
   | { readonly op: 'attend'; readonly index: number }
@@ -91,8 +95,11 @@ export interface RpcResponses {
   propose: CommandResult
   proposeAll: readonly (CommandResult | Pick<ConsensusError, 'code' | 'message'>)[]
   readIndex: { readonly index: number }
-  /** Null: the session was prolonged without a quorum. */
-  renew: { readonly session: Session | null; readonly index: number; readonly receipt?: string } | null
+  /** Null: the session was prolonged without a quorum. `standing`: the same, and the answers to heartbeats go on with it. */
+  renew:
+    | { readonly session: Session | null; readonly index: number; readonly receipt?: string }
+    | 'standing'
+    | null
   shorten: Record<string, never>
   report: { readonly report: LeaderReport }
   transfer: { readonly to: string }

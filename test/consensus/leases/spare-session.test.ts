@@ -1,6 +1,8 @@
 import t from 'tap'
 import { LeaseSession } from '../../../consensus/leases/lease-session.ts'
+import { decodeRecord } from '../../../consensus/state/codec.ts'
 import { systemClock } from '../../../runtime/clock.ts'
+import { until } from '../../until.ts'
 import { silent, TestCluster } from '../cluster.ts'
 import { overheard } from '../transport/overheard.ts'
 
@@ -39,3 +41,35 @@ t.test(
     }
   },
 )
+
+t.test('heartbeats keep the spare session of a member alive, until the member is gone', async (t) => {
+  const cluster = new TestCluster()
+  t.teardown(() => cluster.close())
+  const { signal } = new AbortController()
+  const nodes = await cluster.found(3, { tickMs: 50 })
+  const leader = await cluster.leader()
+  const node = nodes.find((each) => each !== leader) ?? ''
+  const ttlMs = 1500
+  const session = new LeaseSession(
+    { node, name: 'spare', ttlMs, renewMs: 0, behavior: 'release', lockDelayMs: 0 },
+    { client: cluster.client(node), clock: systemClock, log: silent },
+  )
+  await session.keep(signal, true)
+  const id = session.id ?? ''
+  const lives = (): boolean => cluster.member(leader).node.state.session(id) !== undefined
+  let [requests, heartbeats] = [0, 0]
+  cluster.network.drops = ({ kind, to, payload }) => {
+    if (kind === 'request' && (decodeRecord(payload) as { op?: string }).op === 'renew') requests++
+    if (kind === 'message' && to === node && overheard(payload)?.type === 'heartbeat') heartbeats++
+    return false
+  }
+  // 20 heartbeats take longer than the TTL.
+  await until(async () => (await session.keep(signal, true)) && heartbeats >= 20)
+  t.ok(lives())
+  t.equal(requests, 1)
+  t.ok(await session.confirm(signal))
+  t.equal(requests, 2, 'before it takes a lease it still asks')
+  await session.keep(signal, true)
+  cluster.kill(node)
+  await until(() => !lives(), { why: 'the session ends' })
+})
