@@ -40,6 +40,7 @@ clusterTest(
     t.match(await agent.json('/v1/catalog/service/db'), [
       { Node: 'db1', ServicePort: 5432, ServiceTags: ['primary'] },
     ])
+    t.match(await agent.json('/v1/query/db-primary/execute'), { Nodes: [{ Service: { Port: 5432 } }] })
     t.match(await readAs(await terraform('output -raw token')), {
       status: 403,
       text: /access.keep_secrets true/,
@@ -59,6 +60,7 @@ clusterTest(
 
     await terraform('destroy -auto-approve')
     t.equal(await agent.get('shop/colour'), null)
+    t.same(await agent.json('/v1/query'), [])
     await until(async () => (await agent.json('/v1/catalog/service/db')).length === 0)
     t.match(await readAs(secret), { status: 403, text: 'ACL not found' })
   },

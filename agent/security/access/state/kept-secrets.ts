@@ -9,15 +9,15 @@ import { hashSecret, type Token } from './records.ts'
 const SWEPT_MAX = 32
 
 /** Where the secrets of tokens lie with `access.keep_secrets`. */
-export type SecretStore = Pick<SealedMap, 'values' | 'locked' | 'storing' | 'removing' | 'refresh'>
+export type SecretStore = Pick<
+  SealedMap,
+  'values' | 'locked' | 'canStore' | 'storing' | 'removing' | 'refresh'
+>
 
 /** The operation that keeps the secret of a new token, encrypted. @throws AccessError if this node has no cluster key */
 export function keepSecret(store: SecretStore, accessor: string, secret: string): KvOperation {
-  try {
-    return store.storing(TOKEN_SECRETS + accessor, { label: accessor, text: secret })
-  } catch {
-    throw conflict('access.keep_secrets needs a cluster key: set cluster.key_file, or turn it off')
-  }
+  if (store.canStore) return store.storing(TOKEN_SECRETS + accessor, { label: accessor, text: secret })
+  throw conflict('access.keep_secrets needs a cluster key: set cluster.key_file, or turn it off')
 }
 
 /** The operation that deletes the secret of a token, if one was kept. */
