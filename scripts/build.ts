@@ -2,6 +2,7 @@ import { execFileSync, spawnSync } from 'node:child_process'
 import {
   chmodSync,
   copyFileSync,
+  existsSync,
   mkdirSync,
   mkdtempSync,
   readFileSync,
@@ -11,14 +12,18 @@ import {
   writeFileSync,
 } from 'node:fs'
 import { createRequire } from 'node:module'
-import { dirname, join, resolve } from 'node:path'
+import { basename, dirname, join, resolve } from 'node:path'
 import { type BuildOptions as BundleOptions, build, type Plugin } from 'esbuild'
 import { commit } from '../agent/commit.ts'
 import { buildPage } from '../agent/ui/bundle.ts'
 import { dropLibatomic } from './bundled-node/libatomic.ts'
-import { cacheName, PROGRAM_ASSET } from './program/assets.ts'
+import { ARCHIVE_ASSET } from './program/archive.ts'
+import { type Chunk, compileChunk } from './program/chunks.ts'
+import { AT_ONCE, linkChunk } from './program/link.ts'
+import { notePosition, packArchive } from './program/pack.ts'
 import { recorderOf, rehearseAgents, rehearseCommand } from './program/rehearsal.ts'
 import { shakeCloudflare } from './shake-cloudflare.ts'
+import { firstUseBy, leaveOut, shakeTypebox } from './slim-libraries.ts'
 
 const ROOT = resolve(import.meta.dirname, '..')
 const NODE_MAJOR = 26
@@ -61,14 +66,14 @@ export interface ForeignTarget {
 interface BuildResult {
   readonly output: string
   readonly bundleBytes: number
-  /** Sizes of the compiled code: for the agent, and for other commands. */
-  readonly cacheBytes: readonly number[]
+  /** Size of the compiled code. */
+  readonly cacheBytes: number
   readonly outputBytes: number
   readonly stripped: boolean
 }
 
 /**
- * Builds the single executable. First esbuild bundles the program into one CommonJS file. Then rehearsals run it, to get V8
+ * Builds the single executable. First esbuild bundles the program into chunks. Then rehearsals run it, to get V8
  * code caches. At last `node --build-sea` joins all this and the native library of classic-level with a copy of the running
  * Node (https://nodejs.org/api/single-executable-applications.html).
  * @throws Error if the running Node is not the major version that the project needs, or if any step fails
@@ -79,12 +84,12 @@ export async function buildExecutable(options: BuildOptions): Promise<BuildResul
   mkdirSync(dirname(output), { recursive: true })
   const work = mkdtempSync(join(dirname(output), '.build-'))
   try {
-    const bundle = join(work, 'constellation.cjs')
-    await bundleProgram(resolve(options.entry), bundle)
+    const sources = await bundleProgram(resolve(options.entry))
     const { foreign } = options
-    const caches = foreign
-      ? emptyCaches(work)
-      : await compileAhead(bundle, join(work, 'rehearsal'), options.rehearseAgents !== false)
+    const chunks = foreign ? sources : await compileAhead(sources, work, options.rehearseAgents !== false)
+    const archive = packArchive(chunks)
+    const program = join(work, ARCHIVE_ASSET)
+    writeFileSync(program, archive)
     const main = join(work, 'start.cjs')
     await bundleStart(main)
     const node = join(work, 'node')
@@ -94,13 +99,17 @@ export async function buildExecutable(options: BuildOptions): Promise<BuildResul
     if (options.node === undefined) dropLibatomic(node)
     const sealed = join(work, 'constellation')
     const addon = foreign?.addon ?? addonPath()
-    seal({ main, bundle, caches, node, addon, output: sealed, config: join(work, 'sea.json') })
-    chmodSync(sealed, 0o755)
-    renameSync(sealed, output)
+    seal({ main, program, node, addon, output: sealed, config: join(work, 'sea.json') })
+    notePosition(sealed, archive)
+    // Linux caches a file that was written at once in pages of 2 MB, and counts each in full as resident. It does not for a copy.
+    const copy = join(work, 'copy')
+    copyFileSync(sealed, copy)
+    chmodSync(copy, 0o755)
+    renameSync(copy, output)
     return {
       output,
-      bundleBytes: statSync(bundle).size,
-      cacheBytes: [caches.agent, caches.command].map((cache) => statSync(cache).size),
+      bundleBytes: chunks.values().reduce((sum, { source }) => sum + source.length, 0),
+      cacheBytes: chunks.values().reduce((sum, { cache }) => sum + (cache?.length ?? 0), 0),
       outputBytes: statSync(output).size,
       stripped,
     }
@@ -135,24 +144,39 @@ export function bundleOptions(entry: string, plugins: readonly Plugin[]): Bundle
     minifyWhitespace: true,
     legalComments: 'inline',
     logLevel: 'warning',
-    plugins: [...plugins, embedPage(), embedCommit(), leaveOut(), shakeCloudflare()],
+    plugins: [
+      ...plugins,
+      embedPage(),
+      embedCommit(),
+      leaveOut(),
+      shakeCloudflare(),
+      shakeTypebox(),
+      firstUseBy((name) => `require(${name})`),
+    ],
   }
 }
 
-async function bundleProgram(entry: string, outfile: string): Promise<void> {
-  await build({
-    ...bundleOptions(entry, [embedAddon()]),
-    outfile,
-    banner: { js: '(function (exports, require, module, __filename, __dirname) {' },
-    footer: { js: '})' },
+/**
+ * Bundles the program so that what only an `import()` leads to lies in chunks of its own. Answers them by the names under which
+ * they import each other.
+ */
+export async function bundleProgram(entry: string): Promise<ReadonlyMap<string, Chunk>> {
+  const { outputFiles } = await build({
+    ...bundleOptions(entry, [embedAddon(), firstUseBy((name) => `${AT_ONCE}(import(${name}))`)]),
+    entryPoints: { main: entry },
+    // esbuild splits only ES modules.
+    format: 'esm',
+    splitting: true,
+    supported: { 'top-level-await': false, 'import-meta': false },
+    outdir: 'chunks',
+    write: false,
   })
-  // With one byte per character, the executable can make a string of it without decoding. Only comments have other characters.
-  const ascii = readFileSync(outfile, 'utf8').replace(/[^\0-\x7f]/g, escaped)
-  writeFileSync(outfile, ascii, 'latin1')
-}
-
-function escaped(character: string): string {
-  return `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`
+  return new Map(
+    outputFiles.map(({ path, text }) => [
+      `./${basename(path)}`,
+      { source: linkChunk(text), cache: undefined },
+    ]),
+  )
 }
 
 /** Bundles the main file of the executable with its imports, because the executable has no module loader. */
@@ -168,25 +192,29 @@ async function bundleStart(outfile: string): Promise<void> {
   })
 }
 
-interface Caches {
-  readonly agent: string
-  readonly command: string
-}
-
 /**
  * Runs the program to get the code that V8 compiles meanwhile. A cold program spends most of its start on compiling functions
  * when they are first called.
  */
-async function compileAhead(program: string, folder: string, agents: boolean): Promise<Caches> {
+async function compileAhead(
+  chunks: ReadonlyMap<string, Chunk>,
+  work: string,
+  agents: boolean,
+): Promise<ReadonlyMap<string, Chunk>> {
+  const [program, folder] = [join(work, 'chunks'), join(work, 'rehearsal')]
+  mkdirSync(program)
+  for (const [name, { source }] of chunks) writeFileSync(join(program, name), source, 'latin1')
   const recorder = recorderOf({ program, addon: addonPath() })
-  const command = await rehearseCommand(recorder, folder)
-  return { command, agent: agents ? await rehearseAgents(recorder, folder) : command }
-}
-
-function emptyCaches(folder: string): Caches {
-  const file = join(folder, 'empty.cache')
-  writeFileSync(file, '')
-  return { command: file, agent: file }
+  const recordings = [await rehearseCommand(recorder, folder)]
+  if (agents) recordings.push(...(await rehearseAgents(recorder, folder)))
+  const cacheOf = (name: string, chunk: Chunk): Buffer => {
+    const [largest] = recordings
+      .flatMap((each) => (existsSync(join(each, name)) ? [readFileSync(join(each, name))] : []))
+      .sort((one, other) => other.length - one.length)
+    // A chunk that no rehearsal loaded need at least not be parsed.
+    return largest ?? compileChunk(name, chunk).createCachedData()
+  }
+  return new Map(chunks.entries().map(([name, chunk]) => [name, { ...chunk, cache: cacheOf(name, chunk) }]))
 }
 
 /** Replaces the file search of node-gyp-build by the library inside the executable. */
@@ -228,33 +256,6 @@ function embedCommit(): Plugin {
   }
 }
 
-/** Packages that a library imports for features that this program never uses, by the name of that library. */
-const LEFT_OUT: Readonly<Record<string, readonly string[]>> = {
-  // Diagnostics.
-  '@grpc/grpc-js': ['@grpc/proto-loader'],
-  // Builds with BuildKit.
-  dockerode: ['@grpc/grpc-js', '@grpc/proto-loader', 'protobufjs'],
-  // DOCKER_CERT_PATH. The package also lacks a licence text.
-  'docker-modem': ['split-ca'],
-  // ~/.pgpass, the native client, and sockets of Cloudflare Workers.
-  pg: ['pgpass', 'pg-native', 'pg-cloudflare'],
-}
-
-/** Replaces those imports by an empty module. Other importers still get the package. */
-function leaveOut(): Plugin {
-  return {
-    name: 'leave-out',
-    setup(context) {
-      for (const [library, packages] of Object.entries(LEFT_OUT)) {
-        context.onResolve({ filter: new RegExp(`^(?:${packages.join('|')})$`) }, ({ path, importer }) =>
-          importer.includes(`/node_modules/${library}/`) ? { path, namespace: 'left-out' } : null,
-        )
-      }
-      context.onLoad({ filter: /.*/, namespace: 'left-out' }, () => ({ contents: 'module.exports = {}' }))
-    },
-  }
-}
-
 /** The library that classic-level would load here: built or prebuilt for this platform, architecture and libc. */
 function addonPath(): string {
   const requireHere = createRequire(import.meta.url)
@@ -280,8 +281,7 @@ function stripSymbols(node: string, original: string, foreign: ForeignTarget | u
 
 function seal(paths: {
   readonly main: string
-  readonly bundle: string
-  readonly caches: Caches
+  readonly program: string
   readonly node: string
   readonly addon: string
   readonly output: string
@@ -298,12 +298,7 @@ function seal(paths: {
     execArgv: ['--max-semi-space-size=8'],
     // NODE_OPTIONS still works, so that an operator can set a heap limit or ask for a heap snapshot.
     execArgvExtension: 'env',
-    assets: {
-      [ADDON_ASSET]: paths.addon,
-      [PROGRAM_ASSET]: paths.bundle,
-      [cacheName('agent')]: paths.caches.agent,
-      [cacheName('')]: paths.caches.command,
-    },
+    assets: { [ADDON_ASSET]: paths.addon, [ARCHIVE_ASSET]: paths.program },
   }
   writeFileSync(paths.config, JSON.stringify(config))
   execFileSync(process.execPath, ['--build-sea', paths.config], { stdio: ['ignore', 'ignore', 'inherit'] })
@@ -320,7 +315,7 @@ async function main(): Promise<void> {
   process.stdout.write(
     `${result.output}: ${megabytes(result.outputBytes)} (program ${megabytes(result.bundleBytes)}, Node ${process.versions.node}${
       result.stripped ? ', stripped' : ''
-    }, compiled code ${result.cacheBytes.map(megabytes).join(' and ')}), built in ${seconds} s\n`,
+    }, compiled code ${megabytes(result.cacheBytes)}), built in ${seconds} s\n`,
   )
 }
 

@@ -1,10 +1,12 @@
 import { fstatSync } from 'node:fs'
 import { type DestinationStream, type LogFn, type Logger, pino, symbols } from 'pino'
-import pinoPretty from 'pino-pretty'
 import { isObject } from '../../runtime/json.ts'
+import { onFirstUse } from '../../runtime/on-first-use.ts'
 import type { Config } from '../config/types.ts'
 import { stackLines, visible } from '../visible-text.ts'
 import type { LogFeed } from './log-feed.ts'
+
+const pinoPrettyModule = onFirstUse<typeof import('pino-pretty')>(import.meta, 'pino-pretty')
 
 /** Where lines go: process.stdout, or anything with the same `write`. */
 export interface LogStream {
@@ -95,7 +97,7 @@ function logDespiteFields(this: Logger, args: Parameters<LogFn>, method: LogFn):
 
 /** Renders lines for people. Invisible characters are escaped before that, because the renderer adds some for colours. */
 function prettyRenderer(colorize: boolean): (line: string) => string {
-  const render = pinoPretty.prettyFactory({
+  const render = pinoPrettyModule().prettyFactory({
     colorize,
     ignore: 'pid,hostname',
     translateTime: 'SYS:HH:MM:ss.l',

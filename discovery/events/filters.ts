@@ -1,7 +1,10 @@
-import { RE2JS } from 're2js'
+import type { RE2JS } from 're2js'
+import { onFirstUse } from '../../runtime/on-first-use.ts'
 import type { NodeRecord } from '../catalog/types.ts'
 import { EventError } from './errors.ts'
 import { EVENT_LIMITS, type EventSpec } from './types.ts'
+
+const re2jsModule = onFirstUse<typeof import('re2js')>(import.meta, 're2js')
 
 /** The filters that select the nodes an event is for. */
 type EventFilters = Pick<EventSpec, 'nodeFilter' | 'serviceFilter' | 'tagFilter'>
@@ -44,7 +47,7 @@ function compile(what: string, expression: string): Matcher {
   }
   let compiled: RE2JS
   try {
-    compiled = RE2JS.compile(expression)
+    compiled = re2jsModule().RE2JS.compile(expression)
   } catch (error) {
     throw invalid((error as Error).message)
   }

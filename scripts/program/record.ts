@@ -1,13 +1,14 @@
-import { readFileSync, writeFileSync } from 'node:fs'
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
-import { Script } from 'node:vm'
-import { SCRIPT_OPTIONS } from './assets.ts'
+import { join } from 'node:path'
+import type { Script } from 'node:vm'
+import { compileChunk, runChunks } from './chunks.ts'
 
 /** The environment variables of the recorder. All are paths. */
 interface RecorderEnvironment {
-  /** The bundled program. */
+  /** The folder with the chunks of the program. */
   readonly RECORD_PROGRAM: string
-  /** File for the compiled code, written when the program ends. */
+  /** Folder for the compiled code of each chunk that was loaded, written when the program ends. */
   readonly RECORD_CACHE: string
   /** The native library of classic-level. */
   readonly RECORD_ADDON: string
@@ -18,13 +19,21 @@ interface RecorderEnvironment {
  * their first call, which a cache made before the run would lack.
  */
 function record({ RECORD_PROGRAM, RECORD_CACHE, RECORD_ADDON }: RecorderEnvironment): void {
-  const script = new Script(readFileSync(RECORD_PROGRAM, 'latin1'), SCRIPT_OPTIONS)
+  const scripts = new Map<string, Script>()
+  const compile = (name: string): Script => {
+    const source = readFileSync(join(RECORD_PROGRAM, name), 'latin1')
+    const script = compileChunk(name, { source, cache: undefined })
+    scripts.set(name, script)
+    return script
+  }
   const builtin = createRequire(import.meta.url)
   const embedded = { getRawAsset: () => new Uint8Array(readFileSync(RECORD_ADDON)).buffer }
-  const load = (name: string): unknown => (name === 'node:sea' ? embedded : builtin(name))
-  process.on('exit', () => writeFileSync(RECORD_CACHE, script.createCachedData()))
-  const module = { exports: {} }
-  script.runInThisContext()(module.exports, load, module, import.meta.filename, import.meta.dirname)
+  const require = (name: string): unknown => (name === 'node:sea' ? embedded : builtin(name))
+  process.on('exit', () => {
+    mkdirSync(RECORD_CACHE)
+    for (const [name, script] of scripts) writeFileSync(join(RECORD_CACHE, name), script.createCachedData())
+  })
+  runChunks(compile, { require, filename: import.meta.filename, dirname: import.meta.dirname })
 }
 
 record(process.env as unknown as RecorderEnvironment)

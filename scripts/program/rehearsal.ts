@@ -1,11 +1,11 @@
 import { type ChildProcess, spawn } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
-import { closeSync, mkdirSync, openSync, readFileSync, statSync, writeFileSync } from 'node:fs'
+import { closeSync, mkdirSync, openSync, readFileSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:net'
 import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 
-/** Runs the program with a command line. When it ends, writes its compiled code to `cache`. Its output goes to `log`. */
+/** Runs the program with a command line. When it ends, writes its compiled code into the folder `cache`. Its output goes to `log`. */
 type Recorder = (args: readonly string[], cache: string, log: number) => ChildProcess
 
 const READY_MS_MAX = 60_000
@@ -16,11 +16,11 @@ const REHEARSED_MS = 2_000
 const PATHS = ['/metrics', '/v1/catalog/nodes', '/v1/health/service/x', '/v1/kv/x', '/api/v1/status']
 
 /**
- * Runs two agents that found a cluster on loopback and leave it again. Their files are in `folder`. Answers the file with the
- * compiled code of the agent that used more of the program, as only one of them leads.
+ * Runs two agents that found a cluster on loopback and leave it again. Their files are in `folder`. Answers the folders with
+ * their compiled code, which differs, as only one of them leads.
  * @throws Error with the end of a log if they do not become ready
  */
-export async function rehearseAgents(recorder: Recorder, folder: string): Promise<string> {
+export async function rehearseAgents(recorder: Recorder, folder: string): Promise<readonly string[]> {
   mkdirSync(folder, { recursive: true })
   const keyFile = join(folder, 'cluster.key')
   writeFileSync(keyFile, `${randomBytes(32).toString('base64')}\n`, { mode: 0o600 })
@@ -46,10 +46,7 @@ export async function rehearseAgents(recorder: Recorder, folder: string): Promis
   } finally {
     for (const { child } of agents) child.kill('SIGKILL')
   }
-  const [largest = ''] = names
-    .map((name) => join(folder, `${name}.cache`))
-    .sort((one, other) => statSync(other).size - statSync(one).size)
-  return largest
+  return names.map((name) => join(folder, `${name}.cache`))
 }
 
 async function pause(folder: string, deadline: number): Promise<void> {
@@ -104,7 +101,7 @@ export function recorderOf(paths: { readonly program: string; readonly addon: st
 }
 
 /**
- * Runs the program's `version` command. Answers the file with the compiled code.
+ * Runs the program's `version` command. Answers the folder with the compiled code.
  * @throws Error with its output if it fails
  */
 export async function rehearseCommand(recorder: Recorder, folder: string): Promise<string> {

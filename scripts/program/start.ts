@@ -1,15 +1,10 @@
 import { getRawAsset } from 'node:sea'
-import { Script } from 'node:vm'
-import { cacheName, PROGRAM_ASSET, SCRIPT_OPTIONS } from './assets.ts'
+import { ARCHIVE_ASSET, openArchive } from './archive.ts'
+import { compileChunk, runChunks } from './chunks.ts'
 
-/**
- * The main file of the executable. Reads the program and its code cache from the executable, and runs the program. If V8
- * rejects the cache, for example because it runs with other flags, the start only takes longer.
- */
-const source = Buffer.from(getRawAsset(PROGRAM_ASSET)).toString('latin1')
-const cachedData = Buffer.from(getRawAsset(cacheName(process.argv[2])))
-const script = new Script(source, { ...SCRIPT_OPTIONS, cachedData })
-script.runInThisContext()(exports, require, module, __filename, __dirname)
+// The main file of the executable. The link still leads to the running program after an upgrade has replaced the file.
+const read = openArchive(Buffer.from(getRawAsset(ARCHIVE_ASSET)), '/proc/self/exe')
+runChunks((name) => compileChunk(name, read(name)), { require, filename: __filename, dirname: __dirname })
 
 // On a host with much memory V8 lets the heap grow to four times what lives before it collects. The flag waits until the program
 // has loaded its modules, because V8 rejects all code caches once it is set.

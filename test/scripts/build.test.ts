@@ -1,8 +1,10 @@
 import { execFileSync, spawnSync } from 'node:child_process'
-import { readdirSync, statSync } from 'node:fs'
+import { readdirSync, readFileSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import t from 'tap'
 import { assertNodeVersion, buildExecutable } from '../../scripts/build.ts'
+import { HEADER, openArchive } from '../../scripts/program/archive.ts'
+import { compileChunk, MAIN_CHUNK } from '../../scripts/program/chunks.ts'
 
 t.test('only the pinned Node builds', async (t) => {
   t.doesNotThrow(() => assertNodeVersion('26.10.0'))
@@ -28,12 +30,11 @@ const PROGRAM = {
       await db.put('key', 'value', { sync: true })
       process.stdout.write(await db.get('key') ?? 'nothing')
       await db.close()
-    } else if (positionals[0] === 'compiled') {
-      const { getRawAsset } = await import('node:sea')
-      const { Script } = await import('node:vm')
-      const source = Buffer.from(getRawAsset('program.cjs')).toString('latin1')
-      const cachedData = Buffer.from(getRawAsset('command.cache'))
-      process.stdout.write(String(new Script(source, { cachedData, filename: 'another' }).cachedDataRejected))
+    } else if (positionals[0] === 'upgrade') {
+      const { renameSync, writeFileSync } = await import('node:fs')
+      writeFileSync(process.execPath + '.new', 'another release')
+      renameSync(process.execPath + '.new', process.execPath)
+      process.stdout.write((await import('./old.cjs')).name())
     } else if (positionals[0] === 'fork') {
       const { spawnSync } = await import('node:child_process')
       process.stdout.write(spawnSync(process.execPath, ['version'], { encoding: 'utf8' }).stdout)
@@ -73,7 +74,15 @@ t.test('the executable runs alone', { skip }, async (t) => {
   t.equal(run('--version', '-h'), '42 constellation --version,-h', 'flags of Node are ours')
   t.equal(run('level', './db'), 'value', 'the native library is loaded')
   t.same(readdirSync(empty), ['db'], 'and unpacked without a trace')
-  t.equal(run('compiled'), 'false', 'what was compiled when it was built is taken')
+  const bytes = readFileSync(output)
+  const archive = bytes.subarray(bytes.indexOf('{"./main.js":[') - HEADER.bytes)
+  t.equal(
+    archive.readUInt32LE(HEADER.positionAt),
+    bytes.length - archive.length,
+    'it knows where its chunks lie',
+  )
+  const main = compileChunk(MAIN_CHUNK, openArchive(archive, output)(MAIN_CHUNK))
+  t.equal(main.cachedDataRejected, false, 'what was compiled when it was built is taken')
   t.equal(run('fork'), '42 constellation version', 'process.execPath starts it again')
 
   if (process.platform === 'linux') {
@@ -92,6 +101,7 @@ t.test('the executable runs alone', { skip }, async (t) => {
     timeout: 20_000,
   })
   t.equal(failed.stdout, 'value', 'a useless TMPDIR is passed over')
+  t.equal(run('upgrade'), 'constellation', 'chunks still load after an upgrade has replaced the file')
 })
 
 t.test('a program that cannot be bundled leaves no executable', { skip }, async (t) => {

@@ -1,6 +1,9 @@
-import { RE2JS } from 're2js'
+import type { RE2JS } from 're2js'
+import { onFirstUse } from '../../../runtime/on-first-use.ts'
 import { FilterError } from './errors.ts'
 import { FILTER_LIMITS } from './expression.ts'
+
+const re2jsModule = onFirstUse<typeof import('re2js')>(import.meta, 're2js')
 
 /** How many compiled expressions are kept. */
 const COMPILED_MAX = 128
@@ -35,7 +38,7 @@ function compile(expression: string): (text: string) => boolean {
   }
   let regex: RE2JS
   try {
-    regex = RE2JS.compile(expression)
+    regex = re2jsModule().RE2JS.compile(expression)
   } catch (error) {
     throw invalid((error as Error).message)
   }

@@ -1,13 +1,15 @@
+import { onFirstUse } from '../../../runtime/on-first-use.ts'
 import type { PolledKind } from '../types.ts'
 import { probeDocker } from './docker-probe.ts'
 import { probeGrpc, splitGrpcTarget } from './grpc-probe.ts'
-import { probeH2 } from './h2-probe.ts'
 import { probeHttp } from './http-probe.ts'
 import { NameLookup, type Names } from './name-lookup.ts'
 import type { ProbeLimits, ProbeResult } from './probe.ts'
 import { probeScript } from './script-probe.ts'
 import { probeTcp } from './tcp-probe.ts'
 import { probeUdp } from './udp-probe.ts'
+
+const h2ProbeModule = onFirstUse<typeof import('./h2-probe.ts')>(import.meta, './h2-probe.ts')
 
 /** How probes may use this machine. */
 export interface ProberOptions {
@@ -42,7 +44,7 @@ export function systemProbe(options: ProberOptions = {}): Probe {
       case 'grpc':
         return probeGrpc(kind, limits)
       case 'h2ping':
-        return probeH2(kind, limits)
+        return h2ProbeModule().probeH2(kind, limits)
       case 'script':
         return scripts ? probeScript(kind.args, limits) : SCRIPTS_OFF
       case 'docker':

@@ -1,5 +1,7 @@
 import { isIP } from 'node:net'
-import { RE2JS } from 're2js'
+import { onFirstUse } from '../../../runtime/on-first-use.ts'
+
+const re2jsModule = onFirstUse<typeof import('re2js')>(import.meta, 're2js')
 
 const REPEATS_MAX = 1000
 /** A placeholder of Traefik 2, such as {id} or {id:[0-9]{2}}, but not \p{Greek} or \x{ff}. */
@@ -14,7 +16,7 @@ export function regexpFault(expression: string): string | null {
   // The same goes for the flag i, with which it visits each character of a range.
   const cheap = short.replace(/\(\?[imsU-]+[:)]/g, (flags) => flags.replaceAll('i', 's'))
   try {
-    RE2JS.compile(cheap)
+    re2jsModule().RE2JS.compile(cheap)
     return null
   } catch (error) {
     const reason = (error as Error).message.replace('error parsing regexp: ', '').split(':', 1)[0]

@@ -1,6 +1,9 @@
-import { RE2JS } from 're2js'
+import type { RE2JS } from 're2js'
 import { messageOf } from '../../../../runtime/errors.ts'
+import { onFirstUse } from '../../../../runtime/on-first-use.ts'
 import { badRequest } from '../../../http/base/errors.ts'
+
+const re2jsModule = onFirstUse<typeof import('re2js')>(import.meta, 're2js')
 
 const CHARS_MAX = 256
 const INSTRUCTIONS_MAX = 256
@@ -15,7 +18,7 @@ export function patternTest(pattern: string): (text: string) => boolean {
   if (pattern.length > CHARS_MAX) throw badRequest(`grep may have ${CHARS_MAX} characters`)
   let compiled: RE2JS
   try {
-    compiled = RE2JS.compile(pattern)
+    compiled = re2jsModule().RE2JS.compile(pattern)
   } catch (error) {
     throw badRequest(`grep is no regular expression of RE2: ${messageOf(error)}`)
   }

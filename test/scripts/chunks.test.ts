@@ -1,0 +1,63 @@
+import { readFileSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import t from 'tap'
+import { bundleProgram } from '../../scripts/build.ts'
+import { openArchive } from '../../scripts/program/archive.ts'
+import { type Chunk, compileChunk, runChunks } from '../../scripts/program/chunks.ts'
+import { linkChunk } from '../../scripts/program/link.ts'
+import { notePosition, packArchive } from '../../scripts/program/pack.ts'
+
+t.test('a chunk is compiled when it is first imported, and runs once', async (t) => {
+  const folder = t.testdir({
+    'main.ts': `
+      import path, * as paths from 'node:path'
+      import { runs } from './shared.ts'
+      const { report } = require('node:test')
+      report({ first: [path.sep, paths.sep, runs.length, 'import("größe")'], later: () => import('./later.ts') })`,
+    'shared.ts': `export const runs: number[] = []; runs.push(1)`,
+    'later.ts': `import { runs } from './shared.ts'; export const only = () => [runs.length, 'late text']`,
+  })
+  const chunks = await bundleProgram(join(folder, 'main.ts'))
+  let compiled = ''
+  const compile = (name: string) => {
+    const chunk = chunks.get(name) as Chunk
+    compiled += chunk.source
+    return compileChunk(name, chunk)
+  }
+  const { promise, resolve: report } = Promise.withResolvers<{
+    first: unknown
+    later(): Promise<{ only(): unknown }>
+  }>()
+  const require = (name: string) => (name === 'node:test' ? { report } : process.getBuiltinModule(name))
+  runChunks(compile, { require, filename: '', dirname: '' })
+  const { first, later } = await promise
+  t.same(first, ['/', '/', 1, 'import("größe")'])
+  t.notMatch(compiled, /late text/)
+  t.same((await later()).only(), [1, 'late text'])
+  t.equal(await later(), await later())
+})
+
+t.test('an exported variable that changes later stops the build', async (t) => {
+  for (const change of ['count++', 'count+=1', '[count]=[1]', '({a:count=2}={})'])
+    t.throws(() => linkChunk(`var count=0;function add(){${change}}export{count,add};`), {
+      message: /"count" changes/,
+    })
+  t.doesNotThrow(() => linkChunk('var Kind;(k=>{k.A=1})(Kind||(Kind={}));export{Kind};'))
+})
+
+t.test('chunks are read from the executable, and from the mapped asset if that fails', async (t) => {
+  const archive = packArchive(new Map([['./a.js', { source: 'text', cache: Buffer.from('code') }]]))
+  const folder = t.testdir({ loader: 'x'.repeat(200), short: '' })
+  const file = join(folder, 'executable')
+  writeFileSync(file, Buffer.concat([Buffer.alloc(7), archive]))
+  notePosition(file, archive)
+  const mapped = readFileSync(file).subarray(7)
+  mapped.write('TEXT', mapped.lastIndexOf('text'))
+  const read = (name: string) => {
+    const { source, cache } = openArchive(mapped, join(folder, name))('./a.js')
+    return `${source} ${cache}`
+  }
+  t.equal(read('executable'), 'text code')
+  for (const name of ['loader', 'short', 'missing']) t.equal(read(name), 'TEXT code', name)
+  t.throws(() => openArchive(mapped, file)('./b.js'), { message: /no chunk "\.\/b\.js"/ })
+})
