@@ -5,6 +5,7 @@ import { CORDONS } from '../consensus/client.ts'
 import { dropFileServices, ServiceFiles } from '../providers/files/service-files.ts'
 import { systemClock } from '../runtime/clock.ts'
 import { coarseTimers } from '../runtime/coarse-timers.ts'
+import { onFirstUse } from '../runtime/on-first-use.ts'
 import { OutlivedHosts } from './cluster/external/outlived-hosts.ts'
 import { OwnIds } from './cluster/external/own-ids.ts'
 import { LeaseYield } from './cluster/lease-eligibility/lease-yield.ts'
@@ -14,7 +15,6 @@ import { SessionInvalidation } from './cluster/session-invalidation/session-inva
 import { type Applied, NodeSettings } from './cluster/settings/node-settings.ts'
 import { readSeen, type SeenRecord } from './cluster/settings/record.ts'
 import { RecordFollower } from './cluster/settings/record-follower.ts'
-import { SnapshotSchedule } from './cluster/snapshot/schedule.ts'
 import type { Config } from './config/types.ts'
 import type { Feature } from './contract/feature.ts'
 import { tablesOf } from './contract/tables.ts'
@@ -26,7 +26,6 @@ import { openFilesMax, shareDescriptors } from './process/descriptors.ts'
 import type { HttpListeners } from './process/listeners.ts'
 import { Parts } from './process/parts.ts'
 import { projectHostLoop } from './security/access/project-hosts.ts'
-import { parseFileService } from './service-files/definition.ts'
 import { collectClusterMetrics } from './telemetry/cluster-metrics.ts'
 import { setLevel } from './telemetry/log.ts'
 import type { LogFeed } from './telemetry/log-feed.ts'
@@ -40,6 +39,15 @@ import { type Features, setUpFeatures } from './wiring/features.ts'
 import { composeHttp } from './wiring/http.ts'
 import { openJoinServer } from './wiring/join-server.ts'
 import { startTracing } from './wiring/tracing.ts'
+
+const definitionModule = onFirstUse<typeof import('./service-files/definition.ts')>(
+  import.meta,
+  './service-files/definition.ts',
+)
+const scheduleModule = onFirstUse<typeof import('./cluster/snapshot/schedule.ts')>(
+  import.meta,
+  './cluster/snapshot/schedule.ts',
+)
 
 const BEAT_MS = 1000
 /** Longest time for an orderly stop. */
@@ -306,7 +314,8 @@ export class Agent {
     if (providers.files === null) return dropFileServices(registry)
     const files = new ServiceFiles(providers.files, {
       registry,
-      parse: (definition, source) => parseFileService(definition, source, this.#settings.running.checks),
+      parse: (definition, source) =>
+        definitionModule().parseFileService(definition, source, this.#settings.running.checks),
       log: this.#logger('files'),
       metrics: this.#metrics,
     })
@@ -317,7 +326,7 @@ export class Agent {
   async #startSnapshots({ backups, findings, foreign, backupMetrics: metrics }: Core): Promise<void> {
     const { snapshots, node } = this.#config
     if (snapshots === null) return
-    const schedule = new SnapshotSchedule(
+    const schedule = new (scheduleModule().SnapshotSchedule)(
       { node: node.name, ...snapshots },
       {
         backups,

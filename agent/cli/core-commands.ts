@@ -1,5 +1,5 @@
 import { accessCommand } from './commands/access.ts'
-import { agentCommand } from './commands/agent.ts'
+import { AGENT_COMMAND } from './commands/agent.ts'
 import { auditCommand } from './commands/audit.ts'
 import { completionCommand } from './commands/completion.ts'
 import { configCommand } from './commands/config.ts'
@@ -51,7 +51,7 @@ export const CORE_COMMANDS: readonly CommandEntry[] = [
   { group: 'Get started', summary: 'Print the line with which another host joins', build: inviteCommand },
   { group: 'Get started', summary: 'Arrange a host of a cluster for serving a site', build: setupCommand },
   { group: 'Get started', summary: 'Try a cluster of three on this machine', build: devCommand },
-  { group: 'Get started', summary: 'Run the agent of this host', build: agentCommand },
+  AGENT_COMMAND,
   { group: 'Inspect', summary: 'Say what is wrong and what to do about it', build: doctorCommand },
   { group: 'Inspect', summary: 'List the nodes of the cluster', build: membersCommand },
   { group: 'Inspect', summary: 'Follow the events of nodes, services and leases', build: eventsCommand },

@@ -1,4 +1,5 @@
 import { type Command, CommanderError } from 'commander'
+import { onFirstUse } from '../../runtime/on-first-use.ts'
 import type { Feature } from '../contract/feature.ts'
 import { tablesOf } from '../contract/tables.ts'
 import { FEATURES } from '../features/all.ts'
@@ -6,10 +7,12 @@ import { VERSION } from '../version.ts'
 import { stackLines } from '../visible-text.ts'
 import { newCommand } from './client-command.ts'
 import { childOf, didYouMean } from './command-tree.ts'
+import { AGENT_COMMAND } from './commands/agent.ts'
 import { completeCommand } from './commands/completion.ts'
-import { CORE_COMMANDS } from './core-commands.ts'
 import { CliIo, type CliProcess } from './io.ts'
-import { addCommands } from './overview.ts'
+import { addCommands, type CommandEntry } from './overview.ts'
+
+const coreCommandsModule = onFirstUse<typeof import('./core-commands.ts')>(import.meta, './core-commands.ts')
 
 const EXIT_FAILED = 1
 const EXIT_USAGE = 64
@@ -25,7 +28,8 @@ export async function runCli(
   features: readonly Feature[] = FEATURES,
 ): Promise<number> {
   const io = new CliIo(process, tablesOf(features))
-  const program = buildProgram(features, io)
+  // The agent would keep the other commands in memory for as long as it runs.
+  const program = args[0] === 'agent' ? programOf([AGENT_COMMAND], io) : buildProgram(features, io)
   try {
     await program.parseAsync(withoutHelpCommand(program, args), { from: 'user' })
     return io.exitCode
@@ -36,6 +40,13 @@ export async function runCli(
 
 /** The tree of all commands. */
 export function buildProgram(features: readonly Feature[], io: CliIo): Command {
+  return programOf(
+    [...coreCommandsModule().CORE_COMMANDS, ...features.flatMap(({ commands = [] }) => commands)],
+    io,
+  )
+}
+
+function programOf(commands: readonly CommandEntry[], io: CliIo): Command {
   const program = newCommand(
     'constellation',
     'A cluster agent: membership, key-value store, locks, service discovery and leases.',
@@ -46,7 +57,7 @@ export function buildProgram(features: readonly Feature[], io: CliIo): Command {
       'constellation help kv put              # more about a command',
     ],
   ).version(VERSION, '--version', 'print the version')
-  addCommands(program, [...CORE_COMMANDS, ...features.flatMap(({ commands = [] }) => commands)], io)
+  addCommands(program, commands, io)
   program.addCommand(completeCommand(io, program), { hidden: true })
   configure(program, io, [])
   return program

@@ -337,13 +337,6 @@ export class DockerSource {
 /** The check of a container that has been told to stop and has not ended yet. */
 export const STOPPING = { status: 'critical', output: 'it is asked to end' } as const
 
-/** Removes every instance that came from Docker from the record, for an agent whose source is off. */
-export function forgetContainers(collaborators: Pick<DockerSourceCollaborators, 'local' | 'health'>): void {
-  for (const { id, source } of [...collaborators.local.record().services.values()]) {
-    if (source?.kind === 'docker') dropRegistration(collaborators, id)
-  }
-}
-
 /** The output of an engine check without the details after its first colon. */
 function stateIn(output: string): string {
   return output.split(':', 1)[0] ?? ''

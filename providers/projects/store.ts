@@ -4,11 +4,13 @@ import type { CallOptions, ConsensusClient, KvEntry, KvOperation } from '../../c
 import { parseLike } from '../../consensus/records/json.ts'
 import { RecordMap } from '../../consensus/records/record-map.ts'
 import { Listeners } from '../../runtime/listeners.ts'
-import { packed } from './compose/bounds.ts'
+import { onFirstUse } from '../../runtime/on-first-use.ts'
 import { ProjectError } from './errors.ts'
 import type { Project } from './project.ts'
 import type { CopyReport, MoveReport } from './report.ts'
 import type { Bundle, Given } from './version.ts'
+
+const boundsModule = onFirstUse<typeof import('./compose/bounds.ts')>(import.meta, './compose/bounds.ts')
 
 /** What is known about a secret of the cluster, besides its value. */
 export interface SecretRecord {
@@ -128,7 +130,7 @@ export class ProjectStore {
   storingBundle(id: string, bundle: Bundle): KvOperation {
     return this.#with.secrets.storing(SEALED.bundle + id, {
       label: id,
-      text: packed(bundle).toString('base64'),
+      text: boundsModule().packed(bundle).toString('base64'),
     })
   }
 

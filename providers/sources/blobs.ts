@@ -37,3 +37,6 @@ export interface Blobs extends BlobReader {
   missing(hashes: readonly string[]): Promise<readonly string[]>
   writer(): Promise<BlobWriter>
 }
+
+/** How long blobs wait for a record, as those of an upload that broke off and may be taken up again. */
+export const GRACE_MS = 3_600_000

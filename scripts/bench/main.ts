@@ -4,6 +4,7 @@ import { commandLine, type Options } from './options.ts'
 import { access } from './parts/access.ts'
 import { engine } from './parts/engine.ts'
 import { failover } from './parts/failover.ts'
+import { idleMemory } from './parts/idle-memory.ts'
 import { memory } from './parts/memory.ts'
 import { scale } from './parts/scale.ts'
 import { membership, traefik, tunnels } from './parts/scripts.ts'
@@ -20,6 +21,7 @@ const PARTS = {
   engine,
   watch,
   failover,
+  'idle-memory': idleMemory,
   memory,
   start,
   scale,

@@ -2,12 +2,19 @@ import type { Command } from 'commander'
 import { newCommand } from '../client-command.ts'
 import { addConfigOptions, type ConfigOptions, configLoader } from '../config-options.ts'
 import type { CliIo } from '../io.ts'
+import type { CommandEntry } from '../overview.ts'
 
 /** How long a timer or socket left behind may keep the process alive after the agent has stopped. */
 const LINGER_MS = 3000
 
 /** `constellation agent`: the daemon. */
-export function agentCommand(io: CliIo): Command {
+export const AGENT_COMMAND: CommandEntry = {
+  group: 'Get started',
+  summary: 'Run the agent of this host',
+  build: agentCommand,
+}
+
+function agentCommand(io: CliIo): Command {
   const command = newCommand(
     'agent',
     'Run the agent of this host until SIGTERM or SIGINT. SIGHUP reloads the configuration.',

@@ -9,21 +9,20 @@ import {
   type SavedKeys,
 } from '../../../consensus/client.ts'
 import { restoreFailed } from '../../../consensus/errors.ts'
+import { onFirstUse } from '../../../runtime/on-first-use.ts'
 import { SerialQueue } from '../../../runtime/serial-queue.ts'
 import { RestoreLock } from '../../security/access/state/restore-lock.ts'
-import { type Archive, type ArchiveMeta, readArchive, readRecords, writeArchive } from './archive.ts'
+import type { Archive, ArchiveMeta } from './archive.ts'
 import { Contents, isStreamed, partOf } from './contents.ts'
 import type { Choices } from './decision.ts'
 import { RestoreRefusal } from './errors.ts'
-import {
-  planRestore,
-  type RestoreReport,
-  requireRoomIn,
-  restorableBytes,
-  type Surroundings,
-  tooLargeFor,
-} from './plan.ts'
+import type { RestoreReport, Surroundings } from './plan.ts'
+
+const planModule = onFirstUse<typeof import('./plan.ts')>(import.meta, './plan.ts')
+
 import { bytesOf, spool } from './spool.ts'
+
+const archiveModule = onFirstUse<typeof import('./archive.ts')>(import.meta, './archive.ts')
 
 /** The parts of a large restore keep the nodes busy, and giving up then would waste them. */
 const LAST_STEPS_TIMEOUT_MS = 30_000
@@ -94,7 +93,7 @@ export class Backups {
     const meta = { index, term, created, clusterId, cluster, node, modifyIndex }
     return {
       meta: { ...meta, keys: records.length },
-      open: () => writeArchive(meta, records),
+      open: () => archiveModule().writeArchive(meta, records),
       knownLeader,
       lastContactMs,
     }
@@ -119,14 +118,14 @@ export class Backups {
       const { view } = await client.read('consistent', options)
       const [here, there] = [client.status().clusterId ?? '', archive.meta.clusterId]
       const isOwn = there !== null && isOwnOrOrigin(here, there)
-      return planRestore(archive, contents, { view, isOwn, choices }, this.#with)
+      return planModule().planRestore(archive, contents, { view, isOwn, choices }, this.#with)
     }
     let plan = await planNow(call)
-    requireRoomIn(client.status().etcd, contents)
+    planModule().requireRoomIn(client.status().etcd, contents)
     const lock = new RestoreLock(client)
     await lock.clear(call, { isRestoring: true })
     async function* batches(): AsyncGenerator<readonly KeyRecord[]> {
-      for await (const batch of readRecords(bytesOf(file)))
+      for await (const batch of archiveModule().readRecords(bytesOf(file)))
         yield batch.filter((each) => isStreamed(partOf(each)))
       // What the cluster keeps is read last, because tokens and settings may have changed while the rest was sent.
       await lock.take({ timeoutMs: LAST_STEPS_TIMEOUT_MS })
@@ -143,11 +142,12 @@ export class Backups {
 
   async #check(file: FileHandle, signal?: AbortSignal): Promise<{ archive: Archive; contents: Contents }> {
     const contents = new Contents()
-    const heldBytesMax = restorableBytes(this.#with.storeBytesMax())
-    const archive = await readArchive(bytesOf(file), (record) => {
+    const heldBytesMax = planModule().restorableBytes(this.#with.storeBytesMax())
+    const archive = await archiveModule().readArchive(bytesOf(file), (record) => {
       if (signal?.aborted) throw restoreFailed('it was given up')
       contents.add(record)
-      if (contents.heldBytes > heldBytesMax) throw new RestoreRefusal([tooLargeFor(contents.bytes)])
+      if (contents.heldBytes > heldBytesMax)
+        throw new RestoreRefusal([planModule().tooLargeFor(contents.bytes)])
     })
     return { archive, contents }
   }

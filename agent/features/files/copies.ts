@@ -3,11 +3,16 @@ import { SourceError } from '../../../providers/sources/errors.ts'
 import { readManifest } from '../../../providers/sources/manifest.ts'
 import type { SourceRecords } from '../../../providers/sources/records.ts'
 import { HostCopies } from '../../../providers/sources/store/host-copies.ts'
-import { downloaded } from '../../../providers/sources/store/obtain.ts'
 import { Download, type Peers } from '../../../providers/sources/transfer/download.ts'
 import { PURPOSE, Traffic } from '../../../providers/sources/transfer/protocol.ts'
+import { onFirstUse } from '../../../runtime/on-first-use.ts'
 import type { Host } from '../../contract/host.ts'
 import type { FilesOptions } from './settings.ts'
+
+const obtainModule = onFirstUse<typeof import('../../../providers/sources/store/obtain.ts')>(
+  import.meta,
+  '../../../providers/sources/store/obtain.ts',
+)
 
 /** Has this host keep a copy of each source, and give it to the others. Call it after `host.run` of the records. */
 export function setUpCopies(host: Host<FilesOptions>, records: SourceRecords): Copies {
@@ -36,7 +41,9 @@ function noCopies({ sources }: SourceRecords, peers: Peers): Copies {
   const read: Copies['read'] = async (source, id, hashes, signal) => {
     const revision = sources.values.get(source)?.revisions.find((each) => each.id === id)
     const download = new Download({ source, id, revision, hostsMax: Infinity, signal }, peers)
-    const found = await downloaded(download, hashes).finally(() => download.close())
+    const found = await obtainModule()
+      .downloaded(download, hashes)
+      .finally(() => download.close())
     return hashes.map((hash) => found.get(hash) as Buffer)
   }
   return {

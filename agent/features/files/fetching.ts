@@ -2,14 +2,22 @@ import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { type HeldLease, whileHeld } from '../../../consensus/client.ts'
 import type { Copies } from '../../../providers/sources/copies.ts'
-import { fetchAny } from '../../../providers/sources/origins/fetch-origin.ts'
-import { watchOrigins } from '../../../providers/sources/origins/watchers.ts'
 import { withinRoom } from '../../../providers/sources/origins/within-room.ts'
 import type { SourceRecords } from '../../../providers/sources/records.ts'
 import { Disk } from '../../../providers/sources/store/disk.ts'
+import { onFirstUse } from '../../../runtime/on-first-use.ts'
 import { onPath } from '../../../runtime/program.ts'
 import type { Host } from '../../contract/host.ts'
 import type { FilesOptions } from './settings.ts'
+
+const watchersModule = onFirstUse<typeof import('../../../providers/sources/origins/watchers.ts')>(
+  import.meta,
+  '../../../providers/sources/origins/watchers.ts',
+)
+const fetchOriginModule = onFirstUse<typeof import('../../../providers/sources/origins/fetch-origin.ts')>(
+  import.meta,
+  '../../../providers/sources/origins/fetch-origin.ts',
+)
 
 /** Its holder fetches the sources. */
 const FILES_LEASE = 'files'
@@ -47,9 +55,15 @@ export function setUpFetching(host: Host<FilesOptions>, records: SourceRecords, 
   host.run('the cache of origins', { start, stop: async () => {} })
   const secret = (name: string): Buffer | null => host.views.clusterSecret?.(name) ?? null
   const bytesMax = (): number => host.options().mebibytesMax * 2 ** 20
-  const fetcher = withinRoom(fetchAny, new Disk(host.config().dataDir, node))
-  const task = (lease: HeldLease, signal: AbortSignal): Promise<void> =>
-    watchOrigins(cache, { node, lease, records, copies, fetcher, secret, bytesMax, clock, log }, signal)
+  const disk = new Disk(host.config().dataDir, node)
+  const task = (lease: HeldLease, signal: AbortSignal): Promise<void> => {
+    const fetcher = withinRoom(fetchOriginModule().fetchAny, disk)
+    return watchersModule().watchOrigins(
+      cache,
+      { node, lease, records, copies, fetcher, secret, bytesMax, clock, log },
+      signal,
+    )
+  }
   host.run('the fetching of sources', whileHeld(leases, FILES_LEASE, task, { log, survivesLapse: true }))
 }
 

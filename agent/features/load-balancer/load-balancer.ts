@@ -2,10 +2,10 @@ import type { LeaseInfo } from '../../../consensus/client.ts'
 import { AddressLock } from '../../../consensus/leases/address-lock.ts'
 import { publicAddresses } from '../../../discovery/catalog/node-facts.ts'
 import { systemProbe } from '../../../discovery/health/probes/prober.ts'
-import { FloatingAddress, LOCK_TIMES } from '../../../providers/floating-address/floating-address.ts'
-import { HostAddress } from '../../../providers/floating-address/host-address.ts'
+import type { FloatingAddress } from '../../../providers/floating-address/floating-address.ts'
 import { fixedRateLoop, type Loop } from '../../../runtime/loop.ts'
 import { MetricGroup } from '../../../runtime/metrics.ts'
+import { onFirstUse } from '../../../runtime/on-first-use.ts'
 import { optionsOf } from '../../config/feature-settings.ts'
 import type { Host } from '../../contract/host.ts'
 import { PUBLIC_DNS_SETTINGS } from '../public-dns/settings.ts'
@@ -15,6 +15,14 @@ import { IngressCheck } from './ingress-check.ts'
 import type { Fitness } from './placement.ts'
 import { RoutesCheck } from './routes-check.ts'
 import type { LbConfig } from './settings.ts'
+
+const hostAddressModule = onFirstUse<typeof import('../../../providers/floating-address/host-address.ts')>(
+  import.meta,
+  '../../../providers/floating-address/host-address.ts',
+)
+const floatingAddressModule = onFirstUse<
+  typeof import('../../../providers/floating-address/floating-address.ts')
+>(import.meta, '../../../providers/floating-address/floating-address.ts')
 
 const CHECK_MS = 500
 
@@ -65,12 +73,16 @@ export class LoadBalancer {
       const lease = addressLease(address, position)
       const hurriesElection = position === 0
       const lock = new AddressLock(
-        { node, address, lease, hurriesElection, ...LOCK_TIMES },
+        { node, address, lease, hurriesElection, ...floatingAddressModule().LOCK_TIMES },
         { client, clock, log },
       )
-      const onHost = new HostAddress({ address, interface: lb.interface }, { now })
+      const onHost = new (hostAddressModule().HostAddress)({ address, interface: lb.interface }, { now })
       const parts = { lock, host: onHost, leases, hasSuccessor, now, log }
-      return { lease, address, floating: new FloatingAddress({ node, address, lease }, parts) }
+      return {
+        lease,
+        address,
+        floating: new (floatingAddressModule().FloatingAddress)({ node, address, lease }, parts),
+      }
     })
     this.#addMetrics()
   }

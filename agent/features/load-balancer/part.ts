@@ -1,11 +1,15 @@
-import { LEASE_TIMES } from '../../../providers/floating-address/floating-address.ts'
 import { fixedDelayLoop } from '../../../runtime/loop.ts'
+import { onFirstUse } from '../../../runtime/on-first-use.ts'
 import type { Host } from '../../contract/host.ts'
 import { ingressFindings, ingressSummary } from './findings.ts'
 import { LeadershipApart } from './leadership.ts'
 import { addressLease, LoadBalancer } from './load-balancer.ts'
 import { IngressPlacement } from './placement.ts'
 import type { LbConfig } from './settings.ts'
+
+const floatingAddressModule = onFirstUse<
+  typeof import('../../../providers/floating-address/floating-address.ts')
+>(import.meta, '../../../providers/floating-address/floating-address.ts')
 
 const LEADERSHIP_LOOK_MS = 500
 
@@ -19,7 +23,8 @@ export function setUp(host: Host<LbConfig>): void {
     { membership, status: () => client.status(), leases: () => leases.list(), now: host.clock.now },
   )
   host.onConfig(() => placement.configure(host.options()))
-  for (const name of names) leases.define(name, { placement, ...(addresses.length > 0 && LEASE_TIMES) })
+  for (const name of names)
+    leases.define(name, { placement, ...(addresses.length > 0 && floatingAddressModule().LEASE_TIMES) })
   const balancer = new LoadBalancer(host)
   leases.annotate((lease) => balancer.describe(lease))
   // Visitors come to the holder only by a floating address or by public DNS.

@@ -1,21 +1,23 @@
 import type { DockerSource } from '../../../providers/docker/source.ts'
-import { LABELS, type Project, RUNS_PROJECTS } from '../../../providers/projects/project.ts'
+import { LABELS, RUNS_PROJECTS } from '../../../providers/projects/project.ts'
 import { findCompose } from '../../../providers/projects/runner/compose-program.ts'
 import type { Cluster } from '../../../providers/projects/schedule/cluster.ts'
-import { summaryOf } from '../../../providers/projects/schedule/summary.ts'
 import type { ProjectStore } from '../../../providers/projects/store.ts'
-import type { Revision } from '../../../providers/sources/source.ts'
+import { onFirstUse } from '../../../runtime/on-first-use.ts'
 import { optionsOf } from '../../config/feature-settings.ts'
 import type { Host } from '../../contract/host.ts'
 import { type Finding, ok } from '../../findings/finding.ts'
 import type { FindingSource } from '../../findings/source.ts'
-import { argument, counted } from '../../findings/words.ts'
+import { counted } from '../../findings/words.ts'
 import { DOCKER_SETTINGS } from '../docker/settings.ts'
 import { finding } from './codes.ts'
-import { failedVersion, stuckMove, stuckRemoval, stuckRollout } from './rules/changes.ts'
-import { awayHosts, missingCopies, troubledCopies } from './rules/copies.ts'
 import { isExpected } from './rules/expected.ts'
-import { undeployedRevision } from './rules/following.ts'
+import { withNames } from './rules/with-names.ts'
+
+const projectFindingsModule = onFirstUse<typeof import('./project-findings.ts')>(
+  import.meta,
+  './project-findings.ts',
+)
 
 const COMPOSE_LOOK_MS = 10_000
 
@@ -30,7 +32,7 @@ export function setUpFindings(host: Host, store: ProjectStore, clusterOf: () => 
       return cluster.projects.flatMap((project) => {
         const source =
           project.follows && host.views.sources?.records.sources.values.get(project.follows.source)
-        return projectFindings(project, cluster, source?.revisions.at(-1))
+        return projectFindingsModule().projectFindings(project, cluster, source?.revisions.at(-1))
       })
     },
     summaries: () =>
@@ -52,25 +54,6 @@ export function setUpFindings(host: Host, store: ProjectStore, clusterOf: () => 
       return clusterOf().isSettled ? unknownProjects(host.node, containers, isKnown) : []
     },
   })
-}
-
-/** What is wrong with one project. What a user has asked for is no finding. @param revision the current one of the source that it follows */
-export function projectFindings(project: Project, cluster: Cluster, revision?: Revision): readonly Finding[] {
-  const facts = { project, summary: summaryOf(project, cluster), cluster }
-  const behind = undeployedRevision(project, revision)
-  // Both would tell of the same failure, but only that of the version says that nothing runs.
-  const isTold =
-    behind.length > 0 &&
-    project.current !== null &&
-    project.follows?.version === project.versions.at(-1)?.number
-  const isWanted = project.wanted === 'running'
-  const shouldRun = isWanted && (project.current !== null || project.rollout !== null)
-  return [
-    ...(shouldRun ? [awayHosts, missingCopies, troubledCopies] : []),
-    ...(isWanted && !isTold ? [failedVersion] : []),
-    () => behind,
-    ...[stuckRemoval, stuckMove, stuckRollout],
-  ].flatMap((rule) => rule(facts).map((each) => withNames(each, project.name)))
 }
 
 /** The projects that have containers on a host, and no record. */
@@ -109,12 +92,4 @@ function composeSource({ node, membership, clock }: Host, source: DockerSource):
       return (await look.isMissing) ? [finding('compose-missing', { node, seen })] : []
     },
   }
-}
-
-/** Puts names in the place of NAME and HOST, so that the commands of the remedy can be pasted. */
-function withNames(found: Finding, project: string): Finding {
-  const remedy = found.remedy.replace(/(?<= )(NAME|HOST)(?=[ `])/g, (word) =>
-    argument(word === 'NAME' ? project : (found.node ?? word), word),
-  )
-  return { ...found, remedy }
 }

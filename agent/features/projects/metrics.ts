@@ -1,9 +1,15 @@
 import type { Outcome } from '../../../providers/projects/project.ts'
 import type { Cluster } from '../../../providers/projects/schedule/cluster.ts'
-import { type Summary, summaryOf } from '../../../providers/projects/schedule/summary.ts'
+import type { Summary } from '../../../providers/projects/schedule/summary.ts'
 import type { ProjectStore } from '../../../providers/projects/store.ts'
 import { MetricGroup, type Series } from '../../../runtime/metrics.ts'
+import { onFirstUse } from '../../../runtime/on-first-use.ts'
 import type { Host } from '../../contract/host.ts'
+
+const summaryModule = onFirstUse<typeof import('../../../providers/projects/schedule/summary.ts')>(
+  import.meta,
+  '../../../providers/projects/schedule/summary.ts',
+)
 
 const RESULTS: readonly Outcome['result'][] = ['done', 'failed', 'given-up']
 
@@ -19,7 +25,7 @@ export function setUpMetrics(
     if (store.projects.values.size === 0) return []
     const cluster = clusterOf()
     return cluster.projects.map((each) =>
-      seriesOf(summaryOf(each, cluster), host.isAccessOff() ? each.name : ''),
+      seriesOf(summaryModule().summaryOf(each, cluster), host.isAccessOff() ? each.name : ''),
     )
   }
   const unnamed = 'With access control the label is empty, and the value is the sum.'

@@ -1,17 +1,19 @@
 import { sourcesOf } from '../../../providers/projects/schedule/record.ts'
 import { ProjectStore } from '../../../providers/projects/store.ts'
+import { onFirstUse } from '../../../runtime/on-first-use.ts'
 import type { Host } from '../../contract/host.ts'
 import type { Context } from './api/context.ts'
 import { setUpApi } from './api/set-up.ts'
 import { setUpData } from './data.ts'
 import { setUpFindings } from './findings.ts'
-import { followLoop } from './following/follow.ts'
 import { setUpImages } from './images.ts'
 import { setUpLogs } from './logs/part.ts'
 import { setUpMetrics } from './metrics.ts'
-import { setUpRunning } from './running.ts'
 import { setUpScheduling } from './scheduling.ts'
 import type { ProjectsOptions } from './settings.ts'
+
+const followModule = onFirstUse<typeof import('./following/follow.ts')>(import.meta, './following/follow.ts')
+const runningModule = onFirstUse<typeof import('./running.ts')>(import.meta, './running.ts')
 
 /** Every node shows projects and takes commands. Only one with `providers.docker.projects` runs them. */
 export function setUp(host: Host<ProjectsOptions>): void {
@@ -21,10 +23,12 @@ export function setUp(host: Host<ProjectsOptions>): void {
     [...store.projects.values.values()]
       .flatMap((project) => (sourcesOf(project).includes(source) ? [project.name] : []))
       .sort()
-  const scheduling = setUpScheduling(host, store, (lease, signal) => followLoop(host, context, lease, signal))
+  const scheduling = setUpScheduling(host, store, (lease, signal) =>
+    followModule().followLoop(host, context, lease, signal),
+  )
   const images = setUpImages(host, store)
   const data = setUpData(host, store)
-  setUpRunning(host, store, images, data.local)
+  if (data.local !== null) runningModule().setUpRunning(host, store, images, data.local)
   const context: Context = setUpApi(host, store, {
     clusterOf: scheduling.clusterOf,
     pin: images.pin,

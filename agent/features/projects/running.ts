@@ -23,11 +23,11 @@ const LEADER_WAIT_MS = 5_000
 const COMPOSE_SEARCH_MS = 10_000
 
 /** Runs the copies that the cluster gives this host, if it has `providers.docker.projects`. */
-export function setUpRunning(host: Host, store: ProjectStore, images: Images, data: Data | null): void {
+export function setUpRunning(host: Host, store: ProjectStore, images: Images, data: Data): void {
   const { node, client, log, clock: timers, views } = host
   const settings = optionsOf(host.config(), DOCKER_SETTINGS)
   const { containers, fence } = views
-  if (!settings?.projects || containers === undefined || fence === undefined || data === null) return
+  if (!settings?.projects || containers === undefined || fence === undefined) return
   const { engine, source } = containers
   let compose: Compose | null = null
   const mounts = createMounts(host, engine, () => runner.sources)

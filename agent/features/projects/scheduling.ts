@@ -3,13 +3,21 @@ import { type HeldLease, whileHeld } from '../../../consensus/client.ts'
 import type { Project } from '../../../providers/projects/project.ts'
 import { newsBetween } from '../../../providers/projects/schedule/changes.ts'
 import type { Cluster } from '../../../providers/projects/schedule/cluster.ts'
-import { isLeaving } from '../../../providers/projects/schedule/placing.ts'
-import { Scheduler } from '../../../providers/projects/schedule/scheduler.ts'
 import type { ProjectStore } from '../../../providers/projects/store.ts'
 import { Loop } from '../../../runtime/loop.ts'
+import { onFirstUse } from '../../../runtime/on-first-use.ts'
 import type { Host } from '../../contract/host.ts'
 import { ClusterView } from './scheduling/cluster-view.ts'
 import { CpuLoad, LOAD_EVERY_MS, offerCpu } from './scheduling/cpu-load.ts'
+
+const schedulerModule = onFirstUse<typeof import('../../../providers/projects/schedule/scheduler.ts')>(
+  import.meta,
+  '../../../providers/projects/schedule/scheduler.ts',
+)
+const placingModule = onFirstUse<typeof import('../../../providers/projects/schedule/placing.ts')>(
+  import.meta,
+  '../../../providers/projects/schedule/placing.ts',
+)
 
 /** Its holder is the scheduler. */
 export const PROJECTS_LEASE = 'projects'
@@ -36,7 +44,9 @@ export function setUpScheduling(host: Host, store: ProjectStore, beside: Beside)
   host.views.leavingProjects = (node) => {
     if (store.projects.values.size === 0) return []
     const cluster = view.now()
-    return cluster.projects.filter((project) => isLeaving(project, node, cluster)).map(({ name }) => name)
+    return cluster.projects
+      .filter((project) => placingModule().isLeaving(project, node, cluster))
+      .map(({ name }) => name)
   }
   // A cluster that has never had a project gets no lease for them.
   const stopWaiting = store.onChange(() => {
@@ -63,7 +73,7 @@ async function schedule(
 ): Promise<void> {
   const { client, clock, log } = host
   const load = new CpuLoad(host, store)
-  const scheduler = new Scheduler({
+  const scheduler = new (schedulerModule().Scheduler)({
     ...{ store, client, lease, log },
     now: () => clock.now(),
     clusterOf: () => view.now(),

@@ -1,12 +1,23 @@
 import { RequestBudget } from '../../../providers/dns/cloudflare/request-budget.ts'
-import { CloudflareWriter } from '../../../providers/dns/cloudflare/writer.ts'
 import type { ZoneOptions } from '../../../providers/dns/keeper/zone-keeper.ts'
 import type { ZonePolicy } from '../../../providers/dns/plan/desired.ts'
-import { Rfc2136Writer } from '../../../providers/dns/rfc2136/writer.ts'
-import { WebhookWriter } from '../../../providers/dns/webhook/writer.ts'
 import type { DnsWriter } from '../../../providers/dns/writer.ts'
 import { isPublic } from '../../../providers/node-facts/addresses.ts'
+import { onFirstUse } from '../../../runtime/on-first-use.ts'
 import type { DnsServiceConfig, PublicDnsConfig } from './options.ts'
+
+const webhookModule = onFirstUse<typeof import('../../../providers/dns/webhook/writer.ts')>(
+  import.meta,
+  '../../../providers/dns/webhook/writer.ts',
+)
+const rfc2136Module = onFirstUse<typeof import('../../../providers/dns/rfc2136/writer.ts')>(
+  import.meta,
+  '../../../providers/dns/rfc2136/writer.ts',
+)
+const cloudflareModule = onFirstUse<typeof import('../../../providers/dns/cloudflare/writer.ts')>(
+  import.meta,
+  '../../../providers/dns/cloudflare/writer.ts',
+)
 
 interface DnsService extends DnsServiceConfig, Partial<Pick<ZonePolicy, 'proxied' | 'proxiedByName'>> {
   readonly wildcards?: boolean | 'auto'
@@ -70,14 +81,18 @@ function servicesOf({ cloudflare, rfc2136, dns_webhook: webhook }: PublicDnsConf
     cloudflare && {
       ...cloudflare,
       secretFile: cloudflare.tokenFile,
-      writerOf: (zone) => new CloudflareWriter({ ...cloudflare, zone, budget }),
+      writerOf: (zone) => new (cloudflareModule().CloudflareWriter)({ ...cloudflare, zone, budget }),
     },
     rfc2136 && {
       ...rfc2136,
       secretFile: rfc2136.keyFile,
-      writerOf: (zone) => new Rfc2136Writer({ ...rfc2136, zone }),
+      writerOf: (zone) => new (rfc2136Module().Rfc2136Writer)({ ...rfc2136, zone }),
     },
-    webhook && { ...webhook, secretFile: null, writerOf: (zone) => new WebhookWriter({ ...webhook, zone }) },
+    webhook && {
+      ...webhook,
+      secretFile: null,
+      writerOf: (zone) => new (webhookModule().WebhookWriter)({ ...webhook, zone }),
+    },
   ]
   return services.filter((service) => service !== null)
 }

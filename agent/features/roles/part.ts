@@ -3,13 +3,18 @@ import { RoleChecks } from '../../../providers/roles/checks.ts'
 import type { Access } from '../../../providers/roles/places.ts'
 import { OwnCopies } from '../../../providers/roles/replication/own-copies.ts'
 import { SetRecords } from '../../../providers/roles/replication/records.ts'
-import { copyKey } from '../../../providers/roles/replication/survey.ts'
+import { onFirstUse } from '../../../runtime/on-first-use.ts'
 import type { Host } from '../../contract/host.ts'
 import { roleSource } from './findings.ts'
 import { Replication } from './replication.ts'
-import { rolesReport } from './report.ts'
 import { addRolesRoutes } from './routes.ts'
 import type { RolesOptions } from './settings.ts'
+
+const surveyModule = onFirstUse<typeof import('../../../providers/roles/replication/survey.ts')>(
+  import.meta,
+  '../../../providers/roles/replication/survey.ts',
+)
+const reportModule = onFirstUse<typeof import('./report.ts')>(import.meta, './report.ts')
 
 /** Asks the databases of this node for their roles, and forms the sets whose lease it holds. */
 export function setUp(host: Host<RolesOptions>): void {
@@ -25,12 +30,18 @@ export function setUp(host: Host<RolesOptions>): void {
   const records = new SetRecords(host.keys, host)
   const hasSet = ({ name, id }: ServiceInstance): boolean => {
     const record = records.get(name)
-    return record !== null && !(record?.stage === 'forming' && record.founders[0] === copyKey(node, id))
+    return (
+      record !== null &&
+      !(record?.stage === 'forming' && record.founders[0] === surveyModule().copyKey(node, id))
+    )
   }
   const checks = new RoleChecks({ local, catalog, access, hasSet, timers, log: host.log })
   const replication = new Replication(host, records)
   new OwnCopies({ ...host, local, access, timers })
-  addRolesRoutes(host.routes, { records, report: (only, signal) => rolesReport(only, host, records, signal) })
+  addRolesRoutes(host.routes, {
+    records,
+    report: (only, signal) => reportModule().rolesReport(only, host, records, signal),
+  })
   host.findings.add(roleSource(host, checks, replication))
   host.leases.annotate((lease) => replication.annotate(lease))
   host.run('role checks', checks, { startsEarly: true })

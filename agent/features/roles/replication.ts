@@ -1,13 +1,19 @@
 import type { LeaseInfo } from '../../../consensus/client.ts'
 import { LeaseClaims } from '../../../consensus/leases/lease-claims.ts'
 import { REPLICATE_LEASES, type SetRecords } from '../../../providers/roles/replication/records.ts'
-import { Replicator } from '../../../providers/roles/replication/replicator.ts'
+import type { Replicator } from '../../../providers/roles/replication/replicator.ts'
 import type { Problem } from '../../../providers/roles/replication/types.ts'
 import { roleWishOf } from '../../../providers/roles/wish.ts'
 import { Loop } from '../../../runtime/loop.ts'
 import { MetricGroup } from '../../../runtime/metrics.ts'
+import { onFirstUse } from '../../../runtime/on-first-use.ts'
 import { leaseRank, mayHoldLeases } from '../../cluster/lease-eligibility/eligibility.ts'
 import type { Host } from '../../contract/host.ts'
+
+const replicatorModule = onFirstUse<typeof import('../../../providers/roles/replication/replicator.ts')>(
+  import.meta,
+  '../../../providers/roles/replication/replicator.ts',
+)
 
 /**
  * Claims the lease `replicate/SERVICE` for each service of which this node has a copy with the label, and runs a replicator for each
@@ -108,7 +114,7 @@ export class Replication {
 
   #begin(service: string): void {
     const { catalog, reports, clock, log } = this.#host
-    const replicator = new Replicator(service, {
+    const replicator = new (replicatorModule().Replicator)(service, {
       catalog: catalog.store,
       reports,
       records: this.#records,

@@ -2,8 +2,15 @@ import { Resolver } from 'node:dns/promises'
 import { HEADER_BYTES } from '../../../discovery/dns/reader.ts'
 import { overTcp, overUdp } from '../../../discovery/dns/transport.ts'
 import { formatHostPort, type HostPort } from '../../../discovery/host-port.ts'
+import { onFirstUse } from '../../../runtime/on-first-use.ts'
 import { abortable } from '../../../runtime/wait.ts'
-import { type Answer, decodeAnswer, encodeQuery, type RecordType } from '../../dns/rfc2136/wire.ts'
+import type { Answer, RecordType } from '../../dns/rfc2136/wire.ts'
+
+const wireModule = onFirstUse<typeof import('../../dns/rfc2136/wire.ts')>(
+  import.meta,
+  '../../dns/rfc2136/wire.ts',
+)
+
 import { canonicalName } from '../../dns/writing/records.ts'
 
 /** The two ways to ask the DNS. */
@@ -25,7 +32,7 @@ const RESEND_MS = 500
 export function networkQueries(resolvers: () => readonly HostPort[]): Queries {
   return {
     async ask(server, name, type, outer) {
-      const request = encodeQuery(name, type)
+      const request = wireModule().encodeQuery(name, type)
       const bounded = (): AbortSignal => AbortSignal.any([outer, AbortSignal.timeout(TIMEOUT_MS)])
       const isResponse = (message: Buffer): boolean =>
         message.length >= HEADER_BYTES && message.readUInt16BE(0) === request.readUInt16BE(0)
@@ -33,7 +40,7 @@ export function networkQueries(resolvers: () => readonly HostPort[]): Queries {
       const message =
         (await overTcp(server, request, bounded()).catch(() => null)) ??
         (await overUdp(server, request, { signal: bounded(), isResponse, resendMs: RESEND_MS }))
-      const answer = decodeAnswer(message)
+      const answer = wireModule().decodeAnswer(message)
       if (answer.rcode !== 'NOERROR' && answer.rcode !== 'NXDOMAIN')
         throw new Error(`it answers ${answer.rcode}`)
       return answer

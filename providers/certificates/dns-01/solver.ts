@@ -1,18 +1,23 @@
 import type { HeldLease } from '../../../consensus/client.ts'
+import { onFirstUse } from '../../../runtime/on-first-use.ts'
 import { dnsDigest } from '../../acme/keys.ts'
 import type { ClusterZones } from '../../dns/keeper/cluster-zones.ts'
 import { DnsRequestError } from '../../dns/keeper/requests.ts'
 import { challengeNameOf, isChallengeName } from '../../dns/plan/challenge-names.ts'
 import { zoneOf } from '../../dns/plan/names.ts'
 import type { NameServer } from '../../dns/writer.ts'
-import { isWritableName } from '../../dns/writing/obstacles.ts'
 import { type Challenge, ChallengeError, type Solver } from '../ordering/solver.ts'
 import { failure } from './errors.ts'
 import { HidingTest } from './hiding-test.ts'
-import { localAlias, localServers, publicAuthority, withAddresses } from './name-servers.ts'
 import { awaitValues, type Expected, type Waiting } from './propagation.ts'
 import type { Queries } from './queries.ts'
 import { addValues, removeValues, type Written } from './writing.ts'
+
+const obstaclesModule = onFirstUse<typeof import('../../dns/writing/obstacles.ts')>(
+  import.meta,
+  '../../dns/writing/obstacles.ts',
+)
+const nameServersModule = onFirstUse<typeof import('./name-servers.ts')>(import.meta, './name-servers.ts')
 
 /** The settings of DNS-01. */
 export interface Dns01Options {
@@ -80,11 +85,13 @@ export class Dns01Solver implements Solver {
     for (let [name, hops] = [first, 0]; hops <= ALIASES_MAX; hops++) {
       const zone = zoneOf(name, zones)
       // This comes first, so that nothing is written where the CA cannot look.
-      const outside = looksFromOutside ? await publicAuthority(name, queries, signal) : null
+      const outside = looksFromOutside
+        ? await nameServersModule().publicAuthority(name, queries, signal)
+        : null
       if (zone === undefined) {
         name = targetOf(
           name,
-          outside === null ? await localAlias(name, queries, signal) : outside.alias,
+          outside === null ? await nameServersModule().localAlias(name, queries, signal) : outside.alias,
           zones,
         )
         continue
@@ -94,7 +101,7 @@ export class Dns01Solver implements Solver {
         name = outside.alias
         continue
       }
-      if (!isWritableName(name, zone))
+      if (!obstaclesModule().isWritableName(name, zone))
         throw failure('dns-challenge-no-zone', `${name} is no name that DNS allows`)
       const written = await addValues({ name, values, token }, this.#with, signal)
       if (written.alias !== null) {
@@ -132,7 +139,9 @@ export class Dns01Solver implements Solver {
     signal: AbortSignal,
   ): Promise<readonly NameServer[]> {
     const { queries } = this.#with
-    return told.length > 0 ? withAddresses(told, queries, signal) : localServers(zone, queries, signal)
+    return told.length > 0
+      ? nameServersModule().withAddresses(told, queries, signal)
+      : nameServersModule().localServers(zone, queries, signal)
   }
 
   #zones(signal: AbortSignal): Promise<readonly string[]> {

@@ -1,5 +1,6 @@
 import { randomUUID } from 'node:crypto'
 import type { CallOptions, KvOperation } from '../../../consensus/client.ts'
+import { onFirstUse } from '../../../runtime/on-first-use.ts'
 import { abortable } from '../../../runtime/wait.ts'
 import { plainName, sortedNames } from '../certificate.ts'
 import type { Book } from './book.ts'
@@ -8,15 +9,10 @@ import { whyUnorderable } from './names.ts'
 import { statusOf } from './schedule.ts'
 import type { OrderSettings } from './settings.ts'
 import type { Ordering, OrderStatus, Problem, TrialResult } from './status.ts'
-import {
-  needsDns,
-  type OrderingCollaborators,
-  type Planned,
-  readFresh,
-  type Survey,
-  solversFor,
-  surveyOf,
-} from './survey.ts'
+import type { OrderingCollaborators, Planned, Survey } from './survey.ts'
+
+const surveyModule = onFirstUse<typeof import('./survey.ts')>(import.meta, './survey.ts')
+
 import { TRIAL_MS_MAX } from './tidy.ts'
 
 const ASKED_MAX = 1000
@@ -45,7 +41,7 @@ export class OrderDesk implements Ordering {
         clock.wall() - issuedAt < STORE_LAG_MS && store.certificates.get(id)?.fingerprint !== fingerprint,
     )
     if (isBehind) await store.refresh({ timeoutMs: REFRESH_MS }).catch(() => {})
-    return surveyOf(records, settings, this.#with, NO_END)
+    return surveyModule().surveyOf(records, settings, this.#with, NO_END)
   }
 
   async orders(): Promise<readonly OrderStatus[]> {
@@ -59,12 +55,13 @@ export class OrderDesk implements Ordering {
     const names = cleaned(given)
     for (const name of names) {
       const isServed = async () =>
-        (await solversFor(name, settings, solvers, call.signal ?? NO_END)).length > 0
+        (await surveyModule().solversFor(name, settings, solvers, call.signal ?? NO_END)).length > 0
       const reason =
-        whyUnorderable(name, settings.directory) ?? ((await isServed()) ? null : needsDns(name).message)
+        whyUnorderable(name, settings.directory) ??
+        ((await isServed()) ? null : surveyModule().needsDns(name).message)
       if (reason !== null) throw new OrderingError('ORD_BAD_NAME', `"${name}" cannot be ordered: ${reason}`)
     }
-    const before = await readFresh(this.#with, call)
+    const before = await surveyModule().readFresh(this.#with, call)
     const asked = new Map([
       ...before.asked,
       ...names.map((name) => [name, { at: clock.wall(), index: 0 }] as const),
@@ -91,7 +88,7 @@ export class OrderDesk implements Ordering {
   async renew(given: readonly string[], call: CallOptions): Promise<readonly OrderStatus[]> {
     const { book, clock } = this.#with
     this.#settings()
-    const { plan } = await this.#survey(await readFresh(this.#with, call), call)
+    const { plan } = await this.#survey(await surveyModule().readFresh(this.#with, call), call)
     const concerned = new Set(cleaned(given).flatMap((name) => renewable(name, plan)))
     const operations = [...concerned].map(({ id }) =>
       book.setting('requests', id, { at: clock.wall(), isRenewal: true }),
@@ -162,13 +159,13 @@ export class OrderDesk implements Ordering {
     call: CallOptions,
   ): Promise<readonly OrderStatus[]> {
     await this.#with.book.write(operations, call)
-    const survey = await this.#survey(await readFresh(this.#with, call), call)
+    const survey = await this.#survey(await surveyModule().readFresh(this.#with, call), call)
     const ids = new Set(concerned.map(({ id }) => id))
     return survey.plan.filter(({ id }) => ids.has(id)).map((wanted) => statusOf(wanted, survey))
   }
 
   #survey(book: Book, call: CallOptions): Promise<Survey> {
-    return surveyOf(book, this.#settings(), this.#with, call.signal ?? NO_END)
+    return surveyModule().surveyOf(book, this.#settings(), this.#with, call.signal ?? NO_END)
   }
 
   #settings(): OrderSettings {

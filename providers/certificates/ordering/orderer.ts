@@ -3,8 +3,11 @@ import type { Registry } from 'prom-client'
 import type { HeldLease } from '../../../consensus/client.ts'
 import { Listeners } from '../../../runtime/listeners.ts'
 import { MetricGroup } from '../../../runtime/metrics.ts'
+import { onFirstUse } from '../../../runtime/on-first-use.ts'
 import type { AcmeCollaborators } from '../../acme/exchange.ts'
-import { Dispatcher } from './dispatcher.ts'
+
+const dispatcherModule = onFirstUse<typeof import('./dispatcher.ts')>(import.meta, './dispatcher.ts')
+
 import type { OrderingCollaborators } from './survey.ts'
 
 /** The lease whose holder orders. */
@@ -39,7 +42,7 @@ export class Orderer {
   /** The task for `whileHeld`. It resolves when the signal has aborted and all work has stopped. */
   async run(lease: HeldLease, signal: AbortSignal): Promise<void> {
     const { book, store } = this.#with
-    const dispatcher = new Dispatcher({
+    const dispatcher = new (dispatcherModule().Dispatcher)({
       ...this.#with,
       lease,
       signal,

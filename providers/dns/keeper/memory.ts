@@ -15,9 +15,7 @@ import { isAddress, type Ownership, type Step } from '../plan/planner.ts'
 import type { RaisedTtls } from '../plan/raised-ttls.ts'
 import type { WildcardUse } from '../plan/wildcards.ts'
 import type { DnsWriter, StandingRecord } from '../writer.ts'
-
-/** The lease under which the zones are written. */
-export const WRITER_LEASE = 'dns_writer'
+import { WRITER_LEASE } from './lease.ts'
 
 /** What the cluster has seen in a zone behind a plugin. Older agents drop it, and it is seen again. */
 export interface Observed {

@@ -1,10 +1,13 @@
 import type { Registry } from 'prom-client'
+import { onFirstUse } from '../../../runtime/on-first-use.ts'
 import { zoneOf } from '../plan/names.ts'
-import { WRITER_LEASE } from './memory.ts'
+import { WRITER_LEASE } from './lease.ts'
 import { DnsMetrics } from './metrics.ts'
 import type { ReconcilerCollaborators } from './reconciler.ts'
 import { type Answers, type DnsRequest, DnsRequestError, type DnsResponse } from './requests.ts'
-import { ZoneKeeper, type ZoneOptions } from './zone-keeper.ts'
+import type { ZoneKeeper, ZoneOptions } from './zone-keeper.ts'
+
+const zoneKeeperModule = onFirstUse<typeof import('./zone-keeper.ts')>(import.meta, './zone-keeper.ts')
 
 interface PublicDnsCollaborators extends ReconcilerCollaborators {
   readonly metrics: Registry
@@ -37,7 +40,9 @@ export class PublicDns {
     const metrics = new DnsMetrics(collaborators.metrics, () =>
       this.writer === this.#node ? this.statuses() : [],
     )
-    this.#zones = options.zones.map((zone) => new ZoneKeeper(zone, { ...collaborators, metrics }))
+    this.#zones = options.zones.map(
+      (zone) => new (zoneKeeperModule().ZoneKeeper)(zone, { ...collaborators, metrics }),
+    )
   }
 
   /** Name of the holder of the lease; null while it is free. */

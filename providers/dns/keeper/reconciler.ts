@@ -19,14 +19,8 @@ import type {
 } from '../writer.ts'
 import { Challenges } from './challenges.ts'
 import { Journal } from './journal.ts'
-import {
-  type GuardedCall,
-  nodeNames,
-  type Observed,
-  type Remembered,
-  WRITER_LEASE,
-  ZoneMemory,
-} from './memory.ts'
+import { WRITER_LEASE } from './lease.ts'
+import { type GuardedCall, nodeNames, type Observed, type Remembered, ZoneMemory } from './memory.ts'
 import { type ChallengeRequest, type DnsRequest, DnsRequestError, type PlanReport } from './requests.ts'
 import { type DeletionLimits, keyOf, SafetyLimits, type TimedStep } from './safety-limits.ts'
 

@@ -6,7 +6,7 @@ import { readSecretFile } from '../writing/secret-file.ts'
 import { Breaker } from './breaker.ts'
 import { checkChallenges, NO_TEXTS } from './challenge-check.ts'
 import { type ChallengeOutcome, carryOut, NOTHING_TO_DO, notCarriedOut } from './challenge-rounds.ts'
-import { WRITER_LEASE } from './memory.ts'
+import { WRITER_LEASE } from './lease.ts'
 import type { DnsMetrics } from './metrics.ts'
 import {
   NOT_LIVE,

@@ -1,11 +1,17 @@
 import type { NodeReports } from '../../../discovery/mesh/reports.ts'
 import type { Timers } from '../../../runtime/clock.ts'
+import { onFirstUse } from '../../../runtime/on-first-use.ts'
 import { within } from '../../../runtime/wait.ts'
 import type { Login, PinnedImage } from '../version.ts'
-import { builtFirst, type Choice, choose, type Evidence, type Holding } from './choice.ts'
+import type { Choice, Evidence, Holding } from './choice.ts'
 import { type ImageName, parseName, repositoryOf } from './names.ts'
-import { askHoldings, askRegistry, type Held, type ImageHost } from './questions.ts'
+import type { Held, ImageHost } from './questions.ts'
+
+const questionsModule = onFirstUse<typeof import('./questions.ts')>(import.meta, './questions.ts')
+
 import type { RegistryAnswer } from './registry-answer.ts'
+
+const choiceModule = onFirstUse<typeof import('./choice.ts')>(import.meta, './choice.ts')
 
 /** What the names of a Compose file mean now. Each name is in `images` and `texts`, or in `refusals`. */
 export interface Pinned {
@@ -62,7 +68,7 @@ export class Pinner {
     const wanted = unique.flatMap((name) => [name, before.get(name)?.reference ?? []].flat())
     const done = new AbortController()
     const asking = AbortSignal.any([signal, done.signal])
-    const holdings = askHoldings(reports, hosts, wanted.filter(parseName), asking)
+    const holdings = questionsModule().askHoldings(reports, hosts, wanted.filter(parseName), asking)
     const choices = await Promise.all(
       unique.map(async (text): Promise<Choice> => {
         const name = parseName(text)
@@ -81,11 +87,11 @@ export class Pinner {
           named: await withoutDoubts(of(text), name, old, answer, ask),
           kept: (old && of(old.reference)[0]) ?? null,
         }
-        const isRemark = builtFirst(known) !== null
+        const isRemark = choiceModule().builtFirst(known) !== null
         const registry = await (isRemark
           ? within<RegistryAnswer | null>(this.#with.timers, REMARK_MS, answer, () => null)
           : answer)
-        return choose({ ...known, registry })
+        return choiceModule().choose({ ...known, registry })
       }),
     ).finally(() => done.abort())
     signal.throwIfAborted()
@@ -108,10 +114,12 @@ export class Pinner {
     const useful = Promise.withResolvers<RegistryAnswer>()
     const asked: Promise<RegistryAnswer>[] = []
     for (const host of hosts.filter(({ isAlive }) => isAlive).slice(0, ASKING_HOSTS_MAX)) {
-      const answer = askRegistry(reports, host, question, signal).then((said) => {
-        if (said.kind !== 'unreachable') useful.resolve(said)
-        return said
-      })
+      const answer = questionsModule()
+        .askRegistry(reports, host, question, signal)
+        .then((said) => {
+          if (said.kind !== 'unreachable') useful.resolve(said)
+          return said
+        })
       asked.push(answer)
       const first = await within<RegistryAnswer | null>(
         timers,

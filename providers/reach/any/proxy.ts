@@ -6,18 +6,21 @@ import type { Membership } from '../../../discovery/membership/types.ts'
 import type { PeerId } from '../../../discovery/mesh/types.ts'
 import type { Timer, Timers } from '../../../runtime/clock.ts'
 import type { KeptFile } from '../../../runtime/kept-file.ts'
+import { onFirstUse } from '../../../runtime/on-first-use.ts'
 import { addressFor, isIn } from '../addresses.ts'
 import type { Dialer } from '../dialer.ts'
 import type { LocalListeners, Receiver } from '../listeners.ts'
 import type { ReachOptions } from '../options.ts'
 import { AddressBook, type AddressRange } from './address-book.ts'
-import { Balancer, type BalancerCollaborators } from './balancer.ts'
+import type { Balancer, BalancerCollaborators } from './balancer.ts'
 import { claims } from './claims.ts'
 import { AnyMetrics } from './metrics.ts'
 import { type AnyName, AnyNames, nameId } from './names.ts'
 import type { PartitionGuard } from './partition-guard.ts'
 import type { Standpoint } from './route.ts'
 import { anyWishes, copiesOf, type Services } from './services.ts'
+
+const balancerModule = onFirstUse<typeof import('./balancer.ts')>(import.meta, './balancer.ts')
 
 /** What {@link AnyProxy} works with. */
 export interface AnyCollaborators {
@@ -159,7 +162,7 @@ export class AnyProxy implements ProxyNames {
 
   #balancerFor({ key }: AnyName): Balancer {
     const blank = { copies: [], isNearest: false, standpoint: this.#standpoint(false) }
-    const make = () => ({ balancer: new Balancer(blank, this.#forBalancers), seen: [] })
+    const make = () => ({ balancer: new (balancerModule().Balancer)(blank, this.#forBalancers), seen: [] })
     return this.#balancers.getOrInsertComputed(key, make).balancer
   }
 

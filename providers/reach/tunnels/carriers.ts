@@ -2,11 +2,14 @@ import type { Membership } from '../../../discovery/membership/types.ts'
 import type { Mesh, PeerId } from '../../../discovery/mesh/types.ts'
 import type { Timers } from '../../../runtime/clock.ts'
 import { messageOf } from '../../../runtime/errors.ts'
+import { onFirstUse } from '../../../runtime/on-first-use.ts'
 import { abortable } from '../../../runtime/wait.ts'
-import { Carrier, type Opener } from '../bytes/carrier.ts'
+import type { Carrier, Opener } from '../bytes/carrier.ts'
 import type { CarriedStream } from '../bytes/stream.ts'
 import { ReachError } from '../errors.ts'
 import type { ReachMetrics } from '../metrics.ts'
+
+const carrierModule = onFirstUse<typeof import('../bytes/carrier.ts')>(import.meta, '../bytes/carrier.ts')
 
 interface CarriersCollaborators {
   readonly mesh: Pick<Mesh, 'sockets'>
@@ -46,7 +49,7 @@ export class Carriers {
   start(): void {
     const { mesh, membership, openerFor } = this.#with
     mesh.sockets.accept(PURPOSE, (from, socket) =>
-      this.#keep(from, new Carrier(socket, { ...this.#with, onOpen: openerFor(from) })),
+      this.#keep(from, new (carrierModule().Carrier)(socket, { ...this.#with, onOpen: openerFor(from) })),
     )
     // One that has left still finishes its requests, and closes its carriers itself.
     this.#stopFollowing = membership.onChange(({ id, status }) => {
@@ -108,7 +111,7 @@ export class Carriers {
         throw new ReachError('RCH_UNREACHABLE', `its agent cannot be reached: ${messageOf(cause)}`, { cause })
       })
       .finally(() => timer.cancel())
-    const outbound = { carrier: new Carrier(socket, this.#with), via }
+    const outbound = { carrier: new (carrierModule().Carrier)(socket, this.#with), via }
     const all = this.#outbound.getOrInsertComputed(owner, () => new Set()).add(outbound)
     void outbound.carrier.closed.then(() => {
       all.delete(outbound)

@@ -1,6 +1,7 @@
 import type { Logger } from 'pino'
 import type { Clock, Timers } from '../../../runtime/clock.ts'
 import { Loop } from '../../../runtime/loop.ts'
+import { GRACE_MS } from '../blobs.ts'
 import { SourceError } from '../errors.ts'
 import type { SourceRecords } from '../records.ts'
 import { inBatches, PAGES_AT_ONCE } from './batches.ts'
@@ -23,9 +24,7 @@ interface CollectorCollaborators {
 
 /** A collection looks at every file, so it follows a change only after this time. */
 export const COLLECT_MS = 60_000
-/** How long blobs wait for a record, as those of an upload that broke off and may be taken up again. */
-export const GRACE_MS = 3_600_000
-/** The same when the disk is full or the source has been removed. */
+/** In place of `GRACE_MS`, when the disk is full or the source has been removed. */
 export const SHORT_GRACE_MS = 10_000
 /** How long blobs outlast a record that has vanished. The restore may be a mistake, and pushed files exist nowhere else. */
 export const VANISHED_GRACE_MS = 7 * 24 * 3_600_000

@@ -5,6 +5,7 @@ import { join } from 'node:path'
 import type { Logger } from 'pino'
 import type { Clock, Timers } from '../../../runtime/clock.ts'
 import { Listeners } from '../../../runtime/listeners.ts'
+import { onFirstUse } from '../../../runtime/on-first-use.ts'
 import { within } from '../../../runtime/wait.ts'
 import type { Blob, Blobs } from '../blobs.ts'
 import type { Copies } from '../copies.ts'
@@ -17,8 +18,12 @@ import type { Peers } from '../transfer/download.ts'
 import { Bulk } from '../transfer/protocol.ts'
 import { Sender } from '../transfer/sender.ts'
 import { Disk } from './disk.ts'
-import { notFound } from './read.ts'
-import { SourceCopy } from './source-copy.ts'
+
+const readModule = onFirstUse<typeof import('./read.ts')>(import.meta, './read.ts')
+
+import type { SourceCopy } from './source-copy.ts'
+
+const sourceCopyModule = onFirstUse<typeof import('./source-copy.ts')>(import.meta, './source-copy.ts')
 
 interface CopiesCollaborators {
   readonly records: SourceRecords
@@ -143,7 +148,7 @@ export class HostCopies implements Copies {
     if (!SOURCE_NAME.test(name))
       throw new SourceError('SRC_REFUSED', `${quoted(name)} is no name of a source`)
     const folder = join(this.#folder, name)
-    const copy: SourceCopy = new SourceCopy(name, folder, {
+    const copy: SourceCopy = new (sourceCopyModule().SourceCopy)(name, folder, {
       ...this.#with,
       disk: this.#disk,
       bulk: this.#bulk,
@@ -194,6 +199,6 @@ function namesIn(folder: string): readonly string[] {
 }
 
 async function* nothing([first]: readonly string[]): AsyncGenerator<Blob> {
-  if (first !== undefined) throw notFound(first)
+  if (first !== undefined) throw readModule().notFound(first)
   yield* []
 }

@@ -12,8 +12,9 @@ import {
   probeId,
 } from '../../../providers/docker/checks.ts'
 import { DockerError } from '../../../providers/docker/errors.ts'
+import { forgetContainers } from '../../../providers/docker/forget.ts'
 import { dockerReport } from '../../../providers/docker/report.ts'
-import { DockerSource, forgetContainers } from '../../../providers/docker/source.ts'
+import { DockerSource } from '../../../providers/docker/source.ts'
 import { FakeLocal, memoryLog, service } from '../../discovery/health/fixtures.ts'
 import { FakeTimers } from '../../fake-timers.ts'
 import { FakeEngine } from './fixtures.ts'

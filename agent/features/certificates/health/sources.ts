@@ -1,6 +1,7 @@
 import { formatHostPort } from '../../../../discovery/host-port.ts'
 import { timeText } from '../../../../providers/certificates/certificate.ts'
 import type { CertificateStore } from '../../../../providers/certificates/store.ts'
+import { onFirstUse } from '../../../../runtime/on-first-use.ts'
 import type { Host } from '../../../contract/host.ts'
 import { explained, type Finding, ok, type Summary, skipped } from '../../../findings/finding.ts'
 import type { FindingSource } from '../../../findings/source.ts'
@@ -10,10 +11,14 @@ import { RECENT_MS } from '../../traefik/pollers.ts'
 import type { KeyRight } from '../key-right.ts'
 import type { CertificatesOptions } from '../settings.ts'
 import { finding } from './codes.ts'
-import { expiryFindings, quoted } from './expiry-findings.ts'
 import type { CertificateHealth } from './health.ts'
 import { isOldRelease } from './hosts.ts'
 import { secretFindings, servedFindings } from './traefik-findings.ts'
+
+const expiryFindingsModule = onFirstUse<typeof import('./expiry-findings.ts')>(
+  import.meta,
+  './expiry-findings.ts',
+)
 
 interface Parts {
   readonly store: CertificateStore
@@ -32,7 +37,7 @@ export function healthSources(host: Host<CertificatesOptions>, parts: Parts): re
         const { needed, orders } = await health.needs()
         const isOrdering = host.options().email !== null
         return [
-          ...expiryFindings(needed, { orders, isOrdering, nowMs: host.clock.wall() }),
+          ...expiryFindingsModule().expiryFindings(needed, { orders, isOrdering, nowMs: host.clock.wall() }),
           ...oldReleaseFindings(host, views),
         ]
       },
@@ -77,7 +82,7 @@ function ownFindings(
         node,
         ...explained(
           `${node} cannot decrypt ${counted(locked.length, 'certificate')}`,
-          `none of its cluster keys opens ${quoted(locked)}`,
+          `none of its cluster keys opens ${expiryFindingsModule().quoted(locked)}`,
         ),
       }),
     )

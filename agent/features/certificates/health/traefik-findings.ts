@@ -2,9 +2,14 @@ import { formatHostPort, type HostPort } from '../../../../discovery/host-port.t
 import { timeText } from '../../../../providers/certificates/certificate.ts'
 import type { Sighting } from '../../../../providers/certificates/health/served-watch.ts'
 import type { Poll } from '../../../../providers/traefik/polls.ts'
+import { onFirstUse } from '../../../../runtime/on-first-use.ts'
 import { explained, type Finding } from '../../../findings/finding.ts'
 import { finding } from './codes.ts'
-import { quoted } from './expiry-findings.ts'
+
+const expiryFindingsModule = onFirstUse<typeof import('./expiry-findings.ts')>(
+  import.meta,
+  './expiry-findings.ts',
+)
 
 /** The last poll of a Traefik that still polls. */
 export type TraefikPoll = Pick<Poll, 'address' | 'keys' | 'status'> & {
@@ -54,7 +59,8 @@ export function secretFindings(
         isLocal
           ? `Traefik on ${node} gets no certificates`
           : `Traefik at ${address} gets no certificates from ${node}`,
-        SECRET_FAULTS[keys] + (isWarned ? `, so visitors of ${quoted(warned)} get a warning there` : ''),
+        SECRET_FAULTS[keys] +
+          (isWarned ? `, so visitors of ${expiryFindingsModule().quoted(warned)} get a warning there` : ''),
       ),
       ...(keys === 'exposed' && {
         remedy:
@@ -87,7 +93,7 @@ export function servedFindings(
       subject: kind,
       severity: names.some((name) => warned.has(name)) ? 'fail' : 'warn',
       ...explained(
-        `Traefik on ${node} shows ${SHOWN[kind]} for ${quoted(names)}`,
+        `Traefik on ${node} shows ${SHOWN[kind]} for ${expiryFindingsModule().quoted(names)}`,
         own === null
           ? `it has fetched the certificates of the cluster, but does not use them${at}`
           : `"${own.issuer}" issued it, it ${own.fits ? `ends on ${timeText(own.notAfter)}` : 'is for other names'}, and it hides that of the cluster${at}`,

@@ -2,17 +2,14 @@ import { TLSSocket } from 'node:tls'
 import type { FastifyRequest } from 'fastify'
 import { Type } from 'typebox'
 import type { KvOperation } from '../../../../consensus/client.ts'
-import { type Issuers, knownRoots } from '../../../../providers/certificates/import/chain.ts'
+import type { Issuers } from '../../../../providers/certificates/import/chain.ts'
 import { REQUEST_BYTES_MAX, REQUEST_ITEMS_MAX } from '../../../../providers/certificates/import/limits.ts'
 import { OUTCOMES, type Outcome } from '../../../../providers/certificates/import/outcome.ts'
-import {
-  type ImportPlan,
-  type ImportRequest,
-  planImport,
-} from '../../../../providers/certificates/import/plan.ts'
+import type { ImportPlan, ImportRequest } from '../../../../providers/certificates/import/plan.ts'
 import { REFUSAL_CODES } from '../../../../providers/certificates/import/refusal.ts'
 import { messageOf } from '../../../../runtime/errors.ts'
 import { fieldsOf } from '../../../../runtime/json.ts'
+import { onFirstUse } from '../../../../runtime/on-first-use.ts'
 import { bodyObject } from '../../../http/base/body.ts'
 import { badRequest, HttpError } from '../../../http/base/errors.ts'
 import { leaderCall } from '../../../http/base/leader-call.ts'
@@ -20,6 +17,15 @@ import { nullable } from '../../../http/base/schemas.ts'
 import type { Routes } from '../../../http/route-table.ts'
 import { isLocal } from '../../traefik/poller.ts'
 import { commit, type Managed } from './managed.ts'
+
+const planModule = onFirstUse<typeof import('../../../../providers/certificates/import/plan.ts')>(
+  import.meta,
+  '../../../../providers/certificates/import/plan.ts',
+)
+const chainModule = onFirstUse<typeof import('../../../../providers/certificates/import/chain.ts')>(
+  import.meta,
+  '../../../../providers/certificates/import/chain.ts',
+)
 
 /** The answer of `POST /api/v1/certificates/import`. */
 export interface ImportAnswer {
@@ -69,7 +75,7 @@ export function addImportRoute(routes: Routes, managed: Managed): void {
   const { store, wall } = managed
   let known: Issuers | undefined
   // The command line sends the root that it has found, so the agent need not stall to read those of the system.
-  const roots = (): Issuers => (known ??= knownRoots(['bundled']))
+  const roots = (): Issuers => (known ??= chainModule().knownRoots(['bundled']))
   routes.add({
     method: ['POST'],
     url: '/api/v1/certificates/import',
@@ -88,7 +94,7 @@ export function addImportRoute(routes: Routes, managed: Managed): void {
         throw new HttpError('HTTP_FORBIDDEN', 403, 'private keys are taken only from this host or over HTTPS')
       const wanted = requestOf(request)
       await store.refresh(leaderCall(reply))
-      const plan = await planImport(wanted, { store, roots, nowMs: wall() })
+      const plan = await planModule().planImport(wanted, { store, roots, nowMs: wall() })
       const operations = sealed(plan)
       if (!wanted.dryRun) await commit(managed, operations, reply)
       const isOpen = request.server.access.status === 'off'

@@ -5,15 +5,17 @@ import { ORDERING_LEASE, Orderer } from '../../../../providers/certificates/orde
 import type { Solver } from '../../../../providers/certificates/ordering/solver.ts'
 import type { Ordering } from '../../../../providers/certificates/ordering/status.ts'
 import type { CertificateStore } from '../../../../providers/certificates/store.ts'
+import { onFirstUse } from '../../../../runtime/on-first-use.ts'
 import type { Host } from '../../../contract/host.ts'
 import { explained, type Finding, findingsOf } from '../../../findings/finding.ts'
 import { CERTIFICATES } from '../feature.ts'
 import type { CertificatesOptions } from '../settings.ts'
 import { ORDERING_CODES } from './codes.ts'
-import { orderingFindings } from './findings.ts'
 import { Lookout } from './lookout.ts'
 import { addOrderingRoutes } from './routes.ts'
 import { wishesOf } from './wishes.ts'
+
+const findingsModule = onFirstUse<typeof import('./findings.ts')>(import.meta, './findings.ts')
 
 const finding = findingsOf(ORDERING_CODES)
 
@@ -46,7 +48,9 @@ export function setUpOrdering(
     isShared: true,
     async find() {
       const survey = store.isKnown ? await desk.survey() : null
-      return survey?.wishes.gap === null ? orderingFindings(survey, CERTIFICATES.codes ?? {}) : []
+      return survey?.wishes.gap === null
+        ? findingsModule().orderingFindings(survey, CERTIFICATES.codes ?? {})
+        : []
     },
     onChange: (listener) => book.onChange(['attempts', 'doubts'], listener),
   })

@@ -3,15 +3,17 @@ import { isDeepStrictEqual } from 'node:util'
 import type { FastifyReply, FastifyRequest } from 'fastify'
 import { SourceError } from '../../../../providers/sources/errors.ts'
 import { type Source, short, withRevision } from '../../../../providers/sources/source.ts'
+import { onFirstUse } from '../../../../runtime/on-first-use.ts'
 import { authorOf, bodyOf, nameIn } from '../../../http/base/api-requests.ts'
 import { HttpError } from '../../../http/base/errors.ts'
 import { clientSignal } from '../../../http/base/replies.ts'
 import type { Routes } from '../../../http/route-table.ts'
 import { AddAnswer, AddRequest, EVERY_MS, RollbackAnswer, RollbackRequest } from './answers.ts'
 import type { Context } from './context.ts'
-import { originOf } from './origin.ts'
 import { answering, changeSource, checkChange, noSource, sourceName } from './requests.ts'
 import { currentOf, previousOf, revisionAt } from './revisions.ts'
+
+const originModule = onFirstUse<typeof import('./origin.ts')>(import.meta, './origin.ts')
 
 const ACCESS = { permission: 'files:write', resource: nameIn, permissionsByBody: ['project:write'] } as const
 
@@ -72,7 +74,7 @@ export function addChangeRoutes(routes: Routes, context: Context): void {
 async function add(context: Context, request: FastifyRequest, reply: FastifyReply): Promise<AddAnswer> {
   const name = sourceName(request)
   const { origin: given, everyMs = EVERY_MS.default, replace } = await bodyOf(request, AddRequest)
-  const origin = originOf(given)
+  const origin = originModule().originOf(given)
   let result: AddAnswer['result'] = 'added'
   await changeSource(context, request, reply, name, (old): Source => {
     const asked = { name, origin, everyMs, request: randomUUID() }

@@ -3,6 +3,7 @@ import type { FastifyReply, FastifyRequest } from 'fastify'
 import { SourceError } from '../../../../providers/sources/errors.ts'
 import type { FetchReport, Source } from '../../../../providers/sources/source.ts'
 import { parseGoDuration } from '../../../../runtime/duration.ts'
+import { onFirstUse } from '../../../../runtime/on-first-use.ts'
 import { nameIn } from '../../../http/base/api-requests.ts'
 import { streamBody } from '../../../http/base/body.ts'
 import { badRequest, HttpError } from '../../../http/base/errors.ts'
@@ -16,7 +17,8 @@ import type { Routes } from '../../../http/route-table.ts'
 import { FetchAnswer } from './answers.ts'
 import type { Context } from './context.ts'
 import { answering, judgeFetch, noSource, sourceName } from './requests.ts'
-import { fetchOf } from './summary.ts'
+
+const summaryModule = onFirstUse<typeof import('./summary.ts')>(import.meta, './summary.ts')
 
 /** The most that GitHub sends to a webhook. */
 const BODY_BYTES_MAX = 25 * 2 ** 20
@@ -140,7 +142,7 @@ async function outcomeOf(
         throw new SourceError('SRC_NOT_FOUND', `the source "${name}" was removed meanwhile`)
       const revision = source.revisions.at(-1) ?? null
       if (isAnswered) {
-        const error = fetchOf(source, report)?.error
+        const error = summaryModule().fetchOf(source, report)?.error
         if (error) throw new HttpError<'SRC_FETCH_FAILED'>('SRC_FETCH_FAILED', 502, error)
         return { result: revision?.id === asked.revisions.at(-1)?.id ? 'unchanged' : 'changed', revision }
       }

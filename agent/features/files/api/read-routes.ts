@@ -2,6 +2,7 @@ import type { FastifyReply, FastifyRequest } from 'fastify'
 import { SourceError } from '../../../../providers/sources/errors.ts'
 import { changesBetween } from '../../../../providers/sources/manifest.ts'
 import { type Source, short } from '../../../../providers/sources/source.ts'
+import { onFirstUse } from '../../../../runtime/on-first-use.ts'
 import { byName } from '../../../../runtime/text.ts'
 import { listed } from '../../../findings/words.ts'
 import { nameIn } from '../../../http/base/api-requests.ts'
@@ -16,7 +17,8 @@ import { type HostState, SourceDetail, SourceDiff, SourceList } from './answers.
 import type { Context } from './context.ts'
 import { answering, noSource, sourceName } from './requests.ts'
 import { currentOf, revisionAt } from './revisions.ts'
-import { hostStateOf, summaryOf } from './summary.ts'
+
+const summaryModule = onFirstUse<typeof import('./summary.ts')>(import.meta, './summary.ts')
 
 const LIMIT = { default: 1000, max: 10_000 }
 
@@ -37,7 +39,7 @@ export function addReadRoutes(routes: Routes, context: Context): void {
       const asked = firstParam(request.query, 'hosts') === 'false' ? [] : sources.map(({ name }) => name)
       const answers = await context.askHosts(asked, clientSignal(reply))
       const summaries = sources.map((source) =>
-        summaryOf(
+        summaryModule().summaryOf(
           source,
           fetches.get(source.name),
           answers,
@@ -62,7 +64,13 @@ export function addReadRoutes(routes: Routes, context: Context): void {
     answer: answering(async (request, reply): Promise<SourceDetail> => {
       const { source, report, mayBeStale } = await sourceAt(context, request, reply)
       const answers = await context.askHosts([source.name], clientSignal(reply))
-      const summary = summaryOf(source, report, answers, usersOf(context, request, source.name), mayBeStale)
+      const summary = summaryModule().summaryOf(
+        source,
+        report,
+        answers,
+        usersOf(context, request, source.name),
+        mayBeStale,
+      )
       return { ...summary, history: [...source.revisions], mayBeStale }
     }),
   })
@@ -158,7 +166,7 @@ async function hostAt(
       'SRC_NOT_FOUND',
       `there is no such host, only ${listed(answers.map((each) => each.node))}`,
     )
-  const host = hostStateOf(source, answer)
+  const host = summaryModule().hostStateOf(source, answer)
   if (typeof answer.reports === 'string') throw new SourceError('SRC_REFUSED', `${host.node} ${host.text}`)
   return host
 }

@@ -1,12 +1,15 @@
 import type { SourceRecords } from '../../../../providers/sources/records.ts'
 import type { HostReport } from '../../../../providers/sources/source.ts'
 import { Loop } from '../../../../runtime/loop.ts'
+import { onFirstUse } from '../../../../runtime/on-first-use.ts'
 import type { Host } from '../../../contract/host.ts'
 import { type Finding, ok } from '../../../findings/finding.ts'
 import { counted } from '../../../findings/words.ts'
 import type { Context } from '../api/context.ts'
-import { hostStateOf, isLost } from '../api/summary.ts'
-import { copyFindings, fetchFindings } from './rules.ts'
+
+const summaryModule = onFirstUse<typeof import('../api/summary.ts')>(import.meta, '../api/summary.ts')
+
+const rulesModule = onFirstUse<typeof import('./rules.ts')>(import.meta, './rules.ts')
 
 /** What this host has of the sources. */
 export interface OwnReports {
@@ -31,7 +34,12 @@ export function setUpFindings(
     isShared: true,
     find: () =>
       [...sources.values.values()].flatMap((source) =>
-        fetchFindings(source, fetches.values.get(source.name), host.clock.wall(), host.isAccessOff()),
+        rulesModule().fetchFindings(
+          source,
+          fetches.values.get(source.name),
+          host.clock.wall(),
+          host.isAccessOff(),
+        ),
       ),
     summaries: () =>
       sources.values.size === 0 ? [] : [ok('sources', counted(sources.values.size, 'source'))],
@@ -67,7 +75,7 @@ function addOwnFindings(
         isLost: lost.get(name) === source.revisions.at(-1)?.id,
         lastedMs,
       }
-      return copyFindings(source, facts, host.isAccessOff())
+      return rulesModule().copyFindings(source, facts, host.isAccessOff())
     })
   }
   // A finding may send nothing, so this asks the others, and only while this host cannot copy.
@@ -83,9 +91,9 @@ function addOwnFindings(
       signal,
     )
     const nowhere = failing.filter((source) =>
-      isLost(
+      summaryModule().isLost(
         source,
-        answers.map((answer) => hostStateOf(source, answer)),
+        answers.map((answer) => summaryModule().hostStateOf(source, answer)),
       ),
     )
     lost = new Map(nowhere.map(({ name, revisions }) => [name, revisions.at(-1)?.id]))

@@ -2,21 +2,12 @@ import { randomBytes } from 'node:crypto'
 import { isDeepStrictEqual } from 'node:util'
 import type { FastifyReply, FastifyRequest } from 'fastify'
 import { type Static, type TSchema, Type } from 'typebox'
-import { dataChanges } from '../../../../providers/projects/data/changes.ts'
 import { ProjectError } from '../../../../providers/projects/errors.ts'
 import type { Project } from '../../../../providers/projects/project.ts'
 import type { Cluster } from '../../../../providers/projects/schedule/cluster.ts'
-import {
-  promoted,
-  removed,
-  scaled,
-  started,
-  stopped,
-} from '../../../../providers/projects/schedule/commands.ts'
-import { rolledBack } from '../../../../providers/projects/schedule/deploy.ts'
-import { heldAt } from '../../../../providers/projects/schedule/following.ts'
-import { type MoveOrder, moved } from '../../../../providers/projects/schedule/move-command.ts'
+import type { MoveOrder } from '../../../../providers/projects/schedule/move-command.ts'
 import { liveVersions, mountedBy, versionOf } from '../../../../providers/projects/schedule/record.ts'
+import { onFirstUse } from '../../../../runtime/on-first-use.ts'
 import { authorOf, bodyOf, nameIn } from '../../../http/base/api-requests.ts'
 import { badRequest } from '../../../http/base/errors.ts'
 import { leaderCall, operationCall } from '../../../http/base/leader-call.ts'
@@ -29,6 +20,26 @@ import type { Context } from './context.ts'
 import { detailOf, projectAt } from './project-routes.ts'
 import { commit, refresh } from './records.ts'
 import { answering, refuseIf } from './requests.ts'
+
+const moveCommandModule = onFirstUse<
+  typeof import('../../../../providers/projects/schedule/move-command.ts')
+>(import.meta, '../../../../providers/projects/schedule/move-command.ts')
+const followingModule = onFirstUse<typeof import('../../../../providers/projects/schedule/following.ts')>(
+  import.meta,
+  '../../../../providers/projects/schedule/following.ts',
+)
+const deployModule = onFirstUse<typeof import('../../../../providers/projects/schedule/deploy.ts')>(
+  import.meta,
+  '../../../../providers/projects/schedule/deploy.ts',
+)
+const commandsModule = onFirstUse<typeof import('../../../../providers/projects/schedule/commands.ts')>(
+  import.meta,
+  '../../../../providers/projects/schedule/commands.ts',
+)
+const changesModule = onFirstUse<typeof import('../../../../providers/projects/data/changes.ts')>(
+  import.meta,
+  '../../../../providers/projects/data/changes.ts',
+)
 
 /** Makes the new record. It is called again after a lost race. */
 type Command = (project: Project, cluster: Cluster) => Project
@@ -73,22 +84,25 @@ export function addChangeRoutes(routes: Routes, context: Context): void {
         const next = requireRunnable(
           context,
           project,
-          rolledBack(project, { to, by: authorOf(request) }, cluster),
+          deployModule().rolledBack(project, { to, by: authorOf(request) }, cluster),
         )
-        return heldAt(next, next.follows && context.sources.get(next.follows.source)?.revisions.at(-1))
+        return followingModule().heldAt(
+          next,
+          next.follows && context.sources.get(next.follows.source)?.revisions.at(-1),
+        )
       },
   )
   add(
     'promote',
     'Give all requests to the version that waits, and remove the old one.',
     NOTHING,
-    () => promoted,
+    () => commandsModule().promoted,
   )
   add(
     'scale',
     'Change the number of copies.',
     ScaleRequest,
-    (body) => (project, cluster) => scaled(project, body, cluster),
+    (body) => (project, cluster) => commandsModule().scaled(project, body, cluster),
   )
   add('move', 'Move a copy to another host, with its local data.', MoveRequest, async (body, reply) => {
     const order = {
@@ -97,10 +111,15 @@ export function addChangeRoutes(routes: Routes, context: Context): void {
       from: body.from,
       data: await dataFor(context, body, reply),
     }
-    return (project, cluster) => moved(project, order, cluster)
+    return (project, cluster) => moveCommandModule().moved(project, order, cluster)
   })
-  add('stop', 'Stop all copies, and keep their data.', NOTHING, () => stopped)
-  add('start', 'Start a stopped project, or have copies that have failed try again.', NOTHING, () => started)
+  add('stop', 'Stop all copies, and keep their data.', NOTHING, () => commandsModule().stopped)
+  add(
+    'start',
+    'Start a stopped project, or have copies that have failed try again.',
+    NOTHING,
+    () => commandsModule().started,
+  )
   routes.add({
     method: 'DELETE',
     url: '/api/v1/projects/:name',
@@ -110,7 +129,9 @@ export function addChangeRoutes(routes: Routes, context: Context): void {
     responses: RESPONSES,
     answer: answering((request, reply) => {
       const withData = deletesVolumes(request)
-      return change(context, reply, (project, cluster) => removed(project, { withData }, cluster))
+      return change(context, reply, (project, cluster) =>
+        commandsModule().removed(project, { withData }, cluster),
+      )
     }),
   })
 }
@@ -152,7 +173,9 @@ function requireRunnable({ store, sources }: Context, old: Project, next: Projec
       'PRJ_REFUSED',
       `that version mounts the source "${gone}", which is gone; add it again`,
     )
-  refuseIf((before && dataChanges(before.shape, version.shape, old.homes).refusals[0]) ?? null)
+  refuseIf(
+    (before && changesModule().dataChanges(before.shape, version.shape, old.homes).refusals[0]) ?? null,
+  )
   return next
 }
 

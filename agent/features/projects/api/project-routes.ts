@@ -4,6 +4,7 @@ import { ProjectError } from '../../../../providers/projects/errors.ts'
 import type { Project } from '../../../../providers/projects/project.ts'
 import { mountedBy } from '../../../../providers/projects/schedule/record.ts'
 import type { Source } from '../../../../providers/sources/source.ts'
+import { onFirstUse } from '../../../../runtime/on-first-use.ts'
 import { suggest } from '../../../../runtime/suggest.ts'
 import { byName } from '../../../../runtime/text.ts'
 import { authorOf, bodyOf, nameIn } from '../../../http/base/api-requests.ts'
@@ -14,10 +15,11 @@ import { clientSignal } from '../../../http/base/replies.ts'
 import type { Routes } from '../../../http/route-table.ts'
 import { DeployAnswer, DeployRefusal, DeployRequest, ProjectDetail, ProjectList } from './answers.ts'
 import type { Context } from './context.ts'
-import { projectDetail, projectSummary, shownSummary, sourcesDetail } from './detail.ts'
 import type { FromSource } from './from-source.ts'
 import { commit, isCurrent, refresh } from './records.ts'
 import { answering, refusalText } from './requests.ts'
+
+const detailModule = onFirstUse<typeof import('./detail.ts')>(import.meta, './detail.ts')
 
 /** The largest files of a project in Base64, with their paths. */
 const BODY_BYTES_MAX = 4 << 20
@@ -44,7 +46,7 @@ export function addProjectRoutes(routes: Routes, context: Context): void {
       const mayBeStale = !(await isCurrent(context, leaderCall(reply)))
       const cluster = context.clusterOf()
       const projects = cluster.projects.map((project) =>
-        projectSummary(project, shownSummary(project, cluster, mayBeStale)),
+        detailModule().projectSummary(project, detailModule().shownSummary(project, cluster, mayBeStale)),
       )
       const hosts = cluster.nodes.filter(({ status }) => status === 'up').map(({ name }) => name)
       return { projects: projects.sort(byName), hosts: hosts.sort(), mayBeStale }
@@ -91,10 +93,10 @@ export function projectAt({ store }: Context, name: string, mayBeStale = false):
 
 /** The answer about one project. */
 export function detailOf(context: Context, project: Project, mayBeStale = false): ProjectDetail {
-  const detail = projectDetail(project, context.clusterOf(), mayBeStale)
+  const detail = detailModule().projectDetail(project, context.clusterOf(), mayBeStale)
   return {
     ...detail,
-    ...sourcesDetail(project, context.sources),
+    ...detailModule().sourcesDetail(project, context.sources),
     urls: context.urlsOf(project.name),
     mayBeStale,
   }

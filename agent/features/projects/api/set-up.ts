@@ -1,4 +1,5 @@
 import type { ProjectStore } from '../../../../providers/projects/store.ts'
+import { onFirstUse } from '../../../../runtime/on-first-use.ts'
 import { optionsOf } from '../../../config/feature-settings.ts'
 import type { Host } from '../../../contract/host.ts'
 import { expectedMembers } from '../../../security/access/announcement.ts'
@@ -9,7 +10,8 @@ import { guard } from './records.ts'
 import { addApiRoutes } from './routes.ts'
 import { sweepLoop } from './sealed.ts'
 import { sourcesOver } from './sources.ts'
-import { urlsOf } from './urls.ts'
+
+const urlsModule = onFirstUse<typeof import('./urls.ts')>(import.meta, './urls.ts')
 
 /** Every node answers about projects and takes their commands, whether it runs any or not. */
 export function setUpApi(
@@ -25,7 +27,7 @@ export function setUpApi(
     ...parts,
     sources: sourcesOver(host.views),
     projectHosts: () => host.projectHosts(),
-    urlsOf: (name) => urlsOf(host, name),
+    urlsOf: (name) => urlsModule().urlsOf(host, name),
     sourcesUsing: (secret) => host.views.sourcesUsing?.(secret) ?? [],
     reachesUnpublished: () =>
       optionsOf(host.config(), REACH_SETTINGS).tunnels || (docker()?.routableNetworks.length ?? 0) > 0,

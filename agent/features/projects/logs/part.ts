@@ -4,14 +4,17 @@ import type { Member } from '../../../../discovery/membership/types.ts'
 import type { PeerId } from '../../../../discovery/mesh/types.ts'
 import type { ProjectStore } from '../../../../providers/projects/store.ts'
 import { messageOf } from '../../../../runtime/errors.ts'
+import { onFirstUse } from '../../../../runtime/on-first-use.ts'
 import type { Host } from '../../../contract/host.ts'
-import { logsOfHost } from './containers.ts'
-import { failedLines } from './failed.ts'
-import { logsOfCluster, type ProjectHosts } from './hosts.ts'
+import type { ProjectHosts } from './hosts.ts'
 import { LIVE, LOG_LIMITS, type LogItem, type LogQuery } from './lines.ts'
 import { Pace } from './pace.ts'
 import { logsOfPeer, PURPOSE, servePeer } from './peers.ts'
 import { addLogsRoute } from './route.ts'
+
+const hostsModule = onFirstUse<typeof import('./hosts.ts')>(import.meta, './hosts.ts')
+const failedModule = onFirstUse<typeof import('./failed.ts')>(import.meta, './failed.ts')
+const containersModule = onFirstUse<typeof import('./containers.ts')>(import.meta, './containers.ts')
 
 type LogsHost = Pick<Host, 'node' | 'config' | 'log' | 'mesh' | 'membership' | 'routes' | 'views'>
 type Logs = (query: LogQuery, signal: AbortSignal) => AsyncIterable<LogItem> | Iterable<LogItem>
@@ -24,12 +27,12 @@ export function setUpLogs(host: LogsHost, store: ProjectStore): void {
     const { containers } = host.views
     if (containers === undefined) return refusal(self, 'its agent does not use Docker')
     setMaxListeners(0, signal)
-    return logsOfHost(
+    return containersModule().logsOfHost(
       {
         node: self,
         ...containers,
         pace,
-        failedLines: (project) => failedLines(self, host.config().dataDir, project),
+        failedLines: (project) => failedModule().failedLines(self, host.config().dataDir, project),
       },
       query,
       signal,
@@ -62,7 +65,7 @@ export function setUpLogs(host: LogsHost, store: ProjectStore): void {
         onChange: (listener) => store.onChange(listener),
         ask,
       }
-      return logsOfCluster(hosts, query, self, signal)
+      return hostsModule().logsOfCluster(hosts, query, self, signal)
     },
   })
 }

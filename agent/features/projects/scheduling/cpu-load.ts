@@ -6,9 +6,14 @@ import {
   measureCpu,
 } from '../../../../providers/projects/schedule/load.ts'
 import { copiesOf } from '../../../../providers/projects/schedule/record.ts'
-import { scalesByLoad } from '../../../../providers/projects/schedule/scaling.ts'
 import type { ProjectStore } from '../../../../providers/projects/store.ts'
+import { onFirstUse } from '../../../../runtime/on-first-use.ts'
 import type { Host } from '../../../contract/host.ts'
+
+const scalingModule = onFirstUse<typeof import('../../../../providers/projects/schedule/scaling.ts')>(
+  import.meta,
+  '../../../../providers/projects/schedule/scaling.ts',
+)
 
 const REPORT = 'project-cpu'
 const EXAMPLE: CpuReport = { atMs: 0, containers: [{ id: '', project: '', usedMs: 0 }] }
@@ -24,7 +29,7 @@ export function offerCpu(host: Host, store: ProjectStore): void {
   host.reports.offer(REPORT, (_question, _from, signal) => {
     const names = store.projects.values
       .values()
-      .filter(scalesByLoad)
+      .filter(scalingModule().scalesByLoad)
       .map(({ name }) => name)
     return measureCpu(engine, [...names], () => host.clock.now(), signal)
   })
@@ -44,7 +49,7 @@ export class CpuLoad {
 
   /** Asks the hosts of the projects that scale by load, and answers whether there are any. Never rejects. */
   async measure(signal: AbortSignal): Promise<boolean> {
-    const projects = [...this.#store.projects.values.values()].filter(scalesByLoad)
+    const projects = [...this.#store.projects.values.values()].filter(scalingModule().scalesByLoad)
     const names = new Set(projects.flatMap(copiesOf).map(({ node }) => node))
     const hosts = this.#host.membership
       .members()

@@ -1,5 +1,6 @@
 import { Type } from 'typebox'
 import type { Catalog } from '../../../../discovery/catalog/types.ts'
+import { onFirstUse } from '../../../../runtime/on-first-use.ts'
 import { knownCaller } from '../../../http/base/permissions.ts'
 import { firstParam } from '../../../http/base/query.ts'
 import { nullable, query } from '../../../http/base/schemas.ts'
@@ -7,7 +8,9 @@ import { catalogKnown } from '../../../http/reads/catalog-reads.ts'
 import { markFiltered } from '../../../http/reads/readable.ts'
 import type { Routes } from '../../../http/route-table.ts'
 import { visibleCatalog } from '../../../security/access/visible-catalog.ts'
-import { type ReportSources, reachReport } from './report.ts'
+import type { ReportSources } from './report.ts'
+
+const reportModule = onFirstUse<typeof import('./report.ts')>(import.meta, './report.ts')
 
 /** What the route works with. */
 export interface ReachRouteContext extends Pick<Parameters<typeof catalogKnown>[0], 'readiness'> {
@@ -68,7 +71,7 @@ export function addReachRoute(routes: Routes, context: ReachRouteContext): void 
       const caller = knownCaller(request)
       const only = firstParam(request.query, 'service')
       const sources = context.sources()
-      return reachReport({
+      return reportModule().reachReport({
         ...sources,
         catalog: visibleCatalog(context.catalog, caller, () => markFiltered(reply)),
         shows: (name) =>
