@@ -8,18 +8,27 @@ const ROOT = join(import.meta.dirname, '..')
 const LEFT_OUT: Readonly<Record<string, readonly string[]>> = {
   // Diagnostics.
   '@grpc/grpc-js': ['@grpc/proto-loader'],
+  // A hash in WebAssembly that its default cryptography does not call.
+  '@libp2p/noise': ['@chainsafe/as-sha256'],
   // More colours for its own log.
   debug: ['supports-color'],
   // Builds with BuildKit.
   dockerode: ['@grpc/grpc-js', '@grpc/proto-loader', 'protobufjs'],
   // DOCKER_CERT_PATH. The package also lacks a licence text.
   'docker-modem': ['split-ca'],
-  // The versions that a registered plugin asks for, and a server for HTTP/2.
-  fastify: ['semver', 'node:http2'],
+  // Its own compilers of schemas, `inject`, the versions that a registered plugin asks for, and servers other than plain HTTP.
+  fastify: [
+    '@fastify/ajv-compiler',
+    '@fastify/fast-json-stringify-compiler',
+    'light-my-request',
+    'semver',
+    'node:http2',
+    'node:https',
+  ],
   // ~/.pgpass, the native client, and sockets of Cloudflare Workers.
   pg: ['pgpass', 'pg-native', 'pg-cloudflare'],
-  // Exemplars.
-  'prom-client': ['@opentelemetry/api'],
+  // Exemplars, and the Pushgateway.
+  'prom-client': ['@opentelemetry/api', 'https'],
 }
 
 /** Replaces those imports by an empty module. Other importers still get the package. */

@@ -22,11 +22,7 @@ const INDEX_PAGE = `Constellation agent
 `
 
 /** Routes outside /v1 and /api/v1: the front page, probes, metrics and the API description. */
-export function addRootRoutes(
-  routes: RouteTable,
-  context: HttpContext,
-  describe: () => Record<string, unknown>,
-): void {
+export function addRootRoutes(routes: RouteTable, context: HttpContext): void {
   const { metrics, readiness } = context
   const plain = (description: string) => ({ description, media: 'text/plain' as const })
   routes.add({
@@ -70,13 +66,19 @@ export function addRootRoutes(
     handler: async (_request, reply) =>
       reply.header('content-type', metrics.contentType).send(await metrics.metrics()),
   })
+  let described: Promise<object> | undefined
   routes.add({
     method: 'GET',
     url: '/openapi.json',
     permission: 'public',
     summary: 'This description.',
     responses: { 200: { description: 'OpenAPI 3.1 document', json: Type.Object({}) } },
-    handler: (_request, reply) => reply.send(describe()),
+    handler: async (_request, reply) => {
+      described ??= import('./openapi.ts').then(({ describeRoutes }) =>
+        describeRoutes(routes.descriptions, context.version),
+      )
+      return reply.send(await described)
+    },
   })
 }
 

@@ -1,6 +1,6 @@
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify'
-import { type TSchema, Type } from 'typebox'
-import { type Dialect, dialectOf } from './base/dialect.ts'
+import type { TSchema } from 'typebox'
+import { dialectOf } from './base/dialect.ts'
 import { answerFor, type ErrorAnswer } from './base/error-answers.ts'
 import { ClientGoneError } from './base/errors.ts'
 import { refuseOtherMethods } from './base/other-methods.ts'
@@ -61,17 +61,6 @@ export interface Routes {
 }
 
 const DEFAULT_BODY_LIMIT_BYTES = 64 * 1024
-const COMMON_ERRORS: Readonly<Record<Dialect, RouteSpec['responses']>> = {
-  consul: {
-    400: 'The request is wrong; the text says why',
-    403: 'Permission denied',
-    500: 'No cluster leader, or a refusal the text explains',
-  },
-  api: { 403: 'Permission denied', 500: 'Internal error' },
-  ops: {},
-}
-/** The body of an error below /api. */
-const Failure = Type.Object({ error: Type.Object({ code: Type.String(), message: Type.String() }) })
 
 /**
  * Adds routes to the server. `close` then makes every other method of their paths answer 405 with `Allow`.
@@ -79,6 +68,7 @@ const Failure = Type.Object({ error: Type.Object({ code: Type.String(), message:
  */
 export class RouteTable implements Routes {
   readonly #app: FastifyInstance
+  readonly #specs: RouteSpec[] = []
   readonly #methods = new Map<string, Set<string>>()
 
   constructor(app: FastifyInstance) {
@@ -94,6 +84,7 @@ export class RouteTable implements Routes {
     this.#methods.set(spec.url, known)
     for (const method of methods) known.add(method)
     if (!consul && known.has('GET')) known.add('HEAD')
+    this.#specs.push(spec)
     this.#app.route({
       method: methods,
       url: spec.url,
@@ -112,19 +103,18 @@ export class RouteTable implements Routes {
       },
       exposeHeadRoute: !consul && methods.includes('GET'),
       bodyLimit: spec.bodyLimit ?? DEFAULT_BODY_LIMIT_BYTES,
-      schema: {
-        summary: spec.summary,
-        tags: [spec.tag ?? (consul ? (spec.url.split('/')[2] ?? '') : dialect)],
-        ...(spec.query === undefined ? {} : { querystring: spec.query }),
-        ...(spec.body === undefined ? {} : { body: spec.body }),
-        response: describeResponses(spec, dialect),
-      },
+      schema: spec.query === undefined ? {} : { querystring: spec.query },
       // Consul reads parameters and bodies leniently (names in any case, unknown fields ignored). So below /v1 the schemas only
       // describe them, and the handlers validate.
       ...(consul ? { validatorCompiler: () => () => true } : {}),
       ...(spec.onFailure && { onError: telling(spec.onFailure) }),
       handler: 'handler' in spec ? spec.handler : sending(spec.answer),
     })
+  }
+
+  /** All that were added. */
+  get descriptions(): readonly RouteDescription[] {
+    return this.#specs
   }
 
   /** Adds the answers for the methods that no route took. */
@@ -145,24 +135,4 @@ function telling(onFailure: NonNullable<RouteSpec['onFailure']>) {
     if (!(error instanceof ClientGoneError)) onFailure(reply, answerFor(error))
     done()
   }
-}
-
-function describeResponses(spec: RouteSpec, dialect: Dialect): Record<string, unknown> {
-  const all = { ...(spec.omitsCommonErrors === true ? {} : COMMON_ERRORS[dialect]), ...spec.responses }
-  return Object.fromEntries(Object.entries(all).map(([status, each]) => [status, describe(each, dialect)]))
-}
-
-function describe(spec: ResponseSpec, dialect: Dialect): object {
-  if (typeof spec === 'string') {
-    const body = dialect === 'api' ? { json: Failure } : { media: 'text/plain' as const }
-    return describe({ description: spec, ...body }, dialect)
-  }
-  const { description } = spec
-  if ('json' in spec) return { description, content: { 'application/json': { schema: spec.json } } }
-  if (!('media' in spec)) return { description, type: 'null' }
-  const schema = {
-    type: 'string',
-    ...(/^text\/|json$/.test(spec.media) ? {} : { contentEncoding: 'binary' }),
-  }
-  return { description, content: { [spec.media]: { schema } } }
 }

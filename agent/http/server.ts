@@ -1,4 +1,3 @@
-import { fastifySwagger } from '@fastify/swagger'
 import { type FastifyInstance, fastify, LogController } from 'fastify'
 import type { Config } from '../config/types.ts'
 import { HTTP_CLIENTS_MAX } from '../process/descriptors.ts'
@@ -143,13 +142,12 @@ export function buildHttpServer(options: HttpOptions, collaborators: HttpCollabo
   installConsulParams(app)
   enforcePermissions(app)
   requireCurrentRules(app)
-  installDescription(app, options.version)
   const routes = new RouteTable(app)
   addConsulRoutes(routes, context)
   addApiRoutes(routes, context)
   addAccessRoutes(routes, context)
   addPageRoutes(routes, context)
-  addRootRoutes(routes, context, () => app.swagger() as unknown as Record<string, unknown>)
+  addRootRoutes(routes, context)
   routes.close()
   return app
 }
@@ -207,39 +205,4 @@ function countRequests(app: FastifyInstance, counts: RequestCounts): void {
     counts.add(request.routeOptions.url ?? 'unknown', request.method, reply.statusCode)
     done()
   })
-}
-
-function installDescription(app: FastifyInstance, version: string): void {
-  // The plugin is called and not registered, because a registered one sees no route that is added before the server starts.
-  fastifySwagger(
-    app,
-    {
-      openapi: {
-        openapi: '3.1.0',
-        info: {
-          title: 'Constellation agent',
-          version,
-          description: '/v1 speaks the HTTP API of Consul; /api/v1 is our own.',
-        },
-      },
-      transform: ({ schema, url, route }) => {
-        const { permission, permissionsByBody, orPermission, andPermissions, resource, wildcard } =
-          route.config ?? {}
-        const needed = {
-          'x-permission': permission,
-          'x-permissions-by-body': permissionsByBody,
-          'x-or-permission': orPermission,
-          'x-and-permissions': andPermissions,
-          'x-resource': typeof resource === 'function' ? 'path' : resource,
-        }
-        return {
-          schema: { ...schema, ...needed } as typeof schema,
-          url: wildcard === undefined ? url : url.replace('*', `:${wildcard}`),
-        }
-      },
-    },
-    (error) => {
-      if (error) throw error
-    },
-  )
 }

@@ -28,7 +28,9 @@ export function openArchive(mapped: Buffer, executable: string): (name: string) 
     // One buffer for all chunks that load together, because the allocator would keep the room of many.
     let buffer = shared?.deref()
     if (buffer === undefined || buffer.length < bytes) {
-      buffer = Buffer.allocUnsafeSlow(Math.max(bytes, SHARED_BYTES))
+      const size = Math.max(bytes, SHARED_BYTES)
+      // A resizable one bypasses malloc, which would hold on to more memory for ever after freeing so large a block.
+      buffer = Buffer.from(new ArrayBuffer(size, { maxByteLength: size }))
       shared = new WeakRef(buffer)
     }
     let file: number | undefined

@@ -41,16 +41,17 @@ export function compileChunk(name: string, { source, cache }: Chunk): Script {
 export function runChunks(compile: (name: string) => Script, around: Surroundings): void {
   const loaded = new Map<string, unknown>()
   const load = (name: string): unknown => {
-    if (!name.startsWith('./')) {
-      const builtin = around.require(name)
-      return { __proto__: builtin, default: builtin }
-    }
     // esbuild makes no cycles between chunks.
-    if (!loaded.has(name)) {
-      const run: ChunkFunction = compile(name).runInThisContext()
-      loaded.set(name, run(load, importLater, around.require, around.filename, around.dirname))
-    }
+    if (!loaded.has(name)) loaded.set(name, name.startsWith('./') ? run(name) : builtin(name))
     return loaded.get(name)
+  }
+  const run = (name: string): unknown => {
+    const chunk: ChunkFunction = compile(name).runInThisContext()
+    return chunk(load, importLater, around.require, around.filename, around.dirname)
+  }
+  const builtin = (name: string): unknown => {
+    const module = around.require(name)
+    return { __proto__: module, default: module }
   }
   const importLater = (name: string): Promise<unknown> => Promise.resolve(name).then(load)
   load(MAIN_CHUNK)

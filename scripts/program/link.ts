@@ -12,6 +12,9 @@ import { CHUNK_PARAMETERS } from './chunks.ts'
 /** `AT_ONCE(import(NAME))` answers the module itself, and not a promise. */
 export const AT_ONCE = '__atOnce'
 
+/** Modules of Node that are loaded where a name from them is used. With TLS, Node reads all root certificates: megabytes. */
+const ON_FIRST_USE = /^node:(tls|https)$/
+
 type Edit = { readonly start: number; readonly end: number; readonly text: string }
 
 /**
@@ -24,9 +27,16 @@ export function linkChunk(module: string): string {
   const edits: Edit[] = []
   const imports: string[] = []
   const exported = new Map<string, string>()
+  const deferred = new Map<string, string>()
   let result: string | null = null
   for (const node of program.body) {
-    if (node.type === 'ImportDeclaration') imports.push(constantsOf(node))
+    if (node.type === 'ImportDeclaration' && ON_FIRST_USE.test(String(node.source.value)))
+      for (const each of node.specifiers)
+        deferred.set(
+          each.local.name,
+          `(__load(${node.source.raw})${fieldOf(each) === null ? '' : `.${fieldOf(each)}`})`,
+        )
+    else if (node.type === 'ImportDeclaration') imports.push(constantsOf(node))
     else if (node.type === 'ExportNamedDeclaration' && !node.declaration && !node.source)
       for (const each of node.specifiers) exported.set(nameOf(each.exported), nameOf(each.local))
     else if (node.type === 'ExportDefaultDeclaration') {
@@ -46,8 +56,9 @@ export function linkChunk(module: string): string {
         edits.push({ start: start - AT_ONCE.length - 1, end, text: '(__load' })
       else edits.push({ start, end, text: '__import' })
     })
+  edits.push(...usesOf(program, deferred))
   assertConstant(program, new Set(exported.values()))
-  result ??= `{${[...exported].map(([name, local]) => pair(name, local))}}`
+  result ??= `{${[...exported].map(([name, local]) => pair(name, deferred.get(local) ?? local))}}`
   return toAscii(
     `(function(${CHUNK_PARAMETERS}){"use strict";${imports.join('')}${edited(module, edits)}\nreturn ${result}})`,
   )
@@ -55,16 +66,35 @@ export function linkChunk(module: string): string {
 
 function constantsOf({ source, specifiers }: ImportDeclaration): string {
   const from = `__load(${source.raw})`
-  const fields = specifiers.flatMap((each) =>
-    each.type === 'ImportNamespaceSpecifier'
-      ? []
-      : pair(each.type === 'ImportSpecifier' ? nameOf(each.imported) : 'default', each.local.name),
-  )
+  const fields = specifiers.flatMap((each) => {
+    const field = fieldOf(each)
+    return field === null ? [] : pair(field, each.local.name)
+  })
   const whole = specifiers.find(({ type }) => type === 'ImportNamespaceSpecifier')
   return `${whole ? `const ${whole.local.name}=${from};` : ''}${fields.length > 0 ? `const{${fields}}=` : ''}${from};`
 }
 
-/** Names tell variables apart, because esbuild renames each one that would hide another. */
+/** Null for the whole module. */
+function fieldOf(specifier: ImportDeclaration['specifiers'][number]): string | null {
+  if (specifier.type === 'ImportNamespaceSpecifier') return null
+  return specifier.type === 'ImportSpecifier' ? nameOf(specifier.imported) : 'default'
+}
+
+/** Puts expressions in the place of variables. Names tell them apart, because esbuild renames each one that would hide another. */
+function usesOf(program: Program, expressions: ReadonlyMap<string, string>): readonly Edit[] {
+  const edits: Edit[] = []
+  if (expressions.size === 0) return edits
+  ancestor(program, {
+    Identifier({ name, start, end }, _, ancestors) {
+      const text = expressions.get(name)
+      const parent = ancestors.at(-2) as AnyNode
+      const isShorthand = parent.type === 'Property' && parent.shorthand
+      if (text !== undefined) edits.push({ start, end, text: isShorthand ? `${name}:${text}` : text })
+    },
+  })
+  return edits
+}
+
 function assertConstant(program: Program, exported: ReadonlySet<string>): void {
   const check = (target: AnyNode, ancestors: readonly AnyNode[]): void => {
     const name = assignedIn(target).find((each) => exported.has(each))

@@ -3,12 +3,16 @@ import { SourceError } from '../../../providers/sources/errors.ts'
 import { readManifest } from '../../../providers/sources/manifest.ts'
 import type { SourceRecords } from '../../../providers/sources/records.ts'
 import { HostCopies } from '../../../providers/sources/store/host-copies.ts'
-import { Download, type Peers } from '../../../providers/sources/transfer/download.ts'
+import type { Peers } from '../../../providers/sources/transfer/download.ts'
 import { PURPOSE, Traffic } from '../../../providers/sources/transfer/protocol.ts'
 import { onFirstUse } from '../../../runtime/on-first-use.ts'
 import type { Host } from '../../contract/host.ts'
 import type { FilesOptions } from './settings.ts'
 
+const downloadModule = onFirstUse<typeof import('../../../providers/sources/transfer/download.ts')>(
+  import.meta,
+  '../../../providers/sources/transfer/download.ts',
+)
 const obtainModule = onFirstUse<typeof import('../../../providers/sources/store/obtain.ts')>(
   import.meta,
   '../../../providers/sources/store/obtain.ts',
@@ -40,7 +44,10 @@ function noCopies({ sources }: SourceRecords, peers: Peers): Copies {
   }
   const read: Copies['read'] = async (source, id, hashes, signal) => {
     const revision = sources.values.get(source)?.revisions.find((each) => each.id === id)
-    const download = new Download({ source, id, revision, hostsMax: Infinity, signal }, peers)
+    const download = new (downloadModule().Download)(
+      { source, id, revision, hostsMax: Infinity, signal },
+      peers,
+    )
     const found = await obtainModule()
       .downloaded(download, hashes)
       .finally(() => download.close())

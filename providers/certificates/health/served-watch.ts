@@ -1,9 +1,11 @@
 import type { HostPort } from '../../../discovery/host-port.ts'
 import { askEach } from '../../../discovery/mesh/reports.ts'
 import type { Clock } from '../../../runtime/clock.ts'
-import { findEntryPoint } from './entry-point.ts'
+import { onFirstUse } from '../../../runtime/on-first-use.ts'
 import type { Handshake, Shake } from './handshake.ts'
 import { serverName, type Target, type Verdict, verdictOf } from './targets.ts'
+
+const entryPointModule = onFirstUse<typeof import('./entry-point.ts')>(import.meta, './entry-point.ts')
 
 /** Traefik may take 2 s to apply a document that it has fetched, and longer on a busy host. */
 export const APPLY_MS = 5000
@@ -93,7 +95,7 @@ export class ServedWatch {
       return
     }
     if (this.#place === null && clock.now() - this.#searchedAt >= SEARCH_MS) {
-      this.#place = await findEntryPoint(places(), targets, { shake, signal })
+      this.#place = await entryPointModule().findEntryPoint(places(), targets, { shake, signal })
       this.#searchedAt = this.#place === null ? clock.now() : Number.NEGATIVE_INFINITY
       if (this.#place === null) this.#entries.clear()
     }

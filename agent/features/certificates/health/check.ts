@@ -3,7 +3,6 @@ import { getCACertificates } from 'node:tls'
 import { formatHostPort } from '../../../../discovery/host-port.ts'
 import type { Member } from '../../../../discovery/membership/types.ts'
 import { askEach } from '../../../../discovery/mesh/reports.ts'
-import { findEntryPoint } from '../../../../providers/certificates/health/entry-point.ts'
 import {
   type Handshake,
   handshaker,
@@ -17,6 +16,7 @@ import {
   verdictOf,
 } from '../../../../providers/certificates/health/targets.ts'
 import type { OrderStatus } from '../../../../providers/certificates/ordering/status.ts'
+import { onFirstUse } from '../../../../runtime/on-first-use.ts'
 import { compareText } from '../../../../runtime/text.ts'
 import type { Host } from '../../../contract/host.ts'
 import type { CertificatesOptions } from '../settings.ts'
@@ -24,6 +24,10 @@ import type { CertificateHealth } from './health.ts'
 import { membersOf, stateOf } from './hosts.ts'
 import type { CheckAnswer, HostState, Result } from './model.ts'
 import { UNTRUSTED } from './shared.ts'
+
+const entryPointModule = onFirstUse<
+  typeof import('../../../../providers/certificates/health/entry-point.ts')
+>(import.meta, '../../../../providers/certificates/health/entry-point.ts')
 
 const REPORT = 'certificates-check'
 /** Names in one question to a node. */
@@ -118,7 +122,7 @@ export class ClusterCheck {
     const { served, routed, targets } = await health.expected()
     const shake = this.#shakeWith(roots)
     const places = health.places()
-    const place = await findEntryPoint(places, targets, { shake, signal })
+    const place = await entryPointModule().findEntryPoint(places, targets, { shake, signal })
     if (place === null) return { state: 'not-found', places: places.map(formatHostPort) }
     const covering = coverage(served.certificates)
     const endsAt = this.#host.clock.now() + BATCH_MS

@@ -2,12 +2,14 @@ import { isUtf8 } from 'node:buffer'
 import { createHmac, hash, randomBytes } from 'node:crypto'
 import type { KvEntry, StateView } from '../../../../consensus/client.ts'
 import type { Catalog, CatalogInstance, CatalogNode } from '../../../../discovery/catalog/types.ts'
+import { onFirstUse } from '../../../../runtime/on-first-use.ts'
 import type { Host } from '../../../contract/host.ts'
 import { keyText, textKey } from '../../../http/base/raw-path.ts'
 import { instancesOf } from '../../../http/reads/catalog-lookups.ts'
 import { listUserEntries } from '../../../http/reads/user-keys.ts'
 import type { Entry, Need, Node, Reading } from '../data.ts'
-import { serviceOf, sorted } from './instances.ts'
+
+const instancesModule = onFirstUse<typeof import('./instances.ts')>(import.meta, './instances.ts')
 
 /** Encoding more at once would hold the agent up. */
 const PREFIX_KEYS_MAX = 10_000
@@ -64,7 +66,7 @@ export class Readings {
           `{"value":[${[...catalog.services().keys()].map((each) => this.#service(each)).join(',')}]}`,
         )
       case 'service':
-        return encode({ value: serviceOf(name, instancesOf(catalog, name), self) })
+        return encode({ value: instancesModule().serviceOf(name, instancesOf(catalog, name), self) })
       case 'nodes':
         return encode({ value: catalog.nodes().map((node) => nodeOf(node, self)) })
       case 'this_node': {
@@ -105,14 +107,15 @@ export class Readings {
   #service(name: string): string {
     const instances = this.#sources.catalog.instances(name)
     const json =
-      this.#encoded.get(instances) ?? JSON.stringify(serviceOf(name, instances, this.#sources.node))
+      this.#encoded.get(instances) ??
+      JSON.stringify(instancesModule().serviceOf(name, instances, this.#sources.node))
     if (instances.length > 0) this.#encoded.set(instances, json)
     return json
   }
 }
 
 function nodeOf({ record: { name, address, meta }, alive, cordoned }: CatalogNode, self: string): Node {
-  return { name, address, alive, cordoned, local: name === self, meta: sorted(meta) }
+  return { name, address, alive, cordoned, local: name === self, meta: instancesModule().sorted(meta) }
 }
 
 function below(view: StateView, prefix: string): Encoded {
