@@ -5,6 +5,7 @@ import { bundleProgram } from '../../scripts/build.ts'
 import { openArchive } from '../../scripts/program/archive.ts'
 import { type Chunk, compileChunk, runChunks } from '../../scripts/program/chunks.ts'
 import { linkChunk } from '../../scripts/program/link.ts'
+import { trimmer } from '../../scripts/program/memory.ts'
 import { notePosition, packArchive } from '../../scripts/program/pack.ts'
 
 t.test('a chunk is compiled when it is first imported, and runs once', async (t) => {
@@ -12,8 +13,9 @@ t.test('a chunk is compiled when it is first imported, and runs once', async (t)
     'main.ts': `
       import path, * as paths from 'node:path'
       import { runs } from './shared.ts'
+      const once = onFirstUse<typeof import('./later.ts')>(import.meta, './later.ts')
       const { report } = require('node:test')
-      report({ first: [path.sep, paths.sep, runs.length, 'import("größe")'], later: () => import('./later.ts') })`,
+      report({ first: [path.sep, paths.sep, runs.length, 'import("größe")'], once, later: () => import('./later.ts') })`,
     'shared.ts': `export const runs: number[] = []; runs.push(1)`,
     'later.ts': `import { runs } from './shared.ts'; export const only = () => [runs.length, 'late text']`,
   })
@@ -26,15 +28,39 @@ t.test('a chunk is compiled when it is first imported, and runs once', async (t)
   }
   const { promise, resolve: report } = Promise.withResolvers<{
     first: unknown
+    once(): unknown
     later(): Promise<{ only(): unknown }>
   }>()
   const require = (name: string) => (name === 'node:test' ? { report } : process.getBuiltinModule(name))
   runChunks(compile, { require, filename: '', dirname: '' })
-  const { first, later } = await promise
+  const { first, once, later } = await promise
   t.same(first, ['/', '/', 1, 'import("größe")'])
   t.notMatch(compiled, /late text/)
   t.same((await later()).only(), [1, 'late text'])
-  t.equal(await later(), await later())
+  t.equal(once(), await later(), 'onFirstUse gets the same, without waiting')
+})
+
+t.test('TLS is loaded where a name from it is used', async (t) => {
+  const source = linkChunk(
+    'import{connect as open,Server}from"node:tls";globalThis.use=()=>[open(),{open}.open(),new Server instanceof Server];',
+  ).replace('globalThis.use=', 'require("keep").use=')
+  const [kept, required]: [{ use?: () => unknown }, string[]] = [{}, []]
+  const require = (name: string) => {
+    required.push(name)
+    return name === 'keep' ? kept : { connect: () => 1, Server: class {} }
+  }
+  runChunks((name) => compileChunk(name, { source, cache: undefined }), {
+    require,
+    filename: '',
+    dirname: '',
+  })
+  t.strictSame(required, ['keep'])
+  t.strictSame(kept.use?.(), [1, 1, true])
+  t.strictSame(required, ['keep', 'node:tls'])
+})
+
+t.test('this Node can make glibc give memory back', { skip: process.platform !== 'linux' }, async (t) => {
+  t.doesNotThrow(() => trimmer()())
 })
 
 t.test('an exported variable that changes later stops the build', async (t) => {
