@@ -1,15 +1,11 @@
 import { gunzipSync } from 'node:zlib'
 import type { FastifyReply, FastifyRequest } from 'fastify'
-import { onFirstUse } from '../../runtime/on-first-use.ts'
 import { sendEventStream } from '../http/base/event-stream.ts'
 import { callerOf } from '../http/base/permissions.ts'
 import type { HttpContext } from '../http/collaborators.ts'
 import type { RouteTable } from '../http/route-table.ts'
 import type { BuiltPage } from './bundle.ts'
-import type { OverviewFeed } from './overview/feed.ts'
-
-const feedModule = onFirstUse<typeof import('./overview/feed.ts')>(import.meta, './overview/feed.ts')
-
+import { OverviewFeed } from './overview/feed.ts'
 import { addStoreRoutes } from './store-routes.ts'
 
 /** The web UI, /ui, and what only it reads, /api/v1/ui. */
@@ -32,7 +28,7 @@ export function addPageRoutes(routes: RouteTable, context: HttpContext): void {
       },
     })
   }
-  let feed: OverviewFeed | undefined
+  const feed = new OverviewFeed(context)
   routes.add({
     method: 'GET',
     url: '/api/v1/ui/overview',
@@ -45,10 +41,9 @@ export function addPageRoutes(routes: RouteTable, context: HttpContext): void {
       429: 'Too many streams are open on this node',
     },
     handler: (request, reply) =>
-      sendEventStream(reply, context.parking, (signal) => {
-        feed ??= new (feedModule().OverviewFeed)(context)
-        return feed.texts(signal, (right) => callerOf(request).may(right))
-      }),
+      sendEventStream(reply, context.parking, (signal) =>
+        feed.texts(signal, (right) => callerOf(request).may(right)),
+      ),
   })
   addStoreRoutes(routes, context)
 }

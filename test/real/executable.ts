@@ -15,6 +15,7 @@ const SOURCES = [
   'package.json',
   'scripts/build.ts',
   'scripts/program',
+  'scripts/slim-libraries.ts',
 ]
 const BUILD_TIMEOUT_MS = 150_000
 

@@ -10,7 +10,7 @@ import { executable } from '../real/executable.ts'
 t.test('every chunk of the program loads, also those that no other test reaches', async (t) => {
   const file = await executable()
   const bytes = readFileSync(file)
-  const archive = bytes.subarray(bytes.indexOf(`{"${MAIN_CHUNK}":[`) - HEADER.bytes)
+  const archive = bytes.subarray(bytes.lastIndexOf('{', bytes.indexOf('.js":[0,')) - HEADER.bytes)
   const index = archive.toString(
     'latin1',
     HEADER.bytes,
