@@ -1,7 +1,10 @@
-import { RE2JS } from 're2js'
+import type { RE2JS } from 're2js'
 import { CodedError } from '../../../runtime/errors.ts'
+import { onFirstUse } from '../../../runtime/on-first-use.ts'
 import { FILTER_LIMITS } from '../../http/filter/expression.ts'
 import type { Definition, ServiceQuery } from './query.ts'
+
+const re2jsModule = onFirstUse<typeof import('re2js')>(import.meta, 're2js')
 
 /** The message is Consul's where Consul refuses the same. */
 export class TemplateError extends CodedError<'QRY_TEMPLATE'> {
@@ -56,7 +59,7 @@ function compileRegexp(expression: string): RE2JS {
     throw new TemplateError(`Bad Regexp: it is longer than ${regexChars} characters`)
   let regexp: RE2JS
   try {
-    regexp = RE2JS.compile(expression)
+    regexp = re2jsModule().RE2JS.compile(expression)
   } catch (error) {
     throw new TemplateError(`Bad Regexp: ${(error as Error).message}`)
   }
