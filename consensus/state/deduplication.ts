@@ -9,7 +9,7 @@ const RESULT_OVERHEAD_BYTES = 128
 interface Origin {
   acknowledged: number
   lastIndex: number
-  readonly results: Map<number, CommandResult>
+  results: Map<number, CommandResult>
 }
 
 /** One proposer in a snapshot, with all its results or some of them. */
@@ -21,14 +21,18 @@ export interface OriginRecord {
 }
 
 /**
- * Drops the results below `acknowledged`. Loops over whichever is shorter, the new range or the results; the range is
- * mostly one.
+ * Drops the results below `acknowledged`. If most may go, the others move to a new map. A map that lives long is in V8's old
+ * generation, and leaves its garbage there whenever it grows or shrinks.
  */
 function forget(entry: Origin, acknowledged: number): void {
-  if (acknowledged - entry.acknowledged <= entry.results.size) {
+  if (2 * (acknowledged - entry.acknowledged) < entry.results.size) {
     for (let known = entry.acknowledged; known < acknowledged; known++) entry.results.delete(known)
   } else {
-    for (const known of entry.results.keys()) if (known < acknowledged) entry.results.delete(known)
+    const staying = new Map<number, CommandResult>()
+    entry.results.forEach((result, known) => {
+      if (known >= acknowledged) staying.set(known, result)
+    })
+    entry.results = staying
   }
   entry.acknowledged = acknowledged
 }

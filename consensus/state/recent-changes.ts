@@ -1,3 +1,4 @@
+import { BLOCK_CHANGES, ChangeBlock } from './change-block.ts'
 import type { ByteKey, ChangePosition, KvChange, KvEntry } from './types.ts'
 
 /**
@@ -7,25 +8,25 @@ import type { ByteKey, ChangePosition, KvChange, KvEntry } from './types.ts'
 export const CHANGES_MAX = 16_384
 export const CHANGES_BYTES_MAX = 16 << 20
 const CHANGE_OVERHEAD_BYTES = 128
-/** Forgotten changes are removed from the array when there are this many, because each removal copies the rest. */
-const CUT_AT = 4_096
 
 /**
  * The latest changes of keys in the order of the log, for readers that follow them one by one. They are no part of the
  * replicated state: each copy begins with none, and a position before its beginning is unknown.
  */
 export class RecentChanges {
-  #changes: KvChange[] = []
-  /** Position in the array of the first change that is not forgotten. */
+  #blocks: ChangeBlock[] = []
+  /** Counted through all blocks: the first change that is not forgotten, and the place behind the last. */
   #first = 0
+  #end = 0
   #bytes = 0
   /** Changes of log entries up to this index are unknown. */
   #floor = 0
 
   /** Forgets everything, and begins after the log entry `index`. */
   reset(index: number): void {
-    this.#changes = []
+    this.#blocks = []
     this.#first = 0
+    this.#end = 0
     this.#bytes = 0
     this.#floor = index
   }
@@ -39,11 +40,12 @@ export class RecentChanges {
       this.reset(index)
       return
     }
-    for (const [at, key] of keys.entries()) {
+    for (let at = 0; at < keys.length; at++) {
+      const key = keys[at] as ByteKey
+      if (this.#blocks.at(-1)?.isFull !== false) this.#blocks.push(new ChangeBlock())
       const ordinal = at + 1 < keys.length ? at + 1 : null
-      const change: KvChange = { index, ordinal, key, entry: get(key) ?? null }
-      this.#changes.push(change)
-      this.#bytes += sizeOf(change)
+      this.#block(this.#end).push({ index, ordinal, key, entry: get(key) ?? null })
+      this.#bytes += this.#sizeOf(this.#end++)
     }
     this.#forget()
   }
@@ -51,19 +53,20 @@ export class RecentChanges {
   /** Forgets only whole log entries, so that no reader misses a part of one. */
   #forget(): void {
     while (
-      this.#changes.length - this.#first > CHANGES_MAX ||
-      (this.#bytes > CHANGES_BYTES_MAX && this.#first < this.#changes.length)
+      this.#end - this.#first > CHANGES_MAX ||
+      (this.#bytes > CHANGES_BYTES_MAX && this.#first < this.#end)
     ) {
-      const index = this.#changes[this.#first]?.index ?? 0
-      this.#floor = index
-      while (this.#changes[this.#first]?.index === index) {
-        this.#bytes -= sizeOf(this.#changes[this.#first] as KvChange)
+      this.#floor = this.#indexOf(this.#first)
+      while (this.#first < this.#end && this.#indexOf(this.#first) === this.#floor) {
+        this.#bytes -= this.#sizeOf(this.#first)
+        this.#block(this.#first).drop(this.#first % BLOCK_CHANGES)
         this.#first++
       }
     }
-    if (this.#first < CUT_AT && this.#first < this.#changes.length) return
-    this.#changes = this.#changes.slice(this.#first)
-    this.#first = 0
+    for (; this.#first >= BLOCK_CHANGES; this.#first -= BLOCK_CHANGES) {
+      this.#blocks.shift()
+      this.#end -= BLOCK_CHANGES
+    }
   }
 
   /**
@@ -79,32 +82,45 @@ export class RecentChanges {
     // The reader has seen a part of the entry at the floor, and the rest is forgotten.
     if (position.index === this.#floor && position.ordinal !== null) return null
     const changes: KvChange[] = []
-    let reached = position
-    for (let i = this.#indexBehind(position); i < this.#changes.length && changes.length < limit; i++) {
-      const change = this.#changes[i] as KvChange
-      reached = { index: change.index, ordinal: change.ordinal }
-      if (change.key.startsWith(prefix)) changes.push(change)
+    const from = this.#firstBehind(position)
+    let at = from
+    for (; at < this.#end && changes.length < limit; at++) {
+      const block = this.#block(at)
+      if (block.key(at % BLOCK_CHANGES).startsWith(prefix)) changes.push(block.change(at % BLOCK_CHANGES))
     }
-    return { changes, position: reached }
+    return { changes, position: at === from ? position : this.#positionOf(at - 1) }
   }
 
-  #indexBehind(position: ChangePosition): number {
+  #firstBehind(position: ChangePosition): number {
     let low = this.#first
-    let high = this.#changes.length
+    let high = this.#end
     while (low < high) {
       const middle = (low + high) >>> 1
-      if (isBehind(this.#changes[middle] as KvChange, position)) high = middle
+      if (isBehind(this.#positionOf(middle), position)) high = middle
       else low = middle + 1
     }
     return low
   }
+
+  #block(at: number): ChangeBlock {
+    return this.#blocks[Math.floor(at / BLOCK_CHANGES)] as ChangeBlock
+  }
+
+  #indexOf(at: number): number {
+    return this.#block(at).index(at % BLOCK_CHANGES)
+  }
+
+  #positionOf(at: number): ChangePosition {
+    return { index: this.#indexOf(at), ordinal: this.#block(at).ordinal(at % BLOCK_CHANGES) }
+  }
+
+  #sizeOf(at: number): number {
+    const block = this.#block(at)
+    return block.key(at % BLOCK_CHANGES).length + block.valueBytes(at % BLOCK_CHANGES) + CHANGE_OVERHEAD_BYTES
+  }
 }
 
-function isBehind(change: KvChange, { index, ordinal }: ChangePosition): boolean {
+function isBehind(change: ChangePosition, { index, ordinal }: ChangePosition): boolean {
   if (change.index !== index) return change.index > index
   return ordinal !== null && (change.ordinal === null || change.ordinal > ordinal)
-}
-
-function sizeOf({ key, entry }: KvChange): number {
-  return key.length + (entry?.value.length ?? 0) + CHANGE_OVERHEAD_BYTES
 }

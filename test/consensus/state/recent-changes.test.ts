@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util'
 import t from 'tap'
 import { CHANGES_BYTES_MAX, CHANGES_MAX, RecentChanges } from '../../../consensus/state/recent-changes.ts'
 import { StateMachine } from '../../../consensus/state/state-machine.ts'
@@ -23,6 +24,18 @@ function follow(state: StateMachine, from: ChangePosition, prefix = '', limit = 
     position = step.position
   }
 }
+
+t.test('a change is read as it was made, whatever its entry has', async (t) => {
+  const kinds: Partial<KvEntry>[] = [{}, { flags: 1n }, { session: 's' }, { ttl: { ms: 1, renewIndex: 2 } }]
+  const made = Array.from({ length: 1000 }, (_, i) => {
+    const numbers = { lockIndex: i, createIndex: 2 ** 40 + i, modifyIndex: 2 ** 41 + i }
+    const written = { ...entry(`k${i}`, `${i % 10}`.repeat(i % 300)), ...numbers, ...kinds[i % 7] }
+    return { index: i + 1, ordinal: null, key: written.key, entry: i % 11 === 0 ? null : written }
+  })
+  const recent = new RecentChanges()
+  for (const { index, key, entry } of made) recent.add(index, [key], () => entry ?? undefined)
+  t.ok(isDeepStrictEqual(recent.after(START, '', 1000)?.changes, made))
+})
 
 t.test('each change once, in the order of the log, from any position', (t) => {
   const m = new Machine()
