@@ -236,7 +236,14 @@ export class FeedFollower {
     const { transport, clock } = this.#with
     const { clusterId, tickMs } = this.#options
     const position = this.copy.isTrusted ? this.copy.position : { index: 0, term: 0 }
-    const request: FollowRequest = { op: 'follow', clusterId, ...position, fresh: this.#fresh, transfer }
+    const request: FollowRequest = {
+      op: 'follow',
+      clusterId,
+      ...position,
+      fresh: this.#fresh,
+      transfer,
+      readsBinary: true,
+    }
     const timeoutMs = transfer === null ? (FOLLOW_WAIT_TICKS + ANSWER_TICKS) * tickMs : PART_TIMEOUT_MS
     this.#request = new AbortController()
     if (this.#stopped) this.#request.abort()

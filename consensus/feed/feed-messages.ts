@@ -19,6 +19,8 @@ export interface FollowRequest {
   readonly fresh: boolean
   /** The part of a snapshot it wants next; null when it wants entries. */
   readonly transfer: { readonly id: string; readonly part: number } | null
+  /** The client reads binary records. An older one does not say so, and gets JSON. */
+  readonly readsBinary?: boolean
 }
 
 /** One part of a state as of (`index`, `term`), in the records of `StateMachine.snapshot`. */

@@ -3,6 +3,7 @@ import type { Clock } from '../../runtime/clock.ts'
 import { ConsensusError } from '../errors.ts'
 import type { FeedMetrics } from '../metrics/feed-metrics.ts'
 import type { Configuration, Entry } from '../raft/types.ts'
+import { asJsonEntries } from '../state/json-entries.ts'
 import { encodeEntry } from '../storage/entry-codec.ts'
 import { type FollowAnswer, type FollowRequest, feedMembers, isFollowRequest } from './feed-messages.ts'
 import { FeedTransfers } from './feed-transfers.ts'
@@ -182,9 +183,8 @@ export class Feed {
     if (index > appliedIndex) return this.#compose(follower, { kind: 'behind' })
     if (index === 0 || this.#contradicts(request)) return this.#compose(follower, this.#begin(from))
     this.#transfers.end(from)
-    const entries = this.#source
-      .entries(index + 1, appliedIndex, this.#options.bytesMax)
-      .map((entry) => encodeEntry(entry))
+    const stored = this.#source.entries(index + 1, appliedIndex, this.#options.bytesMax)
+    const entries = (request.readsBinary === true ? stored : asJsonEntries(stored)).map(encodeEntry)
     if (entries.length === 0 && this.#source.isFull) return this.#compose(follower, { kind: 'behind' })
     const bytes = entries.reduce((sum, { length }) => sum + length, 0)
     this.#metrics?.fed(entries.length, bytes)

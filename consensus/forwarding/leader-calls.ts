@@ -28,6 +28,12 @@ export class LeaderCalls {
     this.#log = collaborators.log
   }
 
+  /** What `find` would answer without waiting; null if it would wait or fail. */
+  known(deadline: Deadline): string | null {
+    const { leader, ended } = this.#replica
+    return leader !== '' && ended === null && deadline.leftMs > 0 ? leader : null
+  }
+
   /**
    * Waits for a leader and answers its id. `uncertain`: an earlier attempt may have written, so a failure is
    * `CST_OUTCOME_UNKNOWN`. `reason`: why no leader may be found, if known.

@@ -1,4 +1,4 @@
-import { randomUUID } from 'node:crypto'
+import { randomBytes } from 'node:crypto'
 import type { Logger } from 'pino'
 import type { Clock } from '../../runtime/clock.ts'
 import type {
@@ -34,6 +34,7 @@ import { Renewals } from './renewals.ts'
 import { SharedRounds } from './shared-rounds.ts'
 
 const OUTSTANDING_MAX = 10_000
+const ORIGIN_BYTES = 16
 
 export interface RaftClientCollaborators {
   /** What this node does about the members while it leads. */
@@ -61,7 +62,8 @@ export class RaftClient implements ConsensusClient {
   readonly #renewals: Renewals
   readonly #addVoter: RaftClientCollaborators['addVoter']
   readonly #group: RaftClientCollaborators['group']
-  readonly #origin: string
+  /** It is in every log entry, so it is short. */
+  readonly #origin = randomBytes(ORIGIN_BYTES).toString('base64url')
   #sequence = 0
   /** Sequences without a result yet. None is below `#oldest`. */
   readonly #outstanding = new Set<number>()
@@ -82,7 +84,6 @@ export class RaftClient implements ConsensusClient {
     })
     this.#group = collaborators.group
     this.#addVoter = collaborators.addVoter
-    this.#origin = `${this.#replica.id}/${randomUUID()}`
   }
 
   status(): ConsensusStatus {
@@ -110,7 +111,9 @@ export class RaftClient implements ConsensusClient {
     let guard = options?.guard
     try {
       for (;;) {
-        const leader = await this.#leader.find(deadline, uncertain, this.#replica.diskFull)
+        const leader =
+          this.#leader.known(deadline) ??
+          (await this.#leader.find(deadline, uncertain, this.#replica.diskFull))
         while (!this.#outstanding.has(this.#oldest)) this.#oldest++
         const record = {
           origin: this.#origin,

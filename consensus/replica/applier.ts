@@ -70,7 +70,7 @@ export class Applier {
     if (last === undefined) return
     const { snapshots, proposals, metrics, fail } = this.#with
     for (const entry of entries) {
-      snapshots.count(entry.data.length)
+      snapshots.count(entry.data)
       const result = this.#applyEntry(raft, entry)
       proposals.applied(entry.index, entry.term, result)
     }

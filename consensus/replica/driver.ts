@@ -156,6 +156,8 @@ export class Driver {
         // Before anything is applied: a lease must not outlive the configuration it was granted under, and applying a
         // new one drops it.
         for (const read of ready.reads) reads.settle(read)
+        // The disk can work on the new entries while the committed ones are applied.
+        if (ready.entries.length > 0 && records === null) this.#startWriting(raft)
         applier.apply(raft, ready.committed)
       }
     } catch (error) {
@@ -164,6 +166,11 @@ export class Driver {
       this.#pumping = false
     }
     noticeStatus()
+    this.#startWriting(raft)
+  }
+
+  #startWriting(raft: Raft): void {
+    const { participation, writer } = this.#with
     if (writer.hasQueued && this.#writing === null && participation.failure === null) {
       this.#writing = this.#writeAll(raft).finally(() => {
         this.#writing = null

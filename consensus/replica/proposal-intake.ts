@@ -1,12 +1,14 @@
 import type { Clock } from '../../runtime/clock.ts'
 import { ConsensusError } from '../errors.ts'
 import type { ReplicaMetrics } from '../metrics/metrics.ts'
-import { encodeLogRecord, type Proposal } from '../state/codec.ts'
+import { encodeCompactLogRecord, encodeLogRecord, type Proposal } from '../state/codec.ts'
 import { isProposal } from '../state/command-check.ts'
 import type { StateMachine } from '../state/state-machine.ts'
 import type { CommandResult } from '../state/types.ts'
 import type { PatientStore } from '../storage/patient-store.ts'
+import type { PeerWire } from '../transport/peer-wire.ts'
 import type { Driver } from './driver.ts'
+import { Gatherer } from './gatherer.ts'
 import { LogClock } from './log-clock.ts'
 import type { LogWriter } from './log-writer.ts'
 import type { Participation } from './participation.ts'
@@ -21,24 +23,29 @@ interface ProposalIntakeCollaborators {
   readonly driver: Pick<Driver, 'raft' | 'isLeader' | 'pump'>
   readonly store: Pick<PatientStore, 'full'>
   readonly writer: Pick<LogWriter, 'isOverloaded' | 'afterWrite'>
-  readonly proposals: Pick<Proposals, 'add' | 'flush'>
+  readonly proposals: Pick<Proposals, 'add' | 'flush' | 'pendingCount'>
+  readonly wire: Pick<PeerWire, 'readsBinary'>
   readonly clock: Clock
   readonly state: () => StateMachine
   readonly metrics: ReplicaMetrics | null
 }
 
 /**
- * Accepts proposals on the leader, stamps the time on them, and hands all that arrive in one turn, or during one write
- * to the disk, to the protocol together.
+ * Accepts proposals on the leader, stamps the time on them, and hands them to the protocol in batches: all that
+ * arrive in one turn, during one write to the disk, or while the `Gatherer` waits for more.
  */
 export class ProposalIntake {
   readonly #with: ProposalIntakeCollaborators
   readonly #clock: LogClock
   readonly #fence = new RulesFence()
+  readonly #gatherer: Gatherer
+  /** Whether the batch that is being collected is binary; null before its first proposal. */
+  #isBinary: boolean | null = null
 
   constructor(collaborators: ProposalIntakeCollaborators) {
     this.#with = collaborators
     this.#clock = new LogClock(collaborators.clock)
+    this.#gatherer = new Gatherer(collaborators.clock, () => this.#collect())
   }
 
   /**
@@ -52,11 +59,24 @@ export class ProposalIntake {
     const { proposals, driver, state } = this.#with
     const at = this.#clock.stamp(driver.raft?.term ?? 0, state())
     const { origin, sequence, acknowledged, command } = record
-    const payload = encodeLogRecord({ origin, sequence, acknowledged, command, at })
-    const { result, isFirst } = proposals.add(payload)
+    this.#isBinary ??= this.#doAllReadBinary()
+    const encode = this.#isBinary ? encodeCompactLogRecord : encodeLogRecord
+    const payload = encode({ origin, sequence, acknowledged, command, at })
+    const result = proposals.add(payload)
     this.#fence.queued(command)
-    if (isFirst) this.#collect()
+    this.#gatherer.add(payload.length, proposals.pendingCount)
     return result
+  }
+
+  /** The last pending proposal was applied. */
+  answered(): void {
+    this.#gatherer.answered()
+  }
+
+  /** While one member does not, each can still go back to the release that it had before. */
+  #doAllReadBinary(): boolean {
+    const { driver, wire } = this.#with
+    return [...(driver.raft?.progress.keys() ?? [])].every((id) => wire.readsBinary(id))
   }
 
   /** The disk takes nothing before its write has ended. Until then, more appends would only cost more messages. */
@@ -93,6 +113,8 @@ export class ProposalIntake {
   #flush(): void {
     const { driver, proposals, participation, metrics } = this.#with
     const { raft } = driver
+    this.#gatherer.taken()
+    this.#isBinary = null
     if (raft === null) return
     try {
       const dropped = proposals.flush((payloads) => raft.propose(payloads))

@@ -33,20 +33,28 @@ function refusal(dropped: Dropped): ConsensusError {
  */
 export class Proposals {
   #queue: Queued[] = []
-  readonly #pending = new Map<number, Pending>()
+  #pending = new Map<number, Pending>()
+  readonly #onAnswered: () => void
+
+  /** `onAnswered` is called whenever the last pending write was applied. */
+  constructor(onAnswered: () => void) {
+    this.#onAnswered = onAnswered
+  }
+
+  get pendingCount(): number {
+    return this.#pending.size
+  }
 
   /** `queued`: writes not yet handed to the protocol. `pending`: writes in the log that are not applied yet. */
   get sizes(): { readonly queued: number; readonly pending: number } {
     return { queued: this.#queue.length, pending: this.#pending.size }
   }
 
-  /** Queues a write. `isFirst`: the queue was empty, so the caller must arrange for `flush`. */
-  add(payload: Uint8Array): { result: Promise<CommandResult>; isFirst: boolean } {
-    const isFirst = this.#queue.length === 0
-    const result = new Promise<CommandResult>((resolve, reject) => {
+  /** Queues a write. The caller must arrange for `flush`. */
+  add(payload: Uint8Array): Promise<CommandResult> {
+    return new Promise<CommandResult>((resolve, reject) => {
       this.#queue.push({ payload, resolve, reject })
     })
-    return { result, isFirst }
   }
 
   /**
@@ -85,6 +93,10 @@ export class Proposals {
     if (result !== null && pending.term === term) pending.resolve(result)
     // Another leader's entry has this index: the proposal is not in the log and never will be.
     else pending.reject(new ConsensusError('CST_NOT_LEADER', 'the proposal was replaced by another leader'))
+    if (this.#pending.size > 0) return
+    // A map that lives long would take all that it has held into V8's old generation, with the requests behind it.
+    this.#pending = new Map()
+    this.#onAnswered()
   }
 
   /** Rejects the writes that never got into the log. */

@@ -76,7 +76,7 @@ export function composeReplica(
 
   // What is stored, and what ends the node if that fails.
   const participation = new Participation({ ...collaborators, onEnd: hooks.onEnd })
-  const proposals = new Proposals()
+  const proposals: Proposals = new Proposals(() => intake.answered())
   const fullDisk = yieldToFullDisk({ raft, proposals, noticeStatus, metrics, log })
   const store = new PatientStore({ retryMs: diskRetryMs }, collaborators.store, fullDisk)
   const belonging = new Belonging(options, { store, participation, log, takePart: hooks.takePart })
@@ -148,7 +148,7 @@ export function composeReplica(
   const inputs = { duties, members, standing, snapshots, clock }
   const driver = new Driver({ participation, ...outputs, ...inputs, noticeStatus })
   const accepting = { participation, driver, store, writer, proposals }
-  const intake = new ProposalIntake({ ...accepting, clock, state, metrics })
+  const intake = new ProposalIntake({ ...accepting, wire, clock, state, metrics })
   const shown = { participation, driver, store, members, readLease, transport, metrics, log }
   const status = new ReplicaStatus(nodeId, {
     ...shown,

@@ -5,6 +5,7 @@ import type { ReplicaMetrics } from '../metrics/metrics.ts'
 import { composeMessage } from '../raft/outgoing.ts'
 import type { Raft } from '../raft/raft.ts'
 import { invariant, type Message, type NodeId, type SnapshotMeta } from '../raft/types.ts'
+import { isBinaryRecord } from '../state/binary-record.ts'
 import type { StateMachine } from '../state/state-machine.ts'
 import type { LogStore } from '../storage/log-store.ts'
 import type { SnapshotProgress } from '../transport/rpc.ts'
@@ -31,6 +32,9 @@ interface SnapshotCollaborators {
 
 /** Approximate bytes of an entry besides its data. */
 const ENTRY_OVERHEAD_BYTES = 32
+
+/** A binary record counts about as much as its JSON would, so that a log of small writes is compacted as often. */
+const BINARY_SAVES_BYTES = 200
 
 /** Maximum bytes of applied entries that are kept in case somebody lags. */
 const TAIL_BYTES = 16 << 20
@@ -91,9 +95,9 @@ export class Snapshots {
     this.#with = collaborators
   }
 
-  /** Counts an applied entry with this many bytes of data. */
-  count(dataBytes: number): void {
-    this.#bytesSince += dataBytes + ENTRY_OVERHEAD_BYTES
+  /** Counts an applied entry with this data. */
+  count(data: Uint8Array): void {
+    this.#bytesSince += data.length + ENTRY_OVERHEAD_BYTES + (isBinaryRecord(data) ? BINARY_SAVES_BYTES : 0)
   }
 
   /**

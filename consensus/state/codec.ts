@@ -1,3 +1,4 @@
+import { decodeBinaryRecord, encodeBinaryRecord, isBinaryRecord } from './binary-record.ts'
 import { Slab } from './slab.ts'
 import type { Command } from './types.ts'
 
@@ -141,8 +142,14 @@ function blob(bytes: Uint8Array, blobsAt: number, range: unknown): Uint8Array {
   return new Uint8Array(bytes.subarray(blobsAt + offset, blobsAt + offset + length))
 }
 
+/** Encodes the payload of a log entry as JSON, which every release reads. */
 export function encodeLogRecord(record: LogRecord): Uint8Array {
   return markRelease(encode(record, slabs.log), record.command)
+}
+
+/** Encodes the payload of a log entry in the binary form if it has one. `record` must pass `isProposal`. */
+export function encodeCompactLogRecord(record: LogRecord): Uint8Array {
+  return encodeBinaryRecord(record, slabs.log) ?? encodeLogRecord(record)
 }
 
 /**
@@ -154,9 +161,9 @@ export function markRelease(entry: Uint8Array, { type }: Command): Uint8Array {
   return entry
 }
 
-/** Decodes the payload of a log entry. @throws CodecError */
+/** Decodes the payload of a log entry, in either form. @throws CodecError */
 export function decodeLogRecord(bytes: Uint8Array): LogRecord {
-  const record = decodeRecord(bytes) as LogRecord
+  const record = isBinaryRecord(bytes) ? decodeBinaryRecord(bytes, false) : (decodeRecord(bytes) as LogRecord)
   if (typeof record?.command?.type !== 'string' || !Number.isSafeInteger(record.sequence)) {
     throw new CodecError('log entry holds no command')
   }

@@ -2,6 +2,8 @@ import { crc32 } from 'node:zlib'
 import { ClassicLevel } from 'classic-level'
 import { ConsensusError } from '../errors.ts'
 import type { Entry, HardState, SnapshotMeta } from '../raft/types.ts'
+import { isBinaryRecord } from '../state/binary-record.ts'
+import { asJsonEntry } from '../state/json-entries.ts'
 import { databaseDamage } from './database-check.ts'
 import { cannotOpen, cannotWrite, levelError } from './level-errors.ts'
 import { checksum, json, KEY, logKey, snapshotKey, text } from './level-keys.ts'
@@ -9,6 +11,10 @@ import { encodeRecords, entriesOfRecord } from './log-records.ts'
 import type { LogStore, LogWrite, Pledge, StoredState, StoreIdentity } from './log-store.ts'
 
 const FORMAT = '3'
+/** The log has it from its first binary record until it is closed. An older release refuses it. */
+const BINARY_FORMAT = '4'
+/** A longer log keeps its binary records when it is closed, because one batch must replace them all. */
+const REWRITE_MAX = { entries: 65_536, bytes: 64 << 20 }
 /** It had no runs of entries, and is otherwise the same. */
 const EARLIER_FORMAT = '2'
 /** Approximate size of a batch of snapshot records, so that appends do not wait for one large write. */
@@ -43,8 +49,10 @@ export class LevelStore implements LogStore {
   /** The log must reach this index, whether the last write succeeded or not. */
   #lastIndexMin = 0
   #snapshot: StoredSnapshot | null = null
+  #hasBinaryFormat = false
   #failure: unknown = null
-  #turn: Promise<void> = Promise.resolve()
+  /** The end of the last change; null if none is under way. */
+  #turn: Promise<void> | null = null
 
   constructor(directory: string) {
     this.#directory = directory
@@ -108,9 +116,11 @@ export class LevelStore implements LogStore {
   async #checkFormat(): Promise<void> {
     const stored = await this.#db.get(KEY.format)
     const format = stored === undefined ? '' : new TextDecoder().decode(stored)
+    this.#hasBinaryFormat = format === BINARY_FORMAT
     if (format === '' || format === EARLIER_FORMAT)
       await this.#commit([{ type: 'put', key: KEY.format, value: text(FORMAT) }], true)
-    else if (format !== FORMAT) throw this.#damaged(`it has format ${format}, this program knows ${FORMAT}`)
+    else if (format !== FORMAT && format !== BINARY_FORMAT)
+      throw this.#damaged(`it has format ${format}, this program knows ${BINARY_FORMAT}`)
   }
 
   #damaged(what: string, cause?: unknown): ConsensusError {
@@ -196,8 +206,13 @@ export class LevelStore implements LogStore {
    * batch could still succeed after the torn beginning of a large one, and would later be discarded with it.
    */
   #change(make: () => Promise<void>): Promise<void> {
-    const change = this.#turn.then(() => this.#makeChange(make))
-    this.#turn = change.catch(() => {})
+    // With none before it, it begins at once, and not only when the caller has finished its other work.
+    const change = this.#turn?.then(() => this.#makeChange(make)) ?? this.#makeChange(make)
+    const end = (): void => {
+      if (this.#turn === turn) this.#turn = null
+    }
+    const turn = change.then(end, end)
+    this.#turn = turn
     return change
   }
 
@@ -245,9 +260,12 @@ export class LevelStore implements LogStore {
       operations.push({ type: 'put', key: KEY.lastIndex, value: json(lastIndex) })
     }
     if (operations.length === 0) return
+    const isFirstBinary = !this.#hasBinaryFormat && entries.some(({ data }) => isBinaryRecord(data))
+    if (isFirstBinary) operations.push({ type: 'put', key: KEY.format, value: text(BINARY_FORMAT) })
     this.#lastIndexMin = Math.min(this.#lastIndex, lastIndex)
     await this.#commit(operations, sync)
     this.#lastIndex = lastIndex
+    this.#hasBinaryFormat ||= isFirstBinary
   }
 
   async #writeRecords(meta: SnapshotMeta, records: Iterable<Uint8Array>): Promise<StoredSnapshot> {
@@ -349,6 +367,25 @@ export class LevelStore implements LogStore {
   }
 
   async close(): Promise<void> {
-    await this.#opened?.close()
+    try {
+      if (this.#hasBinaryFormat && this.#opened?.status === 'open') await this.#leaveBinaryFormat()
+    } catch (error) {
+      // On a full disk, for example. The log is whole in either format, and the next start tells of any damage.
+      if (!(error instanceof ConsensusError)) throw error
+    } finally {
+      await this.#opened?.close()
+    }
+  }
+
+  /** Rewrites the binary records as JSON, so that the node can go back to an older release. */
+  async #leaveBinaryFormat(): Promise<void> {
+    if (this.#failure !== null || this.#lastIndex - this.#firstIndex >= REWRITE_MAX.entries) return
+    if ((await this.#db.approximateSize(logKey(this.#firstIndex), text('M'))) > REWRITE_MAX.bytes) return
+    const entries = await this.#readEntries()
+    const first = entries.findIndex(({ data }) => isBinaryRecord(data))
+    if (first >= 0)
+      await this.write({ hardState: null, entries: entries.slice(first).map(asJsonEntry), sync: true })
+    await this.#commit([{ type: 'put', key: KEY.format, value: text(FORMAT) }], true)
+    this.#hasBinaryFormat = false
   }
 }

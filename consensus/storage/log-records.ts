@@ -55,13 +55,19 @@ function encodeRun({ index, term }: Entry, entries: readonly Entry[], size: numb
   return bytes
 }
 
+export function isRun(record: Uint8Array): boolean {
+  return record[20] === RUN
+}
+
 /** The entries of one record. Those of a run share the memory of `bytes`. @throws DamagedEntryError */
 export function entriesOfRecord(bytes: Uint8Array): Entry[] {
-  if (bytes[20] !== RUN) return [decodeEntry(bytes)]
+  if (!isRun(bytes)) return [decodeEntry(bytes)]
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length)
   if (view.getUint32(0) !== crc32(bytes.subarray(4)))
     throw new DamagedEntryError('its run has a wrong checksum')
   const [index, term] = [getUint64(view, 4), getUint64(view, 12)]
+  if (!Number.isSafeInteger(index + bytes.length) || !Number.isSafeInteger(term))
+    throw new DamagedEntryError('its run has an index or term out of range')
   const entries: Entry[] = []
   for (let at = HEADER_BYTES; at < bytes.length; ) {
     const start = at + 4

@@ -5,6 +5,7 @@ import type { SnapshotMeta } from '../raft/types.ts'
 import { CodecError, decodeRecord, encodeRecord, type Proposal } from '../state/codec.ts'
 import type { Command, CommandResult, Session } from '../state/types.ts'
 import type { Pledge } from '../storage/log-store.ts'
+import { unpackWrites } from './packed-writes.ts'
 import { type Transport, TransportError } from './transport.ts'
 
 /** Requests between the nodes of a cluster, and from nodes that want to join one. */
@@ -18,6 +19,14 @@ export type RpcRequest =
       readonly sequences: readonly number[]
       readonly commands: readonly Command[]
       readonly rulesIndexes?: readonly (number | null)[]
+    }
+  /** The same with sequences and commands as bytes (`packWrites`). `answerRpc` hands it on as `proposeAll`. */
+  | {
+      readonly op: 'proposePacked'
+      readonly origin: string
+      readonly acknowledged: number
+      readonly packed: Uint8Array
+      readonly rulesIndexes: readonly (number | null)[]
     }
   | { readonly op: 'readIndex'; readonly mayUseLease: boolean }
   /**
@@ -94,6 +103,7 @@ export interface SnapshotProgress {
 export interface RpcResponses {
   propose: CommandResult
   proposeAll: readonly (CommandResult | Pick<ConsensusError, 'code' | 'message'>)[]
+  proposePacked: RpcResponses['proposeAll']
   readIndex: { readonly index: number }
   /** Null: the session was prolonged without a quorum. `standing`: the same, and the answers to heartbeats go on with it. */
   renew:
@@ -167,12 +177,19 @@ export async function answerRpc(
   try {
     const request = decodeRecord(payload) as RpcRequest
     if (typeof request?.op !== 'string') throw new CodecError('request names no operation')
-    envelope = { ok: true, value: await handle(request) }
+    envelope = { ok: true, value: await handle(unpacked(request)) }
   } catch (error) {
     if (!isConsensusError(error)) throw error
     envelope = { ok: false, code: error.code, message: error.message, leader: leader() }
   }
   return encodeRecord(envelope)
+}
+
+function unpacked(request: RpcRequest): RpcRequest {
+  if (request.op !== 'proposePacked') return request
+  const { origin, acknowledged, packed, rulesIndexes } = request
+  const { sequences, commands } = unpackWrites(packed)
+  return { op: 'proposeAll', origin, acknowledged, sequences, commands, rulesIndexes }
 }
 
 /** True if a failed call may have been carried out all the same. This is so unless it was refused or never sent. */

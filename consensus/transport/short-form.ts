@@ -1,11 +1,14 @@
 import { hash } from 'node:crypto'
 import type { Entry, Message, MessageType } from '../raft/types.ts'
 import { Slab } from '../state/slab.ts'
-import { decodeEntry, entrySize, writeEntry } from '../storage/entry-codec.ts'
+import { decodeEntry, encodeEntry } from '../storage/entry-codec.ts'
+import { encodeRecords, entriesOfRecord, isRun } from '../storage/log-records.ts'
 import { VarintReader } from '../storage/varint-reader.ts'
 import { ENTRIES_MAX, flagsOf, MESSAGE_TYPES, WireError } from './wire.ts'
 
 const VERSION = 2
+/** Its entries are in the records of the log store, and may be binary. An older release drops such a frame unread. */
+const VERSION_WITH_RUNS = 3
 const TAG_AT = 3
 const TAG_BYTES = 8
 const FIXED_BYTES = TAG_AT + TAG_BYTES
@@ -24,7 +27,7 @@ export function hasShortForm({ type }: Message): boolean {
 }
 
 export function isShort(bytes: Uint8Array): boolean {
-  return bytes[0] === VERSION
+  return bytes[0] === VERSION || bytes[0] === VERSION_WITH_RUNS
 }
 
 /** Whether a short frame is of the cluster with this tag. */
@@ -37,29 +40,42 @@ export function hasTag(bytes: Uint8Array, tag: Uint8Array): boolean {
  * neither sender nor receiver, because the transport has authenticated both.
  */
 export function encodeShort(tag: Uint8Array, message: Message): Uint8Array {
+  return encodeFrame(VERSION, tag, message, message.entries.map(encodeEntry))
+}
+
+/** As `encodeShort`, but entries that follow each other share a header and a checksum. */
+export function encodeWithRuns(tag: Uint8Array, message: Message): Uint8Array {
+  const records = encodeRecords(message.entries).map(({ bytes }) => bytes)
+  return encodeFrame(VERSION_WITH_RUNS, tag, message, records)
+}
+
+function encodeFrame(
+  version: number,
+  tag: Uint8Array,
+  message: Message,
+  records: readonly Uint8Array[],
+): Uint8Array {
   const { term, index, logTerm, commit, rejectHint, context, entries } = message
   const numbers = [term, index, logTerm, commit, rejectHint, context, entries.length]
   let size = FIXED_BYTES
   for (const value of numbers) size += varintSize(value)
-  for (const entry of entries) size += varintSize(entrySize(entry)) + entrySize(entry)
+  for (const { length } of records) size += varintSize(length) + length
   const bytes = slab.take(size)
-  bytes[0] = VERSION
+  bytes[0] = version
   bytes[1] = TYPES.indexOf(message.type)
   bytes[2] = flagsOf(message)
   bytes.set(tag, TAG_AT)
   let offset = FIXED_BYTES
   for (const value of numbers) offset = writeVarint(bytes, offset, value)
-  if (entries.length === 0) return bytes
-  const view = new DataView(bytes.buffer, bytes.byteOffset, size)
-  for (const entry of entries) {
-    offset = writeVarint(bytes, offset, entrySize(entry))
-    writeEntry(entry, bytes, view, offset)
-    offset += entrySize(entry)
+  for (const record of records) {
+    offset = writeVarint(bytes, offset, record.length)
+    bytes.set(record, offset)
+    offset += record.length
   }
   return bytes
 }
 
-/** Decodes a short frame. @throws WireError, DamagedEntryError for anything that `encodeShort` did not write */
+/** Decodes a short frame. @throws WireError, DamagedEntryError for anything that `encodeFrame` did not write */
 export function decodeShort(bytes: Uint8Array, from: string, to: string): Message {
   const type = TYPES[bytes[1] ?? -1]
   if (type === undefined) throw new WireError(`unknown message type ${bytes[1]}`)
@@ -93,11 +109,15 @@ function readEntries(reader: VarintReader, previous: number): Entry[] {
   const count = reader.number()
   if (count > ENTRIES_MAX) throw new WireError(`${count} entries are too many`)
   const entries: Entry[] = []
-  for (let i = 0; i < count; i++) {
-    const entry = decodeEntry(reader.prefixed())
-    if (entry.index !== previous + 1 + i) throw new WireError('entries are not contiguous')
-    entries.push(entry)
+  while (entries.length < count) {
+    const record = reader.prefixed()
+    // A run is copied, so that its entries do not keep a whole network frame alive.
+    for (const entry of isRun(record) ? entriesOfRecord(new Uint8Array(record)) : [decodeEntry(record)]) {
+      if (entry.index !== previous + 1 + entries.length) throw new WireError('entries are not contiguous')
+      entries.push(entry)
+    }
   }
+  if (entries.length > count) throw new WireError('frame has more entries than it says')
   return entries
 }
 

@@ -22,6 +22,9 @@ const VERSION = 1
 const FIXED_BYTES = 56
 /** This byte is 1 if the sender reads the short form. Older releases leave it 0 and do not look at it. */
 const OFFER_AT = 3
+const FLAGS_AT = 2
+/** This flag of both forms is set if the sender reads binary records and runs. Older releases do not look at it. */
+const READS_BINARY = 8
 /** Most entries in one message. */
 export const ENTRIES_MAX = 65_536
 
@@ -83,7 +86,12 @@ export function encodeMessage(clusterId: string, message: Message): Uint8Array {
 
 /** The flags of a message as one byte. */
 export function flagsOf({ reject, transfer, lease }: Message): number {
-  return (reject ? 1 : 0) | (transfer ? 2 : 0) | (lease ? 4 : 0)
+  return (reject ? 1 : 0) | (transfer ? 2 : 0) | (lease ? 4 : 0) | READS_BINARY
+}
+
+/** Whether the sender of this frame, of either form, reads binary records and frames with runs. */
+export function offersBinary(bytes: Uint8Array): boolean {
+  return ((bytes[FLAGS_AT] ?? 0) & READS_BINARY) !== 0
 }
 
 /** Whether the sender of this full frame also reads the form of `short-form.ts`. */

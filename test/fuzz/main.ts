@@ -1,5 +1,6 @@
 import { parseArgs } from 'node:util'
 import { fc } from '../fast-check.ts'
+import { BINARY_RECORD_PROPERTIES } from './decoders/binary-records.ts'
 import { CATALOG_PROPERTIES, floodCatalog, hurtCatalog } from './decoders/catalog.ts'
 import { CERTIFICATE_PROPERTIES } from './decoders/certificates.ts'
 import { DNS_WRITER_PROPERTIES } from './decoders/dns-writers.ts'
@@ -48,6 +49,7 @@ const FLOOD = 5000
 const FLOOD_BYTES_MAX = 2 * 1024 * 1024
 const DECODER_PROPERTIES: readonly NamedProperty[] = [
   ...STATE_PROPERTIES,
+  ...BINARY_RECORD_PROPERTIES,
   ...FACT_PROPERTIES,
   ...TEXT_PROPERTIES,
   ...FILE_PROPERTIES,

@@ -71,7 +71,7 @@ t.test('small writes of one turn share a request, and each has its own outcome',
     ),
   )
   t.same(outcomes, [true, false, 'CST_PROPOSAL_DROPPED', true, ...many.map(() => true)])
-  t.same(sent, ['proposeAll', 'propose', 'proposeAll', 'proposeAll'])
+  t.same(sent, ['proposeAll', 'propose', 'proposePacked', 'proposePacked'], 'a malformed one is not packed')
 })
 
 t.test('a write that travels alone does not overtake the shared ones before it', async (t) => {
@@ -88,7 +88,7 @@ t.test('a write that travels alone does not overtake the shared ones before it',
 t.test('shared writes whose answer was lost with their leader are applied once', async (t) => {
   const { cluster: c, leader, follower } = await cluster(t)
   let lost = 0
-  c.network.drops = (passing) => isAnswerTo('proposeAll')(passing) && passing.to === leader && ++lost > 0
+  c.network.drops = (passing) => isAnswerTo('proposePacked')(passing) && passing.to === leader && ++lost > 0
   const writes = ['a', 'b'].map((key) =>
     c.client(follower).propose(set(key, 'once', 0), { timeoutMs: 20_000 }),
   )
@@ -97,24 +97,35 @@ t.test('shared writes whose answer was lost with their leader are applied once',
   t.match(await Promise.all(writes), [{ ok: true }, { ok: true }])
 })
 
-t.test('a leader that does not know shared writes gets them one by one', async (t) => {
-  const { cluster: c, follower } = await cluster(t)
-  let refused = 0
-  c.network.drops = (passing) => {
-    if (passing.kind !== 'request' || operationOf(passing) !== 'proposeAll') return false
-    passing.payload.set(encodeRecord({ ...(decodeRecord(passing.payload) as object), op: 'notYetHere' }))
-    refused++
-    return false
-  }
-  for (const keys of [
-    ['a', 'b'],
-    ['c', 'd'],
-  ]) {
-    const writes = keys.map((key) => c.client(follower).propose(set(key, 'once', 0)))
-    t.match(await Promise.all(writes), [{ ok: true }, { ok: true }])
-  }
-  t.equal(refused, 1)
-})
+for (const [unknown, expected] of [
+  [['proposePacked'], 'proposePacked proposeAll proposeAll'],
+  [['proposePacked', 'proposeAll'], 'proposePacked proposeAll propose propose propose propose'],
+] as const) {
+  t.test(
+    `a leader that does not know ${unknown.join(' and ')} is asked once, and then in an older way`,
+    async (t) => {
+      const { cluster: c, follower } = await cluster(t)
+      await get(c.client(follower), 'k')
+      const sent: string[] = []
+      c.network.drops = (passing) => {
+        if (passing.kind !== 'request' || !operationOf(passing).startsWith('propose')) return false
+        sent.push(operationOf(passing))
+        const request = decodeRecord(passing.payload) as { op: string }
+        if (unknown.some((op) => op === request.op))
+          passing.payload.set(encodeRecord({ ...request, op: request.op.toUpperCase() }))
+        return false
+      }
+      for (const keys of [
+        ['a', 'b'],
+        ['c', 'd'],
+      ]) {
+        const writes = keys.map((key) => c.client(follower).propose(set(key, 'once', 0)))
+        t.match(await Promise.all(writes), [{ ok: true }, { ok: true }])
+      }
+      t.equal(sent.join(' '), expected)
+    },
+  )
+}
 
 t.test('a request to a leader that hangs is given up when another one leads', async (t) => {
   const { cluster: c, leader, follower, third } = await cluster(t)

@@ -7,8 +7,9 @@ import { overheard } from '../transport/overheard.ts'
 
 // Time stands still once there is a leader, so the counts do not depend on the speed of the machine.
 let stoppedAt: number | null = null
+let skippedMs = 0
 const cluster = new TestCluster()
-const clock = { now: (): number => stoppedAt ?? performance.now(), wall: Date.now }
+const clock = { now: (): number => stoppedAt ?? performance.now() + skippedMs, wall: Date.now }
 const ids = await cluster.found(3, { clock, tickMs: 50 })
 const leader = await cluster.leader()
 const follower = ids.find((id) => id !== leader) ?? ''
@@ -24,7 +25,9 @@ async function count(work: () => Promise<unknown>): Promise<{ sent: Message[]; s
     if (kind === 'message' && to === follower) sent.push(overheard(payload))
     return false
   }
-  stoppedAt = performance.now()
+  // Later than any count before, so that the leader expects none of their writers back.
+  skippedMs += 10
+  stoppedAt = performance.now() + skippedMs
   const write = mock.method(cluster.member(leader).store, 'write')
   const later = setTimeout
   mock.method(globalThis, 'setTimeout', (then: () => void) => later(then, 20_000).unref())
@@ -59,6 +62,30 @@ t.test('writes that arrive during a sync share the next sync and one append', as
   const sizes = sent.map(({ entries }) => entries.length).filter((size) => size > 0)
   t.same([sizes, syncs], [[1, 20], 2])
 })
+
+for (const through of ['leader', 'follower']) {
+  t.test(`64 clients in two groups become one, through the ${through}`, async (t) => {
+    const { store } = cluster.member(leader)
+    const asked = cluster.client(through === 'leader' ? leader : follower)
+    const write = async (times: number, turnsAway: number): Promise<void> => {
+      for (let i = 0; i < times; i++) {
+        await asked.propose(set('k', `${i}`))
+        for (let away = 0; away < turnsAway; away++) await turn()
+      }
+    }
+    const { sent, syncs } = await count(async () => {
+      store.hold('write')
+      const first = Array.from({ length: 24 }, (_, i) => write(4, i))
+      while (store.waiting === 0) await turn()
+      const second = Array.from({ length: 40 }, (_, i) => write(3, i))
+      await turn()
+      store.release()
+      await Promise.all([...first, ...second])
+    })
+    const sizes = sent.map(({ entries }) => entries.length).filter((size) => size > 0)
+    t.same([sizes, syncs], [[24, 64, 64, 64], 4])
+  })
+}
 
 t.test('writes one after the other cost a sync and one append each', async (t) => {
   const { sent, syncs } = await count(async () => {

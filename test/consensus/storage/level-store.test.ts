@@ -5,6 +5,8 @@ import { ClassicLevel } from 'classic-level'
 import fc from 'fast-check'
 import t from 'tap'
 import type { Entry } from '../../../consensus/raft/types.ts'
+import { encodeCompactLogRecord } from '../../../consensus/state/codec.ts'
+import { asJsonEntry } from '../../../consensus/state/json-entries.ts'
 import { encodeEntry } from '../../../consensus/storage/entry-codec.ts'
 import { json } from '../../../consensus/storage/level-keys.ts'
 import { LevelStore } from '../../../consensus/storage/level-store.ts'
@@ -27,8 +29,10 @@ function storeAt(directory: string): LogStore {
   return store
 }
 
+let made = 0
+
 function fresh(): string {
-  return join(root, `${directories.size}`)
+  return join(root, `${made++}`)
 }
 
 function directoryOf(store: LogStore): string {
@@ -130,6 +134,52 @@ t.test(
     t.same((await storeAt(directoryOf(store)).open()).entries, [...old.slice(0, 10), ...more])
   },
 )
+
+function binaryEntries(count: number, first: number): Entry[] {
+  return entriesOf(Array(count).fill(1), first).map((entry) => {
+    const command = { type: 'kv.set', key: 'k', value: entry.data, flags: 0n } as const
+    const data = encodeCompactLogRecord({
+      at: 0,
+      origin: 'o',
+      sequence: entry.index,
+      acknowledged: 0,
+      command,
+    })
+    return { ...entry, data }
+  })
+}
+
+async function formatIn(directory: string): Promise<string | undefined> {
+  await using db = new ClassicLevel(directory, { compression: false })
+  return await db.get('format')
+}
+
+t.test('a log has format 4 from its first binary record until it is closed', async (t) => {
+  const store = await damaged(async () => {})
+  await store.open()
+  t.equal(await formatIn(await copyOf(store)), '3')
+  const entries = binaryEntries(40, 6)
+  for (const part of [entries.slice(0, 20), entries.slice(20)])
+    await store.write({ hardState: null, entries: part, sync: true })
+  await store.saveSnapshot({ ...META, index: 20 }, [bytes('state')], 15)
+  const crashed = await copyOf(store)
+  t.equal(await formatIn(crashed), '4')
+  const restarted = storeAt(crashed)
+  t.same((await restarted.open()).entries, entries.slice(10))
+  for (const each of [store, restarted]) {
+    await each.close()
+    t.equal(await formatIn(directoryOf(each)), '3')
+    t.same((await storeAt(directoryOf(each)).open()).entries, entries.slice(10).map(asJsonEntry))
+  }
+})
+
+t.test('a long log keeps its binary records when it is closed', async (t) => {
+  const store = await damaged(async () => {}, 0)
+  await store.open()
+  await store.write({ hardState: null, entries: binaryEntries(65_537, 2), sync: true })
+  await store.close()
+  t.equal(await formatIn(directoryOf(store)), '4')
+})
 
 t.test('conflicts and compactions may cut runs anywhere', async (t) => {
   let store = await damaged(async () => {}, 0)

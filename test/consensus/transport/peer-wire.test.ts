@@ -59,6 +59,18 @@ t.test('the short form keeps every field', async (t) => {
   }
 })
 
+t.test('entries travel in runs to a peer that offers to read them, whatever is unanswered', async (t) => {
+  const sent = message({ ...BEAT, type: 'append', entries: entriesOf([2, 3, 3, 3, 3, 3, 3]) })
+  const a = acquainted()
+  for (let i = 0; i < 6; i++) {
+    const frame = a.encode('c', sent)
+    t.equal(frame[0], 3)
+    t.strictSame(new PeerWire('b').decode('c', 'a', frame).message, sent)
+  }
+  a.decode('c', 'b', encodeMessage('c', ANSWER).fill(0, 2, 3))
+  t.equal(a.encode('c', sent)[0], 2, 'and no longer after a frame without the offer')
+})
+
 t.test('a short frame is refused if it is of another cluster, cut, or has a gap', async (t) => {
   const append = (first: number) =>
     acquainted().encode('c', { ...BEAT, type: 'append', entries: entriesOf([3], first) })

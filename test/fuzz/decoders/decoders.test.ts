@@ -1,5 +1,6 @@
 import t from 'tap'
 import { fc } from '../../fast-check.ts'
+import { BINARY_RECORD_PROPERTIES } from './binary-records.ts'
 import { CATALOG_PROPERTIES, floodCatalog, hurtCatalog } from './catalog.ts'
 import { CERTIFICATE_PROPERTIES } from './certificates.ts'
 import { DNS_WRITER_PROPERTIES } from './dns-writers.ts'
@@ -22,6 +23,7 @@ const RUNS_SIGNED = 100
 
 for (const { name, property } of [
   ...STATE_PROPERTIES,
+  ...BINARY_RECORD_PROPERTIES,
   ...TEXT_PROPERTIES,
   ...MESH_PROPERTIES,
   ...JOINING_PROPERTIES,

@@ -3,7 +3,7 @@ import { checkAnswer, type FollowAnswer } from '../../../consensus/feed/feed-mes
 import { CodecError, decodeRecord, encodeRecord } from '../../../consensus/state/codec.ts'
 import { DamagedEntryError, encodeEntry } from '../../../consensus/storage/entry-codec.ts'
 import { PeerWire } from '../../../consensus/transport/peer-wire.ts'
-import { clusterTag, encodeShort } from '../../../consensus/transport/short-form.ts'
+import { clusterTag, encodeShort, encodeWithRuns } from '../../../consensus/transport/short-form.ts'
 import {
   decodeMessage as decodeConsensus,
   encodeMessage as encodeConsensus,
@@ -143,6 +143,7 @@ const APPEND = message({
   entries: entriesOf([6, 7], 4),
 })
 const CONSENSUS = [
+  encodeWithRuns(clusterTag('home'), { ...APPEND, entries: entriesOf([6, 6, 6, 6, 6, 7], 4) }),
   encodeShort(clusterTag('home'), APPEND),
   encodeConsensus('home', APPEND),
   encodeConsensus('home', message({ type: 'vote', from: 'a', to: 'b', term: 2 ** 53 - 1, transfer: true })),

@@ -1,9 +1,12 @@
 import { decodeRecord, encodeRecord } from '../../../consensus/state/codec.ts'
 import { get, set, TestCluster } from '../../consensus/cluster.ts'
 import { fc } from '../../fast-check.ts'
+import { PACKED } from './binary-records.ts'
 import { command, spoiled } from './commands.ts'
+import { hostile } from './hostile.ts'
 
 const CALL_MS = 2000
+const damagedPacks = hostile([PACKED], 'bytes')
 
 /**
  * Sends a leader spoiled proposals, as a member of its cluster that is broken or newer may. It must answer each, go on, and start again
@@ -32,6 +35,7 @@ export async function hurtLeader(options: {
     }))
     const proposals = fc.oneof(
       spoiled(record).map((one) => ({ op: 'propose', record: one })),
+      damagedPacks.map((packed) => ({ op: 'proposePacked', origin: 'z', acknowledged: 0, packed })),
       spoiled(several).map((fields) => ({ ...(fields as object), op: 'proposeAll' })),
     )
     await fc.assert(
