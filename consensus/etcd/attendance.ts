@@ -5,12 +5,20 @@ import type { EtcdReplica } from './etcd-replica.ts'
 
 const SILENT_MS = 2000
 
+interface Heard {
+  /** Of the monotonic clock. */
+  readonly at: number
+  /** Of the wall clock. */
+  readonly since: number
+  readonly index: number
+  readonly readsBatches?: boolean
+}
+
 /** What the leader knows about the members. Each of them reports to it while it can read the log. */
 export class Attendance {
   readonly #replica: EtcdReplica
   readonly #clock: Clock
-  /** `at` is of the monotonic clock, `since` of the wall clock. */
-  readonly #heard = new Map<string, { readonly at: number; readonly since: number; readonly index: number }>()
+  readonly #heard = new Map<string, Heard>()
 
   constructor(replica: EtcdReplica, clock: Clock) {
     this.#replica = replica
@@ -22,18 +30,24 @@ export class Attendance {
   }
 
   /** A member has applied the log up to `index`. */
-  heard(id: string, index: number): void {
+  heard(id: string, { index, readsBatches = false }: Pick<Heard, 'index' | 'readsBatches'>): void {
     const at = this.#clock.now()
     const before = this.#heard.get(id)
     const since = before !== undefined && at - before.at < SILENT_MS ? before.since : this.#clock.wall()
-    this.#heard.set(id, { at, since, index })
+    this.#heard.set(id, { at, since, index, readsBatches })
+  }
+
+  /** What a member has just said about its release; undefined if it is silent. */
+  readsBatches(id: string): boolean | undefined {
+    const heard = this.#heard.get(id)
+    return heard !== undefined && this.#clock.now() - heard.at < SILENT_MS ? heard.readsBatches : undefined
   }
 
   /** @throws ConsensusError unless this node leads */
   report(): LeaderReport {
     const term = this.#replica.requireLead()
     const { peers, commitIndex } = this.#replica.status()
-    this.heard(this.#replica.id, commitIndex)
+    this.heard(this.#replica.id, { index: commitIndex })
     const servers = peers.map(({ id, voter, leader }): ServerReport => {
       const unheard = { at: this.#clock.now(), since: this.#clock.wall(), index: 0 }
       const { at, since, index } = this.#heard.get(id) ?? unheard

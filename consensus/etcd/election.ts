@@ -47,7 +47,7 @@ export class Election {
     const { leader, term } = replica.copy.group
     if (replica.ownTerm !== null) return
     if (leader === '') return this.claim(term)
-    const attend = { op: 'attend', index: replica.state.appliedIndex } as const
+    const attend = { op: 'attend', index: replica.state.appliedIndex, readsBatches: true } as const
     const answers = leader !== replica.id && (await this.#answers(leader, attend, ATTEND_MS))
     replica.silentTerm = answers ? -1 : term
     replica.notice()

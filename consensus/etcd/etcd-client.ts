@@ -1,10 +1,12 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { CallOptions, Command, CommandResult, Consistency, ReadResult } from '../client.ts'
-import { LogSealed, noLeader, outcomeUnknown, refused } from '../errors.ts'
+import { isConsensusError, LogSealed, noLeader, outcomeUnknown, refused } from '../errors.ts'
 import { Deadlines } from '../forwarding/deadline.ts'
 import { RaftClient, type RaftClientCollaborators } from '../forwarding/raft-client.ts'
+import type { LogRecord } from '../state/codec.ts'
 import { SEALED } from '../state/types.ts'
 import type { EtcdReplica } from './etcd-replica.ts'
+import { type Entry, NO_TERM } from './layout.ts'
 import { Proposer, RETRY_MS } from './proposer.ts'
 
 function refuseVoter(): Promise<never> {
@@ -29,14 +31,30 @@ export class EtcdClient extends RaftClient {
     const replica = this.#replica
     if (replica.ended !== null) throw replica.ended
     const deadline = this.#deadlines.begin(options)
-    // No leader sees every write, so none could tell that the rules have changed.
-    await options?.guard?.recheck(deadline.rest)
-    if (dependsOnTime(command))
+    let guard = options?.guard
+    if (dependsOnTime(command)) {
+      // The leader does not see every write, so it cannot tell that the rules have changed.
+      await guard?.recheck(deadline.rest)
       return super.propose(command, { ...options, ...deadline.rest, guard: undefined })
+    }
+    const append = (entry: Entry) => deadline.race(replica.append(entry), outcomeUnknown)
+    const attempt = async (proposal: Omit<LogRecord, 'at'>): Promise<CommandResult> => {
+      const record = { ...proposal, at: 0 }
+      if (guard !== undefined && replica.copy.group.takesBatches) {
+        try {
+          return await append({ kind: 'command', record, term: NO_TERM, rulesIndex: guard.index })
+        } catch (error) {
+          if (!isConsensusError(error, 'CST_STALE_RULES')) throw error
+        }
+      }
+      await guard?.recheck(deadline.rest)
+      // These rules were read after the write was sent, so no further change can hold it up.
+      guard = undefined
+      return append({ kind: 'command', record })
+    }
     const result = await this.#proposer.propose(
       command,
-      (record) =>
-        deadline.race(replica.append({ kind: 'command', record: { ...record, at: 0 } }), outcomeUnknown),
+      attempt,
       () => deadline.leftMs > 0 && replica.ended === null,
     )
     if (result.error === SEALED) throw new LogSealed()

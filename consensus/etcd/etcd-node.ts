@@ -13,17 +13,16 @@ import { Attendance } from './attendance.ts'
 import { Election } from './election.ts'
 import { EtcdClient } from './etcd-client.ts'
 import { EtcdReplica } from './etcd-replica.ts'
+import { Generations } from './generations.ts'
 import { Keyspace } from './keyspace.ts'
 import { reportMetrics } from './metrics.ts'
 import { findLog } from './opening.ts'
-import { saveSnapshot } from './snapshots.ts'
 
 const TICK_MS = 100
 const BEAT_MS = 500
 const RECONNECT_MS = { first: 50, max: 1000 }
 const SURVEY_MS = { well: 15_000, troubled: 2000 }
 const HANDOVER_MS = 2000
-const GENERATION = { entries: 10_000, bytes: 32 << 20 }
 
 type EtcdNodeOptions = ConsensusNodeOptions & { readonly etcd: EtcdSettings }
 
@@ -37,6 +36,7 @@ export class EtcdNode implements Engine {
   readonly #replica: EtcdReplica
   readonly #election: Election
   readonly #attendance: Attendance
+  readonly #generations: Generations
   readonly #following = new Loop(
     { retryMs: () => this.#reconnectMs() },
     {
@@ -50,7 +50,7 @@ export class EtcdNode implements Engine {
     this.#confirming,
     this.#electing,
     this.#chore(TICK_MS, () => this.#tick()),
-    this.#chore(BEAT_MS, () => this.#truncate()),
+    this.#chore(BEAT_MS, () => (this.#isLeaving ? undefined : this.#generations.step())),
     this.#chore(SURVEY_MS.troubled, () => this.#survey()),
   ]
   #failures = 0
@@ -65,6 +65,12 @@ export class EtcdNode implements Engine {
     this.#replica = replica
     this.#election = new Election(replica, collaborators)
     this.#attendance = new Attendance(replica, collaborators.clock)
+    this.#generations = new Generations(options, {
+      ...collaborators,
+      replica,
+      attendance: this.#attendance,
+      keys: this.#keys,
+    })
     const orders = {
       transfer: (to?: string) => this.#transfer(to),
       remove: (id: string) => this.#attendance.remove(id),
@@ -101,7 +107,7 @@ export class EtcdNode implements Engine {
     const term = this.#replica.ownTerm
     if (term === null) return
     const handed = this.#transfer()
-      .catch(() => this.#replica.append({ kind: 'lead', term, node: '', run: '' }))
+      .catch(() => this.#resign(term))
       .catch((err: unknown) => this.#with.log.warn({ err }, 'the lead could not be given up'))
     await Promise.race([handed, sleep(HANDOVER_MS, null, { ref: false })])
   }
@@ -200,21 +206,13 @@ export class EtcdNode implements Engine {
     if (cordonedNodes(this.state).includes(this.#replica.id)) await this.#transfer()
   }
 
-  async #truncate(): Promise<void> {
-    const { copy, isLeader } = this.#replica
-    const { entries, bytes } = copy.tail
-    const isLong =
-      entries >= (this.#options.snapshotEntries ?? GENERATION.entries) || bytes >= GENERATION.bytes
-    // A large state is written less often, so that the cost for each command stays the same.
-    if (!isLeader || !isLong || 2 * bytes < this.state.size.bytes) return
-    // Each snapshot would repeat the parts of a restore under way, and etcd keeps all of them until it compacts.
-    if (this.state.stagedBytes > 0) return
-    await this.#replica.append({ kind: 'cut' })
-    const { state, group, position } = copy
-    if (position === null) return
-    await saveSnapshot(this.#keys, { state, group, position }).catch((err: unknown) =>
-      this.#with.log.warn({ err }, 'no snapshot was stored in etcd; old commands stay until the next one'),
-    )
+  /** With no node to take over, the next one that starts may be of an older release. */
+  async #resign(term: number): Promise<void> {
+    try {
+      await this.#generations.endBatches()
+    } finally {
+      await this.#replica.append({ kind: 'lead', term, node: '', run: '' })
+    }
   }
 
   async #transfer(to?: string): Promise<string> {
@@ -224,13 +222,13 @@ export class EtcdNode implements Engine {
 
   async #handle(from: string, request: RpcRequest): Promise<RpcResponses[RpcRequest['op']]> {
     const replica = this.#replica
-    if (request.op === 'ping') return {}
+    if (request.op === 'ping') return { readsBatches: true }
     // The caller may have read of the election before this node has.
     if (!replica.isLeader && replica.hasContact) await replica.confirmRead()
     switch (request.op) {
       case 'attend':
         replica.requireLead()
-        this.#attendance.heard(from, request.index)
+        this.#attendance.heard(from, request)
         return {}
       case 'succeed':
         if (this.#isLeaving) throw noLeader()

@@ -3,7 +3,7 @@ import type { Keyspace } from './keyspace.ts'
 
 /*
  * The keys below the prefix:
- *   log/ERA-GENERATION/ID             one entry, never overwritten; its revision is its place in the log
+ *   log/ERA-GENERATION/ID             one entry or one batch, never overwritten; its revision is its place in the log
  *   log/head                          written with every entry: its revision is the newest, its version counts them
  *   snapshot                          names the chunks of the newest snapshot
  *   chunks/ERA-GENERATION/ID/NUMBER   a part of a snapshot
@@ -37,20 +37,36 @@ export interface Group {
   readonly run: string
   /** The index at which the leader last answered a doubt. */
   readonly stoodAt: number
+  /** Whether batches may be written. Undefined if this log has never allowed them. */
+  readonly takesBatches?: boolean
+  /** While it takes batches: no later entry may have changed the access rules. */
+  readonly rulesIndex?: number
 }
+
+/** The term of a command with a `rulesIndex`. Releases that cannot check that index thus take the command as void. */
+export const NO_TERM = -1
 
 /** An entry of the log. One that names a term is void in any other term. */
 export type Entry = { readonly term?: number } & (
-  | { readonly kind: 'command'; readonly record: LogRecord }
   | { readonly kind: 'join' | 'remove'; readonly node: string }
+  /** With `rulesIndex`, that of its `RulesGuard`, it is void unless the log takes batches and has no newer rules. */
+  | { readonly kind: 'command'; readonly record: LogRecord; readonly rulesIndex?: number }
   /** A node that reaches `reach` members does not reach the leader. */
   | { readonly kind: 'doubt'; readonly reach: number }
   | { readonly kind: 'stand' }
   /** Begins the next term. With `doubtedAt`, an index, it is void if the leader has stood since. */
   | { readonly kind: 'lead'; readonly node: string; readonly run: string; readonly doubtedAt?: number }
-  /** The last entry of its generation. */
-  | { readonly kind: 'cut' }
+  /** Releases without batches stop at this entry. */
+  | { readonly kind: 'allowBatches' }
+  /** The last entry of its generation. The next one has no batches, unless it `keepsBatches`. */
+  | { readonly kind: 'cut'; readonly keepsBatches?: boolean }
 )
+
+/** Several encoded commands in one key. They get consecutive indexes, so the indexes of the log run ahead of etcd's revisions. */
+export interface Batch {
+  readonly kind: 'batch'
+  readonly entries: readonly Uint8Array[]
+}
 
 /** A number as a part of a key, which sorts as numbers do. */
 export function sortable(number: number): string {

@@ -2,15 +2,16 @@ import { randomBytes } from 'node:crypto'
 import { ConsensusError, noLeader, outcomeUnknown } from '../errors.ts'
 import { encodeRecord, markRelease } from '../state/codec.ts'
 import type { CommandResult } from '../state/types.ts'
+import { CommandQueue } from './command-queue.ts'
 import { isNoSpace, isTooLarge, type Keyspace } from './keyspace.ts'
-import { type Entry, folderOf, HEAD, headValue, type Position } from './layout.ts'
+import { type Batch, type Entry, folderOf, HEAD, headValue, type Position } from './layout.ts'
 import type { LogCopy } from './log-copy.ts'
 import type { LogReader } from './log-reader.ts'
 
-const IN_FLIGHT_MAX = 64
-const WAITING_MAX = 10_000
-
 export const NO_SPACE = 'etcd is full (NOSPACE): compact and defragment it, then run "etcdctl alarm disarm"'
+
+/** Null if the entry was void. */
+type Outcome = CommandResult | null
 
 interface AppenderCollaborators {
   readonly keys: Keyspace
@@ -23,81 +24,84 @@ interface AppenderCollaborators {
 export class LogAppender {
   readonly #with: AppenderCollaborators
   readonly #writer = randomBytes(9).toString('base64url')
-  /** By key. Undefined until the entry is applied. */
-  readonly #results = new Map<string, CommandResult | null | undefined>()
-  readonly #waiting: (() => void)[] = []
-  #inFlight = 0
+  /** By key. Empty until its entries are applied. */
+  readonly #outcomes = new Map<string, Outcome[]>()
+  readonly #commands = new CommandQueue({
+    takesBatches: () => this.#with.copy.group.takesBatches === true,
+    write: (entries) => this.#attempt(entries, false),
+  })
   #written = 0
 
   constructor(collaborators: AppenderCollaborators) {
     this.#with = collaborators
   }
 
-  /** The copy has applied the entry with this key. */
-  applied(key: string, result: CommandResult | null): void {
-    if (this.#results.has(key)) this.#results.set(key, result)
+  /** The copy has applied the next entry of this key. */
+  applied(key: string, outcome: Outcome): void {
+    this.#outcomes.get(key)?.push(outcome)
   }
 
   /**
    * Appends an entry at most once, and answers its result.
-   * @throws ConsensusError `CST_OUTCOME_UNKNOWN`. After any other the entry has no effect; `CST_NOT_LEADER` says that it was void.
+   * @throws ConsensusError `CST_OUTCOME_UNKNOWN`. After any other the entry has no effect; `CST_NOT_LEADER` and
+   *   `CST_STALE_RULES` say that it was void.
    */
   async append(entry: Entry): Promise<CommandResult> {
-    if (this.#waiting.length >= WAITING_MAX)
-      throw new ConsensusError('CST_PROPOSAL_DROPPED', 'too many writes are waiting for etcd', {
-        retryable: true,
-      })
     // Commands must not hold up an election.
-    if (entry.kind !== 'command') return this.#append(entry)
-    if (this.#inFlight < IN_FLIGHT_MAX) this.#inFlight++
-    else await new Promise<void>((resolve) => this.#waiting.push(resolve))
-    try {
-      return await this.#append(entry)
-    } finally {
-      const next = this.#waiting.shift()
-      if (next === undefined) this.#inFlight--
-      else next()
-    }
+    const outcome = await (entry.kind === 'command'
+      ? this.#commands.add(encodeEntry(entry))
+      : this.#alone(entry))
+    if (outcome !== null) return outcome
+    throw 'rulesIndex' in entry
+      ? new ConsensusError('CST_STALE_RULES', 'the access rules may have changed', { retryable: true })
+      : new ConsensusError('CST_NOT_LEADER', 'another node leads')
   }
 
-  async #append(entry: Entry): Promise<CommandResult> {
-    const { copy, reader } = this.#with
+  async #alone(entry: Entry): Promise<Outcome> {
     for (;;) {
-      const { position } = copy
-      if (position === null || !reader.isWatching) throw noLeader()
-      const key = `${folderOf('log', position)}/${this.#writer}.${++this.#written}`
-      this.#results.set(key, undefined)
-      try {
-        if (await this.#write(key, entry, position)) return this.#resultOf(key)
-      } finally {
-        this.#results.delete(key)
-      }
-      await reader.sync().catch(() => Promise.reject(noLeader()))
+      const [outcome] = (await this.#attempt([encodeEntry(entry)], entry.kind === 'cut')) ?? []
+      if (outcome !== undefined) return outcome
     }
   }
 
-  #resultOf(key: string): CommandResult {
-    const result = this.#results.get(key)
-    // A snapshot has taken the copy past the entry.
-    if (result === undefined) throw outcomeUnknown()
-    if (result === null) throw new ConsensusError('CST_NOT_LEADER', 'another node leads')
-    return result
+  /**
+   * One transaction, in the generation that the copy has at this call. So a batch cannot follow the cut that ends batches.
+   * Null if nothing was written; the copy is then up to date.
+   */
+  async #attempt(entries: readonly Uint8Array[], isCut: boolean): Promise<readonly Outcome[] | null> {
+    const { copy, reader } = this.#with
+    const { position } = copy
+    if (position === null || !reader.isWatching) throw noLeader()
+    const key = `${folderOf('log', position)}/${this.#writer}.${++this.#written}`
+    const outcomes: Outcome[] = []
+    this.#outcomes.set(key, outcomes)
+    const isWritten = await this.#write(key, keyValue(entries), position, isCut).finally(() =>
+      this.#outcomes.delete(key),
+    )
+    if (!isWritten)
+      return reader.sync().then(
+        () => null,
+        () => Promise.reject(noLeader()),
+      )
+    // A snapshot has taken the copy past the key.
+    if (outcomes.length !== entries.length) throw outcomeUnknown()
+    return outcomes
   }
 
-  /** True once the copy is past the entry. False if nothing was written, because the generation is over or the log went back. */
-  async #write(key: string, entry: Entry, position: Position): Promise<boolean> {
+  /** True once the copy is past the key. False if nothing was written, because the generation is over or the log went back. */
+  async #write(key: string, value: Uint8Array, position: Position, isCut: boolean): Promise<boolean> {
     const { keys, copy, reader, onNoSpace } = this.#with
     const { state } = copy
-    const generation = position.generation + Number(entry.kind === 'cut')
+    const generation = position.generation + Number(isCut)
     try {
       const revision = await keys.change({
         when: [
           { key: HEAD, value: headValue(position) },
           { key: HEAD, revisionMin: position.revision },
         ],
-        put: { [key]: encodeEntry(entry), [HEAD]: headValue({ ...position, generation }) },
+        put: { [key]: value, [HEAD]: headValue({ ...position, generation }) },
       })
-      if (revision !== null) await copy.waitApplied(copy.indexOf(revision)).promise
+      if (revision !== null) await copy.reach(revision)
       return revision !== null
     } catch (error) {
       if (isTooLarge(error))
@@ -109,10 +113,17 @@ export class LogAppender {
       onNoSpace()
       // etcd may carry out the write that exceeds its quota, and still answer with this error.
       await reader.sync().catch((cause) => Promise.reject(outcomeUnknown(cause)))
-      if (this.#results.get(key) !== undefined || copy.state !== state) return true
+      if (this.#outcomes.get(key)?.length !== 0 || copy.state !== state) return true
       throw new ConsensusError('CST_DISK_FULL', NO_SPACE, { retryable: true })
     }
   }
+}
+
+function keyValue(entries: readonly Uint8Array[]): Uint8Array {
+  const [first, second] = entries
+  return first !== undefined && second === undefined
+    ? first
+    : encodeRecord({ kind: 'batch', entries } satisfies Batch)
 }
 
 function encodeEntry(entry: Entry): Uint8Array {

@@ -1,15 +1,27 @@
 import { ApplyWaiters } from '../replica/apply-waiters.ts'
+import { mayChangeRules } from '../replica/rules-fence.ts'
 import type { Watchers } from '../replica/watchers.ts'
 import { CodecError, decodeRecord } from '../state/codec.ts'
 import { StateMachine } from '../state/state-machine.ts'
 import type { CommandResult } from '../state/types.ts'
 import type { Stored } from './keyspace.ts'
-import type { Entry, Group, Position } from './layout.ts'
+import type { Batch, Entry, Group, Position } from './layout.ts'
 import type { Snapshot } from './snapshots.ts'
+
+const KINDS: Readonly<Record<Entry['kind'], true>> = {
+  command: true,
+  join: true,
+  remove: true,
+  doubt: true,
+  stand: true,
+  lead: true,
+  allowBatches: true,
+  cut: true,
+}
 
 interface LogCopyCollaborators {
   readonly watchers: Watchers
-  /** `result`: null if the entry was void. */
+  /** Hears of the entries of a batch in their order. `result`: null if the entry was void. */
   readonly onEntry: (key: string, entry: Entry, result: CommandResult | null) => void
   readonly onReplaced: () => void
 }
@@ -24,14 +36,10 @@ export class LogCopy {
   tail = { after: 0, entries: 0, bytes: 0 }
   readonly #with: LogCopyCollaborators
   readonly #waiters = new ApplyWaiters()
+  readonly #revisionWaiters = new ApplyWaiters()
 
   constructor(collaborators: LogCopyCollaborators) {
     this.#with = collaborators
-  }
-
-  /** Indexes and revisions differ by an offset, which the first snapshot of a log fixes. */
-  indexOf(revision: number): number {
-    return revision + this.state.appliedIndex - (this.position?.revision ?? 0)
   }
 
   waitApplied(index: number): ReturnType<ApplyWaiters['wait']> {
@@ -39,9 +47,15 @@ export class LogCopy {
     return this.#waiters.wait(index)
   }
 
+  /** Resolves once the copy has all that etcd stored up to a revision. Nobody knows the index of that before. */
+  async reach(revision: number): Promise<void> {
+    if ((this.position?.revision ?? 0) < revision) await this.#revisionWaiters.wait(revision).promise
+  }
+
   /** Rejects everybody who waits. */
   interrupt(reason: Error): void {
     this.#waiters.rejectAll(reason)
+    this.#revisionWaiters.rejectAll(reason)
   }
 
   replace({ state, group, position }: Snapshot): void {
@@ -52,31 +66,54 @@ export class LogCopy {
     this.#with.onReplaced()
     this.#with.watchers.notifyAll()
     this.#waiters.applied(state.appliedIndex)
+    this.#revisionWaiters.applied(position.revision)
   }
 
-  /** Applies the next entry. @throws CodecError if it cannot be read; then nothing has changed */
+  /** Applies the next key of the log. @throws CodecError if it cannot be read; then nothing has changed */
   apply({ key, value, revision }: Stored): void {
-    if (this.position === null) throw new Error('an entry came before the first snapshot')
-    const entry = decodeRecord(value) as Entry
-    const index = this.indexOf(revision)
+    const { position } = this
+    if (position === null) throw new Error('an entry came before the first snapshot')
+    const entries = decodeEntries(value)
+    // An index rises by as much as the revision does, and by one for each further entry of a batch.
+    let index = this.state.appliedIndex + revision - position.revision
+    const generation = position.generation + Number(entries[0]?.kind === 'cut')
+    this.position = { ...position, revision, generation, count: position.count + 1 }
+    this.tail.entries += entries.length
+    this.tail.bytes += value.length
+    for (const entry of entries) this.#applyEntry(key, entry, index++)
+    this.#waiters.applied(this.state.appliedIndex)
+    this.#revisionWaiters.applied(revision)
+  }
+
+  #applyEntry(key: string, entry: Entry, index: number): void {
     const group = groupAfter(this.group, entry, index)
     const applied = group !== null && entry.kind === 'command' ? this.state.apply(index, entry.record) : null
     this.state.skip(index)
     this.group = group ?? this.group
-    const generation = this.position.generation + Number(entry.kind === 'cut')
-    this.position = { ...this.position, revision, generation, count: this.position.count + 1 }
-    this.tail.entries++
-    this.tail.bytes += value.length
     if (entry.kind === 'cut') this.tail = { after: index, entries: 0, bytes: 0 }
     this.#with.onEntry(key, entry, group === null ? null : (applied?.result ?? { index, ok: true }))
     if (applied !== null) this.#with.watchers.notify(applied.changes)
-    this.#waiters.applied(index)
   }
+}
+
+/** @throws CodecError */
+function decodeEntries(value: Uint8Array): readonly Entry[] {
+  const stored = decodeRecord(value) as Entry | Batch
+  const entries =
+    stored.kind === 'batch' ? stored.entries.map((each) => decodeRecord(each) as Entry) : [stored]
+  if (entries.every(({ kind }) => Object.hasOwn(KINDS, kind))) return entries
+  throw new CodecError('the log holds an entry of a newer release; upgrade this node')
+}
+
+function isVoid({ term, takesBatches, rulesIndex = 0 }: Group, entry: Entry): boolean {
+  if (entry.kind === 'command' && entry.rulesIndex !== undefined)
+    return !takesBatches || entry.rulesIndex < rulesIndex
+  return entry.term !== undefined && entry.term !== term
 }
 
 /** Null if the entry is void. */
 function groupAfter(group: Group, entry: Entry, index: number): Group | null {
-  if (entry.term !== undefined && entry.term !== group.term) return null
+  if (isVoid(group, entry)) return null
   switch (entry.kind) {
     case 'join':
       return { ...group, members: [...new Set([...group.members, entry.node])].sort() }
@@ -87,11 +124,15 @@ function groupAfter(group: Group, entry: Entry, index: number): Group | null {
     case 'lead':
       if (group.stoodAt > (entry.doubtedAt ?? index)) return null
       return { ...group, term: group.term + 1, leader: entry.node, run: entry.run }
-    case 'command':
-    case 'doubt':
+    case 'allowBatches':
+      return { ...group, takesBatches: true, rulesIndex: index }
     case 'cut':
+      return group.takesBatches && !entry.keepsBatches ? { ...group, takesBatches: false } : group
+    case 'command':
+      return group.takesBatches && mayChangeRules(entry.record.command)
+        ? { ...group, rulesIndex: index }
+        : group
+    case 'doubt':
       return group
-    default:
-      throw new CodecError('the log holds an entry of a newer release; upgrade this node')
   }
 }

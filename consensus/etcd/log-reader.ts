@@ -78,19 +78,19 @@ export class LogReader {
   async #sync(): Promise<void> {
     const copy = this.#copy
     if (copy.position === null) throw new Error('the log is not read yet')
-    const index = copy.indexOf((await this.#head(copy.position)).revision)
-    if (copy.state.appliedIndex < index) await this.#awaitWatch(index)
+    const { revision } = await this.#head(copy.position)
+    if (copy.position.revision < revision) await this.#awaitWatch(revision)
     this.#syncedAt = this.#clock.now()
   }
 
-  async #awaitWatch(index: number): Promise<void> {
+  async #awaitWatch(revision: number): Promise<void> {
     let seen = this.#copy.position
     const guard = setInterval(() => {
       if (this.#isWatching && seen === this.#copy.position)
         this.#keys.endpoints.drop(new Error('the watch is silent'))
       seen = this.#copy.position
     }, SILENT_WATCH_MS)
-    await this.#copy.waitApplied(index).promise.finally(() => clearInterval(guard))
+    await this.#copy.reach(revision).finally(() => clearInterval(guard))
   }
 
   async #head({ clusterId, era }: LogName): Promise<Position & { readonly readAt: number }> {

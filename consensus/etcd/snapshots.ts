@@ -1,6 +1,7 @@
 import { randomUUID } from 'node:crypto'
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { crc32 } from 'node:zlib'
+import { encodeRecord } from '../state/codec.ts'
 import { StateMachine } from '../state/state-machine.ts'
 import { below, type Change, type Keyspace } from './keyspace.ts'
 import { folderOf, type Group, HEAD, headValue, type Position, SNAPSHOT, sortable } from './layout.ts'
@@ -23,13 +24,13 @@ interface Pointer extends Omit<Snapshot, 'state'> {
   readonly crc: number
 }
 
-/** Stores a snapshot and removes the generations before its own. Does nothing if a later one has begun. @throws Error */
-export function saveSnapshot(keys: Keyspace, snapshot: Snapshot): Promise<void> {
+/** Stores a snapshot and removes the generations before its own. Answers false, and does nothing, if a later one has begun. @throws Error */
+export function saveSnapshot(keys: Keyspace, snapshot: Snapshot): Promise<boolean> {
   return publish(keys, snapshot, { when: [{ key: HEAD, value: headValue(snapshot.position) }] })
 }
 
 /** Begins a log with this state, unless somebody has written the head since it was `before`. @throws Error */
-export function openLog(
+export async function openLog(
   keys: Keyspace,
   before: Position | null,
   first: Pick<Position, 'clusterId' | 'era'> & Pick<Group, 'members' | 'term'> & Pick<Snapshot, 'state'>,
@@ -38,20 +39,20 @@ export function openLog(
   const position = { clusterId, era, generation: 0, revision: 0, count: (before?.count ?? 0) + 1 }
   const group = { members, term, leader: '', run: '', stoodAt: 0 }
   const when = [{ key: HEAD, revision: before?.revision ?? 0 }]
-  return publish(keys, { state, group, position }, { when, put: { [HEAD]: headValue(position) } })
+  await publish(keys, { state, group, position }, { when, put: { [HEAD]: headValue(position) } })
 }
 
 async function publish(
   keys: Keyspace,
   { state, group, position }: Snapshot,
   { when = [], put }: Change,
-): Promise<void> {
+): Promise<boolean> {
   const folder = `${folderOf('chunks', position)}/${randomUUID()}`
-  const discard = async (): Promise<void> => void (await keys.change({ remove: [below(folder)] }))
+  const discard = (): Promise<false> => keys.change({ remove: [below(folder)] }).then(() => false)
   let crc = 0
   let number = 0
   try {
-    for (const chunk of chunksOf(state.snapshot())) {
+    for (const chunk of chunksOf(marked(state.snapshot(), group))) {
       crc = crc32(chunk, crc)
       if ((await keys.change({ when, put: { [`${folder}/${sortable(number++)}`]: chunk } })) === null)
         return discard()
@@ -63,7 +64,7 @@ async function publish(
   const pointer = JSON.stringify({ group, position, folder, crc } satisfies Pointer)
   const remove = (['log', 'chunks'] as const).map((root) => [`${root}/`, folderOf(root, position)] as const)
   // If this throws, it may have happened, so the chunks stay. The next snapshot removes them.
-  if ((await keys.change({ when, put: { ...put, [SNAPSHOT]: pointer }, remove })) === null) await discard()
+  return (await keys.change({ when, put: { ...put, [SNAPSHOT]: pointer }, remove })) !== null || discard()
 }
 
 /** The newest snapshot; null if the entries after `known` still exist. @throws Error, also if it is replaced meanwhile */
@@ -74,8 +75,20 @@ export async function loadSnapshot(keys: Keyspace, known: Position | null): Prom
   if (known !== null && position.generation <= known.generation) return null
   const bytes = Buffer.concat((await keys.list(below(folder), CHUNKS_PER_PAGE)).map(({ value }) => value))
   if (crc32(bytes) !== crc) throw new Error(`the snapshot below "${keys.prefix}" is incomplete`)
-  const state = await StateMachine.restore(recordsOf(bytes))
+  const records = recordsOf(bytes)
+  // That is the mark.
+  if (group.takesBatches) await records.next()
+  const state = await StateMachine.restore(records)
   return { state, group, position: { ...position, revision: position.revision || found.revision } }
+}
+
+/**
+ * While batches are allowed, a snapshot begins with a record that older releases refuse. They take the distance between indexes
+ * and revisions as fixed, so one that skipped batches by way of snapshots could answer a read too early.
+ */
+function* marked(records: Iterable<Uint8Array>, { takesBatches }: Group): Generator<Uint8Array> {
+  if (takesBatches) yield encodeRecord({ kind: 'batches' })
+  yield* records
 }
 
 /** Each record follows its length. A record may span chunks. */

@@ -33,7 +33,8 @@ export class RulesFence {
   }
 }
 
-function mayChangeRules(command: Command): boolean {
+/** On etcd every node decides by this which entries are void, so all releases must give the same answer for a command. */
+export function mayChangeRules(command: Command): boolean {
   if ('key' in command) return command.key.startsWith(ACCESS_PREFIX)
   switch (command.type) {
     case 'kv.deleteTree':

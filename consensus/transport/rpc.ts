@@ -61,7 +61,7 @@ export type RpcRequest =
   | { readonly op: 'join'; readonly empty: boolean; readonly fed?: boolean }
   | FollowRequest
   /** On etcd: a member tells the leader how far it has applied the log. */
-  | { readonly op: 'attend'; readonly index: number }
+  | { readonly op: 'attend'; readonly index: number; readonly readsBatches?: boolean }
   /** On etcd: the leader of `term` asks the receiver to take the next one. */
   | { readonly op: 'succeed'; readonly term: number }
   | { readonly op: 'pledge'; readonly pledge: Pledge }
@@ -121,7 +121,8 @@ export interface RpcResponses {
   join: { readonly clusterId: string; readonly client: FeedMembers | null }
   follow: FollowAnswer
   add: { readonly role: 'voter' | 'learner' }
-  ping: Record<string, never>
+  /** On etcd a node tells whether it can read several commands in one key. */
+  ping: { readonly readsBatches?: boolean }
   attend: Record<string, never>
   succeed: Record<string, never>
   superseded: Record<string, never>

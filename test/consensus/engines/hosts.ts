@@ -29,6 +29,8 @@ export class Hosts {
   readonly etcd: EtcdSettings
   /** Nodes to which gossip tells nothing. */
   readonly deaf = new Set<string>()
+  /** Nodes that start with the code of another commit. */
+  readonly releases = new Map<string, typeof EngineHost>()
   readonly #t: Test
   readonly #engine: EngineName
   readonly #stores = new Map<string, MemoryStore>()
@@ -62,7 +64,7 @@ export class Hosts {
     const store = this.#stores.get(nodeId) ?? new MemoryStore()
     this.#stores.set(nodeId, store)
     const pace = { tickMs: 30, snapshotEntries: 100 }
-    const host = new EngineHost(
+    const host = new (this.releases.get(nodeId) ?? EngineHost)(
       {
         ...pace,
         nodeId,
