@@ -60,7 +60,7 @@ export function commandLine(parts: readonly string[]): Command {
     .option('--rounds <n>', 'turns of each side for one figure', count, 5)
     .option('--seconds <n>', 'length of a turn under load', count, 3)
     .option('--warm-up <seconds>', 'load before the first turn, while our code is compiled', count, 12)
-    .option('--clients <a,b>', 'writes, reads: clients at once', counts, [1, 64, 256])
+    .option('--clients <a,b>', 'writes, reads, engine: clients at once', counts, [1, 64, 256])
     .option('--roles <a,b>', 'writes, reads: the nodes that are asked', roles, ['leader', 'follower'])
     .option('--watchers <n>', 'watch: watchers of one key', count, 5000)
     .option('--keys <n>', 'memory: keys in the store', count, 100_000)

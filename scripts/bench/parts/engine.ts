@@ -1,17 +1,18 @@
 import { statSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Part } from '../options.ts'
-import { alternate, medianOf, table } from '../report/figures.ts'
-import { consulApi, fill } from '../stores/apis.ts'
+import { alternate, medianOf, ratio, table } from '../report/figures.ts'
+import { consulApi, fill, gatewayApi } from '../stores/apis.ts'
 import { Cluster } from '../stores/cluster.ts'
 import { wrk } from '../stores/generators.ts'
 import { etcd, ours, type Program } from '../stores/programs.ts'
-import { gets, puts, turn, type Work } from '../stores/sides.ts'
+import { gets, puts, type Side, turn, type Work } from '../stores/sides.ts'
 
 const RETENTION = '--auto-compaction-retention=10s'
 const SIZES = 10
 
 const METHOD = `Three agents on our own Raft beside three agents on three etcd servers, all asked through Consul's API on a follower.
+The third side is the JSON gateway of the same etcd servers, asked on a follower while their agents are idle.
 The check of etcd's version is off. etcd compacts by itself (\`${RETENTION}\`), and nothing defragments it.`
 
 function onEtcd(agent: Program, { seats }: Cluster): Program {
@@ -39,11 +40,11 @@ async function sizes(agents: Cluster, servers: Cluster, writes: number): Promise
   return table(['further commands', 'failed', "etcd's largest store, MiB"], rows)
 }
 
-/** The same agents on both engines, and what etcd stores for them. */
+/** The same agents on both engines beside etcd alone, and what etcd stores for them. */
 export const engine: Part = {
   needs: ['etcd', 'wrk'],
-  uses: ['rounds', 'seconds', 'warmUp', 'writes'],
-  async run({ executable, rounds, seconds, warmUp, writes }) {
+  uses: ['rounds', 'seconds', 'warmUp', 'clients', 'writes'],
+  async run({ executable, rounds, seconds, warmUp, clients: counts, writes }) {
     await using servers = new Cluster({
       ...etcd,
       command: (...args) => [...etcd.command(...args), RETENTION],
@@ -52,22 +53,56 @@ export const engine: Part = {
     await using own = new Cluster(ours(executable))
     await using agents = new Cluster(onEtcd(ours(executable), servers))
     await Promise.all([own.found(), agents.found()])
-    const turns = (work: Work, count: number, length: number) =>
-      alternate([own, agents], count, (cluster) => turn({ name: '', cluster, api: consulApi }, work, length))
-    // A read of a missing key would count as failed.
-    for (const { seats } of [own, agents]) await fill(seats[0]?.port ?? 0, consulApi, 0, 1000)
-    await turns({ calls: puts(), role: 'follower', clients: 64 }, 1, warmUp)
+    const sides: readonly Side[] = [
+      { name: 'on Raft', cluster: own, api: consulApi },
+      { name: 'on etcd', cluster: agents, api: consulApi },
+      { name: 'etcd, gateway', cluster: servers, api: gatewayApi },
+    ]
+    for (const side of sides) {
+      // A read of a missing key would count as failed.
+      await fill(side.cluster.seats[0]?.port ?? 0, side.api, 0, 1000)
+      // Only our sides compile their code while they run.
+      await turn(
+        side,
+        { calls: puts(), role: 'follower', clients: 64 },
+        side.cluster === servers ? 1 : warmUp,
+      )
+    }
     const rows: (string | number)[][] = []
     for (const [title, calls] of Object.entries({ writes: puts(), 'linearizable reads': gets(false) })) {
-      for (const clients of [1, 64]) {
-        const sides = await turns({ calls, role: 'follower', clients }, rounds, seconds)
-        const figures = (['rate', 'p50Ms', 'failed'] as const).flatMap((key) =>
-          sides.map((side) => medianOf(side, key)),
-        )
-        rows.push([title, clients, ...figures])
+      for (const clients of counts) {
+        const work: Work = { calls, role: 'follower', clients }
+        const turns = await alternate(sides, rounds, async (side) => {
+          const result = await turn(side, work, seconds)
+          // Each of the two works for the other's turn, too.
+          await Promise.all([agents.rest(), servers.rest()])
+          return result
+        })
+        const gateway = medianOf(turns.at(-1) ?? [], 'rate')
+        for (const [i, each] of turns.entries()) {
+          const figures = (['rate', 'p50Ms', 'p99Ms'] as const).map((key) => medianOf(each, key))
+          const failed = each.reduce((sum, one) => sum + one.failed, 0)
+          const what = i === 0 ? [title, clients] : ['', '']
+          rows.push([
+            ...what,
+            sides[i]?.name ?? '',
+            ...figures,
+            failed,
+            ratio(medianOf(each, 'rate'), gateway),
+          ])
+        }
       }
     }
-    const head = ['per second', 'p50 ms', 'failed'].flatMap((what) => [`${what}, Raft`, `${what}, on etcd`])
-    return [METHOD, table(['', 'clients', ...head], rows), await sizes(agents, servers, writes)]
+    const head = [
+      '',
+      'clients',
+      'side',
+      'per second',
+      'p50 ms',
+      'p99 ms',
+      'failed',
+      'per second, to the gateway',
+    ]
+    return [METHOD, table(head, rows), await sizes(agents, servers, writes)]
   },
 }
