@@ -2,6 +2,7 @@
 
 import { existsSync } from 'node:fs'
 import t from 'tap'
+import { IS_ON_ETCD } from '../real/etcd-servers.ts'
 import { executable } from '../real/executable.ts'
 import { reportViolations } from '../safety.ts'
 import { FAULTS } from './faults.ts'
@@ -9,6 +10,7 @@ import { endEverything, runNemesis } from './run.ts'
 
 /** Those that leave a node behind which does not know that another leads, or that the rules have changed. */
 const NAMES = ['pause-leader', 'partition-leader', 'missed-deletion', 'missed-switch']
+if (IS_ON_ETCD) NAMES.push('etcd-kill', 'etcd-partition', 'etcd-compaction')
 
 const skip = existsSync('/proc/net/tcp') ? false : 'needs /proc to tell connections apart'
 
@@ -16,7 +18,7 @@ process.on('exit', endEverything)
 
 t.test(
   'three nodes lose their leader and miss changes of the rules, and clients see one register',
-  { skip, timeout: 110_000 },
+  { skip, timeout: IS_ON_ETCD ? 200_000 : 110_000 },
   async (t) => {
     const stop = new AbortController()
     t.teardown(() => stop.abort())

@@ -86,6 +86,11 @@ export class Cluster {
     return cluster
   }
 
+  /** The servers that keep the log; null on Raft. */
+  get etcd(): EtcdServers | null {
+    return this.#etcd
+  }
+
   /** Path of the executable. */
   get program(): string {
     return this.#program
@@ -207,6 +212,7 @@ export class Cluster {
 
   /** Resumes paused agents, starts those that do not run, and waits until the cluster is whole. */
   async heal(): Promise<void> {
+    await this.#etcd?.heal()
     for (const agent of this.#agents) {
       if (agent.running) agent.signal('SIGCONT')
       else agent.start()

@@ -191,7 +191,9 @@ export async function discoveryClients(t: Test, cluster: Cluster): Promise<void>
   await see('the last one goes', [])
 
   // Fabio's own registration is gone: it makes it again.
-  await second.ask(`/v1/agent/service/deregister/${followers.fabio.id}`, { method: 'PUT' })
+  await followers.fabio.betweenRounds(() =>
+    second.ask(`/v1/agent/service/deregister/${followers.fabio.id}`, { method: 'PUT' }),
+  )
   await until(
     async () => {
       const checks = await first.json<readonly { readonly Status: string }[]>('/v1/health/checks/fabio')

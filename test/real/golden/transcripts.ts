@@ -63,6 +63,8 @@ export async function withoutLeader(t: Test, cluster: Cluster): Promise<void> {
   t.equal(await follower.put('kept', '1'), true)
   const known = await variables(cluster, follower)
   await Promise.all(cluster.others(follower).map((agent) => agent.kill()))
+  // There one agent is enough to go on.
+  await cluster.etcd?.kill()
   await until(
     async () => {
       return (await follower.status()).leader === null

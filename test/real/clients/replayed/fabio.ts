@@ -20,6 +20,7 @@ export class Fabio {
   #routes: readonly string[] = []
   #index = 0
   #round: Promise<void> = Promise.resolve()
+  #interruption: Promise<unknown> = Promise.resolve()
   #isLeaving = false
 
   constructor(port: number, own: { readonly name: string; readonly port: number }) {
@@ -54,12 +55,19 @@ export class Fabio {
     this.client.close()
   }
 
+  /** Runs `action` between two looks at its registration. Within one, Fabio would report an error. */
+  async betweenRounds(action: () => Promise<unknown>): Promise<void> {
+    this.#interruption = this.#round.then(action, action)
+    await this.#interruption
+  }
+
   /** Path, node and address of every target. */
   routes(): readonly string[] {
     return this.#routes
   }
 
   async #keepRegistered(): Promise<void> {
+    await this.#interruption
     const services = await this.client.get('/v1/agent/services', { map: AGENT_SERVICE })
     if (services[this.#id] === undefined)
       await this.client.put('/v1/agent/service/register', {
