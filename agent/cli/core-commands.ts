@@ -78,7 +78,7 @@ export const CORE_COMMANDS: readonly CommandEntry[] = [
     build: reconnectCommand,
   },
   { group: 'Nodes', summary: 'Make an agent read its configuration again', build: reloadCommand },
-  { group: 'Nodes', summary: 'Show the configuration of this node', build: configCommand },
+  { group: 'Nodes', summary: 'Show and change the configuration of this node', build: configCommand },
   { group: 'Nodes', summary: 'Check a configuration file and its service files', build: validateCommand },
   { group: 'Cluster', summary: 'Show and change the settings of all nodes', build: settingsCommand },
   { group: 'Cluster', summary: 'Save, inspect and restore backups', build: snapshotCommand },

@@ -19,6 +19,8 @@ export type ConfigFlags = { readonly [Path in SettingPath]?: string | readonly s
 export interface ConfigSources extends Surroundings {
   readonly flags: ConfigFlags
   readonly tables: SettingTables
+  /** Takes the place of what `file` holds, to check a change before it is written. */
+  readonly text?: string
   /** Called for each setting that is accepted but probably not meant, with one line in the form of an error. */
   readonly onWarning?: (line: string) => void
 }
@@ -35,7 +37,7 @@ export function loadConfig(sources: ConfigSources): Config {
   const given = new Given(found, sources)
   const { problems, warnings } = given
   if (sources.file !== null) {
-    const fromFile = readSettings(schema, sources.file, readText(sources.file))
+    const fromFile = readSettings(schema, sources.file, sources.text ?? readText(sources.file))
     problems.push(...fromFile.problems)
     for (const [path, value] of fromFile.found) keep(path, value, dirname(sources.file))
   }

@@ -30,8 +30,8 @@ export function readSettings(schema: Schema, file: string, content: string): Fil
   return reader
 }
 
-/** @throws ConfigError `CFG_SYNTAX` */
-function parse(file: string, content: string): YamlText {
+/** The documents of a text. @throws ConfigError `CFG_SYNTAX` */
+export function parse(file: string, content: string): YamlText {
   try {
     // The reader finds duplicate keys itself, as it can say where the first one is.
     return parseYaml(content, { uniqueKeys: false })

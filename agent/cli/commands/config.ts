@@ -1,6 +1,7 @@
 import type { Command } from 'commander'
 import type { SettingRow } from '../../cluster/settings/rows.ts'
 import { spoken, valueText } from '../../cluster/settings/value-text.ts'
+import { nonEmpty } from '../argument-values.ts'
 import { type ClientOptions, clientCommand, connect, newCommand } from '../client-command.ts'
 import { loadWithoutAgent } from '../config-options.ts'
 import type { CliIo } from '../io.ts'
@@ -34,7 +35,35 @@ export function configCommand(io: CliIo): Command {
       ])
       io.print(renderTable(['SETTING', 'FROM', 'VALUE'], cells, 'every setting has its default'))
     })
-  return newCommand('config', 'Show the configuration of this node.', EXAMPLES).addCommand(show)
+  return newCommand('config', 'Show and change the configuration of this node.', EXAMPLES)
+    .addCommand(show)
+    .addCommand(mergeCommand(io))
+}
+
+function mergeCommand(io: CliIo): Command {
+  return newCommand(
+    'merge',
+    'Write settings into the configuration file, if it is valid with them. Comments and other settings stay. It does not reload the agent.',
+    ['constellation config merge more.yaml', "echo 'log: { level: debug }' | constellation config merge -"],
+  )
+    .argument(
+      '<file>',
+      'YAML or JSON in the form of the configuration, where null removes a setting; - for standard input',
+    )
+    .option(
+      '--config <file>',
+      'file to change (env CONSTELLATION_CONFIG, default: /etc/constellation/constellation.yaml)',
+      nonEmpty,
+    )
+    .option('--dry-run', 'check, and print what would change')
+    .option('--json', 'print JSON')
+    .action(async (source: string, options: { config?: string; dryRun?: boolean; json?: boolean }) => {
+      const { mergeIntoFile } = await import('../config-merge.ts')
+      const changed = await mergeIntoFile(source, options, io)
+      if (options.json === true) io.writeJson({ changed })
+      else if (changed.length === 0) io.print('nothing to change')
+      else io.print(`${options.dryRun === true ? 'would change' : 'changed'}: ${changed.join(', ')}`)
+    })
 }
 
 async function rowsOfAgent(options: ClientOptions, io: CliIo): Promise<readonly SettingRow[]> {

@@ -1,15 +1,22 @@
-import type { Command } from 'commander'
+import { type Command, Option } from 'commander'
 import type { OwnAddress } from '../../cluster/joining/host/address.ts'
 import type { Places } from '../../cluster/joining/host/installation.ts'
+import { nonEmpty } from '../argument-values.ts'
 import { newCommand } from '../client-command.ts'
 import { CliError } from '../errors.ts'
 import type { CliIo } from '../io.ts'
-import { printInvitation } from '../joining/invitation.ts'
+import { adoptInvitation, printInvitation, readPrepared } from '../joining/invitation.ts'
 import { addHostOptions, addTermOptions, findSetup, type TermOptions } from '../joining/options.ts'
 import { Dialogue } from '../setup/dialogue.ts'
 import { addSetupFlags, allFlags, choicesIn } from '../setup/flags.ts'
 
 const USES = 10
+
+interface InitFlags extends Places, TermOptions {
+  readonly advertise?: string
+  readonly invitation?: string
+  readonly invite: boolean
+}
 
 /** `constellation init`: the first host of a cluster. */
 export function initCommand(io: CliIo): Command {
@@ -22,8 +29,15 @@ export function initCommand(io: CliIo): Command {
       'constellation init --advertise 10.0.0.1',
     ],
   )
-  return addTermOptions(addSetupFlags(addHostOptions(command), allFlags(io)), USES).action(
-    async (options: Places & TermOptions & { readonly advertise?: string }) => {
+  return addTermOptions(addSetupFlags(addHostOptions(command), allFlags(io)), USES)
+    .option(
+      '--invitation <file>',
+      'admit hosts with the token of "invite prepare" in this file, or - for standard input, and print none',
+      nonEmpty,
+    )
+    .addOption(new Option('--no-invite', 'make no invitation').conflicts(['invitation', 'uses', 'ttl']))
+    .action(async (options: InitFlags) => {
+      const prepared = options.invitation === undefined ? null : await readPrepared(options.invitation, io)
       const { initCluster } = await import('../../cluster/joining/host/init.ts')
       const { HostSetup } = await import('../setup/host-setup.ts')
       using dialogue = Dialogue.on(io)
@@ -33,11 +47,16 @@ export function initCommand(io: CliIo): Command {
         { ...options, choose: (found) => choose(found, dialogue) },
         { ...setup, steps: new HostSetup(wishes, setup, io.tables.setups) },
       )
-      if (hosts === null) return
-      await printInvitation(options, io, io.isTerminal || Object.keys(wishes.choices).length > 0)
+      if (hosts === null) {
+        if (prepared !== null)
+          io.print('The invitation admits nobody until you repeat this command while the agent runs.')
+        return
+      }
+      if (prepared !== null) await adoptInvitation(prepared, options, io)
+      else if (options.invite)
+        await printInvitation(options, io, io.isTerminal || Object.keys(wishes.choices).length > 0)
       if (hosts < 3) io.print('Two hosts survive no failure, three survive one.')
-    },
-  )
+    })
 }
 
 async function choose(found: readonly OwnAddress[], dialogue: Dialogue | null): Promise<string> {

@@ -1,7 +1,7 @@
 import { Command } from 'commander'
 import type { Places } from '../../cluster/joining/host/installation.ts'
 import { nonEmpty } from '../argument-values.ts'
-import { examplesText } from '../client-command.ts'
+import { examplesText, newCommand } from '../client-command.ts'
 import { CliError } from '../errors.ts'
 import type { CliIo } from '../io.ts'
 import { order, printInvitation, timeText } from '../joining/invitation.ts'
@@ -22,12 +22,36 @@ export function inviteCommand(io: CliIo): Command {
       'after',
       examplesText(['constellation invite --name n4', 'constellation invite --uses 5 --ttl 24h']),
     )
+    .addCommand(prepareCommand(io))
     .addCommand(listCommand(io))
     .addCommand(revokeCommand(io))
     .action(async (options: InviteOptions) => {
       if (options.name !== undefined && options.uses > 1)
         throw new CliError('CLI_USAGE', 'only one host can have the name of --name: leave --uses out')
       await printInvitation(options, io)
+    })
+}
+
+function prepareCommand(io: CliIo): Command {
+  return newCommand(
+    'prepare',
+    'Print a token for a cluster that does not exist yet, on any machine. Give it to "init --invitation" on the first host, and to "join" on the others.',
+    ['constellation invite prepare 10.0.0.1 > invitation.txt'],
+  )
+    .argument('<address>', 'HOST or HOST:PORT at which the other hosts will reach the first one')
+    .action(async (address: string, _options: unknown, command: Command) => {
+      const flag = command.parent?.options.find(
+        (each) => command.parent?.getOptionValueSource(each.attributeName()) === 'cli',
+      )
+      // Ignoring --uses or --ttl would admit more hosts than the operator believes.
+      if (flag !== undefined)
+        throw new CliError(
+          'CLI_USAGE',
+          `prepare takes no ${flag.long}; give --uses and --ttl to "init --invitation"`,
+        )
+      const { founderAddress } = await import('../../cluster/joining/host/address.ts')
+      const { formatToken, prepareToken } = await import('../../cluster/joining/token.ts')
+      io.print(formatToken(prepareToken(founderAddress(address))))
     })
 }
 

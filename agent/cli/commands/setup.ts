@@ -17,9 +17,20 @@ export function setupCommand(io: CliIo): Command {
   )
   return addSetupFlags(command, allFlags(io))
     .option('--dry-run', 'check, and print what would change')
-    .action(async (options: { readonly dryRun?: boolean }) => {
+    .option('--json', 'print JSON: whether anything changed, and the lines')
+    .action(async (options: { readonly dryRun?: boolean; readonly json?: boolean }) => {
       const { setUpMember } = await import('../setup/member.ts')
       const wishes = { choices: choicesIn(options, io), isDryRun: options.dryRun === true }
-      await setUpMember(wishes, await findSetup({}, io), io.tables.setups)
+      const setup = await findSetup({}, io)
+      const lines: string[] = []
+      const say = options.json === true ? (...more: readonly string[]) => void lines.push(...more) : setup.say
+      try {
+        const changed = await setUpMember(wishes, { ...setup, say }, io.tables.setups)
+        if (options.json === true) io.writeJson({ changed, lines })
+      } catch (error) {
+        // What was done before the failure must not get lost.
+        if (lines.length > 0) io.note(lines)
+        throw error
+      }
     })
 }

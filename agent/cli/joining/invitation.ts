@@ -1,5 +1,8 @@
 import type { Places } from '../../cluster/joining/host/installation.ts'
 import type { OperatorRequest, OperatorResults } from '../../cluster/joining/messages.ts'
+import type { Token } from '../../cluster/joining/token.ts'
+import { counted } from '../../findings/words.ts'
+import { CliError } from '../errors.ts'
 import type { CliIo } from '../io.ts'
 import { flagWords } from '../setup/flags.ts'
 import { findSetup, type TermOptions } from './options.ts'
@@ -45,6 +48,35 @@ export async function printInvitation(
     `It admits ${name ?? (uses === 1 ? 'one host' : `up to ${uses} hosts`)} until ${timeText(made.expires)}. Keep it secret; "constellation invite revoke ${made.id}" ends it sooner.`,
   ])
   if (!hasFlags && flags.length > 0) io.note(`To arrange a host like this one, add: ${flags.join(' ')}`)
+}
+
+/** Reads a token of `invite prepare`, as `join` reads any. @throws CliError, JoinError */
+export async function readPrepared(source: string, io: CliIo): Promise<Token> {
+  const { readToken } = await import('./read-token.ts')
+  const { isPrepared } = await import('../../cluster/joining/token.ts')
+  const token = await readToken(source, io)
+  if (isPrepared(token)) return token
+  throw new CliError(
+    'CLI_USAGE',
+    'this invitation is of a cluster that exists: give it to "constellation join". "constellation invite prepare" makes one for a new cluster',
+  )
+}
+
+/** Makes the cluster of this host admit those who bring the prepared token. @throws ConfigError, JoinError */
+export async function adoptInvitation(
+  { id, secret }: Token,
+  options: Places & TermOptions,
+  io: CliIo,
+): Promise<void> {
+  const terms = { uses: options.uses, ttlMs: Math.round(options.ttl), name: null }
+  const request = { order: 'adopt', id, secret: Buffer.from(secret).toString('base64'), ...terms } as const
+  const { state, uses, usedBy, expires } = await order(request, options, io)
+  const left = counted(uses - usedBy.length, 'more host')
+  io.print(
+    state === 'open'
+      ? `Invitation ${id} admits ${left} until ${timeText(expires)}; "constellation invite revoke ${id}" ends it sooner.`
+      : `Invitation ${id} was ${state}, and admits no more hosts.`,
+  )
 }
 
 /** A time in ISO 8601 for people. */

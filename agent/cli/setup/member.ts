@@ -8,12 +8,12 @@ import type { FeatureSetup } from '../../contract/setup.ts'
 import { HostSetup, type SetupWishes } from './host-setup.ts'
 import { presentChoices } from './present.ts'
 
-/** Runs the steps of the features on a host that belongs to a cluster. @throws JoinError, CliError */
+/** Runs the steps of the features on a host that belongs to a cluster. False if none had anything to do. @throws JoinError, CliError */
 export async function setUpMember(
   wishes: SetupWishes,
   setup: Setup,
   features: readonly FeatureSetup[],
-): Promise<void> {
+): Promise<boolean> {
   const { installation, unit, say } = setup
   if (unit === null)
     throw refusal(
@@ -38,9 +38,13 @@ export async function setUpMember(
       await unit.run('start')
       await untilMember(installation.reread())
     })
-    if (wishes.isDryRun) return say('The other steps cannot be told without the agent.')
+    if (wishes.isDryRun) {
+      say('The other steps cannot be told without the agent.')
+      return true
+    }
   }
   await steps.finish()
   if (!steps.hasChanged)
     say(`Nothing to change.${isBare ? ' "constellation setup --help" lists what can be added.' : ''}`)
+  return steps.hasChanged
 }

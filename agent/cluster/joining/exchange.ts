@@ -42,12 +42,12 @@ export function call<Result>(target: Call, question: object): Promise<Result | n
 /** The other end of {@link call}. A guest that proves none of the keys gets an empty message, and `answer` never sees it. */
 export async function answerCall(
   visit: Visit,
-  keysOf: (id: string) => readonly Uint8Array[],
+  keysOf: (id: string) => readonly Uint8Array[] | Promise<readonly Uint8Array[]>,
   answer: (question: Message, id: string) => Promise<object>,
 ): Promise<void> {
   const first = await visit.receive()
   const id = textOf(first.id)
-  const keys = new Keyring(keysOf(id))
+  const keys = new Keyring(await keysOf(id))
   if (!keys.verify(visit.transcript('guest'), bytesOf(first.proof))) return visit.send({})
   visit.send({ proof: base64(keys.sign(visit.transcript('host'))) })
   try {

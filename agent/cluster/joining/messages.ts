@@ -58,6 +58,8 @@ export interface MemberStatus {
 export type OperatorRequest =
   | { readonly order: 'standing' | 'list' }
   | ({ readonly order: 'invite' } & Terms)
+  /** For a prepared token; `secret` is in base64. */
+  | ({ readonly order: 'adopt'; readonly id: string; readonly secret: string } & Terms)
   | { readonly order: 'revoke'; readonly id: string }
 
 /** The answer to each request. */
@@ -65,13 +67,14 @@ export interface OperatorResults {
   readonly standing: MemberStatus
   readonly list: readonly Invitation[]
   readonly invite: Invitation & { readonly token: string }
+  readonly adopt: Invitation
   readonly revoke: Invitation
 }
 
 /** What a newcomer asks. Each step repeats the checks of those before it, so a member remembers nothing between them. */
 export interface Application {
-  /** `ask` checks invitation and name, `try` also dials back, `redeem` also counts the use. */
-  readonly step: 'ask' | 'try' | 'redeem'
+  /** `identify` checks nothing, `ask` checks invitation and name, `try` also dials back, `redeem` also counts the use. */
+  readonly step: 'identify' | 'ask' | 'try' | 'redeem'
   readonly name: string
   /** Whether it takes the place of a dead node of its name. */
   readonly replace: boolean

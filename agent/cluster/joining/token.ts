@@ -1,4 +1,4 @@
-import { createHmac, hash } from 'node:crypto'
+import { createHmac, hash, randomBytes } from 'node:crypto'
 import { isIPv4 } from 'node:net'
 import { formatHostPort } from '../../../discovery/host-port.ts'
 import { parseHostPort } from '../../config/host-port.ts'
@@ -6,10 +6,13 @@ import { JoinError } from './errors.ts'
 
 /** Begins every token, so that people and secret scanners know one. The digit is the version. */
 const PREFIX = 'cstjoin1'
-const SECRET_BYTES = 16
 const TAG_BYTES = 6
 const CHECKSUM_BYTES = 4
 const SHAPE = /^cstjoin1_([0-9a-f]{12})_([0-9a-z]{1,1400})$/
+/** Stands for the tag of a cluster that does not exist yet. */
+const NO_CLUSTER = '00'.repeat(TAG_BYTES)
+/** Bytes of the secret of an invitation. */
+export const SECRET_BYTES = 16
 /** Bytes of the id of an invitation. */
 export const ID_BYTES = 6
 /** Most addresses in a token. */
@@ -37,6 +40,17 @@ export function secretOf(id: string, clusterKey: Uint8Array): Uint8Array {
   return digest.subarray(0, SECRET_BYTES)
 }
 
+/** A token for the cluster that the host at this host:port will create. It admits nobody until `init` has been given it. */
+export function prepareToken(founder: string): Token {
+  const id = randomBytes(ID_BYTES).toString('hex')
+  return { id, secret: randomBytes(SECRET_BYTES), cluster: NO_CLUSTER, addresses: [founder] }
+}
+
+/** Whether the token was made before its cluster, and so does not name it. */
+export function isPrepared({ cluster }: Token): boolean {
+  return cluster === NO_CLUSTER
+}
+
 /** The key with which both ends prove the secret. */
 export function proofKey(secret: Uint8Array): Uint8Array {
   return hash('sha256', secret, 'buffer')
@@ -47,6 +61,11 @@ export function formatToken({ id, secret, cluster, addresses }: Token): string {
   const body = Buffer.concat([secret, Buffer.from(cluster, 'hex'), ...addresses.map(packAddress)])
   // The 1 keeps leading zeros.
   return `${PREFIX}_${id}_${BigInt(`0x1${checksum(id, body)}${body.toString('hex')}`).toString(36)}`
+}
+
+/** Whether a text has the form of the id of an invitation. */
+export function isInvitationId(text: string): boolean {
+  return /^[0-9a-f]{12}$/.test(text)
 }
 
 /** Whether a text begins as a token of any version does. */

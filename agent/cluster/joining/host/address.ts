@@ -6,7 +6,7 @@ import { formatHostPort, type HostPort, hostOf } from '../../../../discovery/hos
 import { parseAddress, resolveHost } from '../../../../discovery/mesh/address.ts'
 import { isLoopback, isWildcard } from '../../../config/host-port.ts'
 import type { Config } from '../../../config/types.ts'
-import { dialAddress } from '../../../config/values.ts'
+import { dialAddress, MESH_PORT } from '../../../config/values.ts'
 import { INNER_BRIDGE } from '../../own-address/interfaces.ts'
 import { JoinError } from '../errors.ts'
 import type { Changes } from './installation.ts'
@@ -75,23 +75,29 @@ export function namedPlace(flag: string | undefined, mesh: Config['mesh']): Mesh
 
 /** The place for `HOST` or `HOST:PORT`. @throws JoinError `JON_USAGE` */
 export function placeAt(text: string, { listen }: Config['mesh']): MeshPlace {
-  const bare = hostOf(text)
-  let advertise: HostPort
-  try {
-    advertise = dialAddress().fromText(
-      bare === null ? text : formatHostPort({ host: bare, port: listen.port }),
-    )
-  } catch (error) {
-    throw new JoinError(
-      'JON_USAGE',
-      `--advertise ${text} ${(error as Error).message}: give an address that the other hosts reach`,
-    )
-  }
+  const advertise = dialable(text, listen.port, `--advertise ${text}`)
   const { host, port } = advertise
   const isOwn = isLoopback(host) || ownAddresses().some(({ ip }) => ip === host)
   if (isOwn && !isWildcard(listen.host)) return { listen: advertise, advertise }
   // A name or a forwarded port may lead to any interface.
   return { listen: { host: isIPv6(host) || listen.host === '::' ? '::' : '0.0.0.0', port }, advertise }
+}
+
+/** `HOST` or `HOST:PORT` of a host that has no configuration yet, as host:port. @throws JoinError `JON_USAGE` */
+export function founderAddress(text: string): string {
+  return formatHostPort(dialable(text, MESH_PORT, text))
+}
+
+function dialable(text: string, defaultPort: number, shown: string): HostPort {
+  const bare = hostOf(text)
+  try {
+    return dialAddress().fromText(bare === null ? text : formatHostPort({ host: bare, port: defaultPort }))
+  } catch (error) {
+    throw new JoinError(
+      'JON_USAGE',
+      `${shown} ${(error as Error).message}: give an address that the other hosts reach`,
+    )
+  }
 }
 
 /** A place as settings. Loopback is advertised in so many words, which tells it from the default that nobody chose. */

@@ -1,10 +1,11 @@
 import { existsSync } from 'node:fs'
 import { hostname } from 'node:os'
 import { dirname, join, resolve } from 'node:path'
-import { type Document, isMap, isScalar, parseDocument, YAMLMap } from 'yaml'
+import { type Document, parseDocument } from 'yaml'
 import { decodeText } from '../../../../runtime/encoding.ts'
 import { readIfThere } from '../../../../runtime/read.ts'
 import { type ConfigFlags, type ConfigSources, loadConfig } from '../../../config/load.ts'
+import { asMap } from '../../../config/merge.ts'
 import { envName } from '../../../config/schema.ts'
 import type { Config } from '../../../config/types.ts'
 import { makeDirectory } from '../../../process/data-dir.ts'
@@ -137,12 +138,4 @@ export class Installation {
       this.file === USUAL_FILE && [this.file, this.keyFile, SYSTEMD_RUNS].every((path) => existsSync(path))
     )
   }
-}
-
-/** A section that is missing or holds only comments becomes a map with these comments. */
-function asMap(node: unknown): YAMLMap {
-  if (isMap(node)) return node
-  const map = new YAMLMap()
-  if (isScalar(node)) map.commentBefore = [node.commentBefore, node.comment].filter(Boolean).join('\n')
-  return map
 }

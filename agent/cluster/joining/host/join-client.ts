@@ -9,7 +9,7 @@ import { Libp2pMesh } from '../../../../discovery/mesh/libp2p-mesh.ts'
 import { JoinError, refusal } from '../errors.ts'
 import { call } from '../exchange.ts'
 import { type Application, DIAL_BACK_NAME, NEWCOMER, type Reply } from '../messages.ts'
-import { proofKey, type Token } from '../token.ts'
+import { clusterTag, isPrepared, proofKey, type Token } from '../token.ts'
 import { type MeshPlace, ownAddresses } from './address.ts'
 import { diagnose, showsNat } from './diagnosis.ts'
 
@@ -31,6 +31,11 @@ export class JoinClient {
     this.#privateKey = privateKey
     this.#wishes = wishes
     this.#addresses = token.addresses
+  }
+
+  /** The tag of the cluster that has adopted a prepared token. */
+  async identify(): Promise<string> {
+    return clusterTag((await this.#apply({ step: 'identify' })).clusterId ?? '')
   }
 
   /** Asks whether invitation and name are good. `address` is that of the member that answered. */
@@ -101,6 +106,13 @@ export class JoinClient {
       }
     }
     if (undecided.length > 0) throw new JoinError('JON_LATER', `${undecided[0]}. Repeat this later`)
+    // The agent of the founder runs for a moment before `init` hands it the token.
+    if (stranger !== null && isPrepared(this.#token)) {
+      throw new JoinError(
+        'JON_LATER',
+        `the agent at ${stranger} does not know invitation ${id}: "constellation init --invitation" has not finished there, or the invitation has expired`,
+      )
+    }
     if (stranger !== null) {
       throw refusal(
         `the agent at ${stranger} does not know invitation ${id}: it is of another cluster, or the cluster key was changed since. Run "constellation invite" on a member for a new one`,

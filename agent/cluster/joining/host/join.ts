@@ -5,7 +5,7 @@ import { formatHostPort } from '../../../../discovery/host-port.ts'
 import { parseRing } from '../../../../discovery/keyring/ring-codec.ts'
 import { IDENTITY_FILE } from '../../../../discovery/mesh/identity.ts'
 import { refusal } from '../errors.ts'
-import { secretOf, type Token } from '../token.ts'
+import { isPrepared, secretOf, type Token } from '../token.ts'
 import { type MeshPlace, namedPlace, placeAt, placeSettings, sourceTowards } from './address.ts'
 import { sourceOf } from './diagnosis.ts'
 import type { Changes } from './installation.ts'
@@ -30,15 +30,16 @@ export interface JoinOptions {
 }
 
 /** Makes this host a member of the cluster of the token. It may be repeated, also after a crash. @throws JoinError */
-export async function joinCluster(token: Token, options: JoinOptions, setup: Setup): Promise<void> {
+export async function joinCluster(given: Token, options: JoinOptions, setup: Setup): Promise<void> {
   const { installation, unit, steps, say } = setup
   const { dataDir, mesh } = installation.config
   const named = namedPlace(options.advertise, mesh)
   await installation.checkWritable()
+  const token = isPrepared(given) ? { ...given, cluster: await identify(given, setup) } : given
   const data = await inspect(dataDir)
   if (data.cluster === token.cluster) {
     await checkSameHost(installation, data.member, options.advertise)
-    return await stay(token, setup)
+    return await stay(given, setup)
   }
   const isOver = options.replace === true && (await isSuperseded(data, token, setup))
   if (!isOver) checkDispensable(data, dataDir, options.discardOwn === true)
@@ -62,6 +63,12 @@ export async function joinCluster(token: Token, options: JoinOptions, setup: Set
   if (hosts === 2 && !isOnEtcd) say(TWO_HOSTS)
 }
 
+async function identify(token: Token, { installation }: Setup): Promise<string> {
+  const { dataDir, node } = installation.config
+  const identity = await identityFor(dataDir, token.cluster)
+  return await new JoinClient(token, identity, { name: node.name, replace: false }).identify()
+}
+
 /** Whether the cluster of the token was recovered from the one whose data this host has. */
 async function isSuperseded(data: OwnData, token: Token, { installation }: Setup): Promise<boolean> {
   if (data.clusterId === null) return false
@@ -72,11 +79,11 @@ async function isSuperseded(data: OwnData, token: Token, { installation }: Setup
 }
 
 /** Sees that the agent of a host that belongs already runs. */
-async function stay({ id, secret }: Token, { installation, unit, steps, say }: Setup): Promise<void> {
+async function stay(token: Token, { installation, unit, steps, say }: Setup): Promise<void> {
   const { node, dataDir } = installation.config
   say(`${node.name} is already a member of this cluster.`)
   const keys = await keysOf(installation).catch(() => [])
-  if (!keys.some((key) => Buffer.from(secret).equals(secretOf(id, key)))) {
+  if (!isPrepared(token) && !keys.some((key) => Buffer.from(token.secret).equals(secretOf(token.id, key)))) {
     say(
       `warning: this host lacks the key that the invitation was made with. If the invitation is new, the host has missed a change of keys: stop its agent, move ${dataDir} away, and join with --replace.`,
     )

@@ -3,7 +3,7 @@ import { type ConsensusClient, INVITATION_PREFIX, type StateView } from '../../.
 import { Keyring, SIGNATURE_BYTES } from '../../../../discovery/mesh/handshake/cluster-key.ts'
 import { JoinError, refusal } from '../errors.ts'
 import type { Invitation, Terms, Use } from '../messages.ts'
-import { ID_BYTES } from '../token.ts'
+import { ID_BYTES, secretOf, type Token } from '../token.ts'
 
 const DAY_MS = 24 * 60 * 60_000
 /** Most uses of all invitations that have not expired. It bounds the keys and the list. */
@@ -15,6 +15,8 @@ const NEW_ONE = 'run "constellation invite" on a member for a new one'
 interface Charter extends Pick<Invitation, 'uses' | 'name' | 'by' | 'expires'> {
   readonly timerIndex: number
   readonly slotsIndex: number
+  /** The secret of a prepared token, in hex, XORed with the one that the cluster key derives for its id. */
+  readonly maskedSecret?: string
 }
 
 /** An invitation as the store has it now. */
@@ -50,8 +52,16 @@ export class Invitations {
     this.#with = collaborators
   }
 
-  /** Makes an invitation that lasts no longer than `clusterKey` is installed. @throws JoinError if there are too many */
-  async create({ uses, ttlMs, name }: Terms, clusterKey: Uint8Array): Promise<Invitation> {
+  /**
+   * Makes an invitation that lasts no longer than `clusterKey` is installed.
+   * @param prepared a token that exists already, and is to redeem it
+   * @throws JoinError if there are too many
+   */
+  async create(
+    { uses, ttlMs, name }: Terms,
+    clusterKey: Uint8Array,
+    prepared?: Pick<Token, 'id' | 'secret'>,
+  ): Promise<Invitation> {
     const { client, now } = this.#with
     await this.#sweep()
     const open = (await this.list()).filter(({ state }) => state !== 'revoked')
@@ -60,17 +70,30 @@ export class Invitations {
         `all invitations together may admit ${SLOTS_MAX} hosts: end some with "constellation invite revoke"`,
       )
     }
-    const id = randomBytes(ID_BYTES).toString('hex')
+    const id = prepared?.id ?? randomBytes(ID_BYTES).toString('hex')
     const blank = { value: EMPTY, flags: 0n }
     // The timer comes first, because the sweep of another node deletes whatever has none.
     const timer = await client.propose({ type: 'kv.set', key: keyOf(id, 'timer'), ...blank, ttlMs })
     const operations = slotsOf(id, uses).map((key) => ({ verb: 'set' as const, key, ...blank }))
     const slots = await client.propose({ type: 'kv.txn', operations })
     const shown = { uses, name, by: this.#node, expires: new Date(now() + ttlMs).toISOString() }
-    const charter: Charter = { ...shown, timerIndex: timer.index, slotsIndex: slots.index }
+    const charter: Charter = {
+      ...shown,
+      timerIndex: timer.index,
+      slotsIndex: slots.index,
+      ...(prepared && { maskedSecret: xor(prepared.secret, secretOf(id, clusterKey)).toString('hex') }),
+    }
     const key = keyOf(id, 'charter')
     await client.propose({ type: 'kv.set', key, value: this.#seal(key, charter, [clusterKey]), flags: 0n })
     return { id, ...shown, state: 'open', usedBy: [] }
+  }
+
+  /** What the secret of an invitation is under each cluster key. Strangers cause this call, so it asks no other node. */
+  async secretsOf(id: string): Promise<readonly Uint8Array[]> {
+    const { view } = await this.#with.client.read('stale')
+    const masked = this.#unseal<Charter>(view, keyOf(id, 'charter'))?.maskedSecret
+    const derived = this.#with.keys().map((key) => secretOf(id, key))
+    return masked === undefined ? derived : derived.map((mask) => xor(Buffer.from(masked, 'hex'), mask))
   }
 
   /** Those that have not expired, in the order in which they will. */
@@ -141,7 +164,7 @@ export class Invitations {
     const charter = this.#unseal<Charter>(view, keyOf(id, 'charter'))
     const timer = view.kvGet(keyOf(id, 'timer'))
     if (charter === null || timer === undefined) return null
-    const { timerIndex, slotsIndex, ...shown } = charter
+    const { timerIndex, slotsIndex, maskedSecret: _, ...shown } = charter
     // A new leader gives the timer its full time again. The date bounds that, with room for the clocks of other nodes.
     const slackMs = charter.by === this.#node ? 0 : DAY_MS
     if (this.#with.now() > Date.parse(charter.expires) + slackMs) return null
@@ -186,6 +209,10 @@ export class Invitations {
 
 function keyOf(id: string, part: string): string {
   return `${INVITATION_PREFIX}${id}/${part}`
+}
+
+function xor(bytes: Uint8Array, mask: Uint8Array): Buffer {
+  return Buffer.from(bytes.map((byte, i) => byte ^ (mask[i] ?? 0)))
 }
 
 function slotsOf(id: string, uses: number): readonly string[] {

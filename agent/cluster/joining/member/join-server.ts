@@ -14,14 +14,25 @@ import { JoinError, refusal } from '../errors.ts'
 import { answerCall } from '../exchange.ts'
 import {
   DIAL_BACK_NAME,
+  type Invitation,
   type MemberStatus,
   type OperatorResults,
   type Reply,
+  type Terms,
   TTL_HOURS_MAX,
   USES_MAX,
   type Welcome,
 } from '../messages.ts'
-import { ADDRESSES_MAX, clusterTag, formatToken, proofKey, secretOf } from '../token.ts'
+import {
+  ADDRESSES_MAX,
+  clusterTag,
+  formatToken,
+  isInvitationId,
+  proofKey,
+  SECRET_BYTES,
+  secretOf,
+  type Token,
+} from '../token.ts'
 import { Invitations } from './invitations.ts'
 import { claimName, type Host, type RosterSources, removeHost, roster } from './roster.ts'
 
@@ -66,7 +77,7 @@ export class JoinServer {
   newcomer(visit: Visit): Promise<void> {
     return answerCall(
       visit,
-      (id) => this.#with.ring.keys().map((key) => proofKey(secretOf(id, key))),
+      async (id) => (await this.#invitations.secretsOf(id)).map(proofKey),
       (application, id) => this.#explained(this.#consider(visit, id, application)),
     )
   }
@@ -75,6 +86,7 @@ export class JoinServer {
     if (message.order === 'standing') return this.#status()
     if (message.order === 'list') return await this.#invitations.list()
     if (message.order === 'invite') return await this.#invite(message)
+    if (message.order === 'adopt') return await this.#adopt(message)
     if (message.order !== 'revoke')
       throw refusal('the agent does not know this request: restart it after an upgrade')
     const revoked = await this.#invitations.revoke(textOf(message.id))
@@ -89,24 +101,45 @@ export class JoinServer {
     return { cluster, isMember, hosts: roster(this.#with).filter(({ isStray }) => !isStray).length }
   }
 
-  async #invite(message: Message): Promise<OperatorResults['invite']> {
-    const terms = {
-      uses: field('the number of uses', integer(1, USES_MAX), message.uses),
-      ttlMs: field('the time to live', integer(1000, TTL_HOURS_MAX * 3_600_000), message.ttlMs),
-      name: message.name === null ? null : field('the name', nodeName(), message.name),
-    }
+  async #invite(
+    message: Message,
+    prepared?: Pick<Token, 'id' | 'secret'>,
+  ): Promise<OperatorResults['invite']> {
+    const terms = termsOf(message)
     const [key] = this.#with.ring.keys()
     const { cluster } = this.#status()
     if (key === undefined || cluster === null)
       throw new JoinError('JON_LATER', 'this host belongs to no cluster yet')
-    const invitation = await this.#invitations.create(terms, key)
+    const invitation = await this.#invitations.create(terms, key, prepared)
     const { id, uses, expires } = invitation
     this.#with.log.info({ invitation: id, uses, expires }, 'an invitation was made')
     const addresses = addressesOf(roster(this.#with), ADDRESSES_MAX)
-    return { ...invitation, token: formatToken({ id, secret: secretOf(id, key), cluster, addresses }) }
+    const secret = prepared?.secret ?? secretOf(id, key)
+    return { ...invitation, token: formatToken({ id, secret, cluster, addresses }) }
+  }
+
+  /** A prepared token stays in the user data of hosts, so a repeated `init` must neither prolong it nor bring it back. */
+  async #adopt(message: Message): Promise<Invitation> {
+    const prepared = { id: textOf(message.id), secret: bytesOf(message.secret) }
+    if (!isInvitationId(prepared.id) || prepared.secret.length !== SECRET_BYTES)
+      throw refusal('the agent cannot read this request: restart it after an upgrade')
+    const known = (await this.#invitations.list()).find(({ id }) => id === prepared.id)
+    if (known !== undefined) return known
+    if (this.#status().hosts > 1)
+      throw refusal(
+        'only a cluster of one host takes a prepared invitation: run "constellation invite" for a new one',
+      )
+    return await this.#invite(message, prepared)
   }
 
   async #consider({ peer, ip }: Visit, id: string, application: Message): Promise<Reply> {
+    const introduction = {
+      member: this.#options.node,
+      clusterName: this.#options.clusterName,
+      clusterId: this.#with.client.status().clusterId,
+      seenAs: ip,
+    }
+    if (application.step === 'identify') return { ...introduction, name: textOf(application.name) }
     const { invitation } = await this.#invitations.check(id, peer)
     const name = invitation.name ?? field('the name', nodeName(), application.name)
     const address = application.step === 'ask' ? null : textOf(application.address)
@@ -115,11 +148,8 @@ export class JoinServer {
     let replaced = claimName(newcomer, roster(this.#with), invitation.usedBy)
     const isOnEtcd = this.#with.client.status().etcd !== undefined
     const reply: Reply = {
-      member: this.#options.node,
-      clusterName: this.#options.clusterName,
+      ...introduction,
       name,
-      clusterId: this.#with.client.status().clusterId,
-      seenAs: ip,
       behindNat: isBehindNat(this.#with.membership.local()),
       ...(isOnEtcd ? { isOnEtcd } : {}),
     }
@@ -183,6 +213,14 @@ function addressesOf(hosts: readonly Host[], max: number): readonly string[] {
   const living = hosts.filter(({ isAlive, isStray }) => isAlive && !isStray)
   const dialable = living.filter(({ behindNat }) => !behindNat)
   return (dialable.length > 0 ? dialable : living).map(({ address }) => address).slice(0, max)
+}
+
+function termsOf(message: Message): Terms {
+  return {
+    uses: field('the number of uses', integer(1, USES_MAX), message.uses),
+    ttlMs: field('the time to live', integer(1000, TTL_HOURS_MAX * 3_600_000), message.ttlMs),
+    name: message.name === null ? null : field('the name', nodeName(), message.name),
+  }
 }
 
 function field<T>(what: string, kind: ScalarKind<T>, value: unknown): T {
