@@ -33,7 +33,7 @@ t.test('every example of a configuration is accepted', (t) => {
   const key = join(folder, 'key')
   writeFileSync(key, `${generateClusterKey()}\n`, { mode: 0o600 })
   let examples = 0
-  for (const path of ['docs/reference/configuration.md', 'docs/start/joining.md']) {
+  for (const path of ['docs/reference/configuration.md', 'docs/reference/joining.md']) {
     for (const { language, code } of codeBlocks(page(path))) {
       if (language !== 'yaml' || !/^data_dir:/m.test(code)) continue
       const file = join(folder, `${++examples}.yaml`)

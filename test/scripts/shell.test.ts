@@ -10,8 +10,11 @@ const PROGRAMS = [
     .filter((name) => name.endsWith('.sh'))
     .map((name) => `scripts/${name}`),
 ]
-/** Scripts that dpkg and npm run. */
-const HOOKS = globSync('scripts/package/{npm/*,debian/{post*,prerm,restart-in-turn}}', { cwd: ROOT })
+/** Scripts that dpkg, npm and Ansible run. */
+const HOOKS = globSync(
+  ['scripts/package/{npm/*,debian/{post*,prerm,restart-in-turn}}', 'scripts/ansible/**/*.sh'],
+  { cwd: ROOT },
+)
 const hasShellcheck = spawnSync('shellcheck', ['--version'], { stdio: 'ignore' }).status === 0
 
 t.test('shellcheck is content', { skip: hasShellcheck ? false : 'not installed: shellcheck' }, async (t) => {
