@@ -8,6 +8,7 @@ import { idleMemory } from './parts/idle-memory.ts'
 import { memory } from './parts/memory.ts'
 import { scale } from './parts/scale.ts'
 import { membership, traefik, tunnels } from './parts/scripts.ts'
+import { services } from './parts/services.ts'
 import { start } from './parts/start.ts'
 import { reads, txn, writes } from './parts/throughput.ts'
 import { watch } from './parts/watch.ts'
@@ -25,6 +26,7 @@ const PARTS = {
   memory,
   start,
   scale,
+  services,
   traefik,
   membership,
   tunnels,

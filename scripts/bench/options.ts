@@ -18,6 +18,7 @@ export interface Options {
   readonly valueSizes: readonly number[]
   readonly keyCounts: readonly number[]
   readonly serviceCounts: readonly number[]
+  readonly catalogSizes: readonly number[]
   readonly executable: string
   readonly page: string | false
 }
@@ -77,6 +78,7 @@ export function commandLine(parts: readonly string[]): Command {
     .option('--value-sizes <a,b>', 'scale: bytes of a value', counts, [100, 4096, 65_536, 524_288])
     .option('--key-counts <a,b>', 'scale: keys in the store', counts, [1000, 10_000, 100_000, 1_000_000])
     .option('--service-counts <a,b>', 'scale: services in the catalog', counts, [10, 100, 1000, 10_000])
+    .option('--catalog-sizes <a,b>', 'services: services in the catalog', counts, [1000, 10_000])
     .option('--executable <file>', 'the program (default: dist/constellation, built if it is old)', (file) =>
       resolve(file),
     )
