@@ -11,7 +11,7 @@ import type {
   LeaseTenure,
 } from '../../consensus/client.ts'
 import type { DigestedCatalog } from '../../discovery/catalog/digest.ts'
-import type { Catalog, LocalCatalog } from '../../discovery/catalog/types.ts'
+import type { Catalog, LocalCatalog, MappedCatalog } from '../../discovery/catalog/types.ts'
 import type { ProxyNames } from '../../discovery/dns/proxy-names.ts'
 import type { QueryNames } from '../../discovery/dns/query-names.ts'
 import type { UserEvents } from '../../discovery/events/types.ts'
@@ -32,7 +32,7 @@ import type { SourceRecords } from '../../providers/sources/records.ts'
 import type { TargetReport } from '../../providers/sources/source.ts'
 import type { Additions } from '../../providers/traefik/additions.ts'
 import type { Poll, PollLog } from '../../providers/traefik/polls.ts'
-import type { Rendered } from '../../providers/traefik/render.ts'
+import type { TraefikDocument } from '../../providers/traefik/served.ts'
 import type { PeerNames } from '../cluster/peer-names/peer-names.ts'
 import type { ClusterSettings } from '../cluster/settings/cluster-settings.ts'
 import type { Applied } from '../cluster/settings/node-settings.ts'
@@ -67,10 +67,10 @@ export type OwnRoutes =
 
 /** What the web UI, the findings and the traces need to know about the document that Traefik polls. */
 interface TraefikView {
-  /** The latest document with all that led to it. */
-  current(): Rendered & { readonly etag: string }
-  /** As `current`, but the agent works on meanwhile. For nodes that no Traefik polls, where nothing is cached. */
-  latest(): Promise<Rendered & { readonly etag: string }>
+  /** The latest document that can be had without holding up the agent. Ask `latest` first. */
+  current(): TraefikDocument
+  /** The document with every change from before the call. The agent works on meanwhile. */
+  latest(): Promise<TraefikDocument>
   /** Who polled last. */
   readonly polls: Pick<PollLog, 'list'>
   /** When a Traefik last got a document here. `etag`: that of `current` if it still has the latest; else null. */
@@ -157,7 +157,7 @@ export interface FeatureViews {
 export interface StatusField {
   readonly name: string
   readonly schema: TSchema
-  /** Undefined leaves the field out. */
+  /** The value, or a promise of it. Undefined leaves the field out. */
   read(): unknown
 }
 
@@ -210,7 +210,7 @@ export interface HttpCollaborators {
   readonly membership: Membership
   /** Names of nodes that the membership may have forgotten. */
   readonly peerNames?: Pick<PeerNames, 'get'>
-  readonly catalog: Catalog & DigestedCatalog
+  readonly catalog: Catalog & DigestedCatalog & MappedCatalog
   readonly local: LocalCatalog
   /** Copies declarations into the catalog. `settled` resolves when the catalog shows all that this node has applied. */
   readonly externalNodes: { settled(): Promise<void> }

@@ -1,16 +1,20 @@
 import type { Registry } from 'prom-client'
 import type { ConsensusClient } from '../../consensus/client.ts'
-import type { Catalog, CatalogInstance, CheckStatus } from '../../discovery/catalog/types.ts'
+import type { CatalogInstance, MappedCatalog } from '../../discovery/catalog/types.ts'
 import { MetricGroup } from '../../runtime/metrics.ts'
+import { Collector } from '../../runtime/snapshot-map.ts'
+import { atOnce } from '../../runtime/steps.ts'
 
 /** Most services with a series of their own. */
 const NAMED_MAX = 200
 
-type Counts = Record<CheckStatus | 'maintenance', number>
+const STATES = ['passing', 'warning', 'critical', 'maintenance'] as const
+
+type Counts = Record<(typeof STATES)[number], number>
 
 interface Sources {
   readonly client: Pick<ConsensusClient, 'status'>
-  readonly catalog: Pick<Catalog, 'services' | 'instances'>
+  readonly catalog: MappedCatalog
   /** False while a token for the metrics does not give the right to know the services. */
   readonly mayNameServices: () => boolean
 }
@@ -22,17 +26,20 @@ export function collectClusterMetrics(
 ): void {
   const raft = new MetricGroup(registry, 'constellation_raft_')
   const services = new MetricGroup(registry, 'constellation_catalog_')
-  const names = (): string[] => [...catalog.services().keys()]
-  const troubled = (): (Counts & { name: string })[] =>
-    names()
-      .map((name) => ({ name, ...count(catalog.instances(name)) }))
-      .filter(({ critical }) => critical > 0)
+  const counted = new Collector((instances: readonly CatalogInstance[], name) => [
+    { name, ...count(instances) },
+  ])
+  const all = () => atOnce(counted.from(catalog.byService()))
+  const troubled = () => all().filter(({ critical }) => critical > 0)
   raft.readGauge('has_leader', '1 if this node knows a leader', () => Number(client.status().leader !== null))
   services.readGauges(
     'instances',
     'Instances in the cluster: passing, warning, critical, or in maintenance, which includes cordons',
     ['status'],
-    () => Object.entries(count(names().flatMap((name) => catalog.instances(name)))),
+    () => {
+      const each = all()
+      return STATES.map((state) => [state, each.reduce((sum, counts) => sum + counts[state], 0)])
+    },
   )
   services.readGauge(
     'services_down',

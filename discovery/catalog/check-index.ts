@@ -3,13 +3,13 @@ import type { NodeView } from './node-view.ts'
 import { NODE_CORDON, SERF_HEALTH } from './shapes.ts'
 import type { CheckStatus, NodeCheck } from './types.ts'
 
-const NONE: readonly NodeCheck[] = Object.freeze([])
-
 /** Every check of every shown node, and an index by status. Built on the first use after a change. */
 export class CheckIndex {
   readonly #views: () => readonly NodeView[]
   #all: readonly NodeCheck[] | null = null
-  #byStatus: ReadonlyMap<CheckStatus, readonly NodeCheck[]> | null = null
+  readonly #byStatus = new Map<CheckStatus, readonly NodeCheck[]>()
+  /** The checks of a node that do not pass. Findings ask for them after each change. */
+  readonly #failing = new WeakMap<NodeView, readonly NodeCheck[]>()
 
   /** @param views the views of the shown nodes in the order of their names */
   constructor(views: () => readonly NodeView[]) {
@@ -19,7 +19,7 @@ export class CheckIndex {
   /** Drops the built lists after a change. */
   forget(): void {
     this.#all = null
-    this.#byStatus = null
+    this.#byStatus.clear()
   }
 
   all(): readonly NodeCheck[] {
@@ -28,8 +28,16 @@ export class CheckIndex {
   }
 
   in(status: CheckStatus): readonly NodeCheck[] {
-    this.#byStatus ??= Map.groupBy(this.all(), ({ check }) => check.status)
-    return this.#byStatus.get(status) ?? NONE
+    return this.#byStatus.getOrInsertComputed(status, () => {
+      const among = status === 'passing' ? this.all() : this.#views().flatMap((view) => this.#failingOn(view))
+      return among.filter(({ check }) => check.status === status)
+    })
+  }
+
+  #failingOn(view: NodeView): readonly NodeCheck[] {
+    return this.#failing.getOrInsertComputed(view, () =>
+      checksOf(view).filter(({ check }) => check.status !== 'passing'),
+    )
   }
 }
 

@@ -72,7 +72,7 @@ export class GossipCatalog {
     this.store = new CatalogStore({ membership, log, indexes })
     const metrics = new CatalogMetrics(collaborators.metrics, {
       nodes: () => this.store.nodes().length,
-      services: () => this.store.services().size,
+      services: () => this.store.byService().size,
       digest: () => digestNumber(this.store.digest().digest),
     })
     this.#sync = new CatalogSync(options, {

@@ -48,6 +48,9 @@ export interface ViewChange {
 
 const SEVERITY: Readonly<Record<CheckStatus, number>> = { passing: 0, warning: 1, critical: 2 }
 
+/** Without it, joining all instances of a node would take time in the square of their number. */
+const checksByInstance = new WeakMap<NodeView, ReadonlyMap<string, readonly HealthCheck[]>>()
+
 /** The record to show for a member: its own, or an empty one while that has not arrived or has another name. */
 export function shownRecord(member: Member, record: NodeRecord | undefined): NodeRecord {
   if (record?.name === member.name) return record
@@ -142,7 +145,10 @@ export function nextView(before: NodeView | null, shown: ShownNode | null, index
 
 /** Joins an instance with its node and all checks that affect it. */
 export function joinInstance(view: NodeView, service: ServiceInstance, indexed: Indexed): CatalogInstance {
-  const own = sorted(view.node.record.checks, (check) => check.serviceId === service.id)
+  const byInstance = checksByInstance.getOrInsertComputed(view, () =>
+    Map.groupBy(view.node.record.checks.values(), ({ serviceId }) => serviceId),
+  )
+  const own = byInstance.get(service.id)?.toSorted((a, b) => compareText(a.id, b.id)) ?? []
   const checks = Object.freeze([...view.nodeChecks, ...own])
   return Object.freeze({
     node: view.node,

@@ -1,8 +1,9 @@
+import { SnapshotMap } from '../../runtime/snapshot-map.ts'
 import { compareText } from '../../runtime/text.ts'
 import type { PeerId } from '../mesh/types.ts'
 import { joinInstance, type NodeView } from './node-view.ts'
 import { Spellings } from './spellings.ts'
-import type { CatalogInstance, ServiceInstance } from './types.ts'
+import type { CatalogInstance, ServiceInstance, ServiceMap } from './types.ts'
 
 interface Group {
   /** Index of the last change that affected the service. */
@@ -15,6 +16,8 @@ interface Group {
 }
 
 const NONE: readonly CatalogInstance[] = Object.freeze([])
+/** The map is brought up to date when this many services have changed, so that no reader has to do much. */
+const UNMAPPED_MAX = 256
 
 /** Instances by service name. Results are cached until the service changes. */
 export class ServiceIndex {
@@ -24,6 +27,8 @@ export class ServiceIndex {
   readonly #firstIndex: number
   #extinctionIndex: number
   #all: ReadonlyMap<string, readonly string[]> | null = null
+  #map: ServiceMap = new SnapshotMap()
+  readonly #unmapped = new Set<string>()
 
   /**
    * @param views the views of the shown nodes, kept up to date by the owner of this index
@@ -56,7 +61,9 @@ export class ServiceIndex {
         const sibling = this.#groups.get(spelling)
         if (sibling) sibling.index = index
       }
+      this.#unmapped.add(name)
     }
+    if (this.#unmapped.size >= UNMAPPED_MAX) this.map()
   }
 
   /** Index of the last change of a service in any spelling. For an unknown one, of the last time a service disappeared. */
@@ -88,8 +95,19 @@ export class ServiceIndex {
 
   /** Service name → tags, both sorted. */
   names(): ReadonlyMap<string, readonly string[]> {
-    this.#all ??= new Map([...this.#groups.keys()].sort(compareText).map((name) => [name, this.#tags(name)]))
-    return this.#all
+    if (this.#all !== null) return this.#all
+    const all = new Map<string, readonly string[]>()
+    for (const chunk of this.map().chunks) for (const [name] of chunk) all.set(name, this.#tags(name))
+    this.#all = all
+    return all
+  }
+
+  /** The instances of all services. */
+  map(): ServiceMap {
+    for (const name of this.#unmapped)
+      this.#map = this.#map.with(name, this.#groups.has(name) ? this.instances(name) : undefined)
+    this.#unmapped.clear()
+    return this.#map
   }
 
   #join(group: Group): CatalogInstance[] {

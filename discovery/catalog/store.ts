@@ -27,8 +27,10 @@ import type {
   CatalogSelector,
   CheckStatus,
   DeclaredNode,
+  MappedCatalog,
   NodeCheck,
   NodeRecord,
+  ServiceMap,
 } from './types.ts'
 
 /** Records of nodes that the membership does not know (yet) are kept for this long without being shown. */
@@ -46,7 +48,7 @@ interface CatalogStoreCollaborators {
  * The read model: joins every node's record with the membership, the declared nodes and the cordons. A failed member stays
  * visible with critical instances; one that left is not shown. A member whose record has not arrived yet is shown empty.
  */
-export class CatalogStore implements Catalog, DigestedCatalog {
+export class CatalogStore implements Catalog, DigestedCatalog, MappedCatalog {
   readonly #membership: CatalogStoreCollaborators['membership']
   readonly #records = new Map<PeerId, NodeRecord>()
   /** For records of unknown nodes: since when the node has been unknown. */
@@ -129,6 +131,10 @@ export class CatalogStore implements Catalog, DigestedCatalog {
 
   services(): ReadonlyMap<string, readonly string[]> {
     return this.#services.names()
+  }
+
+  byService(): ServiceMap {
+    return this.#services.map()
   }
 
   instances(service: string): readonly CatalogInstance[] {

@@ -1,3 +1,4 @@
+import type { SnapshotMap } from '../../runtime/snapshot-map.ts'
 import type { PeerId } from '../mesh/types.ts'
 
 /** State of a check. The status of an instance is the worst of its checks. */
@@ -224,6 +225,14 @@ export interface Catalog {
   onChange(selector: CatalogSelector, listener: () => void): () => void
   /** True once this node has exchanged records with a peer, or has none: it knows no addresses, or found nobody for about a minute. */
   readonly synced: boolean
+}
+
+/** The `instances` of every service at one moment, by its name. A list is the same object until its service changes. */
+export type ServiceMap = SnapshotMap<readonly CatalogInstance[]>
+
+/** For those who follow all services: a change should cost them only the services that it touches. */
+export interface MappedCatalog {
+  byService(): ServiceMap
 }
 
 /** This node's own record, the only one it may write. Every change is stamped, kept on disk and gossiped. */

@@ -1,8 +1,15 @@
-import type { Catalog, CatalogInstance, Endpoint } from '../../discovery/catalog/types.ts'
+import type {
+  Catalog,
+  CatalogInstance,
+  Endpoint,
+  MappedCatalog,
+  ServiceMap,
+} from '../../discovery/catalog/types.ts'
+import { SnapshotMap } from '../../runtime/snapshot-map.ts'
 import type { HostBridges } from './host-bridges.ts'
 
 /** What the Traefik view reads. */
-type Instances = Pick<Catalog, 'index' | 'services' | 'instances' | 'node'>
+type Instances = MappedCatalog & Pick<Catalog, 'node'>
 
 /** This node and its bridges. */
 export interface Here {
@@ -39,25 +46,23 @@ export function wrongBridge(
  * knows its bridges, and a proxy on the container's own host does reach it, so the catalog itself stays as it is.
  */
 export function withoutWrongBridges(catalog: Instances, here: Here): Instances {
-  let version = 0
-  // The view renders again only what is another object.
-  let lists = new WeakMap<readonly CatalogInstance[], readonly CatalogInstance[]>()
+  const marked = new Map<string, readonly CatalogInstance[]>()
+  let last: { readonly version: number; readonly given: ServiceMap; readonly shown: ServiceMap } | null = null
   return {
-    get index() {
-      return catalog.index + here.bridges.version
-    },
-    services: () => catalog.services(),
     node: (name) => catalog.node(name),
-    instances(service) {
-      if (version !== here.bridges.version) lists = new WeakMap()
-      version = here.bridges.version
-      const all = catalog.instances(service)
-      const known = lists.get(all)
-      if (known !== undefined) return known
-      const marked = all.map((instance) => markedIn(instance, here))
-      const list = marked.every((each, i) => each === all[i]) ? all : marked
-      lists.set(all, list)
-      return list
+    byService() {
+      const given = catalog.byService()
+      const known = last?.version === here.bridges.version ? last : null
+      if (known?.given === given) return known.shown
+      if (known === null) marked.clear()
+      for (const [name, all = []] of given.changesSince(known?.given ?? new SnapshotMap())) {
+        const list = all.map((instance) => markedIn(instance, here))
+        if (list.every((each, i) => each === all[i])) marked.delete(name)
+        else marked.set(name, list)
+      }
+      const shown = marked.entries().reduce((map, [name, list]) => map.with(name, list), given)
+      last = { version: here.bridges.version, given, shown }
+      return shown
     },
   }
 }

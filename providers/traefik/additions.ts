@@ -22,11 +22,11 @@ export function etagWith(etag: string, { routes, certificates }: Additions): str
 }
 
 /** The bytes of a document with its additions. Labels cannot make a section `tls`, so the certificates are simply appended. */
-export function bodyWith(body: string, { routes, certificates }: Additions): Buffer {
-  const text = routes === null ? body : withRoutes(body, routes.value)
-  if (certificates === null) return Buffer.from(text)
-  const head = `${text.slice(0, -1)},"tls":{"certificates":`
-  return Buffer.concat([Buffer.from(head), certificates.value, Buffer.from('}}')])
+export function bodyWith(body: Buffer, { routes, certificates }: Additions): Buffer {
+  const bytes = routes === null ? body : Buffer.from(withRoutes(String(body), routes.value))
+  if (certificates === null) return bytes
+  const between = Buffer.from(',"tls":{"certificates":')
+  return Buffer.concat([bytes.subarray(0, -1), between, certificates.value, Buffer.from('}}')])
 }
 
 function withRoutes(body: string, routes: Readonly<Record<string, JsonObject>>): string {

@@ -1,3 +1,4 @@
+import { STEP_OBJECTS, type Steps } from '../../runtime/steps.ts'
 import { findShadowed } from './duplicates.ts'
 import type { Contribution } from './instance/contribution.ts'
 import { SENTINEL } from './instance/mistakes.ts'
@@ -6,7 +7,6 @@ import { problem, type TraefikProblem } from './problem.ts'
 import type { RenderCache } from './render-cache.ts'
 import type { Ordered } from './resolvers.ts'
 import type { Added } from './retries.ts'
-import { STEP_OBJECTS, type Steps } from './steps.ts'
 import { childObject, type JsonObject, newObject } from './syntax/json.ts'
 
 /** Settings of {@link buildDocument}. */

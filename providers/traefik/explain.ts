@@ -51,6 +51,13 @@ interface ExplainedInstance {
   readonly problems: readonly TraefikProblem[]
 }
 
+/** A load balancer without a server. */
+export interface EmptyBalancer {
+  /** Such as "http.services.web". */
+  readonly service: string
+  readonly why: string
+}
+
 const REASONS_MAX = 3
 const FATES: Readonly<Record<TraefikProblem['code'], ExplainedLabel['fate']>> = {
   label: 'left out',
@@ -124,9 +131,7 @@ function explainAddition(object: string, why: string | null, part: keyof typeof 
 }
 
 /** The load balancers that have no server, each with the reasons of its first instances. */
-export function explainEmpty({
-  trace,
-}: Rendered): readonly { readonly service: string; readonly why: string }[] {
+export function explainEmpty({ trace }: Rendered): readonly EmptyBalancer[] {
   const empty = [...trace.merged.values()].flatMap(({ key, shared }) => {
     if (shared === null || shared.copies.length > 0 || shared.members.every(({ gone }) => gone)) return []
     const reasons = shared.members.slice(0, REASONS_MAX).map((member) => {

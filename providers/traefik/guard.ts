@@ -1,5 +1,7 @@
 import { lacksRequirement } from '../../discovery/catalog/requirements.ts'
 import type { Clock } from '../../runtime/clock.ts'
+import { type Steps, visiting } from '../../runtime/steps.ts'
+import { type Changes, identity, Servers } from './changes.ts'
 import type { Contribution } from './instance/contribution.ts'
 
 /** How much may vanish at once, and how long a larger loss is held back. */
@@ -8,13 +10,6 @@ export interface GuardOptions {
   readonly percent: number
   /** 0 = nothing is held back. */
   readonly holdMs: number
-}
-
-/** What {@link Guard} lets through. */
-interface Guarded {
-  readonly contributions: readonly Contribution[]
-  /** Load balancers ("http.services.web") that keep their lost servers. */
-  readonly held: readonly string[]
 }
 
 /** The loss of fewer load balancers than this is an ordinary outage. */
@@ -31,8 +26,12 @@ const END_MS = 10_000
 export class Guard {
   readonly #clock: Clock
   #options: GuardOptions
-  /** The instances that last had servers, by load balancer. */
-  #good: ReadonlyMap<string, readonly Contribution[]> = new Map()
+  readonly #given = new Servers()
+  /** The instances that last had servers, by load balancer that is held. */
+  readonly #lost = new Map<string, readonly Contribution[]>()
+  /** The same instances by {@link identity}. They take the place of those that were given. */
+  #kept: ReadonlyMap<string, Contribution> = new Map()
+  #held: readonly string[] = []
   #until: { readonly now: number; readonly wall: number } | null = null
 
   constructor(options: GuardOptions, clock: Clock) {
@@ -49,33 +48,36 @@ export class Guard {
     return this.#until !== null && this.#isOver(this.#until)
   }
 
-  apply(contributions: readonly Contribution[]): Guarded {
-    const current = withServers(contributions)
-    const lost = this.#lost(current, contributions)
-    const tooMany = lost.length >= LOST_MIN && lost.length * 100 > this.#options.percent * this.#good.size
-    if (!tooMany || this.#options.holdMs === 0 || this.isDue) {
-      this.#until = null
-      this.#good = current
-      return { contributions, held: [] }
-    }
-    this.#until ??= this.#end()
-    const kept = lost.map((key) => [key, this.#good.get(key) ?? []] as const)
-    this.#good = new Map([...current, ...kept])
-    const replaced = new Map(contributions.map((each) => [identity(each), each]))
-    for (const [, members] of kept) for (const member of members) replaced.set(identity(member), member)
-    return { contributions: [...replaced.values()], held: lost.toSorted() }
+  /** Load balancers ("http.services.web") that keep their lost servers, sorted. */
+  get held(): readonly string[] {
+    return this.#held
   }
 
-  #lost(current: ReadonlyMap<string, unknown>, contributions: readonly Contribution[]): readonly string[] {
-    const missing = [...this.#good.keys()].filter((key) => !current.has(key))
-    if (missing.length === 0) return []
-    const now = new Map(contributions.map((each) => [identity(each), each]))
-    return missing.filter((key) =>
-      (this.#good.get(key) ?? []).some((before) => {
-        const after = now.get(identity(before))
-        return after === undefined || !isWithdrawn(after)
-      }),
+  /** The changes that pass, and those that the beginning or the end of a hold makes. */
+  *apply(changes: Changes): Steps<Changes> {
+    const [given, lost] = [this.#given, this.#lost]
+    const good = given.balancerCount + lost.size
+    for (const [key, members] of yield* given.take(changes)) lost.set(key, members)
+    yield* visiting(lost, ([key, members]) => {
+      const isWanted = members.every((before) => isWithdrawn(given.get(identity(before))))
+      if (isWanted || given.serves(key)) lost.delete(key)
+    })
+    const tooMany = lost.size >= LOST_MIN && lost.size * 100 > this.#options.percent * good
+    const holds = tooMany && this.#options.holdMs > 0 && !this.isDue
+    if (!holds) lost.clear()
+    this.#until = holds ? (this.#until ?? this.#end()) : null
+    this.#held = [...lost.keys()].sort()
+    if (lost.size + this.#kept.size === 0) return changes
+    const kept = new Map<string, Contribution>()
+    yield* visiting(lost.values(), (members) => {
+      for (const member of members) kept.set(identity(member), member)
+    })
+    const passed = new Map(changes)
+    yield* visiting([...this.#kept.keys(), ...kept.keys()], (id) =>
+      passed.set(id, kept.get(id) ?? given.get(id)),
     )
+    this.#kept = kept
+    return passed
   }
 
   #end(): { readonly now: number; readonly wall: number } {
@@ -91,27 +93,8 @@ export class Guard {
   }
 }
 
-function isWithdrawn({ instance, placement }: Contribution): boolean {
+function isWithdrawn(contribution: Contribution | undefined): boolean {
+  if (contribution === undefined) return false
+  const { instance, placement } = contribution
   return instance.node.cordoned || placement.drain === true || lacksRequirement(instance)
-}
-
-/** The instances that have servers, by load balancer. */
-export function withServers(
-  contributions: readonly Contribution[],
-): ReadonlyMap<string, readonly Contribution[]> {
-  const result = new Map<string, Contribution[]>()
-  for (const contribution of contributions) {
-    for (const [key, servers] of contribution.servers) {
-      if (servers.length === 0) continue
-      const list = result.get(key)
-      if (list === undefined) result.set(key, [contribution])
-      else list.push(contribution)
-    }
-  }
-  return result
-}
-
-/** Names an instance in the whole cluster. */
-export function identity({ instance }: Contribution): string {
-  return `${instance.node.record.id} ${instance.service.id}`
 }

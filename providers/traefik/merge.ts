@@ -1,7 +1,7 @@
+import { STEP_OBJECTS, type Steps } from '../../runtime/steps.ts'
 import { byKey, compareText } from '../../runtime/text.ts'
 import type { Contribution } from './instance/contribution.ts'
 import { problem, type TraefikProblem } from './problem.ts'
-import { STEP_OBJECTS, type Steps } from './steps.ts'
 import type { Declared } from './syntax/declared.ts'
 import { type JsonObject, sameJson } from './syntax/json.ts'
 

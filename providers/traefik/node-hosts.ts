@@ -1,11 +1,11 @@
 import { domainToASCII } from 'node:url'
+import { STEP_OBJECTS, type Steps } from '../../runtime/steps.ts'
 import { byKey } from '../../runtime/text.ts'
 import { meets, sameRules } from './duplicates.ts'
 import type { Contribution } from './instance/contribution.ts'
 import { exactServer } from './instance/servers.ts'
 import type { Merged, MergedObject } from './merge.ts'
 import { withHost } from './rules/with-host.ts'
-import { STEP_OBJECTS, type Steps } from './steps.ts'
 import { type JsonObject, newObject, sameJson } from './syntax/json.ts'
 
 /** A router and a service for the copies of one service on one node. */
@@ -185,7 +185,7 @@ function findAmbiguous(routes: readonly NodeRoute[]): readonly NodeRoute[] {
 }
 
 /** Replaces everything that a host name cannot contain by "-". Dots stay, for nodes that are named after their domain. */
-function hostLabel(name: string): string {
+export function hostLabel(name: string): string {
   const label = name
     .toLowerCase()
     .replace(/[^a-z0-9.-]+/g, '-')

@@ -1,3 +1,4 @@
+import type { Steps } from '../../runtime/steps.ts'
 import { Balancers } from './balancers.ts'
 import type { Contribution } from './instance/contribution.ts'
 import { Linker } from './link.ts'
@@ -5,7 +6,6 @@ import { type Merged, merge } from './merge.ts'
 import { NodeRoutes } from './node-hosts.ts'
 import { Resolvers } from './resolvers.ts'
 import { Retries } from './retries.ts'
-import type { Steps } from './steps.ts'
 import { KnownObjects } from './syntax/known-objects.ts'
 
 interface Joined {

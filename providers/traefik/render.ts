@@ -1,4 +1,5 @@
 import type { Catalog, CatalogInstance } from '../../discovery/catalog/types.ts'
+import { atOnce, STEP_OBJECTS, type Steps } from '../../runtime/steps.ts'
 import { compareText } from '../../runtime/text.ts'
 import { type BuiltDocument, buildDocument } from './document.ts'
 import { gate, type Quarantined } from './gate.ts'
@@ -8,7 +9,6 @@ import type { Merged } from './merge.ts'
 import { problem, type TraefikProblem } from './problem.ts'
 import { RenderCache } from './render-cache.ts'
 import type { Ordered } from './resolvers.ts'
-import { atOnce, STEP_OBJECTS, type Steps } from './steps.ts'
 import { childObject, isObject, type JsonObject } from './syntax/json.ts'
 import type { KnownObjects } from './syntax/known-objects.ts'
 import { findDangling } from './syntax/references.ts'
@@ -32,7 +32,7 @@ export interface RenderVariant {
   readonly silent?: ReadonlySet<string>
   /** Cache of earlier renderings with the same options. */
   readonly cache?: RenderCache
-  /** The caller pauses between steps, so short steps are worth one more pass over the document. */
+  /** The document is large and the caller pauses between steps, so short steps are worth one more pass over it. */
   readonly pauses?: boolean
 }
 
@@ -119,7 +119,9 @@ export function* renderSteps(
     ...dangling.flatMap(({ key, message }) => ofOwner(built, key, 'reference', message)),
   ]
   return {
-    body: cache.objects.documentJson(document),
+    get body() {
+      return cache.objects.documentJson(document)
+    },
     problems: sorted(ofThePresent(problems, contributions)),
     counts: count(document),
     ordered: built.ordered,

@@ -1,4 +1,5 @@
-import { identity, withServers } from './guard.ts'
+import { type Steps, visiting } from '../../runtime/steps.ts'
+import { type Changes, Servers } from './changes.ts'
 import type { Contribution } from './instance/contribution.ts'
 
 /** An agent takes at most 9 s to stop, and a few to start. */
@@ -9,9 +10,9 @@ const RESTART_MS = 20_000
  * of the catalog, although they run on. If the host has left for good, this does no harm: the alternative is no server at all.
  */
 export class Restarts {
-  /** By {@link identity}. */
+  /** By the identity of the instance. */
   readonly #away = new Map<string, { readonly contribution: Contribution; readonly untilMs: number }>()
-  #last: readonly Contribution[] = []
+  readonly #given = new Servers()
   #lookedAtMs = Number.NEGATIVE_INFINITY
   #dueMs = Number.POSITIVE_INFINITY
 
@@ -21,30 +22,36 @@ export class Restarts {
     return nowMs >= this.#dueMs
   }
 
-  /** The contributions, and those of nodes that have just left whose load balancers have no other server. */
-  apply(
-    given: readonly Contribution[],
-    hasNode: (name: string) => boolean,
-    nowMs: number,
-  ): readonly Contribution[] {
+  /**
+   * The changes without the loss of nodes that have just left, if their load balancers have no other server; and the ends of
+   * such delays.
+   * @param hasNode null: nothing is kept
+   */
+  *apply(changes: Changes, hasNode: ((name: string) => boolean) | null, nowMs: number): Steps<Changes> {
     // Counted from the last look, so that a node which nobody polls does not bring back what left an hour ago.
     const untilMs = this.#lookedAtMs + RESTART_MS
-    for (const contribution of this.#last) {
-      if (contribution.excluded !== null || contribution.placement.retries === false) continue
-      if (!hasNode(contribution.instance.node.record.name))
-        this.#away.set(identity(contribution), { contribution, untilMs })
-    }
-    this.#last = given
+    yield* visiting(changes, ([id, next]) => {
+      const contribution = this.#given.get(id)
+      if (next !== undefined) this.#away.delete(id)
+      else if (contribution?.excluded === null && contribution.placement.retries !== false) {
+        if (hasNode?.(contribution.instance.node.record.name) === false)
+          this.#away.set(id, { contribution, untilMs })
+      }
+    })
+    yield* this.#given.take(changes)
     this.#lookedAtMs = nowMs
     this.#dueMs = Number.POSITIVE_INFINITY
-    if (this.#away.size === 0) return given
-    for (const each of given) if (!each.gone) this.#away.delete(identity(each))
-    const served = withServers(given)
-    for (const [key, { contribution, untilMs }] of this.#away) {
-      if (untilMs <= nowMs || contribution.servers.keys().some((name) => served.has(name)))
-        this.#away.delete(key)
+    if (this.#away.size === 0) return changes
+    const passed = new Map(changes)
+    yield* visiting(this.#away, ([id, { contribution, untilMs }]) => {
+      const isOver =
+        hasNode === null ||
+        untilMs <= nowMs ||
+        contribution.servers.keys().some((key) => this.#given.serves(key))
+      passed.set(id, isOver ? undefined : contribution)
+      if (isOver) this.#away.delete(id)
       else this.#dueMs = Math.min(this.#dueMs, untilMs)
-    }
-    return [...given, ...this.#away.values().map(({ contribution }) => contribution)]
+    })
+    return passed
   }
 }

@@ -1,5 +1,5 @@
 import { isIP } from 'node:net'
-import { STEP_OBJECTS, type Steps } from './steps.ts'
+import { STEP_OBJECTS, type Steps } from '../../runtime/steps.ts'
 import { childObject, isObject, type JsonObject, newObject, objectAt, textsOf } from './syntax/json.ts'
 import { referencesOf } from './syntax/references.ts'
 import { isOlder } from './syntax/schema-node.ts'

@@ -1,8 +1,9 @@
 import { setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
 import { pino } from 'pino'
-import type { CatalogInstance } from '../../discovery/catalog/types.ts'
+import type { CatalogInstance, ServiceMap } from '../../discovery/catalog/types.ts'
 import { TraefikView } from '../../providers/traefik/view.ts'
+import { SnapshotMap } from '../../runtime/snapshot-map.ts'
 
 const SERVICES = 1000
 const COPIES = 3
@@ -53,19 +54,12 @@ function copy(service: number, node: number, port = 8080): CatalogInstance {
   }
 }
 
-const services = new Map(
-  Array.from({ length: SERVICES }, (_, service) => [
-    `s${service}`,
-    Array.from({ length: COPIES }, (_, node) => copy(service, node + 1)),
-  ]),
-)
-const names = new Map([...services.keys()].map((name) => [name, [] as string[]]))
-const catalog = {
-  index: 1,
-  services: () => names,
-  instances: (name: string) => services.get(name) ?? [],
-  node: () => undefined,
+let services: ServiceMap = new SnapshotMap()
+for (let service = 0; service < SERVICES; service++) {
+  const copies = Array.from({ length: COPIES }, (_, node) => copy(service, node + 1))
+  services = services.with(`s${service}`, copies)
 }
+const catalog = { byService: () => services, node: () => undefined }
 const make = (domain: string | null) =>
   new TraefikView(
     { render: { entryPoints: [], domain }, guard: { percent: 50, holdMs: 60_000 }, settleMs: 0 },
@@ -108,35 +102,23 @@ for (const domain of [null, 'example.com']) {
       () => {
         view = make(domain)
       },
-      () => view.document(),
+      () => view.document().body,
     ),
   )
   print(
     'one copy has changed',
     measure(
       (round) => {
-        services.set('s7', [copy(7, 1, 9000 + round), copy(7, 2), copy(7, 3)])
-        catalog.index++
+        services = services.with('s7', [copy(7, 1, 9000 + round), copy(7, 2), copy(7, 3)])
       },
-      () => view.document(),
-    ),
-  )
-  print(
-    'the same, what to remember',
-    measure(
-      (round) => {
-        services.set('s7', [copy(7, 1, 9000 + round), copy(7, 2), copy(7, 3)])
-        catalog.index++
-        view.document()
-      },
-      () => view.toRemember(),
+      () => view.document().body,
     ),
   )
   print(
     'nothing has changed',
     measure(
       () => {},
-      () => view.document(),
+      () => view.document().body,
     ),
   )
 }

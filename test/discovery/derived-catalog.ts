@@ -4,7 +4,15 @@ import type {
   CatalogSelector,
   CheckStatus,
   NodeCheck,
+  ServiceMap,
 } from '../../discovery/catalog/types.ts'
+import { SnapshotMap } from '../../runtime/snapshot-map.ts'
+
+/** What `byService` answers for a catalog. */
+export function serviceMapOf(catalog: Pick<DerivedCatalog, 'services' | 'instances'>): ServiceMap {
+  const none: ServiceMap = new SnapshotMap()
+  return [...catalog.services().keys()].reduce((map, name) => map.with(name, catalog.instances(name)), none)
+}
 
 /** The methods of a catalog that can be derived from the others, for catalogs written by a test. */
 export abstract class DerivedCatalog {
@@ -14,6 +22,13 @@ export abstract class DerivedCatalog {
   abstract serviceIndex(service: string): number
   abstract services(): ReadonlyMap<string, readonly string[]>
   abstract nodes(): readonly CatalogNode[]
+
+  #mapped: { readonly index: number; readonly map: ServiceMap } | null = null
+
+  byService(): ServiceMap {
+    if (this.#mapped?.index !== this.index) this.#mapped = { index: this.index, map: serviceMapOf(this) }
+    return this.#mapped.map
+  }
 
   spellings(kind: 'service' | 'node', name: string): readonly string[] {
     const names =

@@ -8,12 +8,12 @@ import type { Command } from '../../consensus/client.ts'
 import { LocalRecord } from '../../discovery/catalog/local-record.ts'
 import { CatalogStore } from '../../discovery/catalog/store.ts'
 import { CheckRunner } from '../../discovery/health/runner.ts'
-import { renderContributions } from '../../providers/traefik/render.ts'
 import type { Clock } from '../../runtime/clock.ts'
 import { FakeMembership } from '../agent/http/fake-discovery.ts'
 import { type Harness, harness, listen } from '../agent/http/harness.ts'
 import { TestCluster } from '../consensus/cluster.ts'
 import { FakeTimers } from '../fake-timers.ts'
+import { viewOf } from '../providers/traefik/views.ts'
 import { type Operation, operationsOf } from './operations.ts'
 
 /** Everything clients can change, in a comparable form: what → its content. */
@@ -86,6 +86,7 @@ export class Subject {
       { local, catalog: store, log, timers: new FakeTimers() },
     )
     await checks.start()
+    const noRoutes = viewOf(store)
     const server = harness({
       consensus: cluster.client(NODE),
       membership,
@@ -94,8 +95,9 @@ export class Subject {
       health: checks,
       log,
       traefik: {
-        current: () => ({ ...renderContributions([], {}), etag: '"0"' }),
-        document: () => ({ body: '{}', etag: '"1"' }),
+        current: () => noRoutes.current(),
+        latest: () => noRoutes.latest(),
+        document: () => ({ body: Buffer.from('{}'), etag: '"1"' }),
         reason: () => null,
         explain: () => ({
           etag: '"1"',

@@ -1,6 +1,8 @@
 import type { CatalogInstance } from '../../../discovery/catalog/types.ts'
 import { containerAddress, type Here, wrongBridge } from '../../../providers/docker/container-addresses.ts'
 import { HostBridges } from '../../../providers/docker/host-bridges.ts'
+import { Collector } from '../../../runtime/snapshot-map.ts'
+import { inTurns } from '../../../runtime/steps.ts'
 import type { Host } from '../../contract/host.ts'
 import { explained, type Finding } from '../../findings/finding.ts'
 import type { FindingSource } from '../../findings/source.ts'
@@ -60,12 +62,12 @@ export function bridgeFindings(
 export function addressSources(host: Host): readonly FindingSource[] {
   const { store } = host.catalog
   const here = { node: host.node, bridges: new HostBridges(host.clock) }
-  const announced = () =>
-    [...store.services().keys()].flatMap((name) =>
-      store.instances(name).filter((each) => containerAddress(each) !== null),
-    )
+  const containers = new Collector((all: readonly CatalogInstance[]) =>
+    all.filter((each) => containerAddress(each) !== null),
+  )
+  const announced = () => inTurns(containers.from(store.byService()))
   return [
-    { isShared: true, find: () => twiceFindings(announced(), host.config().addresses.floating) },
-    { find: () => bridgeFindings(announced(), here, host.views.traefik?.isPolled() === true) },
+    { isShared: true, find: async () => twiceFindings(await announced(), host.config().addresses.floating) },
+    { find: async () => bridgeFindings(await announced(), here, host.views.traefik?.isPolled() === true) },
   ]
 }

@@ -1,5 +1,5 @@
 import { existsSync } from 'node:fs'
-import type { Catalog } from '../../../discovery/catalog/types.ts'
+import type { Catalog, NodeRecord } from '../../../discovery/catalog/types.ts'
 import type { Container } from '../../../providers/docker/container.ts'
 import type { CallerHost } from '../../contract/tables.ts'
 import { type Finding, type Summary, skipped } from '../../findings/finding.ts'
@@ -13,6 +13,8 @@ export const NOT_SET: Summary = skipped('docker', 'providers.docker is off, as b
 const LOOK_MS = 2000
 const CONTAINERS_MAX = 100
 
+const hasContainers = new WeakMap<NodeRecord, boolean>()
+
 /** For an agent without `providers.docker`. It leaves the socket closed, and goes by what the other hosts do. */
 export function besideOthers(
   node: string,
@@ -22,7 +24,11 @@ export function besideOthers(
   if (!existsSync(socket)) return []
   const others = catalog
     .nodes()
-    .filter(({ record }) => [...record.services.values()].some(({ source }) => source?.kind === 'docker'))
+    .filter(({ record }) =>
+      hasContainers.getOrInsertComputed(record, () =>
+        record.services.values().some(({ source }) => source?.kind === 'docker'),
+      ),
+    )
     .map(({ record }) => record.name)
   if (others.length === 0) return []
   const seen = `${node} has Docker, but unlike ${listed(others)} it does not turn containers into services`

@@ -1,27 +1,29 @@
-import type { Catalog, CatalogInstance } from '../../../discovery/catalog/types.ts'
+import type { Catalog, CatalogInstance, MappedCatalog } from '../../../discovery/catalog/types.ts'
 import { wishesOf, wishOf } from '../../../discovery/catalog/wishes.ts'
-import { livingClaims } from '../../../providers/reach/any/claims.ts'
+import { claims, livingClaims } from '../../../providers/reach/any/claims.ts'
 import { type AnyName, NAMES_MAX, TAGS_MAX } from '../../../providers/reach/any/names.ts'
 import type { AnyProxy } from '../../../providers/reach/any/proxy.ts'
 import { asks, copiesOf, type Services } from '../../../providers/reach/any/services.ts'
 import type { LocalListeners } from '../../../providers/reach/listeners.ts'
 import { REACH_LABELS, reachWishes } from '../../../providers/reach/wishes.ts'
+import { Collector } from '../../../runtime/snapshot-map.ts'
+import { inTurns } from '../../../runtime/steps.ts'
 import { explained, type Finding } from '../../findings/finding.ts'
 import type { FindingSource } from '../../findings/source.ts'
 import { listed } from '../../findings/words.ts'
 import { finding } from './codes.ts'
 
 /** What is wrong with services as every node sees them: two primaries, and wishes that cannot be met. */
-export function serviceSource(catalog: Services & Pick<Catalog, 'onChange'>): FindingSource {
+export function serviceSource(catalog: Services & MappedCatalog & Pick<Catalog, 'onChange'>): FindingSource {
+  const concerned = new Collector((copies: readonly CatalogInstance[], name) =>
+    copies.some((copy) => claims(copy) || asks(copy) || hasWishTags(copy.service))
+      ? [name.toLowerCase()]
+      : [],
+  )
   return {
     isShared: true,
-    find() {
-      const keys = new Set(
-        catalog
-          .services()
-          .keys()
-          .map((name) => name.toLowerCase()),
-      )
+    async find() {
+      const keys = new Set(await inTurns(concerned.from(catalog.byService())))
       return [...keys].flatMap((key) => {
         const copies = copiesOf(catalog, key)
         return [...twoPrimaries(copies), ...portsDiffer(copies), ...copies.flatMap(wrongTags)]
@@ -57,9 +59,13 @@ function portsDiffer(copies: readonly CatalogInstance[]): readonly Finding[] {
   return [finding('reach-wish-wrong', { node: null, service, subject: service, remedy, ...texts })]
 }
 
+function hasWishTags({ tags }: CatalogInstance['service']): boolean {
+  return tags.some((tag) => /^\s*constellation\.(any|reach|tunnel)/i.test(tag))
+}
+
 /** The Docker source reports wrong labels itself. */
 function wrongTags({ node, service }: CatalogInstance): readonly Finding[] {
-  if (!service.tags.some((tag) => /^\s*constellation\.(any|reach|tunnel)/i.test(tag))) return []
+  if (!hasWishTags(service)) return []
   const tags = { tags: service.tags }
   const unknown = [...wishesOf(tags).keys()].filter((key) => {
     const [, name] = /^constellation\.((?:any|reach|tunnel).*)$/.exec(key) ?? []

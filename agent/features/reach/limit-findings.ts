@@ -1,13 +1,15 @@
-import type { Catalog, CatalogInstance } from '../../../discovery/catalog/types.ts'
+import type { Catalog, CatalogInstance, MappedCatalog } from '../../../discovery/catalog/types.ts'
 import type { Traffic } from '../../../providers/reach/traffic.ts'
 import { mayConnect, reachWishes } from '../../../providers/reach/wishes.ts'
+import { Collector } from '../../../runtime/snapshot-map.ts'
+import { inTurns } from '../../../runtime/steps.ts'
 import { explained, type Finding } from '../../findings/finding.ts'
 import type { FindingSource } from '../../findings/source.ts'
 import { listed } from '../../findings/words.ts'
 import { finding } from './codes.ts'
 
 interface LimitCollaborators {
-  readonly catalog: Pick<Catalog, 'services' | 'instances' | 'instancesOn'>
+  readonly catalog: MappedCatalog & Pick<Catalog, 'instancesOn'>
   readonly traffic: Pick<Traffic, 'latelyBusy'>
   /** Whether a Traefik on this host sends visitors into the tunnels. */
   readonly hasVisitors: () => boolean
@@ -18,13 +20,12 @@ export function limitSource(
   node: string,
   { catalog, traffic, hasVisitors }: LimitCollaborators,
 ): FindingSource {
+  const closed = new Collector((copies: readonly CatalogInstance[]) => shutOut(node, copies))
   return {
-    find: () => [
+    find: async () => [
       ...traffic.latelyBusy().map((service) => busy(node, service)),
       ...catalog.instancesOn(node).flatMap(idleLimits),
-      ...(hasVisitors()
-        ? [...catalog.services().keys()].flatMap((name) => shutOut(node, catalog.instances(name)))
-        : []),
+      ...(hasVisitors() ? await inTurns(closed.from(catalog.byService())) : []),
     ],
   }
 }

@@ -1,3 +1,6 @@
+import { perPart } from '../../../providers/traefik/parts/part.ts'
+import { Collector } from '../../../runtime/snapshot-map.ts'
+import { inTurns } from '../../../runtime/steps.ts'
 import type { Host } from '../../contract/host.ts'
 import { ok, type Summary, skipped } from '../../findings/finding.ts'
 import type { FindingSource } from '../../findings/source.ts'
@@ -60,7 +63,7 @@ export function traefikSources(
 
 /** What only this node knows about the Traefiks that poll it. */
 function ownSource(
-  { node, leases, views }: Pick<Host, 'node' | 'leases' | 'views'>,
+  { node, catalog, leases, views }: Pick<Host, 'node' | 'catalog' | 'leases' | 'views'>,
   traefik: ReloadableTraefik,
 ): FindingSource {
   const { own } = traefik
@@ -79,26 +82,34 @@ function ownSource(
     probe: async () => {
       const containers = views.docker?.().containers ?? []
       if (own.routes() === null || !containers.some(({ traefik }) => traefik?.dockerProvider)) return []
-      const routed = (await traefik.latest()).trace.contributions
-        .filter(({ instance, declared }) => instance.node.record.name === node && declared.length > 0)
-        .map(({ instance }) => instance.service.id)
-      return dockerProviderFindings(node, containers, (instance) => routed.includes(instance))
+      const { parts } = await traefik.latest()
+      const hasRoutes = (id: string): boolean =>
+        parts
+          .get(catalog.store.node(node)?.record.services.get(id)?.name ?? '')
+          ?.contributions.some(
+            ({ instance, declared }) =>
+              instance.node.record.name === node && instance.service.id === id && declared.length > 0,
+          ) === true
+      return dockerProviderFindings(node, containers, hasRoutes)
     },
   }
 }
 
 function bridgeSource(node: string, traefik: ReloadableTraefik): FindingSource {
+  const tunnelled = new Collector(
+    perPart(({ contributions }) =>
+      contributions.flatMap(({ servers, instance: { service } }) =>
+        servers.size > 0 && service.tunnels ? service : [],
+      ),
+    ),
+  )
   return {
     find: async () => {
       const polls = traefik
         .traefikPolls()
         .filter(({ userAgent, agoMs }) => isTraefik(userAgent) && agoMs < POLLING_MS)
       if (!polls.some(({ address }) => isInBridge(address.replace(/^::ffff:/, '')))) return []
-      const routed = (await traefik.latest()).trace.contributions.filter(({ servers }) => servers.size > 0)
-      return bridgeFindings(
-        node,
-        routed.map(({ instance }) => instance.service),
-      )
+      return bridgeFindings(node, await inTurns(tunnelled.from((await traefik.latest()).parts)))
     },
   }
 }

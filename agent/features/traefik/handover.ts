@@ -20,7 +20,7 @@ interface HandoverCollaborators extends Pick<Host, 'node' | 'reports' | 'members
   /** The version of this node's record that the others get. */
   readonly published: () => RecordVersion
   /** Null while the provider is off on this node. */
-  readonly traefik: Pick<ReloadableTraefik, 'traefikPolls' | 'etag'> | null
+  readonly traefik: Pick<ReloadableTraefik, 'traefikPolls' | 'latest'> | null
 }
 
 /** Tells when every Traefik of the cluster routes by what this node has registered. Each agent knows only its own pollers. */
@@ -65,7 +65,7 @@ export class Handover {
       const known = catalog.node(node)?.record.version
       if (known === undefined || compareVersions(known, version) < 0) continue
       const polls = pollers()
-      for (const { local } of polls) good.add(traefik.etag(local ?? undefined))
+      for (const { local } of polls) good.add((await traefik.latest(local ?? undefined)).etag)
       if (polls.every(({ etag }) => good.has(etag))) break
     }
     return true

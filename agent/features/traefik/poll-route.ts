@@ -16,7 +16,7 @@ import { isLocal, isTraefik, refusalFor, tokenStanding } from './poller.ts'
 import type { ReloadableTraefik } from './reloadable-traefik.ts'
 
 /** What answers polls. */
-export type Polled = Pick<ReloadableTraefik, 'document' | 'reason' | 'polls'> & {
+export type Polled = Pick<ReloadableTraefik, 'document' | 'latest' | 'reason' | 'polls'> & {
   readonly held: Pick<HeldPolls, 'hold'>
   readonly own: OwnTraefik
 }
@@ -58,7 +58,11 @@ export class PollRoute {
     // Traefik pauses longer after each 503, so it had better wait here for the first document.
     const before = this.#refusal(request)
     if (before?.statusCode === 503) await this.#hold(reply, null, waitMs || (isFromTraefik ? STARTING_MS : 0))
-    else if (before === null && had !== undefined) await this.#hold(reply, had, waitMs)
+    else if (before === null && had !== undefined && waitMs > 0) {
+      await traefik.latest(this.#variant(request))
+      await this.#hold(reply, had, waitMs)
+    }
+    if (this.#refusal(request) === null) await traefik.latest(this.#variant(request))
     const refusal = this.#refusal(request)
     if (refusal?.statusCode === 503) reply.header('retry-after', String(RETRY_AFTER_SECONDS))
     if (refusal !== null) throw refusal
@@ -153,11 +157,18 @@ export class PollRoute {
     const unwatch = request.server.access.onChange(() => {
       if (refusalOf(request) !== null) refused.abort()
     })
-    const etagNow = () =>
-      this.#refusal(request) === null
-        ? etagWith(traefik.document(local, true).etag, this.#additions(request))
-        : null
-    const variant = [isLocal(request), this.#keys(request), request.raw.socket.localAddress, local].join(' ')
+    const etagNow = (): string | null => {
+      if (this.#refusal(request) !== null) return null
+      // Any document is news to this poller, and the first one is better rendered with pauses.
+      return etag === null ? '' : etagWith(traefik.document(local, true).etag, this.#additions(request))
+    }
+    const variant = [
+      etag === null,
+      isLocal(request),
+      this.#keys(request),
+      request.raw.socket.localAddress,
+      local,
+    ].join(' ')
     await traefik.held.hold({ variant, etagNow, etag, waitMs }, AbortSignal.any([client, refused.signal]))
     unwatch()
     if (client.aborted) throw new ClientGoneError()

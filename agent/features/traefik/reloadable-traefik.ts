@@ -1,10 +1,10 @@
 import type { Logger } from 'pino'
 import type { ConsensusClient, Leases } from '../../../consensus/client.ts'
-import type { Catalog } from '../../../discovery/catalog/types.ts'
+import type { Catalog, MappedCatalog } from '../../../discovery/catalog/types.ts'
 import type { Membership } from '../../../discovery/membership/types.ts'
 import { withoutWrongBridges } from '../../../providers/docker/container-addresses.ts'
 import { HostBridges } from '../../../providers/docker/host-bridges.ts'
-import { explainEmpty, explainService } from '../../../providers/traefik/explain.ts'
+import { explainService } from '../../../providers/traefik/explain.ts'
 import { HeldPolls } from '../../../providers/traefik/held-polls.ts'
 import { type Poll, PollLog } from '../../../providers/traefik/polls.ts'
 import { TraefikView } from '../../../providers/traefik/view.ts'
@@ -19,7 +19,7 @@ import { SilentHosts } from './silent-hosts.ts'
 
 interface TraefikCollaborators {
   readonly node: string
-  readonly catalog: Catalog
+  readonly catalog: Catalog & MappedCatalog
   readonly membership: Pick<Membership, 'members' | 'onChange'>
   readonly client: Pick<ConsensusClient, 'read' | 'watch' | 'propose'>
   readonly leases: Leases
@@ -68,7 +68,7 @@ export class ReloadableTraefik {
     this.memory = new RouteMemory(settings, {
       client,
       wanted: () => (this.reason() === null ? this.#view.toRemember() : null),
-      isPresent: (service) => catalog.services().has(service),
+      isPresent: (service) => catalog.byService().get(service) !== undefined,
       leases,
       log,
     })
@@ -129,7 +129,7 @@ export class ReloadableTraefik {
    * The body as it is sent, and its entity tag in quotes. `local`: name of the node that the poller runs on. An agent that stops
    * has no more news: it sees itself leave, and Traefik would be left without the servers of this host.
    */
-  document(local?: string, isHeld = false): { readonly body: string; readonly etag: string } {
+  document(local?: string, isHeld = false): { readonly body: Buffer; readonly etag: string } {
     return (this.#isStopping() ? this.#view.served(local) : null) ?? this.#view.document(local, isHeld)
   }
 
@@ -142,33 +142,25 @@ export class ReloadableTraefik {
     return this.#view.current()
   }
 
-  latest() {
-    return this.#view.latest()
+  latest(local?: string) {
+    return this.#view.latest(local)
   }
 
   /** Routers, services, servers and problems. Empty where no Traefik polls, so that a scrape renders nothing there. */
   counts(): Record<string, number> {
-    if (this.polls.list().length === 0 || this.reason() !== null) return {}
+    if (this.polls.list().length === 0 || !this.#view.isRendered || this.reason() !== null) return {}
     const { counts, problems } = this.#view.current()
     return { ...counts, problems: problems.length }
   }
 
   /** What people should know about the document. With `service`, also what became of the instances of that service. */
-  explain(service?: string) {
-    const document = this.#view.current()
-    const { etag, counts, problems, held } = document
-    const gone = document.trace.contributions.flatMap((each) =>
-      each.gone ? [each.instance.service.name] : [],
-    )
-    return {
-      etag,
-      counts,
-      problems,
-      held,
-      withoutServer: explainEmpty(document),
-      gone: [...new Set(gone)].sort(),
-      ...(service === undefined ? {} : { instances: explainService(document, service) }),
-    }
+  async explain(service?: string) {
+    const document = await this.#view.latest()
+    const { etag, counts, problems, held, withoutServer, gone } = document
+    const all = { etag, counts, problems, held, withoutServer, gone }
+    if (service === undefined) return all
+    const rendered = document.about(service)
+    return { ...all, instances: rendered === null ? [] : explainService(rendered, service) }
   }
 
   /** Why the document must not yet replace the routes of a running Traefik, as a sentence for people; null if it may. */

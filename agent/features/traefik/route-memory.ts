@@ -27,7 +27,7 @@ interface RouteMemoryCollaborators {
    * The text to remember for each service with routes, by its name. It is the same map while nothing has changed, and null while
    * the catalog is incomplete.
    */
-  readonly wanted: () => ReadonlyMap<string, string> | null
+  readonly wanted: () => Promise<ReadonlyMap<string, string>> | null
   /** Whether the catalog has an instance of the service. */
   readonly isPresent: (service: string) => boolean
   readonly leases: Leases
@@ -129,7 +129,7 @@ export class RouteMemory {
   /** One round of the writer. It runs every `everyMs` while this node holds the lease. */
   async round({ holds }: Pick<HeldLease, 'holds'>, signal: AbortSignal): Promise<void> {
     const { wanted, isPresent, client, log } = this.#with
-    const texts = wanted()
+    const texts = await wanted()
     if (texts === null) {
       this.#steps = ''
       this.#done = null

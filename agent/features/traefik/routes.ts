@@ -59,9 +59,9 @@ const TraefikExplainSchema = Type.Object({
 
 /** What /api/v1/status says about the document for Traefik; nothing if the provider is off. */
 export function traefikStatus(traefik: TraefikView | null): StatusField {
-  const read = (): unknown => {
+  const read = async (): Promise<unknown> => {
     if (traefik === null) return undefined
-    const { etag, problems, held } = traefik.explain()
+    const { etag, problems, held } = await traefik.explain()
     const reason = traefik.reason()
     const polls = traefik.polls.list()
     return { ready: reason === null, reason, etag, problems: problems.length, held: held.length, polls }
@@ -114,11 +114,11 @@ export function addTraefikRoutes(
       'What could not be turned into routes, and why; for one service, what became of each instance and label.',
     query: Type.Object({ service: Type.Optional(Type.String()) }),
     responses: { 200: { description: 'OK', json: TraefikExplainSchema }, 404: NOT_CONFIGURED },
-    answer: (request) => {
+    answer: async (request) => {
       const traefik = configured(view)
       const { service } = request.query as { service?: string }
       const reason = traefik.reason()
-      return { ready: reason === null, reason, ...traefik.explain(service) }
+      return { ready: reason === null, reason, ...(await traefik.explain(service)) }
     },
   })
 }

@@ -2,6 +2,9 @@ import { isMaintenance } from '../../../discovery/health/maintenance.ts'
 import { formatHostPort } from '../../../discovery/host-port.ts'
 import { mayConnect } from '../../../providers/reach/wishes.ts'
 import type { Contribution } from '../../../providers/traefik/instance/contribution.ts'
+import { type Part, perPart } from '../../../providers/traefik/parts/part.ts'
+import { Collector } from '../../../runtime/snapshot-map.ts'
+import { inTurns } from '../../../runtime/steps.ts'
 import type { Host } from '../../contract/host.ts'
 import { explained, type Finding } from '../../findings/finding.ts'
 import type { FindingSource } from '../../findings/source.ts'
@@ -43,6 +46,10 @@ function isWithdrawn({ gone, placement, instance }: Contribution): boolean {
   return (
     gone === true || placement.drain === true || instance.node.cordoned || instance.checks.some(isMaintenance)
   )
+}
+
+function placeOf({ host, port }: Server): string {
+  return `${host} ${port}`
 }
 
 function rulesOf({ declared }: Contribution): readonly string[] {
@@ -114,9 +121,10 @@ export function serverSources(
   traefik: Pick<ReloadableTraefik, 'latest' | 'isPolled'>,
   visitMs = VISIT_MS,
 ): readonly FindingSource[] {
-  const contributions = async () => (await traefik.latest()).trace.contributions
-  const targets = async () =>
-    (await contributions())
+  // Routers with the same rule are in one part.
+  const empty = new Collector(perPart(({ contributions }) => emptyRouteFindings(contributions)))
+  const targetsIn = ({ contributions }: Part) =>
+    contributions
       .filter(({ instance }) => membership.get(instance.node.record.id)?.status === 'alive')
       .filter(
         ({ instance }) =>
@@ -124,6 +132,8 @@ export function serverSources(
           mayConnect(instance.service, node, instance.node.record.name),
       )
       .flatMap((copy) => serversOf(copy).map((server) => ({ copy, server })))
+  // A new collector each time, because who is alive is no part of the document.
+  const targets = async () => inTurns(new Collector(perPart(targetsIn)).from((await traefik.latest()).parts))
   const visitAll = async (asks: boolean): Promise<readonly Finding[]> => {
     // The listener of a tunnel always accepts, so only a request tells something there.
     const chosen = (await targets()).filter(({ copy, server }) =>
@@ -136,11 +146,10 @@ export function serverSources(
       })),
     )
     // A copy that was stopped meanwhile is no server any more.
-    const still = new Set((await targets()).map(({ server }) => formatHostPort(server)))
+    const still = new Set((await targets()).map(({ server }) => placeOf(server)))
     return visits
       .filter(
-        ({ server, outcome }) =>
-          still.has(formatHostPort(server)) && asks !== (outcome.kind === 'unreachable'),
+        ({ server, outcome }) => still.has(placeOf(server)) && asks !== (outcome.kind === 'unreachable'),
       )
       .flatMap(({ copy, server, outcome }) => visitFindings(node, copy, server, outcome))
   }
@@ -149,7 +158,7 @@ export function serverSources(
   return [
     {
       isShared: true,
-      find: async () => emptyRouteFindings(await contributions()),
+      find: async () => inTurns(empty.from((await traefik.latest()).parts)),
       probe: async () => (hasVisitors() ? visitAll(true) : []),
     },
     { probe: async () => (traefik.isPolled() ? visitAll(false) : []) },

@@ -43,9 +43,9 @@ function config({ settings: { node } }: HttpContext): DebugPart {
   })
 }
 
-function status(context: HttpContext): DebugPart {
+async function status(context: HttpContext): Promise<DebugPart> {
   return json({
-    ...statusJson(context),
+    ...(await statusJson(context)),
     host: {
       time: new Date().toISOString(),
       system: `${process.platform} ${release()} ${process.arch}`,

@@ -42,7 +42,10 @@ export function statusSchema(added: readonly StatusField[]): TSchema {
 }
 
 /** This node at a glance. */
-export function statusJson(context: HttpContext) {
+export async function statusJson(context: HttpContext) {
+  const added = await Promise.all(
+    context.features.status.map(async (field) => [field.name, await field.read()]),
+  )
   const { catalog, config, consensus, readiness, version } = context
   const status = consensus.status()
   const serviceFiles = context.files?.() ?? null
@@ -59,7 +62,7 @@ export function statusJson(context: HttpContext) {
     catalog: catalog.digest(),
     ...(dns === null ? {} : { dns }),
     ...feedJson(context, status),
-    ...Object.fromEntries(context.features.status.map((field) => [field.name, field.read()])),
+    ...Object.fromEntries(added),
     ...(serviceFiles === null ? {} : { serviceFiles }),
     ...(status.failure === null ? {} : { failure: status.failure }),
     ...(status.diskFull === null ? {} : { diskFull: status.diskFull }),

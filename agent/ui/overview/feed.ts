@@ -1,10 +1,16 @@
+import { systemClock } from '../../../runtime/clock.ts'
+import { SerialQueue } from '../../../runtime/serial-queue.ts'
+import { SnapshotMap } from '../../../runtime/snapshot-map.ts'
+import { inTurns, ownTurn } from '../../../runtime/steps.ts'
+import { within } from '../../../runtime/wait.ts'
 import { shownTo } from '../../findings/readers.ts'
 import { raftJson } from '../../http/api/raft.ts'
-import { WakeUp } from '../../http/base/event-stream.ts'
+import { KEEP_ALIVE_TEXT, WakeUp } from '../../http/base/event-stream.ts'
 import type { HttpContext } from '../../http/collaborators.ts'
 import type { Right } from '../../security/access/caller.ts'
 import { BEAT_MS, type Overview } from '../model.ts'
-import { hostRows, serviceRows } from './rows.ts'
+import { hostRows } from './rows.ts'
+import { ServiceTexts } from './service-texts.ts'
 import { Witnesses } from './witnesses.ts'
 
 /** Changes within this time share one update. */
@@ -12,6 +18,8 @@ const SETTLE_MS = 200
 /** After an update that took long, a stream rests this many times as long, to leave the agent to its work. */
 const REST_FACTOR = 20
 const REST_MS_MAX = 1000
+/** A longer event is written in pieces, between which the agent works on. */
+const PIECE_CHARS = 256 * 1024
 
 /** JSON by name. */
 type Texts = ReadonlyMap<string, string>
@@ -21,8 +29,11 @@ export class OverviewFeed {
   readonly #context: HttpContext
   readonly #witnesses: Witnesses
   #streams = 0
-  /** The services are rendered once for all streams. `routesAt`: when the routes were seen to change. */
-  #services: { index: number; etag: string | undefined; routesAt: number; texts: Texts } | null = null
+  /** The services are rendered once for all streams. */
+  #services = new ServiceTexts()
+  readonly #updates = new SerialQueue()
+  /** `at`: when they were seen to change. */
+  #routes: { readonly etag: string | undefined; readonly at: number } | null = null
 
   constructor(context: HttpContext) {
     this.#context = context
@@ -34,52 +45,57 @@ export class OverviewFeed {
     const { catalog, membership, clusterEvents } = this.#context
     const change = new WakeUp()
     let findings: Overview['findings'] = null
-    let sent: { parts: Texts; services: Texts } = { parts: new Map(), services: new Map() }
+    let sent: { parts: Texts; services: SnapshotMap<string> } = {
+      parts: new Map(),
+      services: new SnapshotMap(),
+    }
     const stops = [
       catalog.onChange({ kind: 'all' }, change.wake),
       membership.onChange(change.wake),
       clusterEvents.onEvent(change.wake),
-      this.#context.findings.subscribe((diagnosis) => {
-        findings = shownTo(diagnosis, may).findings
-        change.wake()
-      }),
     ]
     this.#streams++
     try {
+      // Findings would give up on the first rendering of a large catalog.
+      yield* keepingAlive(this.#serviceTexts())
+      stops.push(
+        this.#context.findings.subscribe((diagnosis) => {
+          findings = shownTo(diagnosis, may).findings
+          change.wake()
+        }),
+      )
       while (!signal.aborted) {
         const startMs = performance.now()
+        const services = yield* keepingAlive(this.#serviceTexts())
         this.#witnesses.refresh(change.wake)
-        const now = {
-          services: this.#serviceTexts(),
-          parts: textsOf(Object.entries(this.#overview(findings))),
-        }
-        const parts = changed(sent.parts, now.parts).map(([name, text]) => `"${name}":${text}`)
-        const services = changed(sent.services, now.services).map(([, text]) => text)
-        const removed = [...sent.services.keys()].filter((name) => !now.services.has(name))
-        sent = now
+        const now = { services, parts: textsOf(Object.entries(this.#overview(findings))) }
         const earnedMs = Math.max(SETTLE_MS, (performance.now() - startMs) * REST_FACTOR)
         // A page that has just opened waits for its first findings.
         const restMs = findings === null ? 0 : Math.min(REST_MS_MAX, earnedMs)
-        yield `data: {"parts":{${parts}},"services":[${services}],"removed":${JSON.stringify(removed)}}\n\n`
+        yield* eventOf(changed(sent.parts, now.parts), services.changesSince(sent.services))
+        sent = now
         await new WakeUp().wait(restMs, signal)
         await change.wait(BEAT_MS - restMs, signal)
       }
     } finally {
       for (const stop of stops) stop()
-      if (--this.#streams === 0) this.#services = null
+      if (--this.#streams === 0) {
+        this.#services = new ServiceTexts()
+        this.#routes = null
+      }
     }
   }
 
-  #serviceTexts(): Texts {
+  #serviceTexts(): Promise<SnapshotMap<string>> {
     const { catalog, features } = this.#context
-    const document = features.views.traefik?.current() ?? null
-    const before = this.#services
-    const etag = document?.etag
-    if (before?.index === catalog.index && before.etag === etag) return before.texts
-    const texts = textsOf(serviceRows(catalog, document).map((row) => [row.name, row]))
-    const routesAt = before === null ? 0 : before.etag === etag ? before.routesAt : Date.now()
-    this.#services = { index: catalog.index, etag, routesAt, texts }
-    return texts
+    return this.#updates.run(async () => {
+      // Read before the document, so that this has no copy which the document does not know yet.
+      const services = catalog.byService()
+      const { etag, parts = new SnapshotMap<never>() } = (await features.views.traefik?.latest()) ?? {}
+      if (this.#routes === null || this.#routes.etag !== etag)
+        this.#routes = { etag, at: this.#routes === null ? 0 : Date.now() }
+      return inTurns(this.#services.update(services, parts))
+    })
   }
 
   #overview(findings: Overview['findings']): Overview {
@@ -107,7 +123,7 @@ export class OverviewFeed {
       const account = this.#witnesses.of(id)
       if (account === null || account.polledAgoMs === null) return []
       const at = account.heardAt - account.polledAgoMs
-      const { etag, routesAt = 0 } = this.#services ?? {}
+      const { etag, at: routesAt = 0 } = this.#routes ?? {}
       const isCurrent = account.fetchedEtag === undefined ? at >= routesAt : account.fetchedEtag === etag
       return { at: at - (at % 1000), node: name, isCurrent }
     })
@@ -119,6 +135,38 @@ function textsOf(values: readonly (readonly [string, unknown])[]): Texts {
   return new Map(values.map(([name, value]) => [name, JSON.stringify(value)]))
 }
 
-function changed(before: Texts, now: Texts): readonly (readonly [string, string])[] {
-  return before === now ? [] : [...now].filter(([name, text]) => before.get(name) !== text)
+function changed(before: Texts, now: Texts): readonly string[] {
+  return [...now].flatMap(([name, text]) => (before.get(name) === text ? [] : `"${name}":${text}`))
+}
+
+/** Waits for the result, and keeps the page from taking the agent for dead meanwhile. */
+async function* keepingAlive<T>(work: Promise<T>): AsyncGenerator<string, T> {
+  for (;;) {
+    const result = await within(systemClock, BEAT_MS, work, () => null)
+    if (result !== null) return result
+    yield KEEP_ALIVE_TEXT
+  }
+}
+
+/** The text of one event, in pieces. */
+async function* eventOf(
+  parts: readonly string[],
+  services: Iterable<readonly [name: string, text: string | undefined, ...unknown[]]>,
+): AsyncGenerator<string> {
+  const removed: string[] = []
+  let piece = `data: {"parts":{${parts}},"services":[`
+  let comma = ''
+  for (const [name, text] of services) {
+    if (text === undefined) {
+      removed.push(name)
+      continue
+    }
+    piece += comma + text
+    comma = ','
+    if (piece.length < PIECE_CHARS) continue
+    yield piece
+    piece = ''
+    await ownTurn()
+  }
+  yield `${piece}],"removed":${JSON.stringify(removed)}}\n\n`
 }

@@ -1,10 +1,11 @@
 import type { CatalogInstance } from '../../../discovery/catalog/types.ts'
 import { sentence, whyNoServer } from '../../../providers/traefik/explain.ts'
 import type { Contribution } from '../../../providers/traefik/instance/contribution.ts'
+import type { Part } from '../../../providers/traefik/parts/part.ts'
 import type { TraefikProblem } from '../../../providers/traefik/problem.ts'
-import type { Rendered } from '../../../providers/traefik/render.ts'
-import { isObject, type JsonObject } from '../../../providers/traefik/syntax/json.ts'
+import { type JsonObject, objectAt } from '../../../providers/traefik/syntax/json.ts'
 import { referencesOf } from '../../../providers/traefik/syntax/references.ts'
+import { type Steps, visiting } from '../../../runtime/steps.ts'
 import { withGuess } from '../../findings/words.ts'
 import { reasonOf } from '../../telemetry/cluster-events/event-source.ts'
 import type { Break, Copy, Router } from '../model.ts'
@@ -16,29 +17,29 @@ export interface Routing extends Pick<Copy, 'route'> {
   readonly isDrained?: boolean
 }
 
-/** Looks up the routing of instances in a document. All of them together cost time linear in its size. */
-export function routingIn({ trace, problems }: Rendered): (instance: CatalogInstance) => Routing {
+export type RoutingOf = (instance: CatalogInstance) => Routing
+
+/** Looks up the routing of instances in a part of the document. All of them together cost time linear in its size. */
+export function* routingIn(part: Pick<Part, 'contributions' | 'document' | 'problems'>): Steps<RoutingOf> {
   const placeOf = ({ node, service }: CatalogInstance): string => `${node.record.name}\n${service.id}`
-  const contributions = new Map(
-    trace.contributions.filter(({ gone }) => !gone).map((each) => [placeOf(each.instance), each]),
-  )
-  const problemsAt = Map.groupBy(problems, ({ node, instance }) => `${node}\n${instance}`)
-  const services = objectsOf(trace.document, 'services')
-  const routers = new Map(
-    [...objectsOf(trace.document, 'routers')].map(([key, value]) => [key, routerOf(key, value)]),
-  )
-  const ways = [...routers.values()].flatMap((router) =>
-    reachedFrom(router.target, services).map((to) => ({ router, to })),
-  )
-  const waysTo = Map.groupBy(ways, ({ to }) => to)
+  const contributions = new Map<string, Contribution>()
+  yield* visiting(part.contributions, (each) => each.gone || contributions.set(placeOf(each.instance), each))
+  const problemsAt = Map.groupBy(part.problems, ({ node, instance }) => `${node}\n${instance}`)
+  const services = new Map<string, JsonObject>()
+  yield* visiting(objectsOf(part.document, 'services'), ([key, value]) => services.set(key, value))
+  const routers = new Map<string, Router>()
+  const routersTo = new Map<string, Router[]>()
+  yield* visiting(objectsOf(part.document, 'routers'), ([key, value]) => {
+    const router = routerOf(key, value)
+    routers.set(key, router)
+    for (const to of reachedFrom(router.target, services)) routersTo.getOrInsert(to, []).push(router)
+  })
   return (instance) => {
     const own = contributions.get(placeOf(instance))
     if (own === undefined) return { routers: [], route: null }
     const ownProblems = problemsAt.get(placeOf(instance)) ?? []
     if (own.declared.length === 0 && ownProblems.length === 0) return { routers: [], route: null }
-    const leading = [...own.servers.keys()]
-      .flatMap((key) => waysTo.get(key) ?? [])
-      .map(({ router }) => router)
+    const leading = [...own.servers.keys()].flatMap((key) => routersTo.get(key) ?? [])
     const all = [...leading, ...own.declared.flatMap(({ key }) => routers.get(key) ?? [])]
     const targets = [...new Set(leading.map(({ target }) => target))]
     return {
@@ -81,14 +82,14 @@ function firstBreak(
 }
 
 /** The objects of a kind, by keys such as `http.routers.web`. */
-function objectsOf(document: JsonObject, kind: 'routers' | 'services'): ReadonlyMap<string, JsonObject> {
-  const found = new Map<string, JsonObject>()
-  for (const [section, kinds] of Object.entries(document)) {
-    const objects = isObject(kinds) ? kinds[kind] : null
-    for (const [name, value] of Object.entries(objects ?? {}))
-      if (isObject(value)) found.set(`${section}.${kind}.${name}`, value)
+function* objectsOf(
+  document: JsonObject,
+  kind: 'routers' | 'services',
+): Generator<readonly [string, JsonObject]> {
+  for (const section in document) {
+    const objects = objectAt(document, section, kind)
+    for (const name in objects) yield [`${section}.${kind}.${name}`, objectAt(objects, name)]
   }
-  return found
 }
 
 function routerOf(name: string, { rule, entryPoints, middlewares, service }: JsonObject): Router {

@@ -1,32 +1,32 @@
 import { NODE_CORDON, SERF_HEALTH } from '../../../discovery/catalog/shapes.ts'
-import type { Catalog, CatalogInstance, HealthCheck, NodeRecord } from '../../../discovery/catalog/types.ts'
+import type { CatalogInstance, HealthCheck, NodeRecord } from '../../../discovery/catalog/types.ts'
 import {
   isMaintenance,
   NODE_MAINTENANCE,
   serviceMaintenanceId,
 } from '../../../discovery/health/maintenance.ts'
 import { formatHostPort } from '../../../discovery/host-port.ts'
-import type { Rendered } from '../../../providers/traefik/render.ts'
 import { nodesJson } from '../../http/api/nodes.ts'
 import type { HttpContext } from '../../http/collaborators.ts'
 import type { Check, Copy, Host, Service } from '../model.ts'
-import { type Routing, routingIn } from './routing.ts'
+import type { Routing, RoutingOf } from './routing.ts'
 import type { Witnesses } from './witnesses.ts'
 
-/** Every service with its copies and routers. `document` is null without the provider for Traefik. */
-export function serviceRows(
-  catalog: Pick<Catalog, 'services' | 'instances'>,
-  document: Rendered | null,
-): readonly Service[] {
-  const routingOf = document === null ? (): Routing => ({ routers: [], route: null }) : routingIn(document)
-  return [...catalog.services().keys()].map((name) => {
-    const all = catalog.instances(name).map((instance) => ({ instance, ...routingOf(instance) }))
-    return {
-      name,
-      copies: all.map((each) => copyOf(each.instance, each)),
-      routers: [...new Set(all.flatMap(({ routers }) => routers))],
-    }
-  })
+/** An overview is made after each change, and most records are still the same. */
+const summaries = new WeakMap<NodeRecord, Pick<Host, 'services' | 'checks'>>()
+
+/** A service with its copies and routers. There is no `routingOf` without the provider for Traefik. */
+export function serviceRow(
+  name: string,
+  instances: readonly CatalogInstance[],
+  routingOf: RoutingOf = () => ({ routers: [], route: null }),
+): Service {
+  const all = instances.map((instance) => ({ instance, ...routingOf(instance) }))
+  return {
+    name,
+    copies: all.map((each) => copyOf(each.instance, each)),
+    routers: [...new Set(all.flatMap(({ routers }) => routers))],
+  }
 }
 
 function copyOf({ node, service, checks, status }: CatalogInstance, { route, isDrained }: Routing): Copy {
@@ -74,13 +74,21 @@ export function hostRows(context: HttpContext, witnesses: Witnesses): readonly H
       cordoned,
       draining,
       maintenance: record?.checks.get(NODE_MAINTENANCE)?.notes ?? null,
-      services: new Set([...(record?.services.values() ?? [])].map((service) => service.name)).size,
-      checks: failing([...(record?.checks.values() ?? [])].filter(({ serviceId }) => serviceId === '')),
+      ...(record === undefined
+        ? { services: 0, checks: [] }
+        : summaries.getOrInsertComputed(record, summaryOf)),
       facts: [...(version === undefined ? [] : [['version', version] as const]), ...factsOf(record)],
       misses: account?.misses ?? null,
       containers: account?.containers ?? [],
     }
   })
+}
+
+function summaryOf({ services, checks }: NodeRecord): Pick<Host, 'services' | 'checks'> {
+  return {
+    services: new Set(services.values().map(({ name }) => name)).size,
+    checks: failing([...checks.values()].filter(({ serviceId }) => serviceId === '')),
+  }
 }
 
 function factsOf(record: NodeRecord | undefined): Host['facts'] {

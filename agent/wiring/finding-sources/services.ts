@@ -12,7 +12,7 @@ export function serviceSources({ config, catalog: { store }, files }: Facts): re
     {
       isShared: true,
       find: () => checkFindings(store),
-      summaries: () => [ok('services', `${counted(store.services().size, 'service')}, no failing check`)],
+      summaries: () => [ok('services', `${counted(store.byService().size, 'service')}, no failing check`)],
       onChange: (listener) => store.onChange({ kind: 'all' }, listener),
     },
     {

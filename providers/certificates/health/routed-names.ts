@@ -11,21 +11,30 @@ export interface RoutedNames {
   readonly passesOthers: boolean
 }
 
-export const NO_ROUTES: RoutedNames = { terminated: new Set(), passed: new Set(), passesOthers: false }
+/** What one router adds to them. */
+interface Route {
+  /** Null if they cannot be listed. */
+  readonly hosts: Iterable<string> | null
+  readonly passes: boolean
+}
 
-export function routedNames(document: unknown): RoutedNames {
+export function routesIn(document: unknown): readonly Route[] {
+  return ['http', 'tcp'].flatMap((section) =>
+    Object.values(fieldsOf(fieldsOf(fieldsOf(document)[section]).routers)).flatMap((router) => {
+      const { rule, tls } = fieldsOf(router)
+      if (typeof rule !== 'string' || (section === 'tcp' && tls === undefined)) return []
+      return { hosts: scopeOf(rule).hosts, passes: fieldsOf(tls).passthrough === true }
+    }),
+  )
+}
+
+export function routedNames(routes: readonly Route[]): RoutedNames {
   const terminated = new Set<string>()
   const passed = new Set<string>()
   let passesOthers = false
-  for (const section of ['http', 'tcp']) {
-    for (const router of Object.values(fieldsOf(fieldsOf(fieldsOf(document)[section]).routers))) {
-      const { rule, tls } = fieldsOf(router)
-      if (typeof rule !== 'string' || (section === 'tcp' && tls === undefined)) continue
-      const { hosts } = scopeOf(rule)
-      const passes = fieldsOf(tls).passthrough === true
-      passesOthers ||= passes && hosts === null
-      for (const host of hosts ?? []) (passes ? passed : terminated).add(host)
-    }
+  for (const { hosts, passes } of routes) {
+    passesOthers ||= passes && hosts === null
+    for (const host of hosts ?? []) (passes ? passed : terminated).add(host)
   }
   return { terminated, passed, passesOthers }
 }

@@ -1,4 +1,4 @@
-import { type JsonObject, objectAt, textsOf } from '../../traefik/syntax/json.ts'
+import { type JsonObject, textsOf } from '../../traefik/syntax/json.ts'
 
 /** Where a CA asks for a token (RFC 8555, section 8.3). */
 export const CHALLENGE_PATH = '/.well-known/acme-challenge/'
@@ -17,14 +17,12 @@ export interface Template {
 }
 
 /**
- * The routers that a token needs beside those of this document: a plain one, and one with TLS for the request that follows a
+ * The routers that a token needs beside these HTTP routers: a plain one, and one with TLS for the request that follows a
  * redirect. Each may be needed twice, as a router is either on Traefik's default entry points or on those that it names.
  * The one with TLS goes only where HTTPS is already. On any other entry point, Traefik would begin to wait for the client's first
  * bytes, and protocols in which the server speaks first, such as MySQL and SMTP, would hang.
  */
-export function templatesFor(document: JsonObject): readonly Template[] {
-  const all = objectAt(document, 'http', 'routers')
-  const routers = Object.keys(all).map((name) => objectAt(all, name))
+export function templatesFor(routers: readonly JsonObject[]): readonly Template[] {
   const secure = routers.filter(({ tls }) => tls !== undefined)
   const priority = routers.reduce((highest, { priority }) => {
     const above = Number(priority) + 1

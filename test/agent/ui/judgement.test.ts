@@ -1,14 +1,20 @@
 import t from 'tap'
 import { checkFindings } from '../../../agent/findings/rules/services.ts'
-import { serviceRows } from '../../../agent/ui/overview/rows.ts'
+import { ServiceTexts } from '../../../agent/ui/overview/service-texts.ts'
 import { judgeHosts } from '../../../agent/ui/page/data/hosts.ts'
 import { judgeServices } from '../../../agent/ui/page/data/services.ts'
 import { verdictOf } from '../../../agent/ui/page/data/verdict.ts'
+import { atOnce } from '../../../runtime/steps.ts'
 import { finding } from '../tables.ts'
 import { failing, routed, scene } from './scene.ts'
 
 const { catalog, traefik, membership, run } = scene(3)
-const rows = (findings = []) => judgeServices(serviceRows(catalog, traefik.current()), findings)
+const texts = () => atOnce(new ServiceTexts().update(catalog.byService(), traefik.current().parts))
+const rows = (findings = []) =>
+  judgeServices(
+    [...texts()].map(([, text]) => JSON.parse(text)),
+    findings,
+  )
 const RULE = 'traefik.http.routers.web.rule'
 const raft = { leader: 'n1', problem: null }
 

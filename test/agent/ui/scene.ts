@@ -60,7 +60,7 @@ export function scene(hosts: number, overrides: Partial<HttpCollaborators> = {})
       diagnose(TABLES.codes, [
         ...memberFindings(membership.members(), 3),
         ...checkFindings(catalog),
-        ...routeFindings(traefik.explain().problems, () => true),
+        ...routeFindings(traefik.current().problems, () => true),
       ]),
     )
   catalog.onChange({ kind: 'all' }, () => subscribers.forEach(tell))

@@ -10,6 +10,7 @@ import { translate } from '../../../providers/docker/translate.ts'
 import { TraefikView } from '../../../providers/traefik/view.ts'
 import { systemClock } from '../../../runtime/clock.ts'
 import { TABLES, TRAEFIK_DEFAULTS } from '../../agent/tables.ts'
+import { serviceMapOf } from '../../discovery/derived-catalog.ts'
 import { instance } from '../traefik/fixtures.ts'
 import { container, type InspectionParts, OPTIONS } from './fixtures.ts'
 
@@ -58,13 +59,14 @@ function serversOn(here, ...instances: CatalogInstance[]): () => readonly string
     instances: () => instances,
     node: () => undefined,
   }
-  const catalog = withoutWrongBridges(all, here)
+  const map = serviceMapOf(all)
+  const catalog = withoutWrongBridges({ ...all, byService: () => map }, here)
   const view = new TraefikView(traefikOptions(TRAEFIK_DEFAULTS), {
     catalog,
     clock: systemClock,
     log: pino({ level: 'silent' }),
   })
-  return () => view.current().body.match(/(?<=http:\/\/)[^"]+/g) ?? []
+  return () => String(view.current().body).match(/(?<=http:\/\/)[^"]+/g) ?? []
 }
 
 t.test('only a bridge without a way to other hosts counts, and a narrower route goes first', async (t) => {

@@ -132,12 +132,12 @@ class World {
   answer(): PollAnswer {
     if (this.agent === 'down') return 'down'
     if (this.agent === 'starting') return { status: 503, body: '{"error":{}}' }
-    return { status: 200, body: this.#view.document().body }
+    return { status: 200, body: String(this.#view.document().body) }
   }
 
   /** The document once no change is held back any more. */
   final(): string {
-    return this.#start().document().body
+    return String(this.#start().document().body)
   }
 
   run(ms: number, poller: SimulatedPoller): void {

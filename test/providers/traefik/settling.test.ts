@@ -1,11 +1,23 @@
 import t from 'tap'
+import type { Member, Objects } from '../../../providers/traefik/parts/objects.ts'
 import { Settling, takesServerAway } from '../../../providers/traefik/settling.ts'
+import { declaredIn } from '../../../providers/traefik/syntax/declared.ts'
 import type { JsonObject } from '../../../providers/traefik/syntax/json.ts'
+import { SnapshotMap } from '../../../runtime/snapshot-map.ts'
+
+function objectsOf(config: JsonObject): Objects {
+  const objects = new Map<string, SnapshotMap<Member>>()
+  for (const { section, kind, name, value } of declaredIn(config)) {
+    const path = `${section}.${kind}`
+    objects.set(path, (objects.get(path) ?? new SnapshotMap<Member>()).with(name, { value, text: '' }))
+  }
+  return objects
+}
 
 /** A document with one router and the servers of one service. */
-function document(rule: string, urls: readonly string[], more: JsonObject = {}): JsonObject {
+function document(rule: string, urls: readonly string[]): Objects {
   const services = { web: { loadBalancer: { servers: urls.map((url) => ({ url })) } } }
-  return { http: { routers: { web: { rule, service: 'web' } }, services, ...more } }
+  return objectsOf({ http: { routers: { web: { rule, service: 'web' } }, services } })
 }
 
 t.test('what takes a server away, whatever else it does', (t) => {
@@ -13,10 +25,11 @@ t.test('what takes a server away, whatever else it does', (t) => {
   t.ok(takesServerAway(before, document('a', ['1'])))
   t.ok(takesServerAway(before, document('a', [])))
   t.ok(takesServerAway(before, document('b', ['1', '3'])), 'one copy comes back while another stops')
-  t.ok(takesServerAway(before, { http: {} }), 'with its service')
-  const tcp = (address: string) => ({
-    tcp: { services: { db: { loadBalancer: { servers: [{ address }] } } } },
-  })
+  t.ok(takesServerAway(before, objectsOf({ http: {} })), 'with its service')
+  const tcp = (address: string) =>
+    objectsOf({
+      tcp: { services: { db: { loadBalancer: { servers: [{ address }] } } } },
+    })
   t.ok(takesServerAway(tcp('1'), tcp('2')))
   t.notOk(takesServerAway(before, before))
   t.notOk(takesServerAway(before, document('b', ['2', '1'])), 'another rule')
@@ -25,9 +38,9 @@ t.test('what takes a server away, whatever else it does', (t) => {
 })
 
 t.test('a held poll gets a few changes in a row at once, and then one for each settling time', (t) => {
-  const settling = new Settling()
+  const settling = new Settling(() => false)
   const passes = (now: number): boolean => {
-    const next = { body: String(now), document: document(String(now), []) }
+    const next = { etag: String(now) }
     return settling.take(next, 1000, now, 3) === next
   }
   passes(0)

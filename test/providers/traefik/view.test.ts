@@ -92,7 +92,7 @@ t.test('renders once per change of the catalog', (t) => {
   set([{ labels }, { service: 'unrelated' }])
   const second = view.document()
   t.ok(catalog.reads > reads)
-  t.equal(second.body, first.body)
+  t.same(second.body, first.body)
   t.equal(second.etag, first.etag)
   t.match(first.etag, /^"[\w-]{22}"$/)
 
@@ -142,7 +142,7 @@ t.test(
   (t) => {
     const withHost = (n: number) => [{ labels: { 'traefik.http.routers.web.rule': `Host(\`x${n}\`)` } }]
     const { view, time, set } = setUp(withHost(1))
-    const host = () => Number(/`x(\d+)`/.exec(view.document().body)?.[1])
+    const host = () => Number(/`x(\d+)`/.exec(String(view.document().body))?.[1])
     t.equal(host(), 1)
     set(withHost(2))
     t.equal(host(), 2, 'at once')
@@ -153,7 +153,7 @@ t.test(
     t.equal(host(), 2)
     time.at += 500
     t.equal(host(), 2)
-    t.equal(Number(/`x(\d+)`/.exec(view.current().body)?.[1]), 4)
+    t.equal(Number(/`x(\d+)`/.exec(String(view.current().body))?.[1]), 4)
     time.at += 100
     t.equal(host(), 4)
     const { body } = view.document()
@@ -161,7 +161,7 @@ t.test(
     t.equal(host(), 4)
     set(withHost(4))
     time.at += 5000
-    t.equal(view.document().body, body)
+    t.same(view.document().body, body)
     t.end()
   },
 )
@@ -236,13 +236,13 @@ t.test('a mass disappearance is held back for a while, and then let through', (t
   t.same(left(services()), ['s1', 's2', 's3', 's4'])
   const { body } = view.document()
   set(dead(1, 2, 3))
-  t.equal(view.document().body, body)
+  t.same(view.document().body, body)
   t.same(view.document().held, ['http.services.s1', 'http.services.s2', 'http.services.s3'])
   t.match(JSON.parse(lines[0] ?? '{}'), { count: 3, msg: /held back/ })
   set(dead(1, 2, 3, 4))
-  t.equal(view.document().body, body, 'more of them')
+  t.same(view.document().body, body, 'more of them')
   time.at += 59_999
-  t.equal(view.document().body, body)
+  t.same(view.document().body, body)
   time.at += 10_001
   t.same(left(services()), [])
   t.same(view.document().held, [])
@@ -299,24 +299,24 @@ t.test('after a start, services that are remembered and not there are a reason f
   t.end()
 })
 
-t.test('what is to be remembered is the same map while nothing has changed', (t) => {
+t.test('what is to be remembered is the same map while nothing has changed', async (t) => {
   const { view, set } = setUp([
     { node: 'n2', labels },
     { node: 'n1', labels },
     { service: 'plain' },
     { service: 'bad', labels: { 'traefik.http.x': '' } },
   ])
-  const first = view.toRemember()
+  const first = await view.toRemember()
   t.same([...first], [['web', JSON.stringify({ sets: [{ labels, nodes: ['n1', 'n2'] }] })]])
-  t.equal(view.toRemember(), first)
+  t.equal(await view.toRemember(), first)
   set([{ node: 'n1', labels }])
-  t.not(view.toRemember(), first)
+  t.not(await view.toRemember(), first)
   t.end()
 })
 
 t.test(
   'what is remembered follows the lists of the catalog, which are others when something has changed',
-  (t) => {
+  async (t) => {
     const { view, catalog, set } = setUp([{ labels }, { service: 'api', labels, node: 'n2' }])
     const lists = new Map<string, ReturnType<FakeCatalog['instances']>>()
     const fresh = catalog.instances.bind(catalog)
@@ -325,20 +325,20 @@ t.test(
       lists.set(name, list)
       return list
     }
-    const before = view.toRemember()
+    const before = await view.toRemember()
     set([
       { labels, node: 'n3' },
       { service: 'api', labels, node: 'n2' },
     ])
     lists.delete('web')
-    const after = view.toRemember()
+    const after = await view.toRemember()
     t.match(after.get('web'), /"nodes":\["n3"\]/)
     t.equal(after.get('api'), before.get('api'))
     view.configure({ ...OPTIONS, render: { entryPoints: ['web'] } })
-    t.same([...view.toRemember()], [...after])
+    t.same([...(await view.toRemember())], [...after])
     set([{ service: 'api', labels, node: 'n2' }])
     lists.clear()
-    t.same([...view.toRemember().keys()], ['api'])
+    t.same([...(await view.toRemember()).keys()], ['api'])
     t.end()
   },
 )

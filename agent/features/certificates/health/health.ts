@@ -2,17 +2,21 @@ import type { HostPort } from '../../../../discovery/host-port.ts'
 import { type Needed, neededOf } from '../../../../providers/certificates/health/expiry.ts'
 import { handshaker } from '../../../../providers/certificates/health/handshake.ts'
 import {
-  NO_ROUTES,
   type RoutedNames,
   routedNames,
+  routesIn,
 } from '../../../../providers/certificates/health/routed-names.ts'
 import { ServedWatch } from '../../../../providers/certificates/health/served-watch.ts'
 import { type Target, targetsOf } from '../../../../providers/certificates/health/targets.ts'
 import type { Ordering, OrderStatus } from '../../../../providers/certificates/ordering/status.ts'
 import { type Served, servedOf } from '../../../../providers/certificates/served.ts'
 import type { CertificateStore } from '../../../../providers/certificates/store.ts'
+import { sameItems } from '../../../../providers/traefik/merge.ts'
+import { perPart } from '../../../../providers/traefik/parts/part.ts'
 import { Listeners } from '../../../../runtime/listeners.ts'
 import { Loop } from '../../../../runtime/loop.ts'
+import { Collector } from '../../../../runtime/snapshot-map.ts'
+import { inTurns } from '../../../../runtime/steps.ts'
 import { within } from '../../../../runtime/wait.ts'
 import { optionsOf } from '../../../config/feature-settings.ts'
 import { isLoopback } from '../../../config/host-port.ts'
@@ -43,7 +47,8 @@ export class CertificateHealth {
   readonly #ordering: Pick<Ordering, 'orders'>
   readonly #loop: Loop
   readonly #listeners = new Listeners<[]>()
-  #last: (Expected & { readonly version: number; readonly document: unknown }) | null = null
+  #last: (Expected & { readonly version: number; readonly routers: readonly unknown[] }) | null = null
+  readonly #routes = new Collector(perPart(({ document }) => routesIn(document)))
   #warned: readonly string[] = []
   #lastOrders: readonly OrderStatus[] = []
   #isIdle = true
@@ -128,15 +133,17 @@ export class CertificateHealth {
 
   /** The same object while neither the certificates nor the routes change. */
   async expected(): Promise<Expected> {
-    const document = (await this.#host.views.traefik?.latest())?.trace.document
+    const document = await this.#host.views.traefik?.latest()
+    const routers = ['http.routers', 'tcp.routers'].map((path) => document?.objects.get(path))
+    const known = this.#last !== null && sameItems(this.#last.routers, routers) ? this.#last : null
+    const routed =
+      known?.routed ??
+      routedNames(document === undefined ? [] : await inTurns(this.#routes.from(document.parts)))
     const { version, certificates } = this.#store
     const nowMs = this.#host.clock.wall()
-    const last = this.#last
-    const hasSameRoutes = last !== null && last.document === document
-    if (hasSameRoutes && last.version === version && nowMs < last.served.untilMs) return last
-    const routed = hasSameRoutes ? last.routed : document === undefined ? NO_ROUTES : routedNames(document)
+    if (known?.version === version && nowMs < known.served.untilMs) return known
     const served = servedOf(certificates.values(), nowMs)
-    this.#last = { version, document, served, routed, targets: targetsOf(served.certificates, routed) }
+    this.#last = { version, routers, served, routed, targets: targetsOf(served.certificates, routed) }
     return this.#last
   }
 

@@ -11,13 +11,14 @@ import {
 import { Http01Solver } from '../../../../providers/certificates/http-01/solver.ts'
 import type { Solver } from '../../../../providers/certificates/ordering/solver.ts'
 import type { Additions } from '../../../../providers/traefik/additions.ts'
-import type { JsonObject } from '../../../../providers/traefik/syntax/json.ts'
 import { pause } from '../../../../runtime/wait.ts'
 import { isLoopback } from '../../../config/host-port.ts'
 import type { Host } from '../../../contract/host.ts'
 import { isLocal, isOnHost } from '../../traefik/poller.ts'
 import type { CertificatesOptions } from '../settings.ts'
 import { Sightings } from './sightings.ts'
+
+const NO_ROUTERS: readonly never[] = []
 
 /** HTTP-01 on one node. */
 interface Http01 {
@@ -46,14 +47,17 @@ export function setUpHttp01(host: Host<CertificatesOptions>): Http01 {
   })
   const sightings = new Sightings(host, { challenges, listeners })
   const look = (tokens: readonly string[], signal: AbortSignal) => sightings.ask(tokens, signal)
-  const templates = new WeakMap<JsonObject, readonly Template[]>()
+  const templates = new WeakMap<object, readonly Template[]>()
   const addresses = new WeakMap<FastifyRequest, string>()
   return {
     solver: new Http01Solver({ challenges, look, now: clock.now, pause, log }),
     routesFor: (request) => {
       const url = listeners.urlAt(addresses.getOrInsertComputed(request, () => addressFor(request, host)))
       if (url === null || views.traefik === undefined) return null
-      const each = templates.getOrInsertComputed(views.traefik.current().trace.document, templatesFor)
+      const routers = views.traefik.current().objects.get('http.routers') ?? NO_ROUTERS
+      const each = templates.getOrInsertComputed(routers, () =>
+        templatesFor([...routers].map(([, { value }]) => value)),
+      )
       const tokens = [...challenges.values.keys()].sort()
       return {
         tag: hash('sha256', JSON.stringify([tokens, each, url]), 'base64url'),

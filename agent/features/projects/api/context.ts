@@ -17,7 +17,7 @@ export interface Context extends Records, Pick<Pinner, 'pin'> {
   /** The names of the nodes that run projects, or did so when they last ran. */
   projectHosts(): readonly string[]
   /** Where visitors find a project. */
-  urlsOf(name: string): string[]
+  urlsOf(name: string): Promise<string[]>
   /** The names of the sources whose origin needs a secret. */
   sourcesUsing(secret: string): readonly string[]
   /** Whether Traefik reaches a container that publishes no port. */

@@ -92,12 +92,16 @@ export function projectAt({ store }: Context, name: string, mayBeStale = false):
 }
 
 /** The answer about one project. */
-export function detailOf(context: Context, project: Project, mayBeStale = false): ProjectDetail {
+export async function detailOf(
+  context: Context,
+  project: Project,
+  mayBeStale = false,
+): Promise<ProjectDetail> {
   const detail = detailModule().projectDetail(project, context.clusterOf(), mayBeStale)
   return {
     ...detail,
     ...detailModule().sourcesDetail(project, context.sources),
-    urls: context.urlsOf(project.name),
+    urls: await context.urlsOf(project.name),
     mayBeStale,
   }
 }
@@ -150,7 +154,7 @@ export async function deploy(
   const { plan, project } = await commit(context, name, decide, operationCall(reply), sources)
   const [first, ...more] = plan.refusals
   if (first === undefined || body.dryRun === true)
-    return { plan, project: project ? detailOf(context, project) : null }
+    return { plan, project: project ? await detailOf(context, project) : null }
   reply.code(422)
   const message = refusalText(first) + (more.length > 0 ? ` (and ${more.length} more in the plan)` : '')
   return { error: { code: 'PRJ_REFUSED', message }, plan }

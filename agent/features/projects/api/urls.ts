@@ -1,28 +1,38 @@
 import { LABELS } from '../../../../providers/projects/project.ts'
 import { explainService } from '../../../../providers/traefik/explain.ts'
+import { perPart } from '../../../../providers/traefik/parts/part.ts'
 import { scopeOf } from '../../../../providers/traefik/rules/scope.ts'
 import { objectAt } from '../../../../providers/traefik/syntax/json.ts'
+import { Collector } from '../../../../runtime/snapshot-map.ts'
+import { inTurns } from '../../../../runtime/steps.ts'
 import type { Host } from '../../../contract/host.ts'
 
 const URLS_MAX = 10
+const SERVICES = new Collector(
+  perPart(({ contributions }) => {
+    const all = contributions.map(({ instance: { service } }) => ({
+      service: service.name,
+      project: service.labels?.[LABELS.project],
+    }))
+    const named = all.filter(({ project }) => project !== undefined)
+    return [...new Map(named.map((each) => [`${each.project} ${each.service}`, each])).values()]
+  }),
+)
 
 /** Where visitors find a project, by the routers that lead to its containers. A name with HTTPS is not listed with HTTP too. */
-export function urlsOf({ views }: Pick<Host, 'views'>, project: string): string[] {
-  const rendered = views.traefik?.current()
-  if (rendered === undefined) return []
-  const { contributions, document } = rendered.trace
-  const instances = contributions.map(({ instance }) => instance.service)
-  const services = new Set(
-    instances.filter(({ labels }) => labels?.[LABELS.project] === project).map(({ name }) => name),
-  )
-  const routers = [...services].flatMap((service) =>
-    explainService(rendered, service).flatMap((each) => each.routers),
-  )
+export async function urlsOf({ views }: Pick<Host, 'views'>, project: string): Promise<string[]> {
+  const document = await views.traefik?.latest()
+  if (document === undefined) return []
+  const services = (await inTurns(SERVICES.from(document.parts))).filter((each) => each.project === project)
+  const routers = services.flatMap(({ service }) => {
+    const rendered = document.about(service)
+    return rendered === null ? [] : explainService(rendered, service).flatMap((each) => each.routers)
+  })
   const urls = new Set(
     routers.flatMap((key) => {
       const [, name] = /^http\.routers\.(.+)$/.exec(key) ?? []
       if (name === undefined) return []
-      const { rule, tls } = objectAt(document, 'http', 'routers', name)
+      const { rule, tls } = objectAt(document.objects.get('http.routers')?.get(name)?.value)
       const { hosts, path } = scopeOf(String(rule))
       return [...(hosts ?? [])].map(
         (host) => `${tls === undefined ? 'http' : 'https'}://${host}${path || '/'}`,

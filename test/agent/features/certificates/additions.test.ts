@@ -24,7 +24,8 @@ function polled() {
   })
   const traefik = {
     reason: () => null,
-    document: () => ({ body: '{"http":{}}', etag: '"routes"' }),
+    document: () => ({ body: Buffer.from('{"http":{}}'), etag: '"routes"' }),
+    latest: async () => {},
     polls: { note() {} },
     own: state,
   }

@@ -13,27 +13,27 @@ t.test('a limit that turns clients away is named, and so is one without effect',
     announce,
   } = await hosts(t, ['a', 'b'])
   const { port } = await serve(t, (socket) => socket.write('hi'))
-  const found = (host, hasVisitors = true) =>
-    limitSource(host.name, {
-      catalog: a.catalog,
-      traffic: host.reach.traffic,
-      hasVisitors: () => hasVisitors,
-    })
-      .find()
-      .map(({ code, service }) => `${code} ${service}`)
+  const found = async (host, hasVisitors = true) =>
+    (
+      await limitSource(host.name, {
+        catalog: a.catalog,
+        traffic: host.reach.traffic,
+        hasVisitors: () => hasVisitors,
+      }).find()
+    ).map(({ code, service }) => `${code} ${service}`)
   const web = await announce(b, 'web', {
     port,
     tags: ['traefik.enable=true', 'constellation.reach.connections=1', 'constellation.reach.nodes=a'],
   })
   await announce(b, 'db', { port, tags: ['constellation.tunnel=true', 'constellation.reach.nodes=c'] })
   await once(web.dial(), 'data')
-  t.same([found(a), found(b)], [[], []])
+  t.same([await found(a), await found(b)], [[], []])
   await outcome(web.dial())
   await announce(b, 'shop', { port, tags: ['traefik.enable=true', 'constellation.reach.nodes=c'] })
   b.local.putService(service('open', { tags: ['constellation.reach.nodes=c'] }))
-  t.same(found(a), ['tunnel-forbidden shop'])
-  t.same(found(a, false), [])
-  t.same(found(b), ['reach-busy web', 'reach-wish-wrong open'])
+  t.same(await found(a), ['tunnel-forbidden shop'])
+  t.same(await found(a, false), [])
+  t.same(await found(b), ['reach-busy web', 'reach-wish-wrong open'])
 })
 
 t.test('a refusal is remembered for a minute', async (t) => {

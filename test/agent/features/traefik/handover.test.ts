@@ -29,7 +29,7 @@ function cluster({ isOld = false, polls = [{ etag: 'before', agoMs: 0, local: nu
       catalog: { node: () => ({ record: { version: { incarnation: 1, sequence: n2.sequence } } }) },
     })
   }
-  make('n2', { traefikPolls: () => n2.polls, etag: () => n2.etag })
+  make('n2', { traefikPolls: () => n2.polls, latest: async () => ({ etag: n2.etag }) })
   let isApplied = false
   void make('n1', null)
     .applied(new AbortController().signal)

@@ -4,6 +4,7 @@ import t, { type Test } from 'tap'
 import { traefikOptions } from '../../../../agent/features/traefik/options.ts'
 import { emptyRouteFindings, serverSources } from '../../../../agent/features/traefik/server-findings.ts'
 import { contributionOf } from '../../../../providers/traefik/instance/contribution.ts'
+import { SnapshotMap } from '../../../../runtime/snapshot-map.ts'
 import { type InstanceSpec, instance } from '../../../providers/traefik/fixtures.ts'
 import { until } from '../../../until.ts'
 import { localCluster } from '../../local-cluster.ts'
@@ -40,7 +41,8 @@ async function probed(
   contributions: readonly unknown[],
   { isPolled = true, isAsked = true, status = 'alive', meta = {} } = {},
 ) {
-  const traefik = { latest: async () => ({ trace: { contributions } }), isPolled: () => isPolled }
+  const parts = new SnapshotMap().with('web', { services: ['web'], contributions })
+  const traefik = { latest: async () => ({ parts }), isPolled: () => isPolled }
   const membership = { get: () => ({ status }), members: () => [{ meta }] }
   const sources = serverSources({ node: 'n2', membership }, traefik, 1000).filter(
     ({ isShared }) => isAsked || !isShared,

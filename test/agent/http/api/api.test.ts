@@ -199,8 +199,9 @@ t.test('the document for Traefik', async (t) => {
     traefik: {
       document: (local) => {
         asked.push(local)
-        return { body, etag: '"abc"' }
+        return { body: Buffer.from(body), etag: '"abc"' }
       },
+      latest: async () => {},
       reason: () => reason,
       explain: (service) => ({ ...about, ...(service === undefined ? {} : { instances: [{ service }] }) }),
       polls,

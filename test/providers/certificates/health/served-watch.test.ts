@@ -1,7 +1,7 @@
 import t from 'tap'
 import type { Certificate } from '../../../../providers/certificates/certificate.ts'
 import type { Handshake } from '../../../../providers/certificates/health/handshake.ts'
-import { NO_ROUTES, routedNames } from '../../../../providers/certificates/health/routed-names.ts'
+import { routedNames, routesIn } from '../../../../providers/certificates/health/routed-names.ts'
 import { HANDSHAKES_MAX, ServedWatch } from '../../../../providers/certificates/health/served-watch.ts'
 import { coverage, targetsOf } from '../../../../providers/certificates/health/targets.ts'
 import { certificateFor } from './made-up.ts'
@@ -30,7 +30,7 @@ function site(certificates: readonly Certificate[]) {
     now: 0,
     handshakes: 0,
     has: certificates,
-    targets: targetsOf(certificates, NO_ROUTES),
+    targets: targetsOf(certificates, routedNames([])),
     pollMs: 1000,
     answer: (_port: number, _name: string): Handshake | undefined => undefined,
     ports: [443],
@@ -104,7 +104,7 @@ for (const pollMs of [50, 5000, 60_000]) {
     await run(4)
     for (let renewal = 0; renewal < 10; renewal++) {
       const next = many(1)
-      world.targets = targetsOf(next, NO_ROUTES)
+      world.targets = targetsOf(next, routedNames([]))
       // It applies them 2 s after its next poll.
       await run((pollMs - (world.now % pollMs)) / 1000 + 2)
       world.has = next
@@ -117,10 +117,10 @@ for (const pollMs of [50, 5000, 60_000]) {
 t.test('an old certificate that stays is reported, also across the next renewal', async (t) => {
   const { world, run } = site(many(1))
   await run(4)
-  world.targets = targetsOf(many(1), NO_ROUTES)
+  world.targets = targetsOf(many(1), routedNames([]))
   t.strictSame(await run(4), {})
   t.strictSame(await run(8), { own: 1 })
-  world.targets = targetsOf(many(1), NO_ROUTES)
+  world.targets = targetsOf(many(1), routedNames([]))
   t.strictSame(await run(2), { own: 1 })
 })
 
@@ -176,7 +176,7 @@ t.test('the names to ask for', async (t) => {
   }
   const served = [certificateFor(['*.test', '192.0.2.1']), certificateFor(['own.test', 'spare.test'])]
   const names = () =>
-    targetsOf(served, routedNames(document)).map(({ name, isRouted }) => `${name} ${isRouted}`)
+    targetsOf(served, routedNames(routesIn(document))).map(({ name, isRouted }) => `${name} ${isRouted}`)
   t.strictSame(names(), ['app.test true', 'db.test true', '*.test false', 'spare.test false'])
   Object.assign(document.tcp.routers.plain, { tls: { passthrough: true } })
   t.strictSame(names(), ['app.test true', 'db.test true'], 'a router may pass all others through')

@@ -60,22 +60,22 @@ t.test('a claim lives while its database may take writes', async (t) => {
   const beside = (state: Copy[1]) => cluster([['primary'], ['Master', state]])
   for (const state of ['well', 'maintenance', 'cordoned'] as const) {
     t.match(beside(state).route('primary'), { new: '', kept: '', why: /more than one/ }, state)
-    t.match(beside(state).findings(), [
+    t.match(await beside(state).findings(), [
       { code: 'two-primaries', seen: '"db" has 2 primaries: "db" on a and "db" on b' },
     ])
   }
   for (const state of ['critical', 'failed'] as const) {
     t.same(beside(state).route('master'), { new: 'a', kept: 'a', why: null }, state)
-    t.same(beside(state).findings(), [])
+    t.same(await beside(state).findings(), [])
   }
   t.match(cluster([['primary', 'critical']]).route('primary'), { new: '', kept: 'a' })
   t.match(cluster([['primary', 'cordoned']]).route('primary'), { new: '', kept: 'a', why: /cordoned/ })
   t.same(
-    cluster([['primary'], ['primary']], 'other').findings(),
+    await cluster([['primary'], ['primary']], 'other').findings(),
     [],
     'other services may use the word as they like',
   )
-  t.match(cluster([['primary'], ['primary']], 'constellation.role=redis').findings(), [
+  t.match(await cluster([['primary'], ['primary']], 'constellation.role=redis').findings(), [
     { code: 'two-primaries' },
   ])
 })
@@ -112,17 +112,18 @@ t.test('through any history, the connections of both exclusive names are at one 
 })
 
 t.test('wrong wishes in tags are findings', async (t) => {
-  const seen = (...tags: string[]) =>
-    cluster(tags.map((each) => [each]))
-      .findings()
-      .map((each) => each.seen)
-  t.same(seen('constellation.any.port=5432 constellation.reach.rate=1MB constellation.requires=warp', ''), [])
-  t.match(seen('constellation.any.port=80'), [
+  const seen = async (...tags: string[]) =>
+    (await cluster(tags.map((each) => [each])).findings()).map((each) => each.seen)
+  t.same(
+    await seen('constellation.any.port=5432 constellation.reach.rate=1MB constellation.requires=warp', ''),
+    [],
+  )
+  t.match(await seen('constellation.any.port=80'), [
     /a tag of "db" on a is wrong: constellation.any.port must be a port from 1024 on/,
   ])
-  t.match(seen('constellation.reach.node=n1'), [/"constellation.reach.node" is unknown/])
-  t.match(seen('constellation.tunnel'), [/needs a value, as in constellation.tunnel=true/])
-  t.match(seen('constellation.any.port=6000', 'constellation.any.port=5000'), [
+  t.match(await seen('constellation.reach.node=n1'), [/"constellation.reach.node" is unknown/])
+  t.match(await seen('constellation.tunnel'), [/needs a value, as in constellation.tunnel=true/])
+  t.match(await seen('constellation.any.port=6000', 'constellation.any.port=5000'), [
     /5000 and 6000, and the lowest counts/,
   ])
 })

@@ -85,9 +85,15 @@ async function site(t: Test, spec: Site) {
   const { log } = await startTraefik(t, `http://${await listen(provider)}`, { ...spec, flags })
   /** Resolves when Traefik has routers for just these tokens. */
   const open = async (...tokens: string[]) => {
-    const value = challengeObjects(tokens, templatesFor(document), spec.listenerUrl ?? url)
+    const value = challengeObjects(
+      tokens,
+      templatesFor(Object.values(document.http?.routers ?? {})),
+      spec.listenerUrl ?? url,
+    )
     const routes = tokens.length === 0 ? null : { tag: '', value }
-    const next = JSON.parse(String(bodyWith(JSON.stringify(document), { routes, certificates: null })))
+    const next = JSON.parse(
+      String(bodyWith(Buffer.from(JSON.stringify(document)), { routes, certificates: null })),
+    )
     const host = `document-${++count}`
     next.http.routers.mark = { rule: `Host(\`${host}\`)`, service: 'noop@internal', entryPoints: ['mark'] }
     body = JSON.stringify(next)

@@ -7,7 +7,7 @@ import { placesOf } from '../../../../../agent/features/certificates/health/plac
 import { PING_URL } from '../../../../../agent/features/traefik/setup/static-config.ts'
 import { formatHostPort } from '../../../../../discovery/host-port.ts'
 import { NodeReports } from '../../../../../discovery/mesh/reports.ts'
-import { NO_ROUTES } from '../../../../../providers/certificates/health/routed-names.ts'
+import { routedNames } from '../../../../../providers/certificates/health/routed-names.ts'
 import { targetsOf } from '../../../../../providers/certificates/health/targets.ts'
 import { makeCa } from '../../../../providers/certificates/test-ca.ts'
 
@@ -41,8 +41,8 @@ t.test('a slow host is asked again for the names that it had no time for', async
     needs: async () => ({ orders: [] }),
     expected: async () => ({
       served: { certificates: [certificate] },
-      routed: NO_ROUTES,
-      targets: targetsOf([certificate], NO_ROUTES),
+      routed: routedNames([]),
+      targets: targetsOf([certificate], routedNames([])),
     }),
   }
   const given = Array.from({ length: 40 }, (_, i) => (i === 33 ? 'other.test' : `app${i}.site.test`))

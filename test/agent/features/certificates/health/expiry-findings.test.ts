@@ -2,7 +2,7 @@ import t from 'tap'
 import { expiryFindings } from '../../../../../agent/features/certificates/health/expiry-findings.ts'
 import type { Certificate } from '../../../../../providers/certificates/certificate.ts'
 import { neededOf } from '../../../../../providers/certificates/health/expiry.ts'
-import { NO_ROUTES } from '../../../../../providers/certificates/health/routed-names.ts'
+import { routedNames } from '../../../../../providers/certificates/health/routed-names.ts'
 import type { OrderStatus } from '../../../../../providers/certificates/ordering/status.ts'
 import { certificateFor } from '../../../../providers/certificates/health/made-up.ts'
 import { DAY_MS, makeCa } from '../../../../providers/certificates/test-ca.ts'
@@ -41,7 +41,7 @@ function find(
   orders: readonly OrderStatus[] = [],
 ) {
   const wanted = new Set(orders.flatMap(({ id, names }) => [id, ...names]))
-  const needed = neededOf(all, { ...NO_ROUTES, terminated: new Set(routed) }, wanted, NOW)
+  const needed = neededOf(all, { ...routedNames([]), terminated: new Set(routed) }, wanted, NOW)
   return expiryFindings(needed, { orders, isOrdering: orders.length > 0, nowMs: NOW })
 }
 const codes = (...args: Parameters<typeof find>) =>

@@ -119,7 +119,7 @@ export function projectsOver(client: ConsensusClient) {
         return diskOf(name, tree)
       },
     },
-    urlsOf: () => [],
+    urlsOf: async () => [],
     sourcesUsing: (secret) => world.sources[secret] ?? [],
     reachesUnpublished: () => world.hasTunnels,
     unprotectedNodes: () => world.older,

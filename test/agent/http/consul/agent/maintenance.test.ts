@@ -204,7 +204,7 @@ async function shown(checks: readonly HealthCheck[]) {
   await app.close()
   return {
     dns: dns.answers.map(({ data }) => data).toSorted(),
-    traefik: [...new Set(traefik.body.match(/10\.1\.0\.\d/g))].toSorted(),
+    traefik: [...new Set(String(traefik.body).match(/10\.1\.0\.\d/g))].toSorted(),
     passing: passing.map((entry: { Service: { Address: string } }) => entry.Service.Address).toSorted(),
   }
 }
