@@ -26,9 +26,7 @@ export function collectClusterMetrics(
 ): void {
   const raft = new MetricGroup(registry, 'constellation_raft_')
   const services = new MetricGroup(registry, 'constellation_catalog_')
-  const counted = new Collector((instances: readonly CatalogInstance[], name) => [
-    { name, ...count(instances) },
-  ])
+  const counted = new Collector((instances: readonly CatalogInstance[], name) => [count(name, instances)])
   const all = () => atOnce(counted.from(catalog.byService()))
   const troubled = () => all().filter(({ critical }) => critical > 0)
   raft.readGauge('has_leader', '1 if this node knows a leader', () => Number(client.status().leader !== null))
@@ -59,8 +57,8 @@ export function collectClusterMetrics(
   )
 }
 
-function count(instances: readonly CatalogInstance[]): Counts {
-  const counts = { passing: 0, warning: 0, critical: 0, maintenance: 0 }
+function count(name: string, instances: readonly CatalogInstance[]): Counts & { readonly name: string } {
+  const counts = { name, passing: 0, warning: 0, critical: 0, maintenance: 0 }
   for (const { status, node, checks } of instances) {
     const isTakenOut = node.cordoned || checks.some(({ id }) => /^_(node|service)_maintenance/.test(id))
     counts[isTakenOut ? 'maintenance' : status]++

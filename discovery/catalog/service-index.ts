@@ -104,8 +104,11 @@ export class ServiceIndex {
 
   /** The instances of all services. */
   map(): ServiceMap {
-    for (const name of this.#unmapped)
+    for (const name of this.#unmapped) {
       this.#map = this.#map.with(name, this.#groups.has(name) ? this.instances(name) : undefined)
+      // Otherwise the first call of `names` would have to do this for all services at once.
+      this.#tags(name)
+    }
     this.#unmapped.clear()
     return this.#map
   }

@@ -40,6 +40,7 @@ export class Renderer {
   readonly #parts = new Parts()
   readonly #assembly = new Assembly()
   #nodes: { readonly text: string; readonly value: Recipe['nodes'] } | null = null
+  #reported: PartMap = new SnapshotMap()
   #last: Rendering | null = null
 
   constructor(guard: GuardOptions, collaborators: RendererCollaborators) {
@@ -72,7 +73,8 @@ export class Renderer {
         { count: held.length, first: held.slice(0, 10) },
         'many services lost all servers at once; held back',
       )
-    yield* this.#report(last?.assembled.parts ?? new SnapshotMap(), parts)
+    yield* this.#report(this.#reported, parts)
+    this.#reported = parts
     this.#last = { assembled, options, held }
     return this.#last
   }

@@ -35,8 +35,11 @@ export function tunnelProbes(
 ): readonly FindingSource[] {
   const byOwner = (): readonly (readonly Target[])[] =>
     catalog.nodes().map(({ record }) =>
-      catalog
-        .instancesOn(record.name)
+      // Joining the instances of all nodes would take long in a large catalog.
+      (record.services.values().some(({ tunnels }) => tunnels !== undefined)
+        ? catalog.instancesOn(record.name)
+        : []
+      )
         .filter(({ status }) => status !== 'critical')
         .flatMap((copy) =>
           (copy.service.tunnels ?? []).map(({ containerPort }) => ({ copy, port: containerPort })),

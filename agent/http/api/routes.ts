@@ -1,6 +1,8 @@
 import { Type } from 'typebox'
 import { visibleCatalog } from '../../security/access/visible-catalog.ts'
 import { knownCaller } from '../base/permissions.ts'
+import { hasParam } from '../base/query.ts'
+import { sendJson, sendJsonText } from '../base/replies.ts'
 import type { HttpContext } from '../collaborators.ts'
 import { catalogKnown } from '../reads/catalog-reads.ts'
 import { markFiltered, readable } from '../reads/readable.ts'
@@ -20,7 +22,7 @@ import { RaftSchema, raftJson } from './raft.ts'
 import { addRaftOperations } from './raft-operations.ts'
 import { addReloadRoute } from './reload.ts'
 import { addRevokedRoutes } from './revoked.ts'
-import { ServicesSchema, servicesJson } from './services.ts'
+import { ServicesSchema, serviceTexts } from './services.ts'
 import { addSettingsRoutes } from './settings.ts'
 import { addRestoreRoute } from './snapshot.ts'
 import { statusJson, statusSchema } from './status.ts'
@@ -54,11 +56,15 @@ export function addApiRoutes(routes: RouteTable, context: HttpContext): void {
     resource: 'demanded',
     summary: 'Every service.',
     responses: { 200: { description: 'OK', json: ServicesSchema } },
-    answer: async (request, reply) => {
+    handler: async (request, reply) => {
       await catalogKnown(context, reply)
-      return servicesJson({
+      const texts = await serviceTexts({
         catalog: visibleCatalog(context.catalog, knownCaller(request), () => markFiltered(reply)),
       })
+      const text = `[${texts.join(',')}]`
+      return hasParam(request.query, 'pretty')
+        ? sendJson(request, reply, JSON.parse(text))
+        : sendJsonText(reply, text)
     },
   })
   routes.add({

@@ -1,7 +1,17 @@
 import { Type } from 'typebox'
+import type { CatalogInstance } from '../../../discovery/catalog/types.ts'
+import { inTurns, visiting } from '../../../runtime/steps.ts'
 import { reasonOf } from '../../telemetry/cluster-events/event-source.ts'
 import { nullable } from '../base/schemas.ts'
 import type { CatalogContext } from '../collaborators.ts'
+
+const STEP_SERVICES = 32
+
+interface Service {
+  readonly name: string
+  readonly tags: readonly string[]
+  readonly instances: readonly CatalogInstance[]
+}
 
 /** Schema of /api/v1/services. */
 export const ServicesSchema = Type.Array(
@@ -23,12 +33,23 @@ export const ServicesSchema = Type.Array(
   }),
 )
 
-/** Every service with its instances. */
-export function servicesJson({ catalog }: Pick<CatalogContext, 'catalog'>) {
-  return [...catalog.services()].map(([name, tags]) => ({
+/** Every service with its instances, each as JSON. They are read at once, and written with pauses. */
+export async function serviceTexts({ catalog }: Pick<CatalogContext, 'catalog'>): Promise<readonly string[]> {
+  const services = Array.from(catalog.services(), ([name, tags]) => ({
     name,
     tags,
-    instances: catalog.instances(name).map(({ node, service, status, checks }) => ({
+    instances: catalog.instances(name),
+  }))
+  const texts: string[] = []
+  await inTurns(visiting(services, (each) => texts.push(JSON.stringify(serviceJson(each))), STEP_SERVICES))
+  return texts
+}
+
+function serviceJson({ name, tags, instances }: Service) {
+  return {
+    name,
+    tags,
+    instances: instances.map(({ node, service, status, checks }) => ({
       id: service.id,
       node: node.record.name,
       address: service.address === '' ? node.record.address : service.address,
@@ -38,5 +59,5 @@ export function servicesJson({ catalog }: Pick<CatalogContext, 'catalog'>) {
       tags: service.tags,
       meta: service.meta,
     })),
-  }))
+  }
 }

@@ -14,6 +14,9 @@ import type { Witnesses } from './witnesses.ts'
 
 /** An overview is made after each change, and most records are still the same. */
 const summaries = new WeakMap<NodeRecord, Pick<Host, 'services' | 'checks'>>()
+const declaredRows = new WeakMap<NodeRecord, Host>()
+
+type Standing = Pick<Host, 'id' | 'name' | 'address' | 'status' | 'role' | 'cordoned' | 'draining'>
 
 /** A service with its copies and routers. There is no `routingOf` without the provider for Traefik. */
 export function serviceRow(
@@ -55,11 +58,8 @@ export function hostRows(context: HttpContext, witnesses: Witnesses): readonly H
   const { catalog } = context
   const agents = nodesJson(context)
   const names = new Set(agents.map(({ name }) => name))
-  const declared = catalog
-    .nodes()
-    .filter(({ record }) => !names.has(record.name))
-    .map(({ record }) => ({ ...record, status: 'declared', role: 'none', cordoned: false, draining: false }))
-  return [...agents, ...declared].map(({ id, name, address, status, role, cordoned, draining }) => {
+  const declared = catalog.nodes().filter(({ record }) => !names.has(record.name))
+  const rowOf = ({ id, name, address, status, role, cordoned, draining }: Standing): Host => {
     const named = catalog.node(name)?.record
     // A member that is gone may share its name with the one that replaced it.
     const record = named?.id === id ? named : undefined
@@ -81,7 +81,14 @@ export function hostRows(context: HttpContext, witnesses: Witnesses): readonly H
       misses: account?.misses ?? null,
       containers: account?.containers ?? [],
     }
-  })
+  }
+  const standing = { status: 'declared', role: 'none', cordoned: false, draining: false }
+  return [
+    ...agents.map(rowOf),
+    ...declared.map(({ record }) =>
+      declaredRows.getOrInsertComputed(record, () => rowOf({ ...record, ...standing })),
+    ),
+  ]
 }
 
 function summaryOf({ services, checks }: NodeRecord): Pick<Host, 'services' | 'checks'> {
