@@ -59,7 +59,7 @@ t.test('a rendering that a poll overtakes does not bring the older document back
     const slow = traefik.latest()
     for (let i = 0; i < turns; i++) await new Promise(setImmediate)
     isOver = (await Promise.race([slow, null])) !== null
-    catalog.set(services(2))
+    catalog.set(services(7))
     const polled = await traefik.latest().then(() => traefik.document())
     await slow
     t.equal(String(polled.body), renderTraefik(catalog, traefikOptions(SETTINGS).render).body)
