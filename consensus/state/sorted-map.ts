@@ -15,6 +15,13 @@ interface Chunk<V> {
 /** The entries of a chunk from position `from` up to, but without, `to`. */
 type Piece<V> = readonly [chunk: Chunk<V>, from: number, to: number]
 
+/** `flat` is many times slower, and `concat` takes only so many arguments. */
+function joined<T>(parts: readonly T[][]): T[] {
+  let all: T[] = []
+  for (let at = 0; at < parts.length; at += 4096) all = all.concat(...parts.slice(at, at + 4096))
+  return all
+}
+
 const weightless = (): number => 0
 
 /**
@@ -128,13 +135,13 @@ export class SortedMap<V> {
 
   /** The last `count` keys in order; by default all. */
   keys(count = this.#size): ByteKey[] {
-    const found: ByteKey[] = []
-    let skip = this.#size - count
-    for (const { keys } of this.#chunks) {
-      for (let at = Math.max(0, skip); at < keys.length; at++) found.push(keys[at] as ByteKey)
-      skip -= keys.length
+    const parts: ByteKey[][] = []
+    for (let place = this.#chunks.length - 1, left = count; left > 0; place--) {
+      const { keys } = this.#chunks[place] as Chunk<V>
+      parts.push(left < keys.length ? keys.slice(-left) : keys)
+      left -= keys.length
     }
-    return found
+    return joined(parts.reverse())
   }
 
   /** All entries in order. The map must not change meanwhile, so read a clone if it may. */
@@ -197,8 +204,8 @@ export class SortedMap<V> {
     const next = this.#chunks[place + 1]
     if (chunk?.keys.length === 0) this.#chunks.splice(place, 1)
     else if (chunk && next && chunk.keys.length + next.keys.length <= CHUNK_SIZE_MAX / 2) {
-      const joined = this.#chunkOf(chunk.keys.concat(next.keys), chunk.values.concat(next.values))
-      this.#chunks.splice(place, 2, joined)
+      const both = this.#chunkOf(chunk.keys.concat(next.keys), chunk.values.concat(next.values))
+      this.#chunks.splice(place, 2, both)
     }
   }
 

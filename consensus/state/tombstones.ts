@@ -19,7 +19,8 @@ export class Tombstones {
   floor = 0
   #indexes = new SortedMap<number>()
   /** Keys that the log entry `#index` has deleted. They are sorted in later, because the same entry may forget them again. */
-  #pending: ByteKey[] = []
+  #pending: (readonly ByteKey[])[] = []
+  #pendingCount = 0
   #index = 0
   /** No pending key is larger. */
   #pendingMax: ByteKey = ''
@@ -29,7 +30,7 @@ export class Tombstones {
     if (index !== this.#index) this.#settle()
     this.#index = index
     let staying = deleted.size
-    while (this.#indexes.size + this.#pending.length + staying > TOMBSTONES_MAX) {
+    while (this.#indexes.size + this.#pendingCount + staying > TOMBSTONES_MAX) {
       // The pending ones are the newest, so they are the median unless the others are more than half.
       const sorted = Float64Array.from(this.#indexes.values(ALL)).sort()
       this.floor = sorted[TOMBSTONES_MAX / 2] ?? index
@@ -38,12 +39,14 @@ export class Tombstones {
         continue
       }
       // From here on all tombstones have one index, so each overflow forgets all of them.
-      staying = (this.#indexes.size + this.#pending.length + staying) % (TOMBSTONES_MAX + 1)
+      staying = (this.#indexes.size + this.#pendingCount + staying) % (TOMBSTONES_MAX + 1)
       this.#indexes = new SortedMap()
-      this.#pending = []
+      this.#dropPending()
     }
-    for (const key of deleted.keys(staying)) this.#pending.push(key)
-    const last = this.#pending.at(-1) ?? ''
+    const keys = deleted.keys(staying)
+    this.#pending.push(keys)
+    this.#pendingCount += staying
+    const last = keys.at(-1) ?? ''
     if (last > this.#pendingMax) this.#pendingMax = last
   }
 
@@ -89,8 +92,13 @@ export class Tombstones {
 
   #settle(): void {
     if (this.#pending.length === 0) return
-    for (const key of this.#pending) this.#indexes.set(key, this.#index)
+    for (const keys of this.#pending) for (const key of keys) this.#indexes.set(key, this.#index)
+    this.#dropPending()
+  }
+
+  #dropPending(): void {
     this.#pending = []
+    this.#pendingCount = 0
     this.#pendingMax = ''
   }
 }
