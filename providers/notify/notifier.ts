@@ -17,9 +17,16 @@ import type { AlertSource } from './incidents/situation.ts'
 import { testMessage } from './incidents/wording.ts'
 import { NotifyMetrics } from './metrics.ts'
 import { RECEIVERS } from './options.ts'
-import { type QueueReport, queueOf, retryOf, type Selection } from './outbox/queue.ts'
-import type { Told } from './outbox/records.ts'
-import { MemoryOutboxStore, NOTIFIER_LEASE, ReplicatedOutboxStore } from './outbox/store.ts'
+import { Outbox } from './outbox/outbox.ts'
+import { type QueueReport, queueOf, reportsOf, retryOf, type Selection } from './outbox/queue.ts'
+import type { Records, Told } from './outbox/records.ts'
+import {
+  emptyTables,
+  MemoryOutboxStore,
+  NOTIFIER_LEASE,
+  type OutboxStore,
+  ReplicatedOutboxStore,
+} from './outbox/store.ts'
 import { deliverWithPeers, receiversOf, senders } from './peers.ts'
 import { type Deliver, deliver } from './receivers/deliver.ts'
 import { Relay } from './relay.ts'
@@ -52,7 +59,7 @@ export class Notifier {
   #workers: readonly Loop[] = []
   readonly #whileHeld: ReturnType<typeof whileHeld>
   #isDirect = false
-  #held: ReplicatedOutboxStore | null = null
+  #held: OutboxStore | null = null
   #memory: MemoryOutboxStore | null = null
   #cutOffAt: number | null = null
 
@@ -60,7 +67,7 @@ export class Notifier {
     const { client, options, clock, log, leases } = collaborators
     this.#with = collaborators
     this.#store = new ReplicatedOutboxStore(client)
-    const metrics = new NotifyMetrics(collaborators.metrics, async () => (await this.queue()).receivers)
+    const metrics = new NotifyMetrics(collaborators.metrics, async () => (await this.receivers()).receivers)
     const attempt = deliverWithPeers(options().receivers, collaborators)
     const counted: Deliver = async (to, message, signal) => {
       const error = await attempt(to, message, signal)
@@ -113,21 +120,27 @@ export class Notifier {
 
   /** The outbox as this node has it, with what it has sent directly. Needs no leader. */
   async queue(): Promise<QueueReport> {
+    const { sender, records, names } = await this.#look()
+    return { sender, ...queueOf(records, names) }
+  }
+
+  /** The same without the notifications. */
+  async receivers(): Promise<Omit<QueueReport, 'messages'>> {
+    const { sender, records, names } = await this.#look()
+    return { sender, receivers: reportsOf(records, names) }
+  }
+
+  async #look(): Promise<{ sender: string | null; records: Records; names: readonly string[] }> {
     const used = new Set(senders(this.#with.membership).flatMap(receiversOf))
-    if (used.size === 0) return { sender: null, receivers: [], messages: [] }
+    const names = RECEIVERS.filter((name) => used.has(name))
+    if (names.length === 0) return { sender: null, records: emptyTables(), names }
     const stored = await this.#store.read('stale')
     const own = await this.#memory?.read()
     const records =
-      own === undefined ? stored : { ...own, outbox: new Map([...stored.outbox, ...own.outbox]) }
+      own === undefined ? stored : { ...own, outbox: new Outbox([...stored.outbox, ...own.outbox]) }
     const lease = this.#with.leases.list().find(({ name }) => name === NOTIFIER_LEASE)
     const holder = this.#isCutOff() ? null : (lease?.holder ?? null)
-    return {
-      sender: this.#isDirect ? this.#context.node : holder,
-      ...queueOf(
-        records,
-        RECEIVERS.filter((name) => used.has(name)),
-      ),
-    }
+    return { sender: this.#isDirect ? this.#context.node : holder, records, names }
   }
 
   /** Sends a test from this node to one of its receivers or to all, past the outbox. A success closes the breaker. */
@@ -167,7 +180,7 @@ export class Notifier {
   }
 
   async #send({ guard, holds }: HeldLease, signal: AbortSignal): Promise<void> {
-    this.#held = new ReplicatedOutboxStore(this.#with.client, guard)
+    this.#held = this.#store.fenced(guard)
     this.#workers = startWorkers(
       false,
       { ...this.#context, store: this.#held, maySend: holds },

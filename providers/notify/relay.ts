@@ -2,7 +2,7 @@ import { randomUUID } from 'node:crypto'
 import { IDLE_MS, type NotifyContext } from './context.ts'
 import { cut, idOf, type RelayedEvent } from './message.ts'
 import { matches } from './options.ts'
-import { entriesOf, fresh, isWaiting, put, type Records } from './outbox/records.ts'
+import { fresh, isWaiting, put, type Records } from './outbox/records.ts'
 import { WAITING_MAX } from './outbox/sender.ts'
 import type { OutboxStore } from './outbox/store.ts'
 
@@ -25,6 +25,8 @@ export class Relay {
   #flushAt: number | null = null
   /** The store of the last flush as the holder. Another one means that the lease has moved. */
   #held: OutboxStore | null = null
+  /** A write has failed, and may yet have stored its events. */
+  #isUnsure = false
 
   constructor(context: NotifyContext) {
     this.#context = context
@@ -48,7 +50,7 @@ export class Relay {
 
   /** One round. Answers after how many milliseconds the next is due. @param held the fenced store, while this node holds the lease */
   async step(held: OutboxStore | null): Promise<number> {
-    const { store, clock, cluster, node, options } = this.#context
+    const { store, clock, cluster, options } = this.#context
     const waitMs = (this.#flushAt ?? 0) - clock.now()
     if (waitMs > 0) return waitMs
     this.#flushAt = null
@@ -56,15 +58,9 @@ export class Relay {
     const writes = held !== null || this.#buffer.some(isOwn)
     // A node that only keeps events need not ask the leader for each of them.
     if (!writes && this.#buffer.length < BUFFERED_MAX / 10) return IDLE_MS
-    const records = await store.read()
-    const stored = storedEvents(records)
-    // A write with an unknown outcome may have stored some.
-    this.#forget(stored)
-    const shared = stored.filter((event) => !isOwn(event) && event.seenBy !== node)
-    if (held === null) this.#forgetBefore(shared, 3 * SAME_MS)
-    else if (held !== this.#held) this.#takeOver(shared)
-    this.#held = held
-    let waiting = entriesOf(records, 'relay').filter(isWaiting).length
+    // The holder knows what it has written, so it need not look through the outbox for each batch.
+    const isKnown = held !== null && held === this.#held && !this.#isUnsure
+    let waiting = isKnown ? 0 : this.#compareWith(await store.read(), held)
     for (const events of batches(
       this.#buffer.filter((event) => held !== null || isOwn(event)),
       options().relay.batchMax,
@@ -78,10 +74,23 @@ export class Relay {
         cluster,
         body: { type: 'events' as const, events },
       }
+      this.#isUnsure = true
       await (held ?? store).write([put(fresh('relay', message, now))])
+      this.#isUnsure = false
       this.#forget(events)
     }
     return IDLE_MS
+  }
+
+  /** Forgets the events that the outbox has. Answers how many batches wait there. */
+  #compareWith(records: Records, held: OutboxStore | null): number {
+    const stored = storedEvents(records)
+    this.#forget(stored)
+    const shared = stored.filter((event) => !isOwn(event) && event.seenBy !== this.#context.node)
+    if (held === null) this.#forgetBefore(shared, 3 * SAME_MS)
+    else if (held !== this.#held) this.#takeOver(shared)
+    this.#held = held
+    return records.outbox.of('relay').filter(isWaiting).length
   }
 
   /** Forgets what earlier holders have written. Each of their events stands for one of ours. */
@@ -119,9 +128,9 @@ function likeness({ type, data: { node, id, lease, fencingToken, leader } }: Rel
 }
 
 function storedEvents(records: Records): readonly RelayedEvent[] {
-  return entriesOf(records, 'relay').flatMap(({ message: { body } }) =>
-    body.type === 'events' ? body.events : [],
-  )
+  return records.outbox
+    .of('relay')
+    .flatMap(({ message: { body } }) => (body.type === 'events' ? body.events : []))
 }
 
 function* batches(events: readonly RelayedEvent[], countMax: number): Generator<readonly RelayedEvent[]> {

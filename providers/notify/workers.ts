@@ -34,18 +34,21 @@ export function startWorkers(
   alertSource: AlertSource,
 ): readonly Loop[] {
   const { receivers } = context.options()
-  const onRecords = (ask: () => void) => context.store.watch(ask)
+  const on = (prefix: string) => (ask: () => void) => context.store.watch(prefix, ask)
   const loops = receivers
     .filter((receiver) => !isDirect || takesNotices(receiver))
     .map((receiver) => {
       if (receiver.name === 'heartbeat')
         return startLoop(context, (signal) => beat(receiver, context, signal), [])
       const sender = new Sender(receiver, context)
-      return startLoop(context, (signal) => sender.step(signal), [onRecords])
+      return startLoop(context, (signal) => sender.step(signal), [
+        on(`outbox/${receiver.name}/`),
+        on(`breakers/${receiver.name}`),
+      ])
     })
   if (!receivers.some(takesNotices)) return loops
   const alerter = new Alerter({ isDirect }, context, alertSource)
-  return [...loops, startLoop(context, () => alerter.step(), [onRecords, alertSource.watch])]
+  return [...loops, startLoop(context, () => alerter.step(), [on('incidents/'), alertSource.watch])]
 }
 
 /** A heartbeat says that the cluster has a quorum at this moment, so it is never queued. */

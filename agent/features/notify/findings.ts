@@ -17,7 +17,7 @@ export function receiverSources(
   const failing: FindingSource = {
     isShared: true,
     find: async () =>
-      (await notifier.queue()).receivers
+      (await notifier.receivers()).receivers
         .filter(({ state }) => state === 'failing' || state === 'stopped')
         .map(({ name, error }) =>
           finding('receiver-failing', {
@@ -27,7 +27,7 @@ export function receiverSources(
           }),
         ),
     async summaries() {
-      const { sender, receivers } = await notifier.queue()
+      const { sender, receivers } = await notifier.receivers()
       return sender === null
         ? []
         : [ok('messages', `${sender} sends to ${listed(receivers.map(({ name }) => name))}`)]
@@ -37,7 +37,7 @@ export function receiverSources(
   const own: FindingSource = {
     async find() {
       const found: Finding[] = []
-      for (const { name: subject } of (await notifier.queue()).receivers) {
+      for (const { name: subject } of (await notifier.receivers()).receivers) {
         const receiver = notify.receivers.find(({ name }) => name === subject)
         const why = receiver ? await whyUnusable(receiver) : 'only other nodes have this receiver'
         if (why === null) continue

@@ -1,5 +1,5 @@
 import type { Message } from '../message.ts'
-import { type Change, type Entry, entriesOf, isWaiting, put, type Records } from './records.ts'
+import { type Change, type Entry, isWaiting, put, type Records } from './records.ts'
 
 /** How a receiver stands. `retrying`: one attempt has failed. `stopped`: it has answered 410. */
 export interface ReceiverReport {
@@ -23,10 +23,10 @@ export interface Selection {
   readonly id?: string | undefined
 }
 
-/** The receivers of these names and their notifications, oldest first. */
-export function queueOf(records: Records, names: readonly string[]): Omit<QueueReport, 'sender'> {
-  const receivers = names.map((name): ReceiverReport => {
-    const waiting = entriesOf(records, name).filter(isWaiting).length
+/** How the receivers of these names stand. */
+export function reportsOf(records: Records, names: readonly string[]): readonly ReceiverReport[] {
+  return names.map((name): ReceiverReport => {
+    const waiting = records.outbox.of(name).filter(isWaiting).length
     const breaker = records.breakers.get(name)
     if (breaker === undefined) return { name, state: 'ok', waiting, retryAt: null, error: null }
     const { retryAt, isFailing, error } = breaker
@@ -39,6 +39,10 @@ export function queueOf(records: Records, names: readonly string[]): Omit<QueueR
       error,
     }
   })
+}
+
+/** The receivers of these names and their notifications, oldest first. */
+export function queueOf(records: Records, names: readonly string[]): Omit<QueueReport, 'sender'> {
   const messages = [...records.outbox.values()]
     .filter(({ receiver }) => names.includes(receiver))
     .map(({ receiver, state, attempts, error, message: { id, time, body } }) => ({
@@ -50,7 +54,7 @@ export function queueOf(records: Records, names: readonly string[]): Omit<QueueR
       error,
       body,
     }))
-  return { receivers, messages }
+  return { receivers: reportsOf(records, names), messages }
 }
 
 /** What makes the selected notifications due now, and how many they are. The pauses end last, so that the order is kept. */

@@ -1,4 +1,5 @@
 import type { Message, Severity } from '../message.ts'
+import type { Outbox } from './outbox.ts'
 
 /** A notification for one receiver. */
 export interface Entry {
@@ -45,10 +46,9 @@ export interface Incident {
   readonly findings: readonly Told[]
 }
 
-/** Everything that a sender must know. Each table has its oldest record first. */
+/** Everything that a sender must know. Each table has its oldest record first, and may change when the reader yields. */
 export interface Records {
-  /** By `RECEIVER/ID`. */
-  readonly outbox: ReadonlyMap<string, Entry>
+  readonly outbox: Omit<Outbox, 'set' | 'delete' | 'clear'>
   /** By receiver. */
   readonly breakers: ReadonlyMap<string, Breaker>
   /** By thread. */
@@ -80,11 +80,6 @@ export function fresh(receiver: string, message: Message, now: number): Entry {
 
 export function isWaiting({ state }: Entry): boolean {
   return state === 'due' || state === 'held'
-}
-
-/** The entries of one receiver, oldest first. */
-export function entriesOf({ outbox }: Records, name: string): readonly Entry[] {
-  return [...outbox.values()].filter(({ receiver }) => receiver === name)
 }
 
 /** Whether a stored value has the outline of its table. A node of an older release lets anybody write these keys. */

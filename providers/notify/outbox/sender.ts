@@ -4,7 +4,7 @@ import { isQuiet } from '../incidents/local-time.ts'
 import { summaryOf } from '../incidents/wording.ts'
 import type { ReceiverOptions } from '../options.ts'
 import { afterAttempt, pauseAfter, pausedMs } from './breaker.ts'
-import { type Change, type Entry, entriesOf, fresh, isWaiting, keyOf, put, remove } from './records.ts'
+import { type Change, type Entry, fresh, isWaiting, keyOf, put, remove } from './records.ts'
 
 /** Most notifications that wait for one receiver. */
 export const WAITING_MAX = 500
@@ -13,6 +13,8 @@ const KEPT_MAX = 100
 const GIVE_UP_MS = 86_400_000
 /** Keeps a transaction small. */
 const CHANGES_MAX = 16
+/** While nothing can be sent, what is too much waits so long for more, so that one transaction gives all of it up. */
+const TIDY_MS = 5000
 /** The rates that these services allow for one channel. */
 const GAPS_MS: Readonly<Record<string, number>> = { slack: 1000, discord: 1000, telegram: 3000 }
 
@@ -23,6 +25,7 @@ export class Sender {
   /** An attempt that is not noted yet. If the store fails, the note is repeated and not the notification. */
   #attempt: { readonly entry: Entry; readonly error: DeliveryError | null } | null = null
   #nextAt = 0
+  #tidyAt = 0
 
   constructor(receiver: ReceiverOptions, context: NotifyContext) {
     this.#receiver = receiver
@@ -34,17 +37,22 @@ export class Sender {
     const { store, clock, deliver, maySend } = this.#context
     const { name } = this.#receiver
     await this.#note()
-    const records = await store.read()
-    const entries = entriesOf(records, name)
-    if ((await this.#release(entries)) || (await this.#tidy(entries))) return 0
+    const { outbox, breakers } = await store.read()
+    const entries = outbox.of(name)
+    const pauseMs = pausedMs(breakers.get(name), clock.wall())
+    if (await this.#release(entries)) return 0
     const due = entries.filter(({ state }) => state === 'due')
+    const excess = entries.filter(isWaiting).length - WAITING_MAX
+    const patienceMs = Math.min(this.#tidyAt - clock.now(), due.length > 0 ? pauseMs : TIDY_MS)
+    if (excess > 0 && excess < CHANGES_MAX && patienceMs > 0) return patienceMs
+    if (await this.#tidy(entries)) return 0
     const putOffMs = ({ partly }: Entry): number => pausedMs(partly, clock.wall())
     const entry = due.find((each) => putOffMs(each) === 0)
     if (entry === undefined)
       return entries.some(isWaiting)
         ? Math.min(60_000 - (clock.wall() % 60_000), ...due.map(putOffMs))
         : IDLE_MS
-    const waitMs = Math.max(pausedMs(records.breakers.get(name), clock.wall()), this.#nextAt - clock.now())
+    const waitMs = Math.max(pauseMs, this.#nextAt - clock.now())
     if (waitMs > 0) return waitMs
     if (!maySend()) return 1000
     const message = { ...entry.message, reached: entry.partly?.reached ?? [] }
@@ -68,7 +76,7 @@ export class Sender {
     const breaker = afterAttempt(breakers.get(receiver), error, now, partly !== undefined)
     const changes: Change[] = [['breakers', receiver, breaker]]
     // Its end may have taken its place during the attempt.
-    if (state !== 'due' || outbox.has(keyOf(entry))) changes.push(put(after))
+    if (state !== 'due' || outbox.get(keyOf(entry)) !== undefined) changes.push(put(after))
     await store.write(changes)
     if (state === 'failed') metrics.dropped.inc({ receiver })
     this.#attempt = null
@@ -92,20 +100,20 @@ export class Sender {
     const { store, clock, metrics, log } = this.#context
     const now = clock.wall()
     const receiver = this.#receiver.name
-    const givenUp = entries
-      .filter(isWaiting)
-      .flatMap((entry, i, { length }) => {
-        const isOld = entry.state === 'due' && now - entry.since >= GIVE_UP_MS
-        const error = isOld ? 'it could not be sent for a day' : 'the queue was full'
-        return isOld || i < length - WAITING_MAX
-          ? [put({ ...entry, state: 'failed', since: now, error })]
-          : []
-      })
+    const waiting = entries.filter(isWaiting)
+    const isOld = ({ state, since }: Entry): boolean => state === 'due' && now - since >= GIVE_UP_MS
+    const givenUp = waiting
+      .filter((entry, i) => i < waiting.length - WAITING_MAX || isOld(entry))
       .slice(0, CHANGES_MAX)
-    const forgotten = ['sent', 'failed'].flatMap((done) =>
-      entries.filter(({ state }) => state === done).slice(0, -KEPT_MAX),
-    )
-    await store.write([...givenUp, ...forgotten.map(remove)])
+    const sent = entries.filter(({ state }) => state === 'sent')
+    const failed = entries.filter((entry) => entry.state === 'failed' || givenUp.includes(entry))
+    const forgotten = [...sent.slice(0, -KEPT_MAX), ...failed.slice(0, -KEPT_MAX)]
+    const noted = givenUp.map((entry) => {
+      const error = isOld(entry) ? 'it could not be sent for a day' : 'the queue was full'
+      return put({ ...entry, state: 'failed', since: now, error })
+    })
+    await store.write([...noted, ...forgotten.map(remove)])
+    if (givenUp.length > 0) this.#tidyAt = clock.now() + TIDY_MS
     metrics.dropped.inc({ receiver }, givenUp.length)
     if (givenUp.length > 0) log.warn({ receiver, count: givenUp.length }, 'notifications were given up')
     return givenUp.length + forgotten.length > 0

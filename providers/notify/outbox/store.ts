@@ -7,6 +7,7 @@ import {
 } from '../../../consensus/client.ts'
 import { refused } from '../../../consensus/errors.ts'
 import { Listeners } from '../../../runtime/listeners.ts'
+import { Outbox } from './outbox.ts'
 import { type Breaker, type Change, type Entry, type Incident, isWaiting, type Records } from './records.ts'
 import { StoredTable } from './stored-table.ts'
 
@@ -18,34 +19,59 @@ export interface OutboxStore {
   read(): Promise<Records>
   /** Makes all changes or none. */
   write(changes: readonly Change[]): Promise<void>
-  /** Returns the way to stop. */
-  watch(listener: () => void): () => void
+  /** Calls `listener` when a record changes whose `TABLE/NAME` begins with `prefix`. Returns the way to stop. */
+  watch(prefix: string, listener: () => void): () => void
+}
+
+/** Records that can be changed. */
+interface Tables extends Records {
+  readonly outbox: Outbox
+  readonly breakers: Map<string, Breaker>
+  readonly incidents: Map<string, Incident>
+}
+
+export function emptyTables(): Tables {
+  return { outbox: new Outbox(), breakers: new Map(), incidents: new Map() }
 }
 
 /** The records in the store. Its methods throw `ConsensusError`. */
 export class ReplicatedOutboxStore implements OutboxStore {
   readonly #client: ConsensusClient
-  readonly #fence: readonly KvOperation[]
-  readonly #outbox = new StoredTable<Entry>('outbox')
-  readonly #breakers = new StoredTable<Breaker>('breakers')
-  readonly #incidents = new StoredTable<Incident>('incidents')
+  readonly #records = emptyTables()
+  readonly #tables = [
+    new StoredTable<Entry>('outbox', this.#records.outbox),
+    new StoredTable<Breaker>('breakers', this.#records.breakers),
+    new StoredTable<Incident>('incidents', this.#records.incidents),
+  ]
 
-  /** @param guard if given, writes succeed only while this node holds the lease */
-  constructor(client: ConsensusClient, guard?: KvOperation) {
+  constructor(client: ConsensusClient) {
     this.#client = client
-    this.#fence = guard === undefined ? [] : [guard]
+  }
+
+  /** The same records for the holder of the lease: its writes succeed only while `guard` does. */
+  fenced(guard: KvOperation): OutboxStore {
+    return {
+      read: () => this.read(),
+      write: (changes) => this.#write([guard], changes),
+      watch: (prefix, listener) => this.watch(prefix, listener),
+    }
   }
 
   async read(consistency: Consistency = 'default'): Promise<Records> {
     const { view } = await this.#client.read(consistency)
-    return {
-      outbox: this.#outbox.read(view),
-      breakers: this.#breakers.read(view),
-      incidents: this.#incidents.read(view),
-    }
+    for (const table of this.#tables) table.update(view)
+    return this.#records
   }
 
-  async write(changes: readonly Change[], options?: CallOptions): Promise<void> {
+  write(changes: readonly Change[], options?: CallOptions): Promise<void> {
+    return this.#write([], changes, options)
+  }
+
+  async #write(
+    fence: readonly KvOperation[],
+    changes: readonly Change[],
+    options?: CallOptions,
+  ): Promise<void> {
     if (changes.length === 0) return
     const writes = changes.map(([table, name, record]): KvOperation => {
       const key = `${NOTIFY_PREFIX}${table}/${name}`
@@ -53,41 +79,40 @@ export class ReplicatedOutboxStore implements OutboxStore {
         ? { verb: 'delete', key }
         : { verb: 'set', key, value: new TextEncoder().encode(JSON.stringify(record)), flags: 0n }
     })
-    const { ok } = await this.#client.propose(
-      { type: 'kv.txn', operations: [...this.#fence, ...writes] },
-      options,
-    )
+    const { ok } = await this.#client.propose({ type: 'kv.txn', operations: [...fence, ...writes] }, options)
     if (!ok) throw refused(`this node no longer holds ${NOTIFIER_LEASE}`)
   }
 
-  watch(listener: () => void): () => void {
-    return this.#client.watch({ kind: 'prefix', prefix: NOTIFY_PREFIX }, listener)
+  watch(prefix: string, listener: () => void): () => void {
+    return this.#client.watch({ kind: 'prefix', prefix: NOTIFY_PREFIX + prefix }, listener)
   }
 }
 
 /** The records of a node that sends without a quorum. */
 export class MemoryOutboxStore implements OutboxStore {
-  readonly #tables = { outbox: new Map(), breakers: new Map(), incidents: new Map() }
-  readonly #listeners = new Listeners()
+  readonly #tables = emptyTables()
+  readonly #listeners = new Listeners<[changes: readonly Change[]]>()
   /** The threads of which somebody has got a notification. */
   readonly #heard = new Set<string>()
 
   async read(): Promise<Records> {
-    const { outbox, breakers, incidents } = this.#tables
-    return { outbox: new Map(outbox), breakers: new Map(breakers), incidents: new Map(incidents) }
+    return this.#tables
   }
 
   async write(changes: readonly Change[]): Promise<void> {
     for (const [table, name, record] of changes) {
       if (record === null) this.#tables[table].delete(name)
-      else this.#tables[table].set(name, record)
-      if (table === 'outbox' && record !== null) this.#noteHeard(record)
+      else if (table === 'outbox') this.#put(name, record)
+      else if (table === 'breakers') this.#tables.breakers.set(name, record)
+      else this.#tables.incidents.set(name, record)
     }
-    if (changes.length > 0) this.#listeners.notify()
+    this.#listeners.notify(changes)
   }
 
-  watch(listener: () => void): () => void {
-    return this.#listeners.add(listener)
+  watch(prefix: string, listener: () => void): () => void {
+    return this.#listeners.add((changes) => {
+      if (changes.some(([table, name]) => `${table}/${name}`.startsWith(prefix))) listener()
+    })
   }
 
   /**
@@ -98,18 +123,21 @@ export class MemoryOutboxStore implements OutboxStore {
     this.#dropUnheard()
     for (const table of ['outbox', 'incidents'] as const) {
       for (const [name, record] of this.#tables[table]) {
-        await store.write([[table, name, record]])
+        await store.write([[table, name, record] as Change])
         this.#tables[table].delete(name)
       }
     }
   }
 
-  #noteHeard({ state, partly, message: { body } }: Entry): void {
+  #put(name: string, entry: Entry): void {
+    this.#tables.outbox.set(name, entry)
+    const { state, partly } = entry
+    const { body } = entry.message
     if (body.type !== 'events' && (state === 'sent' || partly !== undefined)) this.#heard.add(body.thread)
   }
 
   #dropUnheard(): void {
-    const outbox: Map<string, Entry> = this.#tables.outbox
+    const { outbox } = this.#tables
     for (const [name, entry] of outbox) {
       const { body } = entry.message
       if (body.type === 'events' || !isWaiting(entry)) continue

@@ -2,41 +2,48 @@ import { type KvEntry, NOTIFY_PREFIX, type StateView } from '../../../consensus/
 import { parseJson } from '../../../runtime/json.ts'
 import { fits, type Records } from './records.ts'
 
-/** One table of the records, decoded. Every receiver reads it after every change, so it follows the changes of the store. */
+const decoder = new TextDecoder()
+
+/** Where the rows go, by name. A new name comes last. */
+interface Rows<Row> {
+  set(name: string, row: Row): void
+  delete(name: string): void
+  clear(): void
+}
+
+/** Keeps one table of the records decoded. It is read after every change, so it follows the changes of the store. */
 export class StoredTable<Row> {
   readonly #table: keyof Records
   readonly #prefix: string
   readonly #createIndexes = new Map<string, number>()
-  #rows = new Map<string, Row>()
-  /** The log index of the last read. */
+  readonly #rows: Rows<Row>
+  /** The log index of the last update. */
   #index: number | null = null
 
-  constructor(table: keyof Records) {
+  constructor(table: keyof Records, rows: Rows<Row>) {
     this.#table = table
     this.#prefix = `${NOTIFY_PREFIX}${table}/`
+    this.#rows = rows
   }
 
-  /** The rows by name, oldest first. Later changes do not alter the answer. */
-  read(view: StateView): ReadonlyMap<string, Row> {
+  /** Makes the rows those of the view, oldest first. */
+  update(view: StateView): void {
     const index = this.#index
     const since =
       index === null ? null : view.kvChanges({ index, ordinal: null }, this.#prefix, Number.POSITIVE_INFINITY)
     if (since === null) {
-      this.#rows = new Map()
+      this.#rows.clear()
       this.#createIndexes.clear()
       for (const entry of view.kvList(this.#prefix).toSorted((a, b) => a.createIndex - b.createIndex))
         this.#apply(entry.key, entry)
-    } else if (since.changes.length > 0) {
-      this.#rows = new Map(this.#rows)
-      for (const { key, entry } of since.changes) this.#apply(key, entry)
     }
+    for (const { key, entry } of since?.changes ?? []) this.#apply(key, entry)
     this.#index = view.appliedIndex
-    return this.#rows
   }
 
   #apply(key: string, entry: KvEntry | null): void {
     const name = key.slice(this.#prefix.length)
-    const value = entry && parseJson(new TextDecoder().decode(entry.value))
+    const value = entry && parseJson(decoder.decode(entry.value))
     if (entry === null || !fits(this.#table, value)) {
       this.#rows.delete(name)
       this.#createIndexes.delete(name)

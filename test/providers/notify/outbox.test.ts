@@ -4,7 +4,14 @@ import { noLeader } from '../../../consensus/errors.ts'
 import { DeliveryError } from '../../../providers/notify/errors.ts'
 import { queueOf, retryOf, type Selection } from '../../../providers/notify/outbox/queue.ts'
 import { fresh, put, type Records, remove } from '../../../providers/notify/outbox/records.ts'
-import { ReplicatedOutboxStore } from '../../../providers/notify/outbox/store.ts'
+import {
+  MemoryOutboxStore,
+  type OutboxStore,
+  ReplicatedOutboxStore,
+} from '../../../providers/notify/outbox/store.ts'
+import type { Deliver } from '../../../providers/notify/receivers/deliver.ts'
+import { startWorkers } from '../../../providers/notify/workers.ts'
+import { until } from '../../until.ts'
 import { Bench, cause, messageOf } from './fixtures.ts'
 
 const down = () => new DeliveryError('NTF_FAILED', 'down')
@@ -86,7 +93,7 @@ t.test('without the lease a node neither sends nor writes', async (t) => {
   const bench = await benchWith('a')
   bench.replaceSender({
     maySend: () => false,
-    store: new ReplicatedOutboxStore(bench.client, {
+    store: new ReplicatedOutboxStore(bench.client).fenced({
       verb: 'check-session',
       key: `${LEASE_PREFIX}notifier`,
       session: 'ended',
@@ -118,14 +125,17 @@ t.test('a read follows the changes, and lists the keys again only if it has miss
   } = await benchWith('c', 'b', 'a')
   const entry = (id: string) => fresh('ntfy', messageOf(id), 1)
   const ids = ({ outbox }: Records) => [...outbox.values()].map(({ message }) => message.id).join('')
-  const first = await store.read()
+  const first = (await store.read()).outbox.of('ntfy')
   const { view } = await client.read('stale')
   const listings = t.capture(view, 'kvList', view.kvList)
-  t.ok((await store.read()).outbox === first.outbox, 'nothing is copied without a change')
   await store.write([put(entry('d')), remove(entry('a')), put(entry('b'))])
   await store.write([remove(entry('c')), put(entry('c'))])
   const later = await store.read()
-  t.strictSame([ids(first), ids(later), listings().length], ['cba', 'bdc', 0])
+  t.strictSame(
+    [first.map(({ message }) => message.id).join(''), ids(later), listings().length],
+    ['cba', 'bdc', 0],
+  )
+  t.strictSame(later.outbox.of('ntfy'), [...later.outbox.values()])
   t.strictSame([...later.outbox], [...(await new ReplicatedOutboxStore(client).read()).outbox])
   await store.write([remove(entry('b'))])
   t.capture(view, 'kvChanges', () => null)
@@ -139,4 +149,56 @@ t.test('a mail that all recipients put off keeps its place, and a replay goes to
   await bench.run(100)
   t.equal(tried(bench), 'a@0 a@5 b@5 a@35')
   t.equal((await bench.context.store.read()).outbox.get('ntfy/a')?.partly, undefined)
+})
+
+t.test('a full queue gives up in few transactions, and is soon at its bound again', async (t) => {
+  const bench = await benchWith(...Array.from({ length: 600 }, (_, i) => `old${i}`))
+  const { store, clock } = bench.context
+  bench.answer = () => new DeliveryError('NTF_GONE', '410')
+  await bench.run(1)
+  const before = (await bench.client.read('stale')).view.appliedIndex
+  let most = 0
+  for (let i = 0; i < 165; i++) {
+    await store.write([put(fresh('ntfy', messageOf(`new${i}`), clock.wall()))])
+    await bench.run(0.125)
+    most = Math.max(most, (await queue(bench)).receivers[0]?.waiting ?? 0)
+  }
+  await bench.run(5)
+  const tidyings = (await bench.client.read('stale')).view.appliedIndex - before - 165
+  const { receivers, messages } = await queue(bench)
+  t.same([tidyings, most, receivers[0]?.waiting], [11, 515, 500])
+  t.same([messages.length, messages[0]?.id, messages[99]?.state], [600, 'old165', 'failed'])
+})
+
+t.test('a sender is woken only for its own receiver', async (t) => {
+  for (const store of [new Bench().context.store, new MemoryOutboxStore()]) {
+    const { context } = new Bench({ slack: { url_file: '/unread' } })
+    const sent: string[] = []
+    let reads = 0
+    const counted: OutboxStore = {
+      read: () => store.read().finally(() => reads++),
+      write: (changes) => store.write(changes),
+      watch: (prefix, listener) => store.watch(prefix, listener),
+    }
+    const deliver: Deliver = async ({ name }) => {
+      sent.push(name)
+      return null
+    }
+    const source = { situation: () => null, watch: () => () => {} }
+    const loops = startWorkers(false, { ...context, store: counted, deliver }, source)
+    t.teardown(() => Promise.all(loops.map((loop) => loop.stop())))
+    await until(() => reads === 3, { why: 'the two senders and the alerter have looked' })
+    for (let i = 0; i < 20; i++) await store.write([put(fresh('email', messageOf(`m${i}`), 1))])
+    t.equal(reads, 3)
+    const now = context.clock.wall()
+    await store.write([
+      ['breakers', 'ntfy', { failures: 1, isFailing: true, retryAt: null, error: 'gone' }],
+      put(fresh('ntfy', messageOf('a'), now)),
+      put(fresh('slack', messageOf('a'), now)),
+    ])
+    await until(() => sent.length === 1, { why: 'a new notification wakes its sender' })
+    await store.write([['breakers', 'ntfy', null]])
+    await until(() => sent.length === 2, { why: 'the end of a pause does too' })
+    t.same(sent, ['slack', 'ntfy'])
+  }
 })

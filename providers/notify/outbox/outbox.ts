@@ -1,0 +1,49 @@
+import type { Entry } from './records.ts'
+
+/** The notifications by `RECEIVER/ID`, oldest first. A sender reads only its own, and pays nothing for those of the others. */
+export class Outbox {
+  readonly #all = new Map<string, Entry>()
+  readonly #byReceiver = new Map<string, Map<string, Entry>>()
+
+  constructor(entries: Iterable<readonly [string, Entry]> = []) {
+    for (const [key, entry] of entries) this.set(key, entry)
+  }
+
+  get(key: string): Entry | undefined {
+    return this.#all.get(key)
+  }
+
+  values(): Iterable<Entry> {
+    return this.#all.values()
+  }
+
+  [Symbol.iterator](): Iterator<[string, Entry]> {
+    return this.#all.entries()
+  }
+
+  /** The entries of one receiver, oldest first. Later changes do not alter the list. */
+  of(receiver: string): readonly Entry[] {
+    return [...(this.#byReceiver.get(receiver)?.values() ?? [])]
+  }
+
+  /** An entry that replaces another keeps its place. */
+  set(key: string, entry: Entry): void {
+    if (this.#all.get(key)?.receiver !== entry.receiver) this.delete(key)
+    this.#all.set(key, entry)
+    this.#byReceiver.getOrInsertComputed(entry.receiver, () => new Map()).set(key, entry)
+  }
+
+  delete(key: string): void {
+    const entry = this.#all.get(key)
+    if (entry === undefined) return
+    this.#all.delete(key)
+    const own = this.#byReceiver.get(entry.receiver)
+    own?.delete(key)
+    if (own?.size === 0) this.#byReceiver.delete(entry.receiver)
+  }
+
+  clear(): void {
+    this.#all.clear()
+    this.#byReceiver.clear()
+  }
+}
