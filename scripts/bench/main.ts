@@ -2,10 +2,12 @@ import { constants } from 'node:os'
 import { executable } from '../../test/real/executable.ts'
 import { commandLine, type Options } from './options.ts'
 import { access } from './parts/access.ts'
+import { deletion } from './parts/deletion.ts'
 import { engine } from './parts/engine.ts'
 import { failover } from './parts/failover.ts'
 import { idleMemory } from './parts/idle-memory.ts'
 import { memory } from './parts/memory.ts'
+import { outbox } from './parts/outbox.ts'
 import { scale } from './parts/scale.ts'
 import { membership, traefik, tunnels } from './parts/scripts.ts'
 import { services } from './parts/services.ts'
@@ -27,6 +29,8 @@ const PARTS = {
   start,
   scale,
   services,
+  deletion,
+  outbox,
   traefik,
   membership,
   tunnels,

@@ -19,6 +19,9 @@ export interface Options {
   readonly keyCounts: readonly number[]
   readonly serviceCounts: readonly number[]
   readonly catalogSizes: readonly number[]
+  readonly treeKeys: number
+  readonly intervals: number
+  readonly interval: number
   readonly executable: string
   readonly page: string | false
 }
@@ -79,6 +82,9 @@ export function commandLine(parts: readonly string[]): Command {
     .option('--key-counts <a,b>', 'scale: keys in the store', counts, [1000, 10_000, 100_000, 1_000_000])
     .option('--service-counts <a,b>', 'scale: services in the catalog', counts, [10, 100, 1000, 10_000])
     .option('--catalog-sizes <a,b>', 'services: services in the catalog', counts, [1000, 10_000])
+    .option('--tree-keys <n>', 'deletion: keys below the prefix', count, 870_000)
+    .option('--intervals <n>', 'outbox: intervals with a full outbox', count, 5)
+    .option('--interval <seconds>', 'outbox: length of an interval', count, 10)
     .option('--executable <file>', 'the program (default: dist/constellation, built if it is old)', (file) =>
       resolve(file),
     )
