@@ -15,7 +15,8 @@ import { metricsOf } from '../stores/metrics.ts'
 import { ours, type Seat } from '../stores/programs.ts'
 
 const MIB = 2 ** 20
-const CHECKS = 100
+/** With fewer, a check fails again at the higher rate before its recovery is told. */
+const CHECKS = 300
 /** Changes of checks a second: while the cost is measured, and to fill the outbox. */
 const RATES = { usual: 10, filling: 100 }
 const FILL_MS_MAX = 600_000
