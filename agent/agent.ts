@@ -2,7 +2,8 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import type { Logger } from 'pino'
 import { Registry } from 'prom-client'
 import { CORDONS } from '../consensus/client.ts'
-import { dropFileServices, ServiceFiles } from '../providers/files/service-files.ts'
+import { dropFileServices } from '../providers/files/forget.ts'
+import type { ServiceFiles } from '../providers/files/service-files.ts'
 import { systemClock } from '../runtime/clock.ts'
 import { coarseTimers } from '../runtime/coarse-timers.ts'
 import { onFirstUse } from '../runtime/on-first-use.ts'
@@ -40,6 +41,10 @@ import { composeHttp } from './wiring/http.ts'
 import { openJoinServer } from './wiring/join-server.ts'
 import { startTracing } from './wiring/tracing.ts'
 
+const serviceFilesModule = onFirstUse<typeof import('../providers/files/service-files.ts')>(
+  import.meta,
+  '../providers/files/service-files.ts',
+)
 const definitionModule = onFirstUse<typeof import('./service-files/definition.ts')>(
   import.meta,
   './service-files/definition.ts',
@@ -312,7 +317,7 @@ export class Agent {
     const { providers } = this.#config
     const registry = { local: catalog.local, health }
     if (providers.files === null) return dropFileServices(registry)
-    const files = new ServiceFiles(providers.files, {
+    const files = new (serviceFilesModule().ServiceFiles)(providers.files, {
       registry,
       parse: (definition, source) =>
         definitionModule().parseFileService(definition, source, this.#settings.running.checks),

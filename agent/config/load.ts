@@ -1,6 +1,7 @@
 import { closeSync, openSync, readSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { decodeText } from '../../runtime/encoding.ts'
+import { onFirstUse } from '../../runtime/on-first-use.ts'
 import { assemble } from './assemble.ts'
 import { ConfigError, fileReason, formatProblem } from './errors.ts'
 import { Given, type Surroundings } from './given.ts'
@@ -8,7 +9,8 @@ import { resolveSetting } from './paths.ts'
 import { envName, type SettingPath, type SettingTables, schemaOf } from './schema.ts'
 import { checkVariables, fromTexts } from './texts.ts'
 import type { Config, FoundValue, KnownSetting } from './types.ts'
-import { readSettings } from './yaml-file.ts'
+
+const yamlFileModule = onFirstUse<typeof import('./yaml-file.ts')>(import.meta, './yaml-file.ts')
 
 const FILE_BYTES_MAX = 1024 * 1024
 
@@ -37,7 +39,11 @@ export function loadConfig(sources: ConfigSources): Config {
   const given = new Given(found, sources)
   const { problems, warnings } = given
   if (sources.file !== null) {
-    const fromFile = readSettings(schema, sources.file, sources.text ?? readText(sources.file))
+    const fromFile = yamlFileModule().readSettings(
+      schema,
+      sources.file,
+      sources.text ?? readText(sources.file),
+    )
     problems.push(...fromFile.problems)
     for (const [path, value] of fromFile.found) keep(path, value, dirname(sources.file))
   }

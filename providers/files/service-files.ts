@@ -302,10 +302,3 @@ export class ServiceFiles {
 function unread({ path, name }: FoundFile): FileContent {
   return { path, name, registrations: null, problem: null }
 }
-
-/** Removes the instances that files registered in an earlier run, for a node that follows no folder. */
-export function dropFileServices(registry: Registry): void {
-  for (const { id, source } of registry.local.record().services.values()) {
-    if (source?.kind === 'file') dropRegistration(registry, id)
-  }
-}

@@ -3,28 +3,37 @@ const LOADED_MS = 3000
 /** V8 frees the garbage of the start after half a minute of rest. */
 const TRIM_MS = 45_000
 /** The pause of a trim grows with the process, and in a large one a few megabytes do not matter. */
-const TRIMMED_BYTES_MAX = 256 * 2 ** 20
+const TRIMMED_BYTES_MAX = 160 * 2 ** 20
+/** From glibc's malloc.h. */
+const M_ARENA_MAX = -8
 
 /** Makes a process that runs for long hold less memory. It keeps none from ending. */
-export function holdLessMemory(): void {
+export function holdLessMemory(isAgent: boolean): void {
   // On a host with much memory V8 lets the heap grow to four times what lives before it collects.
   const growLess = () => process.getBuiltinModule('node:v8').setFlagsFromString('--heap-growing-percent=50')
   setTimeout(growLess, LOADED_MS).unref()
-  let trim: (() => void) | undefined
+  const malloc = isAgent ? allocator() : null
+  if (malloc === null) return
+  // Else each of V8's threads gets an arena, whose free end no trim gives back. It must be set before they first allocate.
+  if (process.env.MALLOC_ARENA_MAX === undefined) malloc.useOneArena()
   setInterval(() => {
-    try {
-      if (process.memoryUsage.rss() > TRIMMED_BYTES_MAX) return
-      trim ??= trimmer()
-      trim()
-    } catch {
-      // Another C library, or no file descriptor left. The memory stays with the allocator.
-    }
+    const heap = process.getBuiltinModule('node:v8').getHeapStatistics()
+    if (heap.total_heap_size + heap.external_memory <= TRIMMED_BYTES_MAX) malloc.trim()
   }, TRIM_MS).unref()
 }
 
-/** glibc keeps what V8's compilers and collector have freed, in an arena for each thread. malloc_trim(3) gives it to the kernel. */
-export function trimmer(): () => void {
-  const { dlopen } = process.getBuiltinModule('node:ffi')
-  const library = dlopen('libc.so.6', { malloc_trim: { arguments: ['u64'], return: 'i32' } })
-  return () => void library.functions.malloc_trim(0n)
+/** mallopt(3) and malloc_trim(3) of glibc, which keeps what is freed until it is asked. Null with another C library. */
+export function allocator(): { useOneArena(): void; trim(): void } | null {
+  try {
+    const library = process.getBuiltinModule('node:ffi').dlopen('libc.so.6', {
+      mallopt: { arguments: ['i32', 'i32'], return: 'i32' },
+      malloc_trim: { arguments: ['u64'], return: 'i32' },
+    })
+    return {
+      useOneArena: () => void library.functions.mallopt(M_ARENA_MAX, 1),
+      trim: () => void library.functions.malloc_trim(0n),
+    }
+  } catch {
+    return null
+  }
 }

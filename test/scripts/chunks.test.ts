@@ -5,7 +5,7 @@ import { bundleProgram } from '../../scripts/build.ts'
 import { openArchive } from '../../scripts/program/archive.ts'
 import { type Chunk, compileChunk, runChunks } from '../../scripts/program/chunks.ts'
 import { linkChunk } from '../../scripts/program/link.ts'
-import { trimmer } from '../../scripts/program/memory.ts'
+import { allocator } from '../../scripts/program/memory.ts'
 import { notePosition, packArchive } from '../../scripts/program/pack.ts'
 
 t.test('a chunk is compiled when it is first imported, and runs once', async (t) => {
@@ -60,7 +60,9 @@ t.test('TLS is loaded where a name from it is used', async (t) => {
 })
 
 t.test('this Node can make glibc give memory back', { skip: process.platform !== 'linux' }, async (t) => {
-  t.doesNotThrow(() => trimmer()())
+  const malloc = allocator()
+  t.ok(malloc)
+  t.doesNotThrow(() => malloc?.trim())
 })
 
 t.test('an exported variable that changes later stops the build', async (t) => {

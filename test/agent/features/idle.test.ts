@@ -40,7 +40,7 @@ const WORKERS = `
 
 const LIBRARIES = `
   @fastify/swagger @grpc/grpc-js @opentelemetry/sdk-trace @peculiar/asn1-x509 aws4fetch cloudflare dockerode esbuild ioredis
-  liquidjs mongodb nodemailer pg pino-pretty re2js socks tar yauzl`
+  liquidjs mongodb nodemailer pg pino-pretty re2js socks tar yaml yauzl`
   .trim()
   .split(/\s+/)
 
@@ -83,7 +83,7 @@ t.test('an idle agent with the defaults loads no feature that is off, until it i
       200,
     )
     t.equal((await ask(http, '/openapi.json')).status, 200)
-    t.strictSame(libraries(), ['@fastify/swagger', 're2js'])
+    t.strictSame(libraries(), ['@fastify/swagger', 're2js', 'yaml'])
   } finally {
     agent.kill('SIGKILL')
     await ended

@@ -1,6 +1,7 @@
 import type { FastifyReply, FastifyRequest } from 'fastify'
 import { Type } from 'typebox'
 import type { KvOperation, TransactionOutcome } from '../../../../consensus/client.ts'
+import { onFirstUse } from '../../../../runtime/on-first-use.ts'
 import {
   createHostOperation,
   declareOperations,
@@ -16,9 +17,13 @@ import type { HttpContext } from '../../collaborators.ts'
 import type { RouteTable } from '../../route-table.ts'
 import { leaveIfFailed } from '../agent/force-leave.ts'
 import { CatalogDeregistrationSchema, CatalogRegistrationSchema, WRITE_ERRORS } from '../schemas.ts'
-import { parseDeclaration, parseHost, parseRetraction } from './declaration-definition.ts'
 import { DeclarationNeeds } from './declaration-permissions.ts'
 import { respectReported, tagsTaken } from './reported-ids.ts'
+
+const declarationDefinitionModule = onFirstUse<typeof import('./declaration-definition.ts')>(
+  import.meta,
+  './declaration-definition.ts',
+)
 
 const DONE = { 200: { description: 'Done', json: Type.Boolean() }, ...WRITE_ERRORS }
 
@@ -54,7 +59,7 @@ export function addDeclarationRoutes(routes: RouteTable, context: HttpContext): 
 
 async function register(context: HttpContext, request: FastifyRequest, reply: FastifyReply): Promise<true> {
   const fields = new Fields(bodyJson(request), 'the body')
-  const asked = parseDeclaration(fields)
+  const asked = declarationDefinitionModule().parseDeclaration(fields)
   if (context.access.status !== 'off') {
     const { view } = await context.consensus.read('default', leaderCall(reply))
     demand(request, new DeclarationNeeds(view, context.catalog).toDeclare(asked))
@@ -67,7 +72,9 @@ async function register(context: HttpContext, request: FastifyRequest, reply: Fa
   const operations = declareOperations(declaration, (id) => known?.record.services.has(id) === true)
   const makesNode = host === null && known === undefined
   if (makesNode) demand(request, [['node:write', node]])
-  const creation = makesNode ? [createHostOperation(parseHost(fields, 'NodeMeta'))] : []
+  const creation = makesNode
+    ? [createHostOperation(declarationDefinitionModule().parseHost(fields, 'NodeMeta'))]
+    : []
   let [failure] = (await carryOut(context, reply, [...operations, ...creation])).errors
   // Somebody else has made the node meanwhile, and `SkipNodeUpdate` leaves it as it is.
   if (failure?.operation === operations.length)
@@ -84,7 +91,7 @@ async function register(context: HttpContext, request: FastifyRequest, reply: Fa
 }
 
 async function deregister(context: HttpContext, request: FastifyRequest, reply: FastifyReply): Promise<true> {
-  const retraction = parseRetraction(new Fields(bodyJson(request), 'the body'))
+  const retraction = declarationDefinitionModule().parseRetraction(new Fields(bodyJson(request), 'the body'))
   // The deletion includes the checks of the service, so this read must be current.
   const { view } = await context.consensus.read('default', leaderCall(reply))
   const { node, serviceId, checkId } = retraction
