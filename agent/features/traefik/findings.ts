@@ -1,4 +1,5 @@
 import { perPart } from '../../../providers/traefik/parts/part.ts'
+import { onFirstUse } from '../../../runtime/on-first-use.ts'
 import { Collector } from '../../../runtime/snapshot-map.ts'
 import { inTurns } from '../../../runtime/steps.ts'
 import type { Host } from '../../contract/host.ts'
@@ -8,7 +9,9 @@ import { counted, lasting } from '../../findings/words.ts'
 import { bridgeFindings, dockerProviderFindings, refusalFindings, unfetchedFindings } from './own-findings.ts'
 import { isInBridge, isTraefik } from './poller.ts'
 import type { ReloadableTraefik } from './reloadable-traefik.ts'
-import { remotePollFindings, routeFindings, unpolledFindings } from './rules.ts'
+
+const rulesModule = onFirstUse<typeof import('./rules.ts')>(import.meta, './rules.ts')
+
 import type { TraefikConfig } from './settings.ts'
 
 /** How long an agent that has become ready waits for Traefik, before it reports it. */
@@ -27,7 +30,7 @@ export function traefikSources(
   return [
     {
       find: () =>
-        remotePollFindings(
+        rulesModule().remotePollFindings(
           node,
           traefik.traefikPolls(),
           membership.members().filter(({ status }) => status === 'alive'),
@@ -45,12 +48,12 @@ export function traefikSources(
         // A node that gave no view may be the one that is asked.
         const others = [...views.values()].flatMap((view) => (view === null ? 0 : (view.unpolledMs ?? [])))
         return [
-          ...routeFindings(
+          ...rulesModule().routeFindings(
             problems,
             (each) =>
               catalog.store.node(each.node)?.record.services.get(each.instance)?.source?.kind === 'docker',
           ),
-          ...unpolledFindings(routers, [traefik.unpolledMs(), ...others]),
+          ...rulesModule().unpolledFindings(routers, [traefik.unpolledMs(), ...others]),
         ]
       },
       summaries: () => [

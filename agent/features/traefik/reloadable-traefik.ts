@@ -4,11 +4,11 @@ import type { Catalog, MappedCatalog } from '../../../discovery/catalog/types.ts
 import type { Membership } from '../../../discovery/membership/types.ts'
 import { withoutWrongBridges } from '../../../providers/docker/container-addresses.ts'
 import { HostBridges } from '../../../providers/docker/host-bridges.ts'
-import { explainService } from '../../../providers/traefik/explain.ts'
 import { HeldPolls } from '../../../providers/traefik/held-polls.ts'
 import { type Poll, PollLog } from '../../../providers/traefik/polls.ts'
 import { TraefikView } from '../../../providers/traefik/view.ts'
 import type { Clock, Timers } from '../../../runtime/clock.ts'
+import { onFirstUse } from '../../../runtime/on-first-use.ts'
 import { prioritiesOf, traefikOptions } from './options.ts'
 import { OwnTraefik } from './own-traefik.ts'
 import { isTraefik } from './poller.ts'
@@ -16,6 +16,11 @@ import { RECENT_MS } from './pollers.ts'
 import { RouteMemory } from './route-memory.ts'
 import type { TraefikConfig } from './settings.ts'
 import { SilentHosts } from './silent-hosts.ts'
+
+const explainModule = onFirstUse<typeof import('../../../providers/traefik/explain.ts')>(
+  import.meta,
+  '../../../providers/traefik/explain.ts',
+)
 
 interface TraefikCollaborators {
   readonly node: string
@@ -160,7 +165,7 @@ export class ReloadableTraefik {
     const all = { etag, counts, problems, held, withoutServer, gone }
     if (service === undefined) return all
     const rendered = document.about(service)
-    return { ...all, instances: rendered === null ? [] : explainService(rendered, service) }
+    return { ...all, instances: rendered === null ? [] : explainModule().explainService(rendered, service) }
   }
 
   /** Why the document must not yet replace the routes of a running Traefik, as a sentence for people; null if it may. */

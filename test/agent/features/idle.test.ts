@@ -58,6 +58,7 @@ t.test('an idle agent with the defaults loads no feature that is off, until it i
     env: {},
     stdio: 'ignore',
   })
+  t.teardown(() => void agent.kill('SIGKILL'))
   const ended = once(agent, 'exit')
   try {
     await until(async () => (await ask(http, '/readyz')).status === 200, { within: 120_000 })
