@@ -55,11 +55,15 @@ export class OwnCopy {
     )
   }
 
-  /** Waits for no leader. */
-  async start(): Promise<void> {
+  /** Reads the file. Call it before anything else. */
+  async load(): Promise<void> {
     const warning = `cannot use ${this.#file.path}: prepared queries may be missing until a leader is reached`
     await this.#file.load((text) => this.#load(text), warning)
-    await this.#follower.start()
+  }
+
+  /** Waits for no leader. */
+  start(): Promise<void> {
+    return this.#follower.start()
   }
 
   async stop(): Promise<void> {
@@ -81,8 +85,9 @@ export class OwnCopy {
     for (const entry of view.kvList(this.keyPrefix)) {
       const known = before === null ? undefined : this.table.withId(entry.key.slice(this.keyPrefix.length))
       const query = known?.ModifyIndex === entry.modifyIndex ? known : this.#decode(entry)
-      if (query?.Session === (entry.session ?? '')) queries.push(query)
-      else if (query !== null) ended.push(entry.key)
+      if (query === null) continue
+      if (query.Session !== '' && entry.session === null) ended.push(entry.key)
+      else queries.push(query)
     }
     const index = view.kvPrefixIndex(this.#prefix)
     this.#hasFile ||= queries.length > 0
@@ -92,11 +97,13 @@ export class OwnCopy {
     this.index = index
   }
 
-  #decode({ key, value, createIndex, modifyIndex }: KvEntry): Query | null {
+  #decode({ key, value, session, createIndex, modifyIndex }: KvEntry): Query | null {
     const definition = parseJson(Buffer.from(value).toString())
     if (isDefinition(definition)) {
       const ID = key.slice(this.keyPrefix.length)
-      return { ...definition, ID, CreateIndex: createIndex, ModifyIndex: modifyIndex }
+      // A restore can put back a value with another session, or none, and leaves the lock as it is.
+      const Session = session ?? definition.Session
+      return { ...definition, ID, Session, CreateIndex: createIndex, ModifyIndex: modifyIndex }
     }
     this.#with.log.warn({ key }, 'a prepared query cannot be read and is ignored')
     return null

@@ -1,14 +1,16 @@
 import type { FastifyRequest } from 'fastify'
 import { Type } from 'typebox'
+import { onFirstUse } from '../../../runtime/on-first-use.ts'
 import { namedTail } from '../../http/base/raw-path.ts'
 import { nullable, query } from '../../http/base/schemas.ts'
 import { NEAR_QUERY, READ_QUERY, ServiceEntrySchema } from '../../http/consul/schemas.ts'
 import type { Routes } from '../../http/route-table.ts'
-import { create, remove, update } from './changes.ts'
-import { execute, explain } from './execution.ts'
 import type { Queries } from './queries.ts'
 import { QUERY_BYTES_MAX } from './query.ts'
-import { list, read } from './reads.ts'
+
+const changes = onFirstUse<typeof import('./changes.ts')>(import.meta, './changes.ts')
+const execution = onFirstUse<typeof import('./execution.ts')>(import.meta, './execution.ts')
+const reads = onFirstUse<typeof import('./reads.ts')>(import.meta, './reads.ts')
 
 const Text = Type.String()
 const Texts = nullable(Type.Array(Text))
@@ -64,8 +66,8 @@ const TOO_LARGE = { 413: 'The query is too large' }
 const UNKNOWN = { 404: 'No such query' }
 const { stale, consistent, pretty } = READ_QUERY
 
-/** Prepared queries: /v1/query (Consul prepared query API). */
-export function addQueryRoutes(routes: Routes, queries: Queries): void {
+/** Prepared queries: /v1/query (Consul prepared query API). `queries` is called for each request. */
+export function addQueryRoutes(routes: Routes, queries: () => Queries): void {
   routes.add({
     ...STORES,
     method: ['POST'],
@@ -76,7 +78,7 @@ export function addQueryRoutes(routes: Routes, queries: Queries): void {
       ...TOO_LARGE,
       507: 'There are too many queries',
     },
-    answer: (request, reply) => create(queries, request, reply),
+    answer: (request, reply) => changes().create(queries(), request, reply),
   })
   routes.add({
     ...READS,
@@ -84,7 +86,7 @@ export function addQueryRoutes(routes: Routes, queries: Queries): void {
     summary: 'Every prepared query. Blocks with ?index.',
     query: query(READ_QUERY),
     responses: { 200: { description: 'Queries', json: Type.Array(QuerySchema) } },
-    handler: (request, reply) => list(queries, request, reply),
+    handler: (request, reply) => reads().list(queries(), request, reply),
   })
   routes.add({
     ...READS,
@@ -96,8 +98,8 @@ export function addQueryRoutes(routes: Routes, queries: Queries): void {
       const tail = namedTail(request, 'query ID')
       // Go's client does not escape a slash in a name, so the routes below miss such a request.
       const [, name = '', action] = /^(.*)\/(execute|explain)$/s.exec(tail) ?? []
-      if (action === undefined) return read(queries, tail, reply)
-      return (action === 'execute' ? execute : explain)(queries, name, reply)
+      if (action === undefined) return reads().read(queries(), tail, reply)
+      return execution()[action === 'execute' ? 'execute' : 'explain'](queries(), name, reply)
     },
   })
   routes.add({
@@ -106,7 +108,7 @@ export function addQueryRoutes(routes: Routes, queries: Queries): void {
     method: 'PUT',
     summary: 'Replace a prepared query.',
     responses: { 200: { description: 'Done' }, ...TOO_LARGE },
-    answer: (request, reply) => update(queries, request, reply),
+    answer: (request, reply) => changes().update(queries(), request, reply),
   })
   routes.add({
     ...WRITES,
@@ -114,7 +116,7 @@ export function addQueryRoutes(routes: Routes, queries: Queries): void {
     method: 'DELETE',
     summary: 'Delete a prepared query.',
     responses: { 200: { description: 'Done' } },
-    answer: (request, reply) => remove(queries, request, reply),
+    answer: (request, reply) => changes().remove(queries(), request, reply),
   })
   routes.add({
     ...READS,
@@ -127,7 +129,7 @@ export function addQueryRoutes(routes: Routes, queries: Queries): void {
       connect: 'Only instances that were registered as Connect-native',
     }),
     responses: { 200: { description: 'Instances', json: ResultSchema }, ...UNKNOWN },
-    handler: (request, reply) => execute(queries, nameIn(request), reply),
+    handler: (request, reply) => execution().execute(queries(), nameIn(request), reply),
   })
   routes.add({
     ...READS,
@@ -135,7 +137,7 @@ export function addQueryRoutes(routes: Routes, queries: Queries): void {
     summary: 'The prepared query that this id or name leads to, with a template filled in.',
     query: query({ stale, consistent, pretty }),
     responses: { 200: { description: 'The query', json: Type.Object({ Query: QuerySchema }) }, ...UNKNOWN },
-    handler: (request, reply) => explain(queries, nameIn(request), reply),
+    handler: (request, reply) => execution().explain(queries(), nameIn(request), reply),
   })
 }
 

@@ -37,6 +37,7 @@ const WORKERS = `
   .trim()
   .split(/\s+/)
   .map((file) => `providers/${file}`)
+  .concat('agent/features/queries/queries.ts')
 
 const LIBRARIES = `
   @fastify/swagger @grpc/grpc-js @opentelemetry/sdk-trace @peculiar/asn1-x509 aws4fetch cloudflare dockerode esbuild ioredis

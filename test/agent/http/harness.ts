@@ -216,7 +216,8 @@ function featuresOver(
     },
     new AbortController().signal,
   )
-  addQueryRoutes(routes, queriesOver(consensus, catalog, node))
+  const queries = queriesOver(consensus, catalog, node)
+  addQueryRoutes(routes, () => queries)
   const views = { ...(traefik && { traefik }), ...(docker && { docker }) }
   return { routes: all, status: [traefikStatus(traefik)], views }
 }
@@ -301,7 +302,10 @@ export function harness(
       revocations: { list: () => [], revoke: async (id) => ({ id, name: id, unconfirmed: [] }) },
       migration: { run: async () => ({ outcome: 'already', pauseMs: 0, absent: [] }) },
       leaseMoves: { move: () => Promise.reject(new Error('there is no lease')), history: async () => [] },
-      features: featuresOver(overrides, catalog, overrides.consensus ?? consensus, { access, dataDir }),
+      features: featuresOver(overrides, catalog, overrides.consensus ?? consensus, {
+        access: overrides.access ?? access,
+        dataDir,
+      }),
       readiness: {
         ready: () => true,
         reasons: () => [],

@@ -98,6 +98,15 @@ type Key = string | (ReadOptions & { readonly key?: string })
 
 /** The methods of npm `consul` 2 that are driven here. Its own types leave out most of the options its manual lists. */
 export interface NpmConsul {
+  readonly query: {
+    create(options: object): Promise<{ readonly ID: string }>
+    list(): Promise<readonly object[]>
+    get(id: string): Promise<object>
+    update(options: object): Promise<void>
+    destroy(id: string): Promise<void>
+    execute(name: string): Promise<object>
+    explain(name: string): Promise<undefined>
+  }
   readonly kv: {
     get(options: Key & (string | { readonly recurse?: false })): Promise<NpmEntry | undefined>
     get(

@@ -4,6 +4,7 @@ import type { AgentProcess } from '../agent-process.ts'
 import type { Cluster } from '../cluster.ts'
 import { npmConsul } from './npm-consul.ts'
 import { keys, waiting } from './npm-keys.ts'
+import { queries } from './npm-queries.ts'
 import type { Seat } from './npm-seat.ts'
 import { deathOfNode, services, serviceWatch } from './npm-services.ts'
 import { locks, sessions, transactions } from './npm-sessions.ts'
@@ -29,6 +30,7 @@ export async function npmClient(t: Test, cluster: Cluster): Promise<void> {
     await t.test(`status, ${role}`, (t) => status(t, seat, leader))
     await t.test(`events, ${role}`, (t) => events(t, seat))
     await t.test(`services, ${role}`, (t) => services(t, seat))
+    await t.test(`prepared queries, ${role}`, (t) => queries(t, seat))
     await t.test(`a watch of a service, ${role}`, (t) => serviceWatch(t, seat))
     await t.test(`a watch, ${role}`, (t) => watch(t, seat))
     await t.test(`a watch and a restore, ${role}`, (t) => restore(t, seat))

@@ -3,6 +3,7 @@ import type { Cluster } from '../cluster.ts'
 import { ansibleModules, playbook } from './ansible.ts'
 import { type Found, findAnsible, findConsul2, findModule } from './programs.ts'
 import { pythonConsul } from './python-consul.ts'
+import { pythonQueries } from './python-queries.ts'
 import { pythonServices } from './python-services.ts'
 import type { Roles } from './roles.ts'
 import { toozMembers } from './tooz.ts'
@@ -31,6 +32,9 @@ export async function pythonClients(t: Test, cluster: Cluster): Promise<void> {
     )
     await withProgram(t, consul, `services with python-consul 0.7.1 through the ${role}`, (t, env) =>
       pythonServices(t, roles, agent, { env, version: '0.7.1' }),
+    )
+    await withProgram(t, consul, `prepared queries with python-consul 0.7.1 through the ${role}`, (t, env) =>
+      pythonQueries(t, agent, env),
     )
     await withProgram(t, consul2, `python-consul2 0.1.5 through the ${role}`, (t, env) =>
       pythonConsul(t, roles, agent, { env, version: '0.1.5' }),

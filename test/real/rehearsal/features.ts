@@ -127,6 +127,19 @@ export const FEATURES: Readonly<Record<Part, Feature> & Record<string, Feature>>
   },
   sources: fetchedSource(),
   'pushed-source': pushedSource(),
+  queries: {
+    use: ({ agent }) =>
+      agent.json('/v1/query', {
+        method: 'POST',
+        body: JSON.stringify({ Name: 'share', Token: agent.secret, Service: { Service: 'files' } }),
+      }),
+    async look(host) {
+      const { Query } = await host.agent.json<{ Query: { Token: string } }>('/v1/query/share/explain')
+      const hasToken = Query.Token === host.agent.secret
+      return [hasToken, await host.get('/v1/query/share/execute'), await host.get('/v1/query')]
+    },
+    shows: '[true,{"Service":"files","Nodes":[{',
+  },
   revoked: {
     use: (host) => host.put(`/api/v1/revoked/${STOLEN}`),
     look: async ({ agent }) =>
