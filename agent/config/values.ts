@@ -37,7 +37,6 @@ export interface MapKind<T> {
 }
 
 /** The default port of the mesh. */
-/** The usual port of the mesh. */
 export const MESH_PORT = 7946
 
 /** What people write for on and off (YAML 1.1 has all of them). */

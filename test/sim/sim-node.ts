@@ -176,7 +176,8 @@ export class SimNode implements Observed, DiskListener {
     const { options, random } = this.#with.world
     const { electionTicks, leaseReads, appendBytesMax, windowMessages } = options
     const window = { messagesMax: windowMessages, bytesMax: 1 << 20 }
-    const settings = { electionTicks, leaseReads, appendBytesMax, window }
+    const learnerHeartbeatTicks = Math.min(PACE.learnerHeartbeatTicks, electionTicks - 2)
+    const settings = { electionTicks, learnerHeartbeatTicks, leaseReads, appendBytesMax, window }
     const snapshot = stored.snapshot.index > 0 ? stored.snapshot : EMPTY_STATE.snapshot
     return new Raft(
       { ...RAFT_DEFAULTS, ...PACE, ...settings, id: this.id, random: random.next },
