@@ -195,7 +195,7 @@ export class ConsensusNode {
       case 'join':
         return (request.fed === true && this.#staysClient(from)) || this.#admit(from, request.empty)
       case 'follow':
-        return this.#feed.answer(from, request)
+        return this.#feed.answerBriefly(from, request)
       case 'snapshotProgress':
         return this.#replica.snapshotProgress(from, request)
       case 'snapshot':

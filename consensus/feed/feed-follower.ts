@@ -12,6 +12,7 @@ import {
   type CheckedAnswer,
   checkAnswer,
   type FeedMembers,
+  type FollowAnswer,
   type FollowRequest,
   type FollowSnapshot,
 } from './feed-messages.ts'
@@ -243,6 +244,7 @@ export class FeedFollower {
       fresh: this.#fresh,
       transfer,
       readsBinary: true,
+      brief: true,
     }
     const timeoutMs = transfer === null ? (FOLLOW_WAIT_TICKS + ANSWER_TICKS) * tickMs : PART_TIMEOUT_MS
     this.#request = new AbortController()
@@ -250,17 +252,28 @@ export class FeedFollower {
     const { signal } = this.#request
     this.#askedAt = transfer === null ? clock.now() : null
     const call = callRpc(transport, feeder, request, { timeoutMs, signal })
-    const answer = checkAnswer(
-      await call.finally(() => {
-        this.#askedAt = null
-      }),
-      position,
-    )
+    const given = await call.finally(() => {
+      this.#askedAt = null
+    })
+    const answer = checkAnswer(typeof given === 'number' ? this.#unchanged(given) : given, position)
     if (this.#stopped) throw new Error('the feed is stopping')
     this.#fresh = false
     this.#answeredAt = clock.now()
     this.#feeders.worked(feeder)
     return answer
+  }
+
+  /** What a brief answer stands for. */
+  #unchanged(lastContactMs: number): FollowAnswer {
+    const body = { kind: 'entries', entries: [] } as const
+    return {
+      leader: this.#leader,
+      term: this.#term,
+      commitIndex: this.#commitIndex,
+      lastContactMs,
+      members: null,
+      body,
+    }
   }
 
   /** Fetches a whole state part by part, and replaces the copy with it. */

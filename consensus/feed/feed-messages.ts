@@ -17,6 +17,8 @@ export interface FollowRequest {
   readonly term: number
   /** The client has no answer from this member yet, or lost the last one, so the answer must list the members. */
   readonly fresh: boolean
+  /** It understands a number as the answer: nothing has changed since the last one but `lastContactMs`. */
+  readonly brief?: boolean
   /** The part of a snapshot it wants next; null when it wants entries. */
   readonly transfer: { readonly id: string; readonly part: number } | null
   /** The client reads binary records. An older one does not say so, and gets JSON. */

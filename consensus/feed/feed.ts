@@ -51,6 +51,8 @@ interface Follower {
   askedAt: number
   /** The configuration in the last answer to it. */
   told: Configuration | null
+  /** Leader, term and commit index in that answer. */
+  head: string
   /** Ends the wait of its pending request. */
   wake: () => void
 }
@@ -115,6 +117,20 @@ export class Feed {
     return this.#next(from, follower, request)
   }
 
+  /** As `answer`, but only `lastContactMs` if the client takes that and there is no other news. @throws as `answer` */
+  async answerBriefly(from: string, request: FollowRequest): Promise<FollowAnswer | number> {
+    const answer = await this.answer(from, request)
+    const { leader, term, commitIndex, lastContactMs, members, body } = answer
+    const follower = this.#followers.get(from)
+    if (follower === undefined || request.brief !== true) return answer
+    const before = follower.head
+    follower.head = `${leader} ${term} ${commitIndex}`
+    // A client that has lost an answer asks afresh, and then gets the members.
+    const isSame =
+      follower.head === before && members === null && body.kind === 'entries' && body.entries.length === 0
+    return isSame && lastContactMs !== null ? Math.round(lastContactMs) : answer
+  }
+
   #check({ clusterId }: FollowRequest): void {
     const { clusterId: own, isMember, appliedIndex } = this.#source
     if (this.#stopped) throw new ConsensusError('CST_STOPPED', 'the node is stopping', { retryable: true })
@@ -132,7 +148,7 @@ export class Feed {
           retryable: true,
         })
       }
-      follower = { index: 0, askedAt: 0, told: null, wake: () => {} }
+      follower = { index: 0, askedAt: 0, told: null, head: '', wake: () => {} }
       this.#followers.set(from, follower)
       this.#metrics?.followers.set(this.#followers.size)
       this.#log.debug({ client: from }, 'feeding a client')

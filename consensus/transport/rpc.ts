@@ -119,7 +119,7 @@ export interface RpcResponses {
    * it.
    */
   join: { readonly clusterId: string; readonly client: FeedMembers | null }
-  follow: FollowAnswer
+  follow: FollowAnswer | number
   add: { readonly role: 'voter' | 'learner' }
   /** On etcd a node tells whether it can read several commands in one key. */
   ping: { readonly readsBatches?: boolean }

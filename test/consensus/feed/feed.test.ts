@@ -50,6 +50,23 @@ t.test('a member answers what is applied after the position, and what it knows',
   t.equal((await feed.answer('x', follow(8))).lastContactMs, null)
 })
 
+t.test('a client that takes brief answers gets one only while it would learn nothing else', async (t) => {
+  const { log, source, feed } = member(t, 5, { waitMs: 1 })
+  const ask = (rest: Partial<FollowRequest> = {}) =>
+    feed.answerBriefly('x', follow(5, { brief: true, ...rest }))
+  t.match(await ask(), { leader: 'a' })
+  t.equal(await ask(), 3, 'the time since the leader was heard')
+  t.match(await feed.answerBriefly('x', follow(5)), { leader: 'a' }, 'an older client')
+  t.match(await ask({ fresh: true }), { leader: 'a' }, 'it has lost an answer')
+  source.leader = 'b'
+  t.match(await ask(), { leader: 'b' })
+  t.equal(await ask(), 3)
+  log.fill(1)
+  t.match(await ask(), { commitIndex: 6 })
+  source.apply()
+  t.same(indexes((await ask()) as FollowAnswer), [6])
+})
+
 t.test('nothing is fed before it is applied here, however much is committed', async (t) => {
   const { log, source, feed } = member(t, 5)
   log.fill(5)
