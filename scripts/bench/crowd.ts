@@ -97,6 +97,12 @@ export class Crowd {
     return wanted.map((pair) => (said.get(pair) ?? 0) - from)
   }
 
+  /** How often an agent has logged this about another so far. */
+  count(what: Verdict['what']): number {
+    this.#read()
+    return this.#heard.filter((verdict) => verdict.what === what).length
+  }
+
   #read(): void {
     const at = Date.now()
     for (const [observer, follower] of this.#followers) {

@@ -3,13 +3,14 @@ import { executable } from '../../test/real/executable.ts'
 import { commandLine, type Options } from './options.ts'
 import { access } from './parts/access.ts'
 import { deletion } from './parts/deletion.ts'
+import { disk } from './parts/disk.ts'
 import { engine } from './parts/engine.ts'
 import { failover } from './parts/failover.ts'
 import { idleMemory } from './parts/idle-memory.ts'
 import { memory } from './parts/memory.ts'
 import { outbox } from './parts/outbox.ts'
 import { scale } from './parts/scale.ts'
-import { membership, traefik, tunnels } from './parts/scripts.ts'
+import { membership, size, traefik, tunnels } from './parts/scripts.ts'
 import { services } from './parts/services.ts'
 import { start } from './parts/start.ts'
 import { reads, txn, writes } from './parts/throughput.ts'
@@ -33,6 +34,8 @@ const PARTS = {
   outbox,
   traefik,
   membership,
+  size,
+  disk,
   tunnels,
 }
 

@@ -26,6 +26,7 @@ costs. Every agent of either has a network namespace of its own on one bridge. N
   --nodes A,B       how many agents (default 10,30)
   --repeat N        how often one is killed and one leaves (default 3)
   --idle SECONDS    how long the idle agents are watched (default 30)
+  --rest SECONDS    watches them once more, this long after all know all (default 90)
   --only NAME       constellation or serf alone
   --executable F    the program (default dist/constellation, built if it is old)
   --json            print what was measured as JSON instead of a table in Markdown
@@ -54,6 +55,8 @@ export interface Measured {
   readonly rssBytes: number
   readonly bytesPerSecond: number
   readonly packetsPerSecond: number
+  /** The same later, when the gossip about the joins is over and the garbage of the start is collected. */
+  readonly atRest: Pick<Measured, 'cpuShare' | 'bytesPerSecond'>
 }
 
 const open = new Set<Crowd>()
@@ -62,7 +65,7 @@ async function measure(
   contender: Contender,
   nodes: number,
   repetitions: number,
-  idleMs: number,
+  { idleMs, restMs }: { readonly idleMs: number; readonly restMs: number },
 ): Promise<Measured> {
   const folder = mkdtempSync(join(tmpdir(), 'constellation-membership-'))
   writeFileSync(join(folder, KEY_FILE), `${generateClusterKey()}\n`, { mode: 0o600 })
@@ -76,6 +79,8 @@ async function measure(
     const startCpuSeconds = crowd.pids.reduce((sum, pid) => sum + cpuSeconds(pid), 0) / nodes
     await delay(SETTLE_MS)
     const idle = await idleCost(crowd, fabric, idleMs)
+    await delay(Math.max(0, restMs - SETTLE_MS - idleMs))
+    const atRest = await idleCost(crowd, fabric, idleMs)
     const failed: number[] = []
     const left: number[] = []
     for (let i = 0; i < repetitions; i++) {
@@ -93,7 +98,7 @@ async function measure(
         await delay(SETTLE_MS / 4)
       }
     }
-    return { contender: contender.name, nodes, allKnowAll, startCpuSeconds, failed, left, ...idle }
+    return { contender: contender.name, nodes, allKnowAll, startCpuSeconds, failed, left, ...idle, atRest }
   } finally {
     await crowd.close()
     open.delete(crowd)
@@ -143,6 +148,12 @@ const ROWS: readonly (readonly [string, (measured: Measured) => number, (value: 
   ],
   ['bytes per second of an agent', ({ bytesPerSecond }) => bytesPerSecond, (value) => value.toFixed(0)],
   ['packets per second of an agent', ({ packetsPerSecond }) => packetsPerSecond, (value) => value.toFixed(1)],
+  ['at rest: CPU of an agent', ({ atRest }) => atRest.cpuShare, (value) => `${(value * 100).toFixed(2)} %`],
+  [
+    'at rest: bytes per second of an agent',
+    ({ atRest }) => atRest.bytesPerSecond,
+    (value) => value.toFixed(0),
+  ],
 ]
 
 function seconds(ms: number): string {
@@ -175,6 +186,7 @@ async function main(): Promise<number> {
       nodes: { type: 'string', default: '10,30' },
       repeat: { type: 'string', default: '3' },
       idle: { type: 'string', default: '30' },
+      rest: { type: 'string', default: '90' },
       only: { type: 'string' },
       executable: { type: 'string' },
       json: { type: 'boolean', default: false },
@@ -200,7 +212,10 @@ async function main(): Promise<number> {
   for (const nodes of values.nodes.split(',').map(Number)) {
     for (const contender of contenders) {
       process.stderr.write(`${contender.name}, ${nodes} nodes\n`)
-      const measured = await measure(contender, nodes, Number(values.repeat), Number(values.idle) * 1000)
+      const measured = await measure(contender, nodes, Number(values.repeat), {
+        idleMs: Number(values.idle) * 1000,
+        restMs: Number(values.rest) * 1000,
+      })
       process.stderr.write(
         `${ROWS.map(([what, value, text]) => `  ${what}: ${text(value(measured))}\n`).join('')}`,
       )

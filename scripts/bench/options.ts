@@ -29,7 +29,7 @@ export interface Options {
 /** One part of the suite, and one section of the page. */
 export interface Part {
   /** Programs that it runs. */
-  readonly needs: readonly ('etcd' | 'serf' | 'wrk' | 'h2load' | 'ssh' | 'haproxy')[]
+  readonly needs: readonly ('etcd' | 'serf' | 'wrk' | 'h2load' | 'ssh' | 'haproxy' | 'strace')[]
   /** Options that change its figures. The page states them. */
   readonly uses: readonly (keyof Options)[]
   /** Measures, and answers paragraphs and tables in Markdown. */
@@ -69,8 +69,8 @@ export function commandLine(parts: readonly string[]): Command {
     .option('--watchers <n>', 'watch: watchers of one key', count, 5000)
     .option('--keys <n>', 'memory: keys in the store', count, 100_000)
     .option('--writes <n>', 'memory, engine: writes in all', count, 1_000_000)
-    .option('--nodes <n>', 'membership: agents', count, 30)
-    .option('--idle <seconds>', 'membership, memory: how long idle nodes are watched', count, 30)
+    .option('--nodes <n>', 'membership, size: agents', count, 30)
+    .option('--idle <seconds>', 'membership, size, disk, memory: how long idle nodes are watched', count, 30)
     .option('--deaths <n>', 'membership: how often one is killed and one leaves', count, 3)
     .option(
       '--kills <n>',

@@ -11,6 +11,7 @@ const PACKAGES = {
   h2load: 'nghttp2-client',
   ssh: 'openssh-server',
   haproxy: 'haproxy',
+  strace: 'strace',
 }
 /** How to ask those for their version that do not know `--version`. */
 const VERSION_FLAGS: Readonly<Record<string, string>> = { ssh: '-V', haproxy: '-v' }
@@ -21,7 +22,7 @@ export function versionOf(program: string, advice: string): string {
     encoding: 'utf8',
   })
   if (error !== undefined) throw new Error(`cannot run ${program}: ${advice}`)
-  return /\d+\.\d+[.p]\d+/.exec(stdout + stderr)?.[0] ?? 'of unknown version'
+  return /\d+\.\d+([.p]\d+)?/.exec(stdout + stderr)?.[0] ?? 'of unknown version'
 }
 
 async function section(name: string, part: Part, options: Options): Promise<string> {

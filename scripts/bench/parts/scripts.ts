@@ -25,7 +25,7 @@ export const membership: Part = {
       read(peer),
     ]
     return [
-      'One program runs after the other, once. Each agent has a network namespace on one bridge, which needs root, `ip` and `nft`. serf has\nits settings for local networks and is encrypted. It knows members and events; our agent also keeps the Raft log, leases and the\ncatalog. We notice a killed process by its broken connections, which a host that vanishes does not offer.',
+      'One program runs after the other, once. Each agent has a network namespace on one bridge, which needs root, `ip` and `nft`. serf has\nits settings for local networks and is encrypted. It knows members and events; our agent also keeps the Raft log, leases and the\ncatalog. We notice a killed process by its broken connections, which a host that vanishes does not offer. Idle agents\nare watched from 20 s after all know all, while ours still collects the garbage of its start, and at rest from 90 s on.',
       comparisons('serf', [
         row('all start at once: ms until all know all', (each) => each.allKnowAll),
         row('CPU ms of an agent until then', (each) => each.startCpuSeconds * 1000),
@@ -36,7 +36,22 @@ export const membership: Part = {
         row('idle agent: packets per second', (each) => each.packetsPerSecond),
         row('idle agent: % of a core', (each) => each.cpuShare * 100),
         row('idle agent: resident MiB', (each) => each.rssBytes / 2 ** 20),
+        row('at rest: bytes per second, both directions', (each) => each.atRest.bytesPerSecond),
+        row('at rest: % of a core', (each) => each.atRest.cpuShare * 100),
       ]),
+    ]
+  },
+}
+
+/** What each agent of a large cluster costs, and how soon all know of a change. */
+export const size: Part = {
+  needs: [],
+  uses: ['nodes', 'idle'],
+  async run({ nodes, idle, executable }) {
+    if (nodes < 4) throw new Error('give at least 4 --nodes')
+    return [
+      'Agents start in waves of five, each in a network namespace on one bridge, which needs root, `ip` and `nft`. Bytes are of both\ndirections, with all headers. All agents share the cores, so the times are mostly the CPU time that all of them need for a change.',
+      (await script('size.ts', [executable, String(nodes), String(idle)])).trimEnd(),
     ]
   },
 }

@@ -8,6 +8,8 @@ export const HUB = '10.77.255.254'
 const PORTS = { http: 8500, mesh: 7946, dns: 8600 }
 const COMMAND_MS = 20_000
 const READY_MS = 10_000
+/** All namespaces share the kernel's table of neighbours, which by default has room for 1,024 that ARP has found. */
+const ARP_SITES_MAX = 30
 
 /** Set in a process that runs in a network namespace made for it. */
 const MARK = 'CONSTELLATION_TEST_NAMESPACE'
@@ -90,6 +92,7 @@ export class NamespaceFabric implements Fabric {
       const launcher = ['nsenter', `--net=/proc/${holder.pid}/ns/net`, '--']
       sites.push({ name, host, ports: PORTS, address: `${host}:${PORTS.mesh}`, launcher })
     }
+    if (sites.length > ARP_SITES_MAX) for (const site of sites) introduce(site, sites)
     return new NamespaceFabric(sites, holders)
   }
 
@@ -162,12 +165,24 @@ export async function hold(): Promise<ChildProcess> {
 }
 
 function connectSite(pid: number, index: number, host: string): void {
-  const inside = `ip addr add ${host}/16 dev eth0 && ip link set eth0 up && ip link set lo up`
+  const inside = `ip addr add ${host}/16 dev eth0 && ip link set eth0 address ${macOf(host)} up && ip link set lo up`
   run('sh', [
     '-c',
     `ip link add v${index} type veth peer name eth0 netns ${pid} && ip link set v${index} master br0 up && ` +
       `nsenter --net=/proc/${pid}/ns/net sh -c '${inside}'`,
   ])
+}
+
+function macOf(host: string): string {
+  return ['2', '0', ...host.split('.')].map((part) => Number(part).toString(16).padStart(2, '0')).join(':')
+}
+
+/** Gives a site permanent neighbours, which count against no limit. */
+function introduce({ launcher: [program = '', ...args], host: own }: Site, sites: readonly Site[]): void {
+  const lines = sites
+    .filter(({ host }) => host !== own)
+    .map(({ host }) => `neigh add ${host} lladdr ${macOf(host)} dev eth0 nud permanent\n`)
+  run(program, [...args, 'ip', '-batch', '-'], lines.join(''))
 }
 
 function nft(script: string): void {
