@@ -107,13 +107,19 @@ export class Feed {
       throw new ConsensusError('CST_PROPOSAL_DROPPED', 'the request to follow is malformed')
     this.#check(request)
     const follower = this.#admit(from, request)
-    if (request.transfer !== null)
-      return this.#compose(follower, this.#transfers.part(from, request.transfer))
+    if (request.transfer !== null) {
+      const answer = this.#compose(follower, this.#transfers.part(from, request.transfer))
+      // The client takes only the records of this answer, so the one after the transfer must tell it the rest.
+      follower.told = null
+      return answer
+    }
     const { index } = request
     // A client that is further than this member, because another one fed it, waits like one that has everything.
     if (index > 0 && index >= this.#source.appliedIndex && !this.#contradicts(request))
       await this.#news(follower, index)
     this.#check(request)
+    // Only now, because the answer to a request that the client has given up is composed during the wait.
+    if (request.fresh) follower.told = null
     return this.#next(from, follower, request)
   }
 
@@ -156,7 +162,6 @@ export class Feed {
     follower.wake()
     follower.index = request.index
     follower.askedAt = this.#clock.now()
-    if (request.fresh) follower.told = null
     return follower
   }
 

@@ -67,6 +67,29 @@ t.test('a client that takes brief answers gets one only while it would learn not
   t.same(indexes((await ask()) as FollowAnswer), [6])
 })
 
+t.test('what changed while a client took the whole state is told to it afterwards', async (t) => {
+  const { source, feed } = member(t, 5, { waitMs: 1 })
+  const ask = (index: number, rest: Partial<FollowRequest> = {}) =>
+    feed.answerBriefly('x', follow(index, { brief: true, ...rest }))
+  const { body } = (await ask(0, { fresh: true })) as FollowAnswer
+  if (body.kind !== 'snapshot') throw new Error(`the answer is of kind ${body.kind}`)
+  source.leader = ''
+  // Of the answers to such requests a client takes only the records.
+  await ask(0, { transfer: { id: body.transfer, part: body.part } })
+  t.equal(((await ask(5)) as FollowAnswer).leader, '')
+})
+
+t.test('a client that asks afresh is told all, though the request that it gave up still waits', async (t) => {
+  const { source, feed } = member(t, 5, { waitMs: 60_000 })
+  const ask = (fresh: boolean) => feed.answerBriefly('x', follow(5, { brief: true, fresh }))
+  const givenUp = ask(false)
+  const afresh = ask(true)
+  await givenUp
+  await until(() => source.waiting === 1, { why: 'it waits' })
+  void ask(false).catch(() => {})
+  t.match(await afresh, { leader: 'a', members: { voters: ['a', 'b', 'c'] } })
+})
+
 t.test('nothing is fed before it is applied here, however much is committed', async (t) => {
   const { log, source, feed } = member(t, 5)
   log.fill(5)
