@@ -26,7 +26,10 @@ export function unpack(commit: string, folder: string, libraries: 'own' | 'ours'
   }
 }
 
-/** Early 0.1.0 starts with one library that we no longer have. It only checks requests, so a stand-in accepts them all. */
+/**
+ * Early 0.1.0 starts with one library that we no longer have. It only checks requests, so a stand-in accepts them all.
+ * package.json lists sorted-btree only for the old releases, whose keys lie in it.
+ */
 function lendLibraries(folder: string): void {
   symlinkSync(join(ROOT, 'node_modules'), join(folder, 'node_modules'))
   const standIn = join(folder, 'agent/node_modules/@fastify/type-provider-typebox')
