@@ -3,7 +3,7 @@ import type { CallOptions, Command, CommandResult, Consistency, ReadResult } fro
 import { isConsensusError, LogSealed, noLeader, outcomeUnknown, refused } from '../errors.ts'
 import { Deadlines } from '../forwarding/deadline.ts'
 import { RaftClient, type RaftClientCollaborators } from '../forwarding/raft-client.ts'
-import type { LogRecord } from '../state/codec.ts'
+import type { LogRecord } from '../state/types.ts'
 import { SEALED } from '../state/types.ts'
 import type { EtcdReplica } from './etcd-replica.ts'
 import { type Entry, NO_TERM } from './layout.ts'

@@ -1,4 +1,4 @@
-import type { LogRecord } from '../state/codec.ts'
+import type { LogRecord } from '../state/types.ts'
 import type { Keyspace } from './keyspace.ts'
 
 /*

@@ -1,8 +1,7 @@
 import { randomUUID } from 'node:crypto'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { isConsensusError, noLeader, outcomeUnknown } from '../errors.ts'
-import type { LogRecord } from '../state/codec.ts'
-import type { Command, CommandResult } from '../state/types.ts'
+import type { Command, CommandResult, LogRecord } from '../state/types.ts'
 
 export const RETRY_MS = 25
 

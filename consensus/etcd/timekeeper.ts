@@ -4,9 +4,8 @@ import { outcomeUnknown } from '../errors.ts'
 import { allExpiries, type Expiry } from '../expiry/expiry.ts'
 import { KeyExpiry } from '../expiry/key-expiry.ts'
 import { SessionExpiry } from '../expiry/session-expiry.ts'
-import type { LogRecord } from '../state/codec.ts'
 import type { StateMachine } from '../state/state-machine.ts'
-import type { Command, CommandResult, Session } from '../state/types.ts'
+import type { Command, CommandResult, LogRecord, Session } from '../state/types.ts'
 import { Proposer } from './proposer.ts'
 
 /** If etcd or this process stood still for longer, nobody could renew anything, and that time does not count. */

@@ -1,8 +1,7 @@
 import type { Logger } from 'pino'
 import type { Clock } from '../../runtime/clock.ts'
-import type { LogRecord } from '../state/codec.ts'
 import type { StateMachine } from '../state/state-machine.ts'
-import type { Command } from '../state/types.ts'
+import type { Command, LogRecord } from '../state/types.ts'
 
 /** Ends what nobody renews, on the leader only. Times are milliseconds of the monotonic clock. */
 export interface Expiry {

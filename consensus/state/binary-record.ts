@@ -1,6 +1,5 @@
-import type { LogRecord } from './codec.ts'
 import type { Slab } from './slab.ts'
-import type { Command } from './types.ts'
+import type { Command, LogRecord } from './types.ts'
 
 /*
  * The binary form of a log record that writes one key. Numbers are big-endian, texts have one byte for each character.

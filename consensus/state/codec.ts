@@ -1,22 +1,6 @@
 import { decodeBinaryRecord, encodeBinaryRecord, isBinaryRecord } from './binary-record.ts'
 import { Slab } from './slab.ts'
-import type { Command } from './types.ts'
-
-/** The content of a log entry: a command, and what its proposer and the leader stamped on it. */
-export interface LogRecord {
-  /**
-   * Log time in milliseconds when the leader accepted the proposal (`LogClock`). It is the only time the state machine
-   * knows.
-   */
-  readonly at: number
-  /** The proposer: one node since one of its starts. */
-  readonly origin: string
-  /** Number of the proposal among those of `origin`. A repeated one is applied once (thesis §6.3). */
-  readonly sequence: number
-  /** The proposer has the results of all its proposals below this sequence. */
-  readonly acknowledged: number
-  readonly command: Command
-}
+import type { Command, LogRecord } from './types.ts'
 
 /** A log record on its way to the leader. */
 export interface Proposal extends Omit<LogRecord, 'at'> {

@@ -1,5 +1,4 @@
-import type { LogRecord } from './codec.ts'
-import type { Command, KvOperation } from './types.ts'
+import type { Command, KvOperation, LogRecord } from './types.ts'
 
 type Check = (value: unknown) => boolean
 

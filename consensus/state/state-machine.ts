@@ -1,5 +1,5 @@
 import { ChangeList, type Changes } from './changes.ts'
-import { CodecError, decodeRecord, encodeRecord, type LogRecord } from './codec.ts'
+import { CodecError, decodeRecord, encodeRecord } from './codec.ts'
 import { Deduplication, type OriginRecord } from './deduplication.ts'
 import { Draft } from './draft.ts'
 import {
@@ -27,6 +27,7 @@ import type {
   KeyRecord,
   KvEntry,
   KvOperation,
+  LogRecord,
   Seal,
   Session,
   StateView,

@@ -231,3 +231,19 @@ export interface StateView {
   /** Index of the last change of the sessions table. At least 1. */
   readonly sessionsIndex: number
 }
+
+/** The content of a log entry: a command, and what its proposer and the leader stamped on it. */
+export interface LogRecord {
+  /**
+   * Log time in milliseconds when the leader accepted the proposal (`LogClock`). It is the only time the state machine
+   * knows.
+   */
+  readonly at: number
+  /** The proposer: one node since one of its starts. */
+  readonly origin: string
+  /** Number of the proposal among those of `origin`. A repeated one is applied once (thesis §6.3). */
+  readonly sequence: number
+  /** The proposer has the results of all its proposals below this sequence. */
+  readonly acknowledged: number
+  readonly command: Command
+}

@@ -3,6 +3,7 @@ import { ClassicLevel } from 'classic-level'
 import { ConsensusError } from '../errors.ts'
 import type { Entry, HardState, SnapshotMeta } from '../raft/types.ts'
 import { isBinaryRecord } from '../state/binary-record.ts'
+import { CodecError } from '../state/codec.ts'
 import { asJsonEntry } from '../state/json-entries.ts'
 import { databaseDamage } from './database-check.ts'
 import { cannotOpen, cannotWrite, levelError } from './level-errors.ts'
@@ -371,7 +372,7 @@ export class LevelStore implements LogStore {
       if (this.#hasBinaryFormat && this.#opened?.status === 'open') await this.#leaveBinaryFormat()
     } catch (error) {
       // On a full disk, for example. The log is whole in either format, and the next start tells of any damage.
-      if (!(error instanceof ConsensusError)) throw error
+      if (!(error instanceof ConsensusError || error instanceof CodecError)) throw error
     } finally {
       await this.#opened?.close()
     }

@@ -33,6 +33,15 @@ const ALLOWED_5XX: readonly (readonly [status: number, text: RegExp])[] = [
   [500, /^Invalid check: bad status "[\s\S]*"$/],
   [500, /^Unknown service ID '[\s\S]*' for check ID '[\s\S]*'$/],
   [500, /^Node '[\s\S]*' for check '[\s\S]*' doesn't match register request node '[\s\S]*'$/],
+  // Prepared queries, which Consul refuses with the same status.
+  [500, /^ID must be empty when creating a new prepared query$/],
+  [500, /^Cannot modify non-existent prepared query: '[\s\S]*'$/],
+  [500, /^(Invalid prepared query|failed compiling template): [\s\S]+$/],
+  [500, /^prepared query templates can only be resolved up by name, not by ID$/],
+  [500, /^Bad limit: "[\s\S]*" is no whole number$/],
+  [500, /^Error parsing 'connect' value: it must be true or false$/],
+  [500, /^name '[\s\S]*' aliases an existing query (name|ID)$/],
+  [500, /^a query template with an empty name already exists$/],
   // DELETE /v1/operator/raft/peer.
   [500, /^(id|address) "[\s\S]*" was not found in the Raft configuration$/],
   [500, /^\S+ leads the cluster: transfer leadership to another node first$/],

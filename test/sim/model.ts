@@ -1,5 +1,4 @@
-import type { LogRecord } from '../../consensus/state/codec.ts'
-import type { Command, CommandResult, Session } from '../../consensus/state/types.ts'
+import type { Command, CommandResult, LogRecord, Session } from '../../consensus/state/types.ts'
 
 /** A key as the model knows it. */
 export interface ModelEntry {

@@ -1,7 +1,6 @@
 import { crc32 } from 'node:zlib'
-import type { LogRecord } from '../../consensus/state/codec.ts'
 import type { StateMachine } from '../../consensus/state/state-machine.ts'
-import type { ByteKey, CommandResult, KvEntry } from '../../consensus/state/types.ts'
+import type { ByteKey, CommandResult, KvEntry, LogRecord } from '../../consensus/state/types.ts'
 import { Model, type ModelEntry, valueText } from './model.ts'
 import type { Operation, Outcome, ReadOperation, WriteOperation } from './operation.ts'
 import { check, type World } from './world.ts'

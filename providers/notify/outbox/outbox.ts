@@ -1,7 +1,7 @@
-import type { Entry } from './records.ts'
+import type { Entry, ReadonlyOutbox } from './records.ts'
 
-/** The notifications by `RECEIVER/ID`, oldest first. A sender reads only its own, and pays nothing for those of the others. */
-export class Outbox {
+/** Keeps the notifications by receiver too. So a sender reads only its own, and pays nothing for those of the others. */
+export class Outbox implements ReadonlyOutbox {
   readonly #all = new Map<string, Entry>()
   readonly #byReceiver = new Map<string, Map<string, Entry>>()
 
@@ -21,7 +21,6 @@ export class Outbox {
     return this.#all.entries()
   }
 
-  /** The entries of one receiver, oldest first. Later changes do not alter the list. */
   of(receiver: string): readonly Entry[] {
     return [...(this.#byReceiver.get(receiver)?.values() ?? [])]
   }

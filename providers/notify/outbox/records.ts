@@ -1,5 +1,4 @@
 import type { Message, Severity } from '../message.ts'
-import type { Outbox } from './outbox.ts'
 
 /** A notification for one receiver. */
 export interface Entry {
@@ -46,9 +45,17 @@ export interface Incident {
   readonly findings: readonly Told[]
 }
 
+/** The notifications by `RECEIVER/ID`, oldest first. */
+export interface ReadonlyOutbox extends Iterable<[string, Entry]> {
+  get(key: string): Entry | undefined
+  values(): Iterable<Entry>
+  /** The entries of one receiver. Later changes do not alter the list. */
+  of(receiver: string): readonly Entry[]
+}
+
 /** Everything that a sender must know. Each table has its oldest record first, and may change when the reader yields. */
 export interface Records {
-  readonly outbox: Omit<Outbox, 'set' | 'delete' | 'clear'>
+  readonly outbox: ReadonlyOutbox
   /** By receiver. */
   readonly breakers: ReadonlyMap<string, Breaker>
   /** By thread. */

@@ -214,7 +214,7 @@ export class FakeConsensus implements ConsensusClient {
 
   /** Wakes the watchers of a key although nothing changed. */
   wake(key: ByteKey): void {
-    this.#watchers.notify({ keys: new Set([key]), sessions: false })
+    this.#watchers.notify({ keys: [key], ranges: [], sessions: false })
   }
 
   kvList(prefix: ByteKey): KvEntry[] {

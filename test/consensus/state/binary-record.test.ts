@@ -1,7 +1,8 @@
 import t from 'tap'
 import { isBinaryRecord, type KeyCommand } from '../../../consensus/state/binary-record.ts'
-import { decodeLogRecord, encodeCompactLogRecord, type LogRecord } from '../../../consensus/state/codec.ts'
+import { decodeLogRecord, encodeCompactLogRecord } from '../../../consensus/state/codec.ts'
 import { asJsonEntries } from '../../../consensus/state/json-entries.ts'
+import type { LogRecord } from '../../../consensus/state/types.ts'
 
 const STAMPS = { at: 1, origin: 'o', sequence: 2, acknowledged: 2 ** 48 - 1 }
 const HEAD = '000000000001 000000000002 ffffffffffff 00016f 00026bff'

@@ -1,8 +1,13 @@
 import type { Changes } from '../../../consensus/state/changes.ts'
-import type { LogRecord } from '../../../consensus/state/codec.ts'
 import { textToKey } from '../../../consensus/state/keys.ts'
 import { StateMachine } from '../../../consensus/state/state-machine.ts'
-import type { Command, CommandResult, KvEntry, SessionSpec } from '../../../consensus/state/types.ts'
+import type {
+  Command,
+  CommandResult,
+  KvEntry,
+  LogRecord,
+  SessionSpec,
+} from '../../../consensus/state/types.ts'
 
 /** A state machine that gets commands one by one, as from a log. */
 export class Machine {

@@ -118,7 +118,7 @@ export class JoinServer {
     return { ...invitation, token: formatToken({ id, secret, cluster, addresses }) }
   }
 
-  /** A prepared token stays in the user data of hosts, so a repeated `init` must neither prolong it nor bring it back. */
+  /** A prepared token stays in the user data of hosts, so a repeated `init` does not prolong it, nor bring it back once a host has joined. */
   async #adopt(message: Message): Promise<Invitation> {
     const prepared = { id: textOf(message.id), secret: bytesOf(message.secret) }
     if (!isInvitationId(prepared.id) || prepared.secret.length !== SECRET_BYTES)
