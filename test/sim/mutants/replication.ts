@@ -51,7 +51,7 @@ export const replicationMutants: readonly Mutant[] = [
         to: 'return { index: log.lastIndex }',
       },
     ],
-    foundBy: { seeds: 400, first: 308 },
+    foundBy: { seeds: 1500, first: 817 },
   },
   {
     name: 'window-never-reopens',
