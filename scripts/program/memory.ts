@@ -5,6 +5,7 @@ const TRIM_MS = 45_000
 /** The pause of a trim grows with the process, and in a large one a few megabytes do not matter. */
 const TRIMMED_BYTES_MAX = 160 * 2 ** 20
 /** From glibc's malloc.h. */
+const M_MXFAST = 1
 const M_ARENA_MAX = -8
 
 /** Makes a process that runs for long hold less memory. It keeps none from ending. */
@@ -16,6 +17,8 @@ export function holdLessMemory(isAgent: boolean): void {
   if (malloc === null) return
   // Else each of V8's threads gets an arena, whose free end no trim gives back. It must be set before they first allocate.
   if (process.env.MALLOC_ARENA_MAX === undefined) malloc.useOneArena()
+  // Small blocks that were freed would wait in the fast bins, and the next large request would merge all of them in one pause.
+  malloc.mergeWhenFreed()
   setInterval(() => {
     const heap = process.getBuiltinModule('node:v8').getHeapStatistics()
     if (heap.total_heap_size + heap.external_memory <= TRIMMED_BYTES_MAX) malloc.trim()
@@ -23,7 +26,7 @@ export function holdLessMemory(isAgent: boolean): void {
 }
 
 /** mallopt(3) and malloc_trim(3) of glibc, which keeps what is freed until it is asked. Null with another C library. */
-export function allocator(): { useOneArena(): void; trim(): void } | null {
+export function allocator(): Record<'useOneArena' | 'mergeWhenFreed' | 'trim', () => void> | null {
   try {
     const library = process.getBuiltinModule('node:ffi').dlopen('libc.so.6', {
       mallopt: { arguments: ['i32', 'i32'], return: 'i32' },
@@ -31,6 +34,7 @@ export function allocator(): { useOneArena(): void; trim(): void } | null {
     })
     return {
       useOneArena: () => void library.functions.mallopt(M_ARENA_MAX, 1),
+      mergeWhenFreed: () => void library.functions.mallopt(M_MXFAST, 0),
       trim: () => void library.functions.malloc_trim(0n),
     }
   } catch {

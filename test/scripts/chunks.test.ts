@@ -62,6 +62,7 @@ t.test('TLS is loaded where a name from it is used', async (t) => {
 t.test('this Node can make glibc give memory back', { skip: process.platform !== 'linux' }, async (t) => {
   const malloc = allocator()
   t.ok(malloc)
+  t.doesNotThrow(() => malloc?.mergeWhenFreed())
   t.doesNotThrow(() => malloc?.trim())
 })
 
