@@ -2,8 +2,9 @@ import { hostname } from 'node:os'
 import { dirname, resolve } from 'node:path'
 import { checkWritable, rewrite } from '../cluster/joining/host/files.ts'
 import { USUAL_FILE } from '../cluster/joining/host/installation.ts'
+import { ConfigError } from '../config/errors.ts'
 import { loadConfig, readText } from '../config/load.ts'
-import { merged } from '../config/merge.ts'
+import { merged, traced } from '../config/merge.ts'
 import { schemaOf } from '../config/schema.ts'
 import { inputName, inputText, readInput } from './input.ts'
 import type { CliIo } from './io.ts'
@@ -25,9 +26,18 @@ export async function mergeIntoFile(
     name: inputName(source),
     text: inputText(await readInput(source, io, INPUT_BYTES_MAX), source),
   }
-  const { text, changed } = merged(schemaOf(tables), { name: file, text: readText(file) }, patch)
-  // Before `init` and `join` there is no key.
-  loadConfig({ file, text, flags: {}, env, tables, hostname: hostname(), isKeyOptional: true })
+  const present = { name: file, text: readText(file) }
+  const { text, changed } = merged(schemaOf(tables), present, patch)
+  try {
+    // Before `init` and `join` there is no key.
+    loadConfig({ file, text, flags: {}, env, tables, hostname: hostname(), isKeyOptional: true })
+  } catch (error) {
+    if (!(error instanceof ConfigError)) throw error
+    throw new ConfigError(
+      error.code,
+      error.details.map((problem) => traced(problem, present, patch, changed)),
+    )
+  }
   if (changed.length > 0 && options.dryRun !== true) {
     await checkWritable(dirname(file))
     await rewrite(file, text, 0o666)

@@ -95,3 +95,48 @@ t.test('a mistake changes nothing', async (t) => {
     t.equal(text(), SHIPPED)
   }
 })
+
+t.test('text that looks like a number stays as it was typed', async (t) => {
+  for (const typed of ['0815', '007', '01', '+49', '12345678901234567890', '1.10', '1e3', '0x1F', '.5']) {
+    const before = `node:\n  meta:\n    a: ${typed}\n`
+    const { text, merge } = fileWith(t, before)
+    t.match(await merge('log: { level: warn }'), { code: 0 })
+    t.equal(text(), `${before}log:\n  level: warn\n`)
+    await merge(`node: { meta: { a: ${Number(typed)} } }`)
+    t.match(await merge(`node: { meta: { a: ${typed} } }`), { out: 'changed: node.meta\n' })
+    t.equal(text(), `${before}log:\n  level: warn\n`, 'also from the patch')
+  }
+  const { text, merge } = fileWith(t, 'cluster:\n  name: 0815\nnode:\n  meta:\n    007: a\n    7: b\n')
+  await merge('node: { name: 007 }')
+  t.equal(text(), 'cluster:\n  name: 0815\nnode:\n  meta:\n    007: a\n    7: b\n  name: 007\n')
+})
+
+t.test('null does not take a whole section away, and says so', async (t) => {
+  const { text, merge } = fileWith(t, SHIPPED)
+  t.match(await merge('\ndns: null'), { code: 78, err: /standard input:2: dns: .*listen, domain/ })
+  t.match(await merge('dns:\n  # listen: 127.0.0.1:53'), { code: 0, out: 'nothing to change\n' })
+  t.equal(text(), SHIPPED)
+})
+
+t.test('a mistake is shown where it was made', async (t) => {
+  const { file, merge } = fileWith(t, 'node:\n  name: a\nlog:\n  level: loud\n')
+  const { err } = await merge('node:\n  priority: x\n  meta:\n    a: b\n    c: []\nnosuch: 1')
+  t.match(err, 'standard input:2: node.priority: ')
+  t.match(err, 'standard input:5: node.meta.c: ')
+  t.match(err, 'standard input:6: nosuch: ')
+  t.match(err, `${file}:4: log.level: `)
+})
+
+t.test('the comments of a removed setting stay', async (t) => {
+  const before = 'node:\n  # 1\n  name: a # 2\n  # 3\n  priority: 5\n  # 4\n# 5\ndata_dir: /a\n'
+  for (const patch of [
+    'node: { name: null }',
+    'node: { priority: null }',
+    'node: { name: null, priority: null }',
+    'data_dir: null',
+  ]) {
+    const { text, merge } = fileWith(t, before)
+    t.match(await merge(patch), { code: 0 })
+    t.same(text().match(/#.*/g), before.match(/#.*/g), patch)
+  }
+})

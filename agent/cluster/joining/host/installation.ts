@@ -1,11 +1,11 @@
 import { existsSync } from 'node:fs'
 import { hostname } from 'node:os'
 import { dirname, join, resolve } from 'node:path'
-import { type Document, parseDocument } from 'yaml'
+import { isMap } from 'yaml'
 import { decodeText } from '../../../../runtime/encoding.ts'
 import { readIfThere } from '../../../../runtime/read.ts'
+import { asMap, editable, removeKey } from '../../../config/edit.ts'
 import { type ConfigFlags, type ConfigSources, loadConfig } from '../../../config/load.ts'
-import { asMap } from '../../../config/merge.ts'
 import { envName } from '../../../config/schema.ts'
 import type { Config } from '../../../config/types.ts'
 import { makeDirectory } from '../../../process/data-dir.ts'
@@ -88,7 +88,7 @@ export class Installation {
    */
   async edited(changes: Changes): Promise<string | null> {
     const bytes = await readIfThere(this.file)
-    const document: Document = parseDocument(bytes === null ? '' : decodeText(bytes))
+    const document = editable(bytes === null ? '' : decodeText(bytes))
     const before = JSON.stringify(document)
     const { node, dataDir } = this.#places
     const all: Changes = {
@@ -108,7 +108,8 @@ export class Installation {
       }
       const path = setting.split('.')
       if (value === null) {
-        if (document.hasIn(path)) document.deleteIn(path)
+        const section = document.getIn(path.slice(0, -1), true)
+        if (isMap(section)) removeKey(section, path.at(-1) ?? '')
         continue
       }
       for (let depth = 1; depth < path.length; depth++)

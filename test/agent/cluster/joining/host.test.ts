@@ -140,3 +140,11 @@ t.test('settings may need the key that is about to be written', async (t) => {
   await joinWith(config)
   t.match(readFileSync(config, 'utf8'), /auto: true.*key_file/s)
 })
+
+t.test('other values stay as they were typed, and so does the comment of a removed one', async (t) => {
+  const text = 'cluster:\n  name: 007\n  # three\n  bootstrap_expect: 3\n'
+  const config = join(t.testdir({ 'c.yaml': text }), 'c.yaml')
+  const edited = await new Installation({ config }, { env: {}, tables: TABLES }).edited(changes)
+  t.match(edited, '  name: 007\n')
+  t.match(edited, '# three')
+})
