@@ -1,4 +1,5 @@
 import { type Command, Option } from 'commander'
+import { shellQuote } from '../../../runtime/shell-quote.ts'
 import type { OwnAddress } from '../../cluster/joining/host/address.ts'
 import type { Places } from '../../cluster/joining/host/installation.ts'
 import { nonEmpty } from '../argument-values.ts'
@@ -44,12 +45,20 @@ export function initCommand(io: CliIo): Command {
       const setup = await findSetup(options, io)
       const wishes = { choices: choicesIn(options, io), dialogue, needsFlags: true }
       const hosts = await initCluster(
-        { ...options, choose: (found) => choose(found, dialogue) },
+        { ...options, invited: prepared?.addresses[0], choose: (found) => choose(found, dialogue) },
         { ...setup, steps: new HostSetup(wishes, setup, io.tables.setups) },
       )
       if (hosts === null) {
-        if (prepared !== null)
-          io.print('The invitation admits nobody until you repeat this command while the agent runs.')
+        const again = await repetition(command, setup.installation.file)
+        io.print(
+          prepared === null
+            ? `While it runs, "${again}" prints the line for the other hosts.`
+            : [
+                'The invitation admits nobody until you repeat this command while the agent runs:',
+                '',
+                `  ${again}`,
+              ],
+        )
         return
       }
       if (prepared !== null) await adoptInvitation(prepared, options, io)
@@ -57,6 +66,24 @@ export function initCommand(io: CliIo): Command {
         await printInvitation(options, io, io.isTerminal || Object.keys(wishes.choices).length > 0)
       if (hosts < 3) io.print('Two hosts survive no failure, three survive one.')
     })
+}
+
+/** The command that makes or adopts the invitation once the agent runs. The other flags are in the configuration by then. */
+async function repetition(command: Command, file: string): Promise<string> {
+  const { USUAL_FILE } = await import('../../cluster/joining/host/installation.ts')
+  const { looksLikeToken } = await import('../../cluster/joining/token.ts')
+  const { durationText } = await import('../../config/duration-text.ts')
+  const { invitation, uses, ttl } = command.opts<InitFlags>()
+  const isGiven = (option: string): boolean => command.getOptionValueSource(option) === 'cli'
+  return [
+    ...['constellation', 'init'],
+    ...(file === USUAL_FILE ? [] : ['--config', file]),
+    ...(invitation === undefined ? [] : ['--invitation', looksLikeToken(invitation) ? 'TOKEN' : invitation]),
+    ...(isGiven('uses') ? ['--uses', String(uses)] : []),
+    ...(isGiven('ttl') ? ['--ttl', durationText(ttl)] : []),
+  ]
+    .map(shellQuote)
+    .join(' ')
 }
 
 async function choose(found: readonly OwnAddress[], dialogue: Dialogue | null): Promise<string> {

@@ -12,7 +12,6 @@ import {
   placeAt,
   placeSettings,
 } from './address.ts'
-import { USUAL_FILE } from './installation.ts'
 import { askOwnAgent, untilMember } from './own-agent.ts'
 import { inspect, isInUse } from './own-data.ts'
 import { type Setup, startAdvice } from './setup.ts'
@@ -20,6 +19,8 @@ import { type Setup, startAdvice } from './setup.ts'
 interface InitOptions {
   readonly advertise?: string
   readonly node?: string
+  /** The host:port to which a prepared invitation sends the other hosts. */
+  readonly invited?: string | undefined
   /** Lets the operator pick one of several addresses. */
   readonly choose: (addresses: readonly OwnAddress[]) => Promise<string>
 }
@@ -50,11 +51,7 @@ export async function initCluster(options: InitOptions, setup: Setup): Promise<n
     await unit.run(isChanged ? 'restart' : 'start')
   } else if (isChanged || (await askOwnAgent(prepared, { order: 'standing' }).catch(() => null)) === null) {
     if (await isInUse(dataDir)) say('Stop the agent that runs here with the former settings.')
-    const flag = prepared.file === USUAL_FILE ? '' : ` --config ${prepared.file}`
-    say(
-      ...startAdvice(prepared),
-      `While it runs, "constellation init${flag}" prints the line for the other hosts.`,
-    )
+    say(...startAdvice(prepared))
     return null
   }
   const { hosts } = await untilMember(prepared)
@@ -64,11 +61,14 @@ export async function initCluster(options: InitOptions, setup: Setup): Promise<n
 }
 
 /** Writes what is missing of configuration and key. False if nothing was. */
-async function prepare({ advertise, choose }: InitOptions, { installation, say }: Setup): Promise<boolean> {
+async function prepare(
+  { advertise, invited, choose }: InitOptions,
+  { installation, say }: Setup,
+): Promise<boolean> {
   const { config, file, keyFile } = installation
   const own = ownAddresses()
   const named = namedPlace(advertise, config.mesh)
-  const place = named ?? placeAt(await pick(candidates(own), choose), config.mesh)
+  const place = named ?? placeAt(invited ?? (await pick(candidates(own), choose)), config.mesh)
   const { host } = place.advertise
   const bridge = bridgeOf(host, own)
   if (bridge !== null) {
@@ -82,7 +82,13 @@ async function prepare({ advertise, choose }: InitOptions, { installation, say }
     named !== null && advertise === undefined ? {} : placeSettings(place),
   )
   const who = isLoopback(host) ? 'only agents on this machine reach' : 'other hosts reach'
-  if (isEdited) say(`Wrote ${file}: ${who} this one at ${formatHostPort(place.advertise)}.`)
+  const address = formatHostPort(place.advertise)
+  if (isEdited) say(`Wrote ${file}: ${who} this one at ${address}.`)
+  if (invited !== undefined && invited !== address) {
+    say(
+      `warning: the invitation sends hosts to ${invited}, but this one advertises ${address}. See that both lead here.`,
+    )
+  }
   if (isEdited && !isLoopback(host) && !own.some(({ ip }) => ip === host)) {
     say(`warning: no interface here has the address ${host}. See that it leads to this host.`)
   }
