@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util'
 import type { KeyRecord } from '../../../consensus/client.ts'
 import type { Decision, Target } from '../../cluster/snapshot/decision.ts'
 import { counted } from '../../findings/words.ts'
@@ -24,7 +25,13 @@ export function decideSecrets(
   const saved = part.filter((record) => !isName(record))
   const ours = [...present, ...presentNames]
   if (saved.length === 0) return { outcome: 'absent', detail: '', records: ours }
+  const keys = oldKey === undefined ? ring.keys() : [...ring.keys(), oldKey]
+  const records = new Map<string, KeyRecord>(present.map((each) => [each.key, each]))
+  const differing = saved.filter((record) => !isSame(record, records.get(record.key), keys))
   if (choice === 'keep') {
+    const { remarks } = decideNames(part.filter(isName), presentNames, () => true, false)
+    if (differing.length === 0 && remarks.length === 0)
+      return { outcome: 'restored', detail: '', records: ours }
     const own = new Set(present.map(({ key }) => key))
     const lacksProjects = saved.some(({ key }) => nameOf(key).startsWith('project-') && !own.has(key))
     const advice = lacksProjects ? '; set the secrets of its projects and deploy them again' : ''
@@ -37,8 +44,6 @@ export function decideSecrets(
       refusal: `the snapshot has sealed values, such as certificates or projects, which need a cluster key here; set cluster.key_file, ${OR_KEEP}`,
     }
 
-  const keys = oldKey === undefined ? ring.keys() : [...ring.keys(), oldKey]
-  const records = new Map<string, KeyRecord>(present.map((each) => [each.key, each]))
   const locked: KeyRecord[] = []
   for (const record of wanted) {
     const kind = kindOf(nameOf(record.key))
@@ -64,15 +69,15 @@ export function decideSecrets(
     (key) => opening.has(key),
     choice === 'restore',
   )
+  const dropped = choice === 'restore' ? [] : differing.filter(({ key }) => readable.has(key))
   const remarks = [
     ...(restored.length > 0 ? [amounts(restored)] : []),
-    ...(wanted.length < saved.length
-      ? [`this cluster keeps its own for ${amounts(saved.filter(({ key }) => readable.has(key)))}`]
-      : []),
+    ...(dropped.length > 0 ? [`this cluster keeps its own for ${amounts(dropped)}`] : []),
     ...(locked.length > 0 ? [`${amounts(locked)} would need --old-key-file`] : []),
     ...names.remarks,
   ]
-  const outcome = restored.length === 0 && !names.isChanged ? 'kept' : 'restored'
+  // Without a remark, the cluster has all that the snapshot has.
+  const outcome = remarks.length > 0 && restored.length === 0 && !names.isChanged ? 'kept' : 'restored'
   return { outcome, detail: remarks.join('; '), records: [...records.values(), ...names.records] }
 }
 
@@ -89,6 +94,12 @@ function amounts(records: readonly KeyRecord[]): string {
     ...(given > 0 ? [`the variables and logins of ${counted(given, 'project')}`] : []),
     ...(tokens > 0 ? [counted(tokens, 'secret of a token', 'secrets of tokens')] : []),
   ].join(', ')
+}
+
+/** Whether both hold the same secret, which may have been sealed anew since. */
+function isSame(saved: KeyRecord, own: KeyRecord | undefined, clusterKeys: readonly Uint8Array[]): boolean {
+  const secret = own === undefined ? null : open(own, clusterKeys)
+  return secret !== null && isDeepStrictEqual(secret, open(saved, clusterKeys))
 }
 
 function open({ key, value }: KeyRecord, clusterKeys: readonly Uint8Array[]): Secret | null {

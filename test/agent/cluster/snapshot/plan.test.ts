@@ -4,7 +4,7 @@ import { encodeRecord } from '../../../../agent/cluster/settings/record.ts'
 import { Contents } from '../../../../agent/cluster/snapshot/contents.ts'
 import type { Choices } from '../../../../agent/cluster/snapshot/decision.ts'
 import { type LogReader, planRestore } from '../../../../agent/cluster/snapshot/plan.ts'
-import { kindOf, nameOf } from '../../../../agent/security/secrets/names.ts'
+import { kindOf, nameOf, TOKEN_SECRETS } from '../../../../agent/security/secrets/names.ts'
 import { decodeSealed, encodeSealed, seal, unseal } from '../../../../agent/security/secrets/seal.ts'
 import { makeAuthority } from '../../../../agent/security/tls/issue.ts'
 import {
@@ -250,4 +250,15 @@ t.test('a secret keeps the value that it got after the snapshot, unless asked, a
     'db=old gone=g same=s',
     'what no key opens is replaced',
   )
+})
+
+t.test('secrets that the cluster has unchanged count as restored', async (t) => {
+  const kind = kindOf(`${TOKEN_SECRETS}a`)
+  const sealed = (text: string) =>
+    record(kind.key, encodeSealed(kind, seal(kind, { label: '', text }, { ring: null, keys: () => [KEY] })))
+  const saved = [sealed('one')]
+  t.same(plan(saved, { present: saved }).kept, [])
+  t.same(plan(saved, { present: saved, secrets: 'keep' }).kept, [])
+  t.same(plan(saved, { present: [sealed('one')] }).kept, [], 'sealed anew')
+  t.same(plan(saved, { present: [sealed('two')] }).kept, ['secrets'])
 })
