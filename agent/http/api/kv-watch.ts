@@ -28,7 +28,8 @@ const TEXT_CHARS = 64 * 1024
 const ADVANCE_MS = 1_000
 const UNKNOWN_POSITION = 'the changes since Last-Event-ID are not known any more'
 const OTHER_RIGHTS = 'the rights of this token have changed'
-const FORGOTTEN = 'this node took over a newer state and does not know all changes since the last event'
+const FORGOTTEN =
+  'this node does not have all changes since the last event: they were too many, or it caught up from a snapshot'
 
 /** Every change of the keys below a prefix as it happens: /api/v1/kv/watch (server-sent events). */
 export function addKvWatchRoutes(routes: RouteTable, context: HttpContext): void {

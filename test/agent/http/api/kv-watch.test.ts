@@ -226,3 +226,14 @@ t.test('changes wait in the store for a slow client, not in its connection', asy
   )
   request.destroy()
 })
+
+t.test('a deletion of more keys than are remembered resets the watch, and says why', async (t) => {
+  const { watch, remove, consensus } = await server(t)
+  for (let i = 0; i <= CHANGES_MAX; i++)
+    await consensus.propose({ type: 'kv.set', key: `a/${i}`, value: new Uint8Array(), flags: 0n })
+  const watcher = await watch('?prefix=a/1234')
+  await until(() => watcher.shown.includes('ready'), { why: 'ready' })
+  await remove('a/?recurse')
+  const reset = await until(() => watcher.events.find(({ event }) => event === 'reset'), { why: 'reset' })
+  t.match(reset.data.Reason, 'too many')
+})
