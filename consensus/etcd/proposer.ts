@@ -29,6 +29,8 @@ export class Proposer {
         } catch (error) {
           uncertain ||= isConsensusError(error, 'CST_OUTCOME_UNKNOWN')
           if (!uncertain && !isConsensusError(error, 'CST_NO_LEADER')) throw error
+          // The caller's guard has refused the write, and would do so again.
+          if (!isConsensusError(error)) throw outcomeUnknown(error)
           if (isConsensusError(error, 'CST_PROPOSAL_DROPPED') && !error.retryable) break
           await sleep(RETRY_MS)
         }
