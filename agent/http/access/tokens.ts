@@ -52,7 +52,7 @@ export function addTokenRoutes(routes: RouteTable, context: AccessContext): void
         throw badRequest("Deletion of the request's authorization token is not permitted")
       await change(context, reply, ({ records }) => {
         if (!records.token.has(id)) throw notFound('Cannot find token to delete')
-        return [...dropRecord('token', id), dropSecret(context.secrets, id)]
+        return [...dropRecord('token', id), ...dropSecret(context.secrets, id)]
       })
       return true
     },

@@ -20,9 +20,10 @@ export function keepSecret(store: SecretStore, accessor: string, secret: string)
   throw conflict('access.keep_secrets needs a cluster key: set cluster.key_file, or turn it off')
 }
 
-/** The operation that deletes the secret of a token, if one was kept. */
-export function dropSecret(store: SecretStore, accessor: string): KvOperation {
-  return store.removing(TOKEN_SECRETS + accessor)
+/** The operation that deletes the secret of a token, if one was kept. One that this node has not seen yet is left to `sweepSecrets`. */
+export function dropSecret(store: SecretStore, accessor: string): readonly KvOperation[] {
+  const name = TOKEN_SECRETS + accessor
+  return store.values.has(name) || store.locked.has(name) ? [store.removing(name)] : []
 }
 
 /** Operations that delete some secrets whose tokens have expired, or went in a restore. `now`: Unix milliseconds. */
