@@ -1,15 +1,8 @@
 import { parseGoDuration } from '../../../runtime/duration.ts'
 import { badRequest, refused } from '../../http/base/errors.ts'
 import type { Fields } from '../../http/base/fields.ts'
-import { hashSecret } from '../../security/access/state/records.ts'
-import {
-  type Definition,
-  HIDDEN_TOKEN,
-  isNamed,
-  isTemplate,
-  NAME_CHARS_MAX,
-  type ServiceQuery,
-} from './query.ts'
+import { HIDDEN, hashSecret } from '../../security/access/state/records.ts'
+import { type Definition, isNamed, isTemplate, NAME_CHARS_MAX, type ServiceQuery } from './query.ts'
 import { compileTemplate, TemplateError } from './template.ts'
 
 const NANOSECONDS_PER_MS = 1e6
@@ -87,7 +80,7 @@ export function validate({ definition, token }: Submitted): void {
 function faultOf(definition: Definition, token: string): string | null {
   if (!isNamed(definition) && definition.Session === '') return 'Must be bound to a session'
   if (definition.Name.length > NAME_CHARS_MAX) return `Name is longer than ${NAME_CHARS_MAX} characters`
-  return token === HIDDEN_TOKEN
+  return token === HIDDEN
     ? `Bad Token '${token}', it looks like a query definition with a redacted token was submitted`
     : null
 }

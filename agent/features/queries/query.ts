@@ -6,8 +6,6 @@ export const QUERIES_MAX = 5_000
 export const QUERY_BYTES_MAX = 8 * 1024
 /** No name in DNS is longer. */
 export const NAME_CHARS_MAX = 255
-/** What stands for a stored token that the caller may not see. */
-export const HIDDEN_TOKEN = '<hidden>'
 
 type Meta = Readonly<Record<string, string>>
 

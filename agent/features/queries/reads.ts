@@ -6,8 +6,9 @@ import { renderJson, sendJsonBytes } from '../../http/base/replies.ts'
 import { readDecisions } from '../../http/reads/decision-reads.ts'
 import { readOptions } from '../../http/reads/read-options.ts'
 import { markFiltered } from '../../http/reads/readable.ts'
+import { HIDDEN } from '../../security/access/state/records.ts'
 import type { Queries } from './queries.ts'
-import { HIDDEN_TOKEN, isNamed, type Query } from './query.ts'
+import { isNamed, type Query } from './query.ts'
 import { mayRead, maySeeTokens, needToRead } from './rights.ts'
 import type { QueryTable } from './table.ts'
 
@@ -54,7 +55,7 @@ export async function queriesJson(
     const { ID, Name, Session, tokenHash, Template, Service, DNS, CreateIndex, ModifyIndex } = query
     const secret = showsTokens && tokenHash !== '' ? tokens.secretOf(query) : undefined
     if (secret !== undefined) request.trail?.showSecret()
-    const Token = secret ?? (tokenHash === '' ? '' : HIDDEN_TOKEN)
+    const Token = secret ?? (tokenHash === '' ? '' : HIDDEN)
     return { ID, Name, Session, Token, Template, Service, DNS, CreateIndex, ModifyIndex }
   })
 }
