@@ -2,8 +2,8 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import type { Logger } from 'pino'
 import { Registry } from 'prom-client'
 import { CORDONS, cordonExemptions } from '../consensus/client.ts'
-import { dropFileServices } from '../providers/files/forget.ts'
-import type { ServiceFiles } from '../providers/files/service-files.ts'
+import { dropFileServices } from '../providers/service-files/forget.ts'
+import type { ServiceFiles } from '../providers/service-files/service-files.ts'
 import { systemClock } from '../runtime/clock.ts'
 import { coarseTimers } from '../runtime/coarse-timers.ts'
 import { onFirstUse } from '../runtime/on-first-use.ts'
@@ -41,9 +41,9 @@ import { composeHttp } from './wiring/http.ts'
 import { openJoinServer } from './wiring/join-server.ts'
 import { startTracing } from './wiring/tracing.ts'
 
-const serviceFilesModule = onFirstUse<typeof import('../providers/files/service-files.ts')>(
+const serviceFilesModule = onFirstUse<typeof import('../providers/service-files/service-files.ts')>(
   import.meta,
-  '../providers/files/service-files.ts',
+  '../providers/service-files/service-files.ts',
 )
 const definitionModule = onFirstUse<typeof import('./service-files/definition.ts')>(
   import.meta,

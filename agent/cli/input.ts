@@ -1,5 +1,5 @@
 import { readFile } from 'node:fs/promises'
-import { findJsonSlip } from '../../providers/files/text/json.ts'
+import { findJsonSlip } from '../../runtime/documents/json.ts'
 import { decodeText, decodeUtf8 } from '../../runtime/encoding.ts'
 import { readUpTo } from '../../runtime/read.ts'
 import { CliError } from './errors.ts'

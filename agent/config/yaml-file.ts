@@ -1,6 +1,6 @@
 import { isMap, isScalar, isSeq, type LineCounter, type ParsedNode } from 'yaml'
-import { missingSpace } from '../../providers/files/text/slips.ts'
-import { parseYaml, YamlError, type YamlText } from '../../providers/files/text/yaml.ts'
+import { missingSpace } from '../../runtime/documents/slips.ts'
+import { parseYaml, YamlError, type YamlText } from '../../runtime/documents/yaml.ts'
 import { suggest } from '../../runtime/suggest.ts'
 import { ConfigError, type ConfigProblem, quoteValue } from './errors.ts'
 import { keysOf } from './schema.ts'

@@ -1,7 +1,7 @@
 import { abridged, compareText } from '../../runtime/text.ts'
+import { listed } from '../../runtime/words.ts'
 import type { Codes, Kind } from './catalog.ts'
 import { explained, type Finding, findingsOf } from './finding.ts'
-import { listed } from './words.ts'
 
 const DETAILS_MAX = 3
 

@@ -1,13 +1,13 @@
 import type { Logger } from 'pino'
 import type { Timers } from '../../runtime/clock.ts'
 import { within } from '../../runtime/wait.ts'
+import { listed } from '../../runtime/words.ts'
 import type { Codes } from './catalog.ts'
 import { type Diagnosis, diagnose } from './diagnosis.ts'
 import { explained, type Finding, finding, type Summary } from './finding.ts'
 import type { FindingSource } from './source.ts'
 import { Subscriptions } from './subscriptions.ts'
 import type { PeerViews, Views } from './views.ts'
-import { listed } from './words.ts'
 
 /** A source that takes longer hangs, for example on a dead disk. */
 const FIND_MS_MAX = 3000

@@ -1,5 +1,5 @@
-import { ServiceFileError } from '../../providers/files/errors.ts'
-import { missingSpace } from '../../providers/files/text/slips.ts'
+import { ServiceFileError } from '../../providers/service-files/errors.ts'
+import { missingSpace } from '../../runtime/documents/slips.ts'
 import { isObject } from '../../runtime/json.ts'
 import { suggest } from '../../runtime/suggest.ts'
 import { NANOSECONDS_FROM, readDuration } from '../config/duration-text.ts'

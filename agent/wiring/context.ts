@@ -1,6 +1,6 @@
 import type { Logger } from 'pino'
 import type { Registry } from 'prom-client'
-import type { ServiceFilesReport } from '../../providers/files/service-files.ts'
+import type { ServiceFilesReport } from '../../providers/service-files/service-files.ts'
 import type { AddressFollower } from '../cluster/own-address/follower.ts'
 import type { NodeSettings } from '../cluster/settings/node-settings.ts'
 import type { Config } from '../config/types.ts'

@@ -18,7 +18,7 @@ export const REBOOT_PREFIX = `${CLAIM_PREFIX}reboot/`
 /** Prefix of the outbox of messages (`providers/notify`). As a claim it is in no backup, so a restore sends nothing again. */
 export const NOTIFY_PREFIX = `${CLAIM_PREFIX}notify/`
 
-/** Prefix of the DNS writes under way (`providers/dns/keeper/journal.ts`). As a claim it is in no backup, so no restore repeats one. */
+/** Prefix of the DNS writes under way (`providers/public-dns/keeper/journal.ts`). As a claim it is in no backup, so no restore repeats one. */
 export const DNS_JOURNAL_PREFIX = `${CLAIM_PREFIX}dns-journal/`
 
 /** Prefix of the revoked hosts (`agent/security/revocation`). It is below the claims, so that no restore lets one in again. */
@@ -43,7 +43,7 @@ export const SETTINGS_KEY = 'constellation/cluster-settings'
 /** Prefix of the declared nodes, services and checks (`agent/cluster/external`). */
 export const CATALOG_PREFIX = 'constellation/catalog/'
 
-/** Prefix of what the cluster knows about its records in outside zones (`providers/dns/keeper/memory.ts`). */
+/** Prefix of what the cluster knows about its records in outside zones (`providers/public-dns/keeper/memory.ts`). */
 export const DNS_PREFIX = 'constellation/public-dns/'
 
 /** Prefix of the keys that bound how many containers restart at once (`providers/docker/restart-brake.ts`). */

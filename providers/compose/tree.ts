@@ -1,5 +1,5 @@
 import { isMap, isScalar, isSeq, type LineCounter, type ParsedNode, type Scalar, type YAMLMap } from 'yaml'
-import { parseYaml, YamlError, type YamlText } from '../files/text/yaml.ts'
+import { parseYaml, YamlError, type YamlText } from '../../runtime/documents/yaml.ts'
 import { ComposeError } from './errors.ts'
 import { interpolate, type Variables } from './interpolate.ts'
 import { tightenYaml } from './loose-yaml.ts'

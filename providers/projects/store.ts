@@ -11,7 +11,7 @@ import type { CopyReport, MoveReport } from './report.ts'
 import { SealedUsage } from './sealed-usage.ts'
 import type { Bundle, Given } from './version.ts'
 
-const boundsModule = onFirstUse<typeof import('./compose/bounds.ts')>(import.meta, './compose/bounds.ts')
+const boundsModule = onFirstUse<typeof import('./spec/bounds.ts')>(import.meta, './spec/bounds.ts')
 
 /** What is known about a secret of the cluster, besides its value. */
 export interface SecretRecord {

@@ -1,5 +1,5 @@
 import { type Codes, checksOf } from '../../agent/findings/catalog.ts'
-import { lasting } from '../../agent/findings/words.ts'
+import { lasting } from '../../runtime/words.ts'
 
 const BEGIN = '<!-- codes: the rest is written by scripts/docs.ts -->'
 

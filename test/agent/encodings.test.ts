@@ -10,7 +10,7 @@ import {
   parseClusterKey,
   readClusterKey,
 } from '../../discovery/mesh/handshake/cluster-key.ts'
-import { readSecretFile } from '../../providers/dns/writing/secret-file.ts'
+import { readSecretFile } from '../../providers/public-dns/writing/secret-file.ts'
 import { runInProcess, stubAgent } from './cli/run.ts'
 import { certificate, NO_OPENSSL } from './security/tls/openssl.ts'
 

@@ -6,10 +6,15 @@ import { createServer as createTcpServer } from 'node:net'
 import { decode, encode, type RecordType } from 'dns-packet'
 import t, { type Test } from 'tap'
 import { messagesOf, withLength } from '../../discovery/dns/transport.ts'
-import { AcmeClient } from '../../providers/acme/client.ts'
-import { dnsDigest } from '../../providers/acme/keys.ts'
-import { bindsAccounts, conforms, EXTERNAL_ACCOUNTS, PROFILE } from '../providers/acme/conformance.ts'
-import { failureOf, type Publish, signal } from '../providers/acme/customer.ts'
+import { AcmeClient } from '../../providers/certificates/acme/client.ts'
+import { dnsDigest } from '../../providers/certificates/acme/keys.ts'
+import {
+  bindsAccounts,
+  conforms,
+  EXTERNAL_ACCOUNTS,
+  PROFILE,
+} from '../providers/certificates/acme/conformance.ts'
+import { failureOf, type Publish, signal } from '../providers/certificates/acme/customer.ts'
 import { lacksPebble, startPebble } from './certificates/pebble.ts'
 import { reservePorts } from './ports.ts'
 

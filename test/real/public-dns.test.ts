@@ -2,9 +2,9 @@
 
 import { join } from 'node:path'
 import t from 'tap'
-import type { DnsResponse, PlanReport } from '../../providers/dns/keeper/requests.ts'
-import { BIND_MISSING, startBind } from '../providers/dns/servers/bind.ts'
-import { startCloudflare } from '../providers/dns/servers/cloudflare.ts'
+import type { DnsResponse, PlanReport } from '../../providers/public-dns/keeper/requests.ts'
+import { BIND_MISSING, startBind } from '../providers/public-dns/servers/bind.ts'
+import { startCloudflare } from '../providers/public-dns/servers/cloudflare.ts'
 import { safety } from '../safety.ts'
 import { until } from '../until.ts'
 import { runCommand } from './command.ts'

@@ -1,7 +1,7 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import type { Command } from 'commander'
 import { PROJECT_LEASES } from '../../../providers/guard/fence.ts'
-import { counted } from '../../findings/words.ts'
+import { counted } from '../../../runtime/words.ts'
 import { type ClientOptions, clientCommand, connect, printBody, record, records } from '../client-command.ts'
 import { CliError } from '../errors.ts'
 import type { CliIo } from '../io.ts'

@@ -23,7 +23,7 @@ export function validateCommand(io: CliIo): Command {
 
 /** A bad service file does not keep an agent from starting, so it counts as a failure, not as a bad configuration. */
 async function checkServiceFiles(directory: string, checks: Config['checks'], io: CliIo): Promise<void> {
-  const { checkFolder } = await import('../../../providers/files/content.ts')
+  const { checkFolder } = await import('../../../providers/service-files/content.ts')
   const { parseFileService } = await import('../../service-files/definition.ts')
   const { files, problems, unread } = await checkFolder(directory, (definition, source) =>
     parseFileService(definition, source, checks),

@@ -1,6 +1,6 @@
+import { counted } from '../../../runtime/words.ts'
 import type { Finding, Summary } from '../../findings/finding.ts'
 import type { Examination } from '../../findings/findings.ts'
-import { counted } from '../../findings/words.ts'
 
 /** One line of `doctor`, and one element of its JSON. */
 type Row = Summary | (Finding & { readonly status: Finding['severity']; readonly message: string })

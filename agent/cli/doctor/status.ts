@@ -1,5 +1,5 @@
+import { counted, listed } from '../../../runtime/words.ts'
 import type { Finding } from '../../findings/finding.ts'
-import { counted, listed } from '../../findings/words.ts'
 import { type ClientOptions, connect, type Fields, namesAgent, record, records } from '../client-command.ts'
 import { CliError } from '../errors.ts'
 import type { CliIo } from '../io.ts'

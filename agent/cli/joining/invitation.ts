@@ -1,7 +1,7 @@
+import { counted } from '../../../runtime/words.ts'
 import type { Places } from '../../cluster/joining/host/installation.ts'
 import type { OperatorRequest, OperatorResults } from '../../cluster/joining/messages.ts'
 import type { Token } from '../../cluster/joining/token.ts'
-import { counted } from '../../findings/words.ts'
 import { CliError } from '../errors.ts'
 import type { CliIo } from '../io.ts'
 import { OPEN_PORTS } from '../setup/firewall/flag.ts'

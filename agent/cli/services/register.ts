@@ -1,5 +1,5 @@
 import type { Command } from 'commander'
-import { FILE_BYTES_MAX, readDefinitions, refuseHcl } from '../../../providers/files/documents.ts'
+import { FILE_BYTES_MAX, readDefinitions, refuseHcl } from '../../../providers/service-files/documents.ts'
 import { type ApiClient, encodeKey } from '../api-client.ts'
 import { type ClientOptions, clientCommand, connect, type Fields } from '../client-command.ts'
 import { CliError } from '../errors.ts'

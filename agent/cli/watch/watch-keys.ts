@@ -1,4 +1,4 @@
-import { counted } from '../../findings/words.ts'
+import { counted } from '../../../runtime/words.ts'
 import type { ApiClient } from '../api-client.ts'
 import type { CliIo } from '../io.ts'
 import { cell } from '../table.ts'

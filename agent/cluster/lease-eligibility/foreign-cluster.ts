@@ -2,7 +2,7 @@ import type { Logger } from 'pino'
 import { type ConsensusClient, supersedes } from '../../../consensus/client.ts'
 import type { Member, Membership } from '../../../discovery/membership/types.ts'
 import { compareText } from '../../../runtime/text.ts'
-import { listed } from '../../findings/words.ts'
+import { listed } from '../../../runtime/words.ts'
 
 const REPORT_MS = 60_000
 

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util'
 import { type KeyRecord, SETTINGS_KEY } from '../../../consensus/client.ts'
-import { counted } from '../../findings/words.ts'
+import { counted } from '../../../runtime/words.ts'
 import type { Decision, Target } from '../snapshot/decision.ts'
 import { BY_INIT, decodeRecord } from './record.ts'
 

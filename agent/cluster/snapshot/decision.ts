@@ -1,5 +1,5 @@
 import type { KeyRecord, StateView } from '../../../consensus/client.ts'
-import { listed } from '../../findings/words.ts'
+import { listed } from '../../../runtime/words.ts'
 
 /** Whose data count: `keep` those of the cluster, or `restore` those of the snapshot. */
 export type Choice = 'keep' | 'restore'

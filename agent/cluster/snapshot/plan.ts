@@ -12,7 +12,7 @@ import {
   SOURCES_PREFIX,
 } from '../../../consensus/client.ts'
 import type { RingStore } from '../../../discovery/keyring/ring-store.ts'
-import { counted } from '../../findings/words.ts'
+import { counted } from '../../../runtime/words.ts'
 import { decideAccess } from '../../security/access/state/restores.ts'
 import { PROJECTS_PREFIX, SECRET_NAMES_PREFIX, SECRETS_PREFIX } from '../../security/secrets/names.ts'
 import { decideSecrets, readableIn } from '../../security/secrets/restore-map.ts'

@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import { type KeyRecord, SOURCES_PREFIX } from '../../../consensus/client.ts'
 import { fieldsOf, parseJson } from '../../../runtime/json.ts'
-import { counted } from '../../findings/words.ts'
+import { counted } from '../../../runtime/words.ts'
 import type { Readable } from '../../security/secrets/restore-map.ts'
 import { named, quoted, type Target, type Verdict } from './decision.ts'
 

@@ -3,10 +3,10 @@ import { containerAddress, type Here, wrongBridge } from '../../../providers/doc
 import { HostBridges } from '../../../providers/docker/host-bridges.ts'
 import { Collector } from '../../../runtime/snapshot-map.ts'
 import { inTurns } from '../../../runtime/steps.ts'
+import { listed } from '../../../runtime/words.ts'
 import type { Host } from '../../contract/host.ts'
 import { explained, type Finding } from '../../findings/finding.ts'
 import type { FindingSource } from '../../findings/source.ts'
-import { listed } from '../../findings/words.ts'
 import { finding } from './codes.ts'
 
 /** Usable containers of several hosts that are announced at one address. @param floating addresses that any host may have */

@@ -1,9 +1,9 @@
 import { existsSync } from 'node:fs'
 import type { Catalog, NodeRecord } from '../../../discovery/catalog/types.ts'
 import type { Container } from '../../../providers/docker/container.ts'
+import { counted, listed } from '../../../runtime/words.ts'
 import type { CallerHost } from '../../contract/tables.ts'
 import { type Finding, type Summary, skipped } from '../../findings/finding.ts'
-import { counted, listed } from '../../findings/words.ts'
 import { finding } from './codes.ts'
 import { USUAL_SOCKET } from './settings.ts'
 

@@ -1,6 +1,6 @@
 import type { Lapse } from '../../../providers/floating-address/lapses.ts'
+import { listed } from '../../../runtime/words.ts'
 import { explained, type Finding, ok, type Summary, skipped } from '../../findings/finding.ts'
-import { listed } from '../../findings/words.ts'
 import { finding } from './codes.ts'
 import type { ClosedPorts } from './ports-check.ts'
 

@@ -9,12 +9,12 @@ import {
 } from '../../../providers/notify/incidents/situation.ts'
 import type { Told } from '../../../providers/notify/outbox/records.ts'
 import { parseBool } from '../../../providers/traefik/syntax/scalars.ts'
+import { counted, listed } from '../../../runtime/words.ts'
 import { idOfAll } from '../../findings/copies.ts'
 import type { Diagnosis } from '../../findings/diagnosis.ts'
 import type { Finding } from '../../findings/finding.ts'
 import type { Findings } from '../../findings/findings.ts'
 import { shownTo } from '../../findings/readers.ts'
-import { counted, listed } from '../../findings/words.ts'
 import { visible } from '../../visible-text.ts'
 
 /** A side without a quorum cannot know whether the others are dead or it is cut off itself. */

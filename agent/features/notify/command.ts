@@ -1,6 +1,7 @@
 import { Argument, type Command } from 'commander'
 import { RECEIVERS } from '../../../providers/notify/options.ts'
 import type { QueueReport, Selection } from '../../../providers/notify/outbox/queue.ts'
+import { counted } from '../../../runtime/words.ts'
 import {
   type ClientOptions,
   clientCommand,
@@ -13,7 +14,6 @@ import {
 } from '../../cli/client-command.ts'
 import type { CliIo } from '../../cli/io.ts'
 import { cell, paragraphs, renderTable } from '../../cli/table.ts'
-import { counted } from '../../findings/words.ts'
 
 /** Longer than the agent waits for a receiver. */
 const PUT_OPTIONS = { method: 'PUT', timeoutMs: 30_000 } as const

@@ -2,10 +2,10 @@ import { NOTIFY_PREFIX } from '../../../consensus/client.ts'
 import type { Notifier } from '../../../providers/notify/notifier.ts'
 import type { NotifyOptions } from '../../../providers/notify/options.ts'
 import { whyUnusable } from '../../../providers/notify/receivers/deliver.ts'
+import { listed } from '../../../runtime/words.ts'
 import type { Host } from '../../contract/host.ts'
 import { explained, type Finding, ok } from '../../findings/finding.ts'
 import type { FindingSource } from '../../findings/source.ts'
-import { listed } from '../../findings/words.ts'
 import { finding } from './codes.ts'
 
 /** Receivers that fail, and what would keep this node from sending when its turn comes. */

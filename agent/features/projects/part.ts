@@ -1,4 +1,4 @@
-import { sourcesOf } from '../../../providers/projects/schedule/record.ts'
+import { sourcesOf } from '../../../providers/projects/record.ts'
 import { ProjectStore } from '../../../providers/projects/store.ts'
 import { onFirstUse } from '../../../runtime/on-first-use.ts'
 import type { Host } from '../../contract/host.ts'

@@ -1,5 +1,5 @@
 import type { Command } from 'commander'
-import type { Answers, DnsResponse, PlanReport } from '../../../providers/dns/keeper/requests.ts'
+import type { Answers, DnsResponse, PlanReport } from '../../../providers/public-dns/keeper/requests.ts'
 import {
   type ClientOptions,
   clientCommand,

@@ -1,8 +1,8 @@
-import type { PublicDns } from '../../../providers/dns/keeper/public-dns.ts'
-import type { Answers } from '../../../providers/dns/keeper/requests.ts'
+import type { PublicDns } from '../../../providers/public-dns/keeper/public-dns.ts'
+import type { Answers } from '../../../providers/public-dns/keeper/requests.ts'
+import { listed } from '../../../runtime/words.ts'
 import { explained, type Finding, ok, skipped } from '../../findings/finding.ts'
 import type { FindingSource } from '../../findings/source.ts'
-import { listed } from '../../findings/words.ts'
 import { finding } from './codes.ts'
 
 /** Only the writer knows the state of the zones. */

@@ -1,7 +1,7 @@
 import type { HostPort } from '../../../discovery/host-port.ts'
-import type { ReconcilerOptions } from '../../../providers/dns/keeper/reconciler.ts'
-import type { DeletionLimits } from '../../../providers/dns/keeper/safety-limits.ts'
-import type { ZonePolicy } from '../../../providers/dns/plan/desired.ts'
+import type { ReconcilerOptions } from '../../../providers/public-dns/keeper/reconciler.ts'
+import type { DeletionLimits } from '../../../providers/public-dns/keeper/safety-limits.ts'
+import type { ZonePolicy } from '../../../providers/public-dns/plan/desired.ts'
 
 /** What every DNS service has. */
 export interface DnsServiceConfig extends Pick<ReconcilerOptions, 'dryRun'>, Pick<ZonePolicy, 'lbAddresses'> {

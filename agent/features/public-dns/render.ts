@@ -1,4 +1,4 @@
-import type { Answers, DnsResponse, PlanReport } from '../../../providers/dns/keeper/requests.ts'
+import type { Answers, DnsResponse, PlanReport } from '../../../providers/public-dns/keeper/requests.ts'
 import { cell, holderText, paragraphs, renderTable } from '../../cli/table.ts'
 
 type Lines = readonly string[]

@@ -8,9 +8,9 @@ import {
   ExportSchema,
   PlanSchema,
   StatusSchema,
-} from '../../../providers/dns/keeper/requests.ts'
-import type { DnsRpc } from '../../../providers/dns/keeper/rpc.ts'
-import { recordName } from '../../../providers/dns/plan/labels.ts'
+} from '../../../providers/public-dns/keeper/requests.ts'
+import type { DnsRpc } from '../../../providers/public-dns/keeper/rpc.ts'
+import { recordName } from '../../../providers/public-dns/plan/labels.ts'
 import { hasBody } from '../../http/base/body.ts'
 import { badRequest, HttpError } from '../../http/base/errors.ts'
 import { firstParam } from '../../http/base/query.ts'

@@ -1,4 +1,4 @@
-import { zoneOf } from '../../../providers/dns/plan/names.ts'
+import { zoneOf } from '../../../providers/public-dns/plan/names.ts'
 import type { FeatureSettings } from '../../config/feature-settings.ts'
 import type { Given } from '../../config/given.ts'
 import type { Section } from '../../config/setting.ts'

@@ -1,6 +1,6 @@
 import { isAddress } from '../../../discovery/catalog/node-facts.ts'
 import { type HostPort, hostOf } from '../../../discovery/host-port.ts'
-import { DNS_LABELS, recordName } from '../../../providers/dns/plan/labels.ts'
+import { DNS_LABELS, recordName } from '../../../providers/public-dns/plan/labels.ts'
 import { parseTarget } from '../../config/host-port.ts'
 import { described, settingsOf, unset } from '../../config/setting.ts'
 import {

@@ -1,22 +1,22 @@
-import { RequestBudget } from '../../../providers/dns/cloudflare/request-budget.ts'
-import type { ZoneOptions } from '../../../providers/dns/keeper/zone-keeper.ts'
-import type { ZonePolicy } from '../../../providers/dns/plan/desired.ts'
-import type { DnsWriter } from '../../../providers/dns/writer.ts'
 import { isPublic } from '../../../providers/node-facts/addresses.ts'
+import { RequestBudget } from '../../../providers/public-dns/cloudflare/request-budget.ts'
+import type { ZoneOptions } from '../../../providers/public-dns/keeper/zone-keeper.ts'
+import type { ZonePolicy } from '../../../providers/public-dns/plan/desired.ts'
+import type { DnsWriter } from '../../../providers/public-dns/writer.ts'
 import { onFirstUse } from '../../../runtime/on-first-use.ts'
 import type { DnsServiceConfig, PublicDnsConfig } from './options.ts'
 
-const webhookModule = onFirstUse<typeof import('../../../providers/dns/webhook/writer.ts')>(
+const webhookModule = onFirstUse<typeof import('../../../providers/public-dns/webhook/writer.ts')>(
   import.meta,
-  '../../../providers/dns/webhook/writer.ts',
+  '../../../providers/public-dns/webhook/writer.ts',
 )
-const rfc2136Module = onFirstUse<typeof import('../../../providers/dns/rfc2136/writer.ts')>(
+const rfc2136Module = onFirstUse<typeof import('../../../providers/public-dns/rfc2136/writer.ts')>(
   import.meta,
-  '../../../providers/dns/rfc2136/writer.ts',
+  '../../../providers/public-dns/rfc2136/writer.ts',
 )
-const cloudflareModule = onFirstUse<typeof import('../../../providers/dns/cloudflare/writer.ts')>(
+const cloudflareModule = onFirstUse<typeof import('../../../providers/public-dns/cloudflare/writer.ts')>(
   import.meta,
-  '../../../providers/dns/cloudflare/writer.ts',
+  '../../../providers/public-dns/cloudflare/writer.ts',
 )
 
 interface DnsService extends DnsServiceConfig, Partial<Pick<ZonePolicy, 'proxied' | 'proxiedByName'>> {

@@ -8,9 +8,9 @@ import type { LocalListeners } from '../../../providers/reach/listeners.ts'
 import { REACH_LABELS, reachWishes } from '../../../providers/reach/wishes.ts'
 import { Collector } from '../../../runtime/snapshot-map.ts'
 import { inTurns } from '../../../runtime/steps.ts'
+import { listed } from '../../../runtime/words.ts'
 import { explained, type Finding } from '../../findings/finding.ts'
 import type { FindingSource } from '../../findings/source.ts'
-import { listed } from '../../findings/words.ts'
 import { finding } from './codes.ts'
 
 /** What is wrong with services as every node sees them: two primaries, and wishes that cannot be met. */

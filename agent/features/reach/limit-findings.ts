@@ -3,9 +3,9 @@ import type { Traffic } from '../../../providers/reach/traffic.ts'
 import { mayConnect, reachWishes } from '../../../providers/reach/wishes.ts'
 import { Collector } from '../../../runtime/snapshot-map.ts'
 import { inTurns } from '../../../runtime/steps.ts'
+import { listed } from '../../../runtime/words.ts'
 import { explained, type Finding } from '../../findings/finding.ts'
 import type { FindingSource } from '../../findings/source.ts'
-import { listed } from '../../findings/words.ts'
 import { finding } from './codes.ts'
 
 interface LimitCollaborators {

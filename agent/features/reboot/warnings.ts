@@ -1,4 +1,4 @@
-import { listed } from '../../findings/words.ts'
+import { listed } from '../../../runtime/words.ts'
 import type { RebootLockState } from './reboot-lock.ts'
 
 /** The line that tells the operator which services a reboot takes down; none if each has a copy elsewhere. */

@@ -1,8 +1,8 @@
-import { parseYaml, YamlError } from '../../../providers/files/text/yaml.ts'
 import { faultsOf } from '../../../providers/traefik/faults.ts'
 import { declaredIn } from '../../../providers/traefik/syntax/declared.ts'
 import { findDangling } from '../../../providers/traefik/syntax/references.ts'
 import { decodeDocument } from '../../../providers/traefik/syntax/strict-decoder.ts'
+import { parseYaml, YamlError } from '../../../runtime/documents/yaml.ts'
 import { isObject } from '../../../runtime/json.ts'
 
 /** A mistake in a file. `error`: Traefik would refuse the file or disable an object, or the file cannot be checked; `warning`: anything less. */

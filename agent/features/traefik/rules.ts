@@ -2,8 +2,8 @@ import { hostOf } from '../../../discovery/catalog/node-view.ts'
 import type { Member } from '../../../discovery/membership/types.ts'
 import { sentence } from '../../../providers/traefik/explain.ts'
 import type { TraefikProblem } from '../../../providers/traefik/problem.ts'
+import { argument, counted, withGuess } from '../../../runtime/words.ts'
 import { finding as coreFinding, type Finding } from '../../findings/finding.ts'
-import { argument, counted, withGuess } from '../../findings/words.ts'
 import { finding } from './codes.ts'
 
 const UNPOLLED_MS_MAX = 120_000

@@ -1,5 +1,5 @@
+import { argument, lasting } from '../../../runtime/words.ts'
 import { type Finding, finding } from '../finding.ts'
-import { argument, lasting } from '../words.ts'
 
 /** Longer than a host takes to reboot. */
 const AWAY_MS_MAX = 600_000

@@ -1,6 +1,6 @@
 import { formatHostPort, type HostPort } from '../../../discovery/host-port.ts'
+import { lasting, listed, sized } from '../../../runtime/words.ts'
 import { explained, type Finding, finding, ok, type Summary } from '../finding.ts'
-import { lasting, listed, sized } from '../words.ts'
 
 const FREE_BYTES_MIN = 256 * 2 ** 20
 const FREE_BYTES_LOW = 2 ** 30

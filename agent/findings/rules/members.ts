@@ -1,7 +1,7 @@
 import { isBehindNat } from '../../../discovery/membership/nat.ts'
 import type { Member } from '../../../discovery/membership/types.ts'
+import { argument, listed } from '../../../runtime/words.ts'
 import { explained, type Finding, finding } from '../finding.ts'
-import { argument, listed } from '../words.ts'
 
 /** Members that do not answer, and a cluster that is too small to lose one. `raftPeers`: how many nodes Raft has, stopped ones too. */
 export function memberFindings(

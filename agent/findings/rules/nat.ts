@@ -1,5 +1,5 @@
+import { listed } from '../../../runtime/words.ts'
 import { type Finding, finding } from '../finding.ts'
-import { listed } from '../words.ts'
 
 /** A member as one node sees it. */
 export interface NatMember {

@@ -1,7 +1,7 @@
 import { formatHostPort } from '../../../discovery/host-port.ts'
+import { argument, listed } from '../../../runtime/words.ts'
 import type { Survey } from '../../cluster/own-address/survey.ts'
 import { explained, type Finding, finding } from '../finding.ts'
-import { argument, listed } from '../words.ts'
 
 /**
  * The listen addresses that a host lacks.

@@ -1,7 +1,7 @@
 import type { ConsensusStatus } from '../../../consensus/client.ts'
 import type { Membership } from '../../../discovery/membership/types.ts'
+import { argument, listed } from '../../../runtime/words.ts'
 import { type Finding, finding } from '../finding.ts'
-import { argument, listed } from '../words.ts'
 
 /** Tells whether this node can reach a Raft peer. */
 export function answering(

@@ -1,7 +1,7 @@
 import { hostOf } from '../../../discovery/catalog/node-view.ts'
 import type { ProbeOutcome } from '../../../discovery/mesh/guests/probe.ts'
+import { argument, listed } from '../../../runtime/words.ts'
 import { type Finding, finding } from '../finding.ts'
-import { argument, listed } from '../words.ts'
 
 /** What is dialled. A `seed` is an address of `cluster.join` without a known member; its name is that address. */
 export interface Target {

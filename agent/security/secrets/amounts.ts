@@ -1,4 +1,4 @@
-import { counted } from '../../findings/words.ts'
+import { counted } from '../../../runtime/words.ts'
 import { QUERY_TOKENS, TOKEN_SECRETS } from './names.ts'
 
 /** Says how many of each kind these sealed values are, by the words with which their features begin their names. */

@@ -6,7 +6,7 @@ import type { TraefikProblem } from '../../../providers/traefik/problem.ts'
 import { type JsonObject, objectAt } from '../../../providers/traefik/syntax/json.ts'
 import { referencesOf } from '../../../providers/traefik/syntax/references.ts'
 import { type Steps, visiting } from '../../../runtime/steps.ts'
-import { withGuess } from '../../findings/words.ts'
+import { withGuess } from '../../../runtime/words.ts'
 import { reasonOf } from '../../telemetry/cluster-events/event-source.ts'
 import type { Break, Copy, Router } from '../model.ts'
 

@@ -1,8 +1,8 @@
+import { counted } from '../../../runtime/words.ts'
 import { ok } from '../../findings/finding.ts'
 import { listeners } from '../../findings/probes/sockets.ts'
 import { checkFindings, loopbackFindings, serviceFileFindings } from '../../findings/rules/services.ts'
 import type { FindingSource } from '../../findings/source.ts'
-import { counted } from '../../findings/words.ts'
 import type { Facts } from '../facts.ts'
 
 /** The checks of all nodes, and the ports and service files of this one. */

@@ -3,11 +3,11 @@
  * host would name the servers of the LAN. A private CA most likely sees what this host sees.
  */
 import { messageOf } from '../../../runtime/errors.ts'
-import { ancestry } from '../../dns/plan/names.ts'
-import type { Answer, WireRecord } from '../../dns/rfc2136/wire.ts'
-import type { NameServer } from '../../dns/writer.ts'
-import { isAddressType } from '../../dns/writing/records.ts'
 import { isPublic } from '../../node-facts/addresses.ts'
+import { ancestry } from '../../public-dns/plan/names.ts'
+import type { Answer, WireRecord } from '../../public-dns/rfc2136/wire.ts'
+import type { NameServer } from '../../public-dns/writer.ts'
+import { isAddressType } from '../../public-dns/writing/records.ts'
 import { failure } from './errors.ts'
 import type { Queries } from './queries.ts'
 

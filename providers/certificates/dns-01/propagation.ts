@@ -1,5 +1,5 @@
 import { formatHostPort, type HostPort } from '../../../discovery/host-port.ts'
-import type { NameServer } from '../../dns/writer.ts'
+import type { NameServer } from '../../public-dns/writer.ts'
 import { failure } from './errors.ts'
 import type { Queries } from './queries.ts'
 

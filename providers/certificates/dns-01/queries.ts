@@ -4,14 +4,14 @@ import { overTcp, overUdp } from '../../../discovery/dns/transport.ts'
 import { formatHostPort, type HostPort } from '../../../discovery/host-port.ts'
 import { onFirstUse } from '../../../runtime/on-first-use.ts'
 import { abortable } from '../../../runtime/wait.ts'
-import type { Answer, RecordType } from '../../dns/rfc2136/wire.ts'
+import type { Answer, RecordType } from '../../public-dns/rfc2136/wire.ts'
 
-const wireModule = onFirstUse<typeof import('../../dns/rfc2136/wire.ts')>(
+const wireModule = onFirstUse<typeof import('../../public-dns/rfc2136/wire.ts')>(
   import.meta,
-  '../../dns/rfc2136/wire.ts',
+  '../../public-dns/rfc2136/wire.ts',
 )
 
-import { canonicalName } from '../../dns/writing/records.ts'
+import { canonicalName } from '../../public-dns/writing/records.ts'
 
 /** The two ways to ask the DNS. */
 export interface Queries {

@@ -1,11 +1,11 @@
 import type { HeldLease } from '../../../consensus/client.ts'
 import { onFirstUse } from '../../../runtime/on-first-use.ts'
-import { dnsDigest } from '../../acme/keys.ts'
-import type { ClusterZones } from '../../dns/keeper/cluster-zones.ts'
-import { DnsRequestError } from '../../dns/keeper/requests.ts'
-import { challengeNameOf, isChallengeName } from '../../dns/plan/challenge-names.ts'
-import { zoneOf } from '../../dns/plan/names.ts'
-import type { NameServer } from '../../dns/writer.ts'
+import type { ClusterZones } from '../../public-dns/keeper/cluster-zones.ts'
+import { DnsRequestError } from '../../public-dns/keeper/requests.ts'
+import { challengeNameOf, isChallengeName } from '../../public-dns/plan/challenge-names.ts'
+import { zoneOf } from '../../public-dns/plan/names.ts'
+import type { NameServer } from '../../public-dns/writer.ts'
+import { dnsDigest } from '../acme/keys.ts'
 import { type Challenge, ChallengeError, type Solver } from '../ordering/solver.ts'
 import { failure } from './errors.ts'
 import { HidingTest } from './hiding-test.ts'
@@ -13,9 +13,9 @@ import { awaitValues, type Expected, type Waiting } from './propagation.ts'
 import type { Queries } from './queries.ts'
 import { addValues, removeValues, type Written } from './writing.ts'
 
-const obstaclesModule = onFirstUse<typeof import('../../dns/writing/obstacles.ts')>(
+const obstaclesModule = onFirstUse<typeof import('../../public-dns/writing/obstacles.ts')>(
   import.meta,
-  '../../dns/writing/obstacles.ts',
+  '../../public-dns/writing/obstacles.ts',
 )
 const nameServersModule = onFirstUse<typeof import('./name-servers.ts')>(import.meta, './name-servers.ts')
 

@@ -1,11 +1,11 @@
-import type { ClusterZones } from '../../dns/keeper/cluster-zones.ts'
+import type { ClusterZones } from '../../public-dns/keeper/cluster-zones.ts'
 import {
   type ChallengeReport,
   type ChallengeRequest,
   DnsRequestError,
   type Verdict,
-} from '../../dns/keeper/requests.ts'
-import type { DnsWriter, NameServer } from '../../dns/writer.ts'
+} from '../../public-dns/keeper/requests.ts'
+import type { DnsWriter, NameServer } from '../../public-dns/writer.ts'
 import type { ChallengeError } from '../ordering/solver.ts'
 import { type Dns01Code, failure } from './errors.ts'
 import type { Waiting } from './propagation.ts'

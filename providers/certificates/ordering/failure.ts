@@ -1,5 +1,5 @@
 import { messageOf } from '../../../runtime/errors.ts'
-import { AcmeError } from '../../acme/errors.ts'
+import { AcmeError } from '../acme/errors.ts'
 import { baseOf, isWithin } from './names.ts'
 import { ChallengeError } from './solver.ts'
 import type { Problem } from './status.ts'

@@ -1,5 +1,5 @@
 import { isIP } from 'node:net'
-import { isWithin as isInDomain } from '../../dns/writing/records.ts'
+import { isWithin as isInDomain } from '../../public-dns/writing/records.ts'
 
 const NAME_CHARS_MAX = 253
 const LABEL = /^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$/

@@ -4,7 +4,7 @@ import type { HeldLease } from '../../../consensus/client.ts'
 import { Listeners } from '../../../runtime/listeners.ts'
 import { MetricGroup } from '../../../runtime/metrics.ts'
 import { onFirstUse } from '../../../runtime/on-first-use.ts'
-import type { AcmeCollaborators } from '../../acme/exchange.ts'
+import type { AcmeCollaborators } from '../acme/exchange.ts'
 
 const dispatcherModule = onFirstUse<typeof import('./dispatcher.ts')>(import.meta, './dispatcher.ts')
 

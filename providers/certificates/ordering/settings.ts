@@ -1,6 +1,6 @@
 import { hash } from 'node:crypto'
-import type { KeyType } from '../../acme/keys.ts'
-import type { ExternalAccount } from '../../acme/types.ts'
+import type { KeyType } from '../acme/keys.ts'
+import type { ExternalAccount } from '../acme/types.ts'
 import type { Problem } from './status.ts'
 
 /** How to order, with the content of the files that the settings name. */

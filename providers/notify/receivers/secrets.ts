@@ -1,4 +1,4 @@
-import { readSecretFile } from '../../dns/writing/secret-file.ts'
+import { readSecretFile } from '../../public-dns/writing/secret-file.ts'
 import { DeliveryError } from '../errors.ts'
 
 /** @throws DeliveryError `NTF_UNUSABLE`, as all readers here do */

@@ -1,5 +1,5 @@
-import { pathBelow } from '../compose/mounts.ts'
 import type { Home } from '../project.ts'
+import { pathBelow } from '../spec/mounts.ts'
 import type { DataItem, Shape } from '../version.ts'
 import { nestedPlace, type Places, splitKey } from './places.ts'
 

@@ -3,8 +3,8 @@ import { stat, statfs } from 'node:fs/promises'
 import { posix } from 'node:path'
 import { promisify } from 'node:util'
 import { readOrEmpty } from '../../../runtime/read.ts'
-import { pathBelow, tidy } from '../compose/mounts.ts'
 import { ProjectError } from '../errors.ts'
+import { pathBelow, tidy } from '../spec/mounts.ts'
 
 /** The mount points of a host. */
 export interface MountPoints {

@@ -1,5 +1,5 @@
 import { compareText } from '../../../runtime/text.ts'
-import { tidy } from '../compose/mounts.ts'
+import { tidy } from '../spec/mounts.ts'
 import type { DataItem, ServiceShape, Shape, Version } from '../version.ts'
 import type { Storage } from './storage.ts'
 

@@ -3,8 +3,8 @@ import { posix } from 'node:path'
 import { shellQuote } from '../../../runtime/shell-quote.ts'
 import { abridged } from '../../../runtime/text.ts'
 import { COMPOSE_LABELS } from '../../docker/compose-labels.ts'
-import { pathBelow } from '../compose/mounts.ts'
 import type { DataPlace } from '../project.ts'
+import { pathBelow } from '../spec/mounts.ts'
 import type { DataItem } from '../version.ts'
 
 /** By the key of the data item. */

@@ -1,7 +1,7 @@
 import { posix } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
-import { pathBelow } from '../compose/mounts.ts'
 import type { DataPlace, Home, Project } from '../project.ts'
+import { pathBelow } from '../spec/mounts.ts'
 import type { DataItem } from '../version.ts'
 import type { DataHost } from './data-host.ts'
 import { syncDisks } from './file-systems.ts'

@@ -4,8 +4,8 @@ import { dirname, join } from 'node:path'
 import { exists, syncPath } from '../../../runtime/atomic-file.ts'
 import { isObject } from '../../../runtime/json.ts'
 import { byKey } from '../../../runtime/text.ts'
-import { pathBelow } from '../compose/mounts.ts'
 import { ProjectError } from '../errors.ts'
+import { pathBelow } from '../spec/mounts.ts'
 import type { Owner, ProjectFile } from '../version.ts'
 
 /** Where the agent keeps files for its projects. The engine must see both under the same paths. */

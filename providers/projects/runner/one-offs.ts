@@ -2,7 +2,7 @@ import { COMPOSE_LABELS } from '../../docker/compose-labels.ts'
 import { unlessStatus } from '../../docker/refusals.ts'
 import { ProjectError } from '../errors.ts'
 import { type Assignment, LABELS, type Project } from '../project.ts'
-import { isRemoved } from '../schedule/record.ts'
+import { isRemoved } from '../record.ts'
 import type { RunnerCollaborators } from './collaborators.ts'
 import { NotYet } from './setbacks.ts'
 

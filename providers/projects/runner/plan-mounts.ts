@@ -1,6 +1,6 @@
 import { join, posix } from 'node:path'
-import { pathBelow, tidy, useOf } from '../compose/mounts.ts'
 import { ProjectError } from '../errors.ts'
+import { pathBelow, tidy, useOf } from '../spec/mounts.ts'
 import type { Bundle, Owner, ProjectFile, Version } from '../version.ts'
 import { digestOf, type Folders, type Placed } from './folders.ts'
 import type { Model, ModelGrant, ModelMount, ModelResource } from './model.ts'

@@ -8,8 +8,8 @@ import {
   secretsInEnvironment,
   secretsInSecret,
 } from '../../docker/secret-values.ts'
-import { load } from '../compose/load.ts'
-import { Shipped } from '../compose/shipped.ts'
+import { load } from '../spec/load.ts'
+import { Shipped } from '../spec/shipped.ts'
 import type { Bundle, ProjectFile } from '../version.ts'
 import type { Model } from './model.ts'
 import type { Plan } from './plan.ts'

@@ -1,6 +1,6 @@
 import { abortable } from '../../../runtime/wait.ts'
 import type { Assignment } from '../project.ts'
-import { mountedBy } from '../schedule/record.ts'
+import { mountedBy } from '../record.ts'
 import type { DataItem } from '../version.ts'
 import { digestOf } from './folders.ts'
 import type { Plan } from './plan.ts'

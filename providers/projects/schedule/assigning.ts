@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import type { Assignment, Project, Rollout } from '../project.ts'
+import { copiesOf, isGuarded, isRemoved, isSingle, liveVersions, withAssignment, without } from '../record.ts'
 import { answerTo, type Cluster, hasDone } from './cluster.ts'
-import { copiesOf, isGuarded, isRemoved, isSingle, liveVersions, withAssignment, without } from './record.ts'
 import { whyUnreadable } from './unreadable.ts'
 
 type Runs = Pick<Assignment, 'version' | 'beside'>

@@ -1,5 +1,5 @@
 import type { Project } from '../project.ts'
-import { copiesOf, copiesWanted, versionOf } from './record.ts'
+import { copiesOf, copiesWanted, versionOf } from '../record.ts'
 
 /** Something that was decided about a project. `text` goes on from its name, as in "shop has a copy on n2". */
 export interface News {

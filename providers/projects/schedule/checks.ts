@@ -1,10 +1,10 @@
 import { ProjectError } from '../errors.ts'
 import type { Placement, Project } from '../project.ts'
+import { copiesOf, isRemoved, isSingle, liveVersions, pinnedTo, without } from '../record.ts'
 import { type Cluster, nodeOf, statusOf } from './cluster.ts'
 import { whyDown, whyNot, whyUnfit } from './eligibility.ts'
 import { refused, whyNoHost, withPlacement } from './placement-change.ts'
 import { place } from './placing.ts'
-import { copiesOf, isRemoved, isSingle, liveVersions, pinnedTo, without } from './record.ts'
 
 /* What several commands refuse. */
 

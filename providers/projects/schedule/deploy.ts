@@ -2,6 +2,7 @@ import { isDeepStrictEqual } from 'node:util'
 import { ProjectError } from '../errors.ts'
 import { HEALTHY_WITHIN_MS } from '../health-limit.ts'
 import type { Home, Placement, Project, Strategy } from '../project.ts'
+import { isRemoved, isSingle, versionOf, without } from '../record.ts'
 import { checked, placed, requireNoMove, requireNoStrayCopy, requireNotRemoved } from './checks.ts'
 import type { Cluster } from './cluster.ts'
 import { started } from './commands.ts'
@@ -13,7 +14,6 @@ import {
   requireKnownHosts,
   withPlacement,
 } from './placement-change.ts'
-import { isRemoved, isSingle, versionOf, without } from './record.ts'
 import { abandoned, GIVEN_UP } from './rollout.ts'
 import { type Content, contentOf, isSameContent, presentSecrets, ROLLING, withRollout } from './versions.ts'
 

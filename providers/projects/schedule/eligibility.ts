@@ -1,8 +1,8 @@
 import { compareText } from '../../../runtime/text.ts'
 import type { Hosts, Project } from '../project.ts'
+import { liveVersions, mountedBy } from '../record.ts'
 import type { Version } from '../version.ts'
 import { type Cluster, hasDone, type Node, nodeOf, troubleOf } from './cluster.ts'
-import { liveVersions, mountedBy } from './record.ts'
 
 /** Whether `--on` allows a node. */
 export function isAmong(on: Hosts, node: Node): boolean {

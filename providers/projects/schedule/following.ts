@@ -1,6 +1,6 @@
 import { type Revision, short } from '../../sources/source.ts'
 import type { Following, Project, Taken } from '../project.ts'
-import { isRemoved, versionOf, without } from './record.ts'
+import { isRemoved, versionOf, without } from '../record.ts'
 import { type Content, isSameContent } from './versions.ts'
 
 /* What follows from the record of a project that follows a source, and from the current revision of that. */

@@ -1,7 +1,7 @@
 import { abridged } from '../../../runtime/text.ts'
 import type { Home, Placement, Project } from '../project.ts'
+import { copiesOf, namedHosts } from '../record.ts'
 import { answerTo, type Cluster } from './cluster.ts'
-import { copiesOf, namedHosts } from './record.ts'
 
 const KEYS_SHOWN = 3
 

@@ -1,9 +1,9 @@
 import type { Assignment, Project } from '../project.ts'
+import { copiesOf, pinnedTo, without } from '../record.ts'
 import { reissued } from './assigning.ts'
 import { nodeOf, serves, statusOf, troubleOf, type Watched } from './cluster.ts'
 import { candidates } from './eligibility.ts'
 import { withCopy, withLeaving } from './placing.ts'
-import { copiesOf, pinnedTo, without } from './record.ts'
 import { isOverdue } from './rollout.ts'
 
 /* Changes that no death and no command asks for. Each waits until its reason has lasted, so that nothing flaps. */

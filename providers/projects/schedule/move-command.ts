@@ -1,12 +1,12 @@
 import { ProjectError } from '../errors.ts'
 import type { Assignment, DataPlace, Move, Project } from '../project.ts'
+import { copiesOf, isSingle, newAssignment, pinnedTo, withAssignment } from '../record.ts'
 import { requireNoMove, requireNotRemoved } from './checks.ts'
 import { answerTo, type Cluster, isLost, nodeOf, statusOf } from './cluster.ts'
 import { whyDown, whyNot } from './eligibility.ts'
 import { ended, withHostReplaced } from './moving.ts'
 import { refused } from './placement-change.ts'
 import { withCopy, withLeaving } from './placing.ts'
-import { copiesOf, isSingle, newAssignment, pinnedTo, withAssignment } from './record.ts'
 import { GIVEN_UP, undone } from './rollout.ts'
 import { whyUnreadable } from './unreadable.ts'
 

@@ -1,6 +1,6 @@
 import type { Move, Outcome, Project } from '../project.ts'
+import { copiesOf, withOutcome } from '../record.ts'
 import { answerTo, hasDone, statusOf, troubleOf, type Watched } from './cluster.ts'
-import { copiesOf, withOutcome } from './record.ts'
 import { isOverdue } from './rollout.ts'
 import { whyUnreadable } from './unreadable.ts'
 

@@ -2,10 +2,10 @@ import { isDeepStrictEqual } from 'node:util'
 import { abridged } from '../../../runtime/text.ts'
 import { ProjectError } from '../errors.ts'
 import type { Placement, Project } from '../project.ts'
+import { namedHosts } from '../record.ts'
 import { type Cluster, nodeOf } from './cluster.ts'
 import { isAmong, whyDown, whyNot } from './eligibility.ts'
 import { homedAt } from './homes.ts'
-import { namedHosts } from './record.ts'
 
 const REASONS_SHOWN = 4
 

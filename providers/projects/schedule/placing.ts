@@ -1,6 +1,4 @@
 import type { Assignment, Project } from '../project.ts'
-import { answerTo, type Cluster, hasDone, isLost, nodeOf, serves, statusOf } from './cluster.ts'
-import { candidates, isAmong, ranked, whyNot } from './eligibility.ts'
 import {
   copiesOf,
   copiesWanted,
@@ -10,7 +8,9 @@ import {
   pinnedTo,
   withAssignment,
   without,
-} from './record.ts'
+} from '../record.ts'
+import { answerTo, type Cluster, hasDone, isLost, nodeOf, serves, statusOf } from './cluster.ts'
+import { candidates, isAmong, ranked, whyNot } from './eligibility.ts'
 
 const SPARES_MAX = 2
 

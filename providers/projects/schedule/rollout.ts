@@ -1,4 +1,5 @@
 import type { Assignment, Outcome, Project, Rollout } from '../project.ts'
+import { copiesOf, versionOf, withOutcome, without } from '../record.ts'
 import {
   answerTo,
   type Cluster,
@@ -10,7 +11,6 @@ import {
   type Watched,
 } from './cluster.ts'
 import { homedAt, withHomes } from './homes.ts'
-import { copiesOf, versionOf, withOutcome, without } from './record.ts'
 import { whyUnreadable } from './unreadable.ts'
 
 /** A host says when it has failed. These limits are for one that is alive and says nothing. */

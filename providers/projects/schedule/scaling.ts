@@ -1,8 +1,8 @@
 import type { Project } from '../project.ts'
+import { copiesOf, copiesWanted } from '../record.ts'
 import type { Watched } from './cluster.ts'
 import { candidates } from './eligibility.ts'
 import { isSteady } from './improving.ts'
-import { copiesOf, copiesWanted } from './record.ts'
 
 /**
  * Copies are added above 110 % of the target, and one goes if the rest would stay below 80 %. The gap between the two keeps a steady

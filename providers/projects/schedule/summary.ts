@@ -1,12 +1,12 @@
 import { isDeepStrictEqual } from 'node:util'
 import type { Assignment, Project, Rollout } from '../project.ts'
+import { copiesOf, copiesWanted, isGuarded, isRemoved, pinnedTo } from '../record.ts'
 import type { CopyReport } from '../report.ts'
 import { assign, awaitedBy } from './assigning.ts'
 import { answerTo, type Cluster, hasDone, isLost, nodeOf, serves } from './cluster.ts'
 import { candidates, isAmong, whyDown } from './eligibility.ts'
 import { whyNoHost } from './placement-change.ts'
 import { place } from './placing.ts'
-import { copiesOf, copiesWanted, isGuarded, isRemoved, pinnedTo } from './record.ts'
 import { awaitedByRemoval } from './step.ts'
 import { whyUnreadable } from './unreadable.ts'
 

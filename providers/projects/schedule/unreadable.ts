@@ -1,8 +1,8 @@
 import type { Project } from '../project.ts'
+import { versionOf } from '../record.ts'
 import { SEALED } from '../store.ts'
 import type { Version } from '../version.ts'
 import type { Cluster } from './cluster.ts'
-import { versionOf } from './record.ts'
 
 /* A restore can leave a version without its sealed files or secrets, and a lost cluster key can lock them. No host can start such a version. */
 

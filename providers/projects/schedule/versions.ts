@@ -1,8 +1,8 @@
 import { isDeepStrictEqual } from 'node:util'
 import type { Project, Rollout, Strategy } from '../project.ts'
+import { versionOf, withVersion } from '../record.ts'
 import type { Version } from '../version.ts'
 import type { Cluster } from './cluster.ts'
-import { versionOf, withVersion } from './record.ts'
 import { isReadable, whyUnreadable } from './unreadable.ts'
 
 export const ROLLING: Strategy = { kind: 'rolling' }

@@ -1,6 +1,6 @@
 import t from 'tap'
 import { parseFileService } from '../../../agent/service-files/definition.ts'
-import { readDefinitions } from '../../../providers/files/documents.ts'
+import { readDefinitions } from '../../../providers/service-files/documents.ts'
 import { CONFIG } from '../http/harness.ts'
 
 const SOURCE = { kind: 'file', id: '/etc/services/web.yaml', name: 'web.yaml' } as const

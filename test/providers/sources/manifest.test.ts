@@ -1,8 +1,8 @@
 import { mkdirSync, realpathSync, rmSync, symlinkSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import t from 'tap'
-import type { Allowance } from '../../../agent/features/files/push/allowance.ts'
-import { type PushCopies, Receiver } from '../../../agent/features/files/push/receiver.ts'
+import type { Allowance } from '../../../agent/features/sources/push/allowance.ts'
+import { type PushCopies, Receiver } from '../../../agent/features/sources/push/receiver.ts'
 import type { Entry } from '../../../providers/sources/entry.ts'
 import { FolderCount } from '../../../providers/sources/folder-count.ts'
 import {

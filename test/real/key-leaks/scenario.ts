@@ -12,7 +12,7 @@ import { staticConfig } from '../../../agent/features/traefik/setup/static-confi
 import { readCopies } from '../../../agent/security/secrets/copies-file.ts'
 import { kindOf } from '../../../agent/security/secrets/names.ts'
 import { unseal } from '../../../agent/security/secrets/seal.ts'
-import { FakeCa, lostRequest } from '../../providers/acme/fake-ca/fake-ca.ts'
+import { FakeCa, lostRequest } from '../../providers/certificates/acme/fake-ca/fake-ca.ts'
 import { makeCa } from '../../providers/certificates/test-ca.ts'
 import { until } from '../../until.ts'
 import type { AgentProcess } from '../agent-process.ts'

@@ -1,4 +1,4 @@
-import type { DnsRequest, DnsResponse } from '../../../providers/dns/keeper/requests.ts'
+import type { DnsRequest, DnsResponse } from '../../../providers/public-dns/keeper/requests.ts'
 
 /** A writer of DNS with one zone, whose plan `p1` waits to be applied. */
 export function unconfirmedZone(): { ask(order: DnsRequest): Promise<DnsResponse> } {

@@ -1,10 +1,10 @@
 import { coveringNames, plainName, timeText } from '../../../../providers/certificates/certificate.ts'
 import { abridged, compareText, shorten } from '../../../../runtime/text.ts'
+import { counted, lasting } from '../../../../runtime/words.ts'
 import { type ClientOptions, connect } from '../../../cli/client-command.ts'
 import { CliError } from '../../../cli/errors.ts'
 import type { CliIo } from '../../../cli/io.ts'
 import { cell, paragraphs, renderTable } from '../../../cli/table.ts'
-import { counted, lasting } from '../../../findings/words.ts'
 import type { CertificateJson, CertificateList } from '../manage/list.ts'
 import type { OrderJson } from '../ordering/routes.ts'
 

@@ -1,6 +1,6 @@
 import { abridged } from '../../../../runtime/text.ts'
+import { counted, lasting, listed } from '../../../../runtime/words.ts'
 import { paragraphs, renderTable } from '../../../cli/table.ts'
-import { counted, lasting, listed } from '../../../findings/words.ts'
 import type { CheckAnswer, HostState, Result, TrialAnswer } from './model.ts'
 import { UNTRUSTED } from './shared.ts'
 

@@ -1,8 +1,8 @@
 import { timeText } from '../../../../providers/certificates/certificate.ts'
 import { earlyIssuer, type Needed, nearness } from '../../../../providers/certificates/health/expiry.ts'
 import type { OrderStatus } from '../../../../providers/certificates/ordering/status.ts'
+import { counted, listed } from '../../../../runtime/words.ts'
 import { explained, type Finding } from '../../../findings/finding.ts'
-import { counted, listed } from '../../../findings/words.ts'
 import { finding } from './codes.ts'
 
 /** Of one code. Certificates that were imported together end together, and hundreds of lines would bury everything else. */

@@ -1,7 +1,7 @@
 import type { DataPlace, Project } from '../../../../providers/projects/project.ts'
+import { isGuarded, liveVersions } from '../../../../providers/projects/record.ts'
 import { type Cluster, statusOf } from '../../../../providers/projects/schedule/cluster.ts'
 import { standingOf } from '../../../../providers/projects/schedule/following.ts'
-import { isGuarded, liveVersions } from '../../../../providers/projects/schedule/record.ts'
 import {
   type CopySummary,
   isPlaced,

@@ -1,5 +1,5 @@
 import { ProjectError } from '../../../../providers/projects/errors.ts'
-import { without } from '../../../../providers/projects/schedule/record.ts'
+import { without } from '../../../../providers/projects/record.ts'
 import { ROLLING } from '../../../../providers/projects/schedule/versions.ts'
 import { SourceError } from '../../../../providers/sources/errors.ts'
 import { bodyOf } from '../../../http/base/api-requests.ts'

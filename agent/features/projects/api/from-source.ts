@@ -1,6 +1,6 @@
-import { collect } from '../../../../providers/projects/compose/collect.ts'
-import { offered } from '../../../../providers/projects/compose/environment.ts'
 import type { Following } from '../../../../providers/projects/project.ts'
+import { collect } from '../../../../providers/projects/spec/collect.ts'
+import { offered } from '../../../../providers/projects/spec/environment.ts'
 import type { Given } from '../../../../providers/projects/version.ts'
 import type { Revision, Source } from '../../../../providers/sources/source.ts'
 import type { DeployRequest } from './answers.ts'

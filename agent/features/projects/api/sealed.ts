@@ -1,5 +1,5 @@
 import type { Logger } from 'pino'
-import { isRemoved, liveVersions } from '../../../../providers/projects/schedule/record.ts'
+import { isRemoved, liveVersions } from '../../../../providers/projects/record.ts'
 import { SEALED, sealedNamesOf } from '../../../../providers/projects/store.ts'
 import type { Clock } from '../../../../runtime/clock.ts'
 import { Loop } from '../../../../runtime/loop.ts'

@@ -1,5 +1,5 @@
+import { lasting } from '../../../../runtime/words.ts'
 import type { ApiClient } from '../../../cli/api-client.ts'
-import { lasting } from '../../../findings/words.ts'
 import type { ProjectDetail } from '../api/answers.ts'
 import type { LogLine } from '../logs/lines.ts'
 import type { Verdict } from './goals.ts'

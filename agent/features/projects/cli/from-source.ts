@@ -1,10 +1,10 @@
-import type { Disk } from '../../../../providers/projects/compose/disk.ts'
-import { revisionDisk } from '../../../../providers/projects/compose/revision-disk.ts'
+import type { Disk } from '../../../../providers/projects/spec/disk.ts'
+import { revisionDisk } from '../../../../providers/projects/spec/revision-disk.ts'
 import { SOURCE_NAME, short } from '../../../../providers/sources/source.ts'
 import type { ApiClient } from '../../../cli/api-client.ts'
 import { CliError } from '../../../cli/errors.ts'
 import type { CliIo } from '../../../cli/io.ts'
-import { AgentLink } from '../../files/sync/agent-link.ts'
+import { AgentLink } from '../../sources/sync/agent-link.ts'
 
 /** How long the agent may take to get the current revision. */
 const COPY_MS = 120_000

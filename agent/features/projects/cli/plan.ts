@@ -1,7 +1,7 @@
 import type { Strategy } from '../../../../providers/projects/project.ts'
 import { formatGoDuration } from '../../../../runtime/duration.ts'
+import { lasting } from '../../../../runtime/words.ts'
 import { section } from '../../../cli/table.ts'
-import { lasting } from '../../../findings/words.ts'
 import type { Plan, Refusal } from '../api/answers.ts'
 import { dataName, placementText, shortDigests } from './words.ts'
 

@@ -1,4 +1,4 @@
-import { sized } from '../../../findings/words.ts'
+import { sized } from '../../../../runtime/words.ts'
 import type { ProjectDetail } from '../api/answers.ts'
 import { shortDigests } from './words.ts'
 

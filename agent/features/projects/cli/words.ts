@@ -1,5 +1,5 @@
 import type { Hosts, Placement } from '../../../../providers/projects/project.ts'
-import { counted } from '../../../findings/words.ts'
+import { counted } from '../../../../runtime/words.ts'
 
 // biome-ignore lint/suspicious/noControlCharactersInRegex: it finds the colours of a terminal
 const COLOURS = /\u001b\[[\d;]*m/g

@@ -1,6 +1,6 @@
 import { ProjectError } from '../../../../providers/projects/errors.ts'
 import type { Project } from '../../../../providers/projects/project.ts'
-import { isRemoved, liveVersions } from '../../../../providers/projects/schedule/record.ts'
+import { isRemoved, liveVersions } from '../../../../providers/projects/record.ts'
 import type { Order } from './requests.ts'
 
 /** What the choice of a host goes by. */

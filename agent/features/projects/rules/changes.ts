@@ -1,10 +1,10 @@
 import type { Project } from '../../../../providers/projects/project.ts'
+import { isRemoved, liveVersions, versionOf } from '../../../../providers/projects/record.ts'
 import { isLost } from '../../../../providers/projects/schedule/cluster.ts'
 import { whyDown } from '../../../../providers/projects/schedule/eligibility.ts'
-import { isRemoved, liveVersions, versionOf } from '../../../../providers/projects/schedule/record.ts'
 import { awaitedByRemoval } from '../../../../providers/projects/schedule/step.ts'
+import { argument, lasting } from '../../../../runtime/words.ts'
 import { explained, type Finding } from '../../../findings/finding.ts'
-import { argument, lasting } from '../../../findings/words.ts'
 import { finding, PROJECT_CODES } from '../codes.ts'
 import type { Facts } from './facts.ts'
 

@@ -1,11 +1,11 @@
+import { isSingle, pinnedTo } from '../../../../providers/projects/record.ts'
 import { isLost } from '../../../../providers/projects/schedule/cluster.ts'
 import { candidates, isAmong, whyDown } from '../../../../providers/projects/schedule/eligibility.ts'
 import { withHostReplaced } from '../../../../providers/projects/schedule/moving.ts'
 import { whyNoHost } from '../../../../providers/projects/schedule/placement-change.ts'
-import { isSingle, pinnedTo } from '../../../../providers/projects/schedule/record.ts'
 import type { CopySummary, Summary } from '../../../../providers/projects/schedule/summary.ts'
+import { argument, listed } from '../../../../runtime/words.ts'
 import { explained, type Finding } from '../../../findings/finding.ts'
-import { argument, listed } from '../../../findings/words.ts'
 import { finding } from '../codes.ts'
 import type { Facts } from './facts.ts'
 

@@ -1,4 +1,4 @@
-import { isRemoved } from '../../../../providers/projects/schedule/record.ts'
+import { isRemoved } from '../../../../providers/projects/record.ts'
 import { whyUnreadable } from '../../../../providers/projects/schedule/unreadable.ts'
 import { SEALED } from '../../../../providers/projects/store.ts'
 import { explained, type Finding } from '../../../findings/finding.ts'

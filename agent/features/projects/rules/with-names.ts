@@ -1,5 +1,5 @@
+import { argument } from '../../../../runtime/words.ts'
 import type { Finding } from '../../../findings/finding.ts'
-import { argument } from '../../../findings/words.ts'
 
 /** Puts names in the place of NAME and HOST, so that the commands of the remedy can be pasted. */
 export function withNames(found: Finding, project: string): Finding {

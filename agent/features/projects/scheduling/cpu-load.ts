@@ -1,11 +1,11 @@
 import { isLike } from '../../../../consensus/records/json.ts'
+import { copiesOf } from '../../../../providers/projects/record.ts'
 import {
   type CpuReport,
   isUncounted,
   loadBetween,
   measureCpu,
 } from '../../../../providers/projects/schedule/load.ts'
-import { copiesOf } from '../../../../providers/projects/schedule/record.ts'
 import type { ProjectStore } from '../../../../providers/projects/store.ts'
 import { onFirstUse } from '../../../../runtime/on-first-use.ts'
 import type { Host } from '../../../contract/host.ts'

@@ -1,6 +1,6 @@
 import { ACCESS_PREFIX, type KeyRecord } from '../../../../consensus/client.ts'
+import { counted } from '../../../../runtime/words.ts'
 import { areSame, type Decision, type Target } from '../../../cluster/snapshot/decision.ts'
-import { counted } from '../../../findings/words.ts'
 import { Directory } from './directory.ts'
 import { RESTORING_KEY, REVISION_KEY, recordKey } from './records.ts'
 

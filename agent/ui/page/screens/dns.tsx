@@ -1,6 +1,6 @@
 import { useComputed } from '@preact/signals'
 import type { VNode } from 'preact'
-import type { Answers, DnsResponse, PlanReport } from '../../../../providers/dns/keeper/requests.ts'
+import type { Answers, DnsResponse, PlanReport } from '../../../../providers/public-dns/keeper/requests.ts'
 import { type Api, url } from '../data/api.ts'
 import { type Question, useApp } from '../data/app.ts'
 import { useLoad } from '../data/load.ts'

@@ -4,7 +4,7 @@ import { attempt } from '../../../../agent/features/projects/following/attempt.t
 import { projectFindings } from '../../../../agent/features/projects/project-findings.ts'
 import { undone } from '../../../../providers/projects/schedule/rollout.ts'
 import type { Source } from '../../../../providers/sources/source.ts'
-import type { Tree } from '../../../providers/projects/compose/sources.ts'
+import type { Tree } from '../../../providers/projects/spec/sources.ts'
 import { safety } from '../../../safety.ts'
 import { FakeConsensus } from '../../http/fake-consensus.ts'
 import { closedServer, rules } from '../../security/access/fixtures.ts'

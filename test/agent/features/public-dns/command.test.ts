@@ -1,8 +1,8 @@
 import { Registry } from 'prom-client'
 import t, { type Test } from 'tap'
-import { DnsWriterError } from '../../../../providers/dns/errors.ts'
-import { PublicDns } from '../../../../providers/dns/keeper/public-dns.ts'
-import { MemoryWriter, POLICY, standing, World } from '../../../providers/dns/keeper/world.ts'
+import { DnsWriterError } from '../../../../providers/public-dns/errors.ts'
+import { PublicDns } from '../../../../providers/public-dns/keeper/public-dns.ts'
+import { MemoryWriter, POLICY, standing, World } from '../../../providers/public-dns/keeper/world.ts'
 import { runInProcess } from '../../cli/run.ts'
 import { harness } from '../../http/harness.ts'
 

@@ -2,8 +2,8 @@
 import t, { type Test } from 'tap'
 import { SHOW_MS_MAX } from '../../../../providers/certificates/dns-01/propagation.ts'
 import { networkQueries, type Queries } from '../../../../providers/certificates/dns-01/queries.ts'
-import { POLICY, ZONE } from '../../dns/keeper/world.ts'
-import { BIND_MISSING, type Bind } from '../../dns/servers/bind.ts'
+import { POLICY, ZONE } from '../../public-dns/keeper/world.ts'
+import { BIND_MISSING, type Bind } from '../../public-dns/servers/bind.ts'
 import {
   at,
   challenge,

@@ -1,5 +1,5 @@
 import { Resolver } from 'node:dns/promises'
-import type { Bind } from '../../dns/servers/bind.ts'
+import type { Bind } from '../../public-dns/servers/bind.ts'
 
 /** What BIND answers for a name: its addresses, or the code of the error. */
 export function addressesOf(bind: Bind, name: string, family: 4 | 6 = 4): Promise<string> {

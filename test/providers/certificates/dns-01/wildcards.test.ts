@@ -2,8 +2,8 @@
 
 import t, { type Test } from 'tap'
 import { until } from '../../../until.ts'
-import { host, POLICY, ZONE } from '../../dns/keeper/world.ts'
-import { BIND_MISSING } from '../../dns/servers/bind.ts'
+import { host, POLICY, ZONE } from '../../public-dns/keeper/world.ts'
+import { BIND_MISSING } from '../../public-dns/servers/bind.ts'
 import {
   at,
   challenge,

@@ -1,13 +1,13 @@
 // @long
 import t, { type Test } from 'tap'
-import { OPEN_MS_MAX } from '../../../../providers/dns/keeper/challenge-memory.ts'
-import type { Answers } from '../../../../providers/dns/keeper/requests.ts'
-import type { ZoneOptions } from '../../../../providers/dns/keeper/zone-keeper.ts'
-import { POLICY, ZONE } from '../../dns/keeper/world.ts'
-import { BIND_MISSING } from '../../dns/servers/bind.ts'
-import { startCloudflare } from '../../dns/servers/cloudflare.ts'
-import type { TestZone } from '../../dns/servers/test-zone.ts'
-import { startWebhook } from '../../dns/servers/webhook.ts'
+import { OPEN_MS_MAX } from '../../../../providers/public-dns/keeper/challenge-memory.ts'
+import type { Answers } from '../../../../providers/public-dns/keeper/requests.ts'
+import type { ZoneOptions } from '../../../../providers/public-dns/keeper/zone-keeper.ts'
+import { POLICY, ZONE } from '../../public-dns/keeper/world.ts'
+import { BIND_MISSING } from '../../public-dns/servers/bind.ts'
+import { startCloudflare } from '../../public-dns/servers/cloudflare.ts'
+import type { TestZone } from '../../public-dns/servers/test-zone.ts'
+import { startWebhook } from '../../public-dns/servers/webhook.ts'
 import {
   at,
   challenge,

@@ -1,6 +1,6 @@
 import t from 'tap'
 import { DAY_MS, HOUR_MS, MINUTE_MS } from '../../../../providers/certificates/ordering/timing.ts'
-import { down, refusal } from '../../acme/fake-ca/fake-ca.ts'
+import { down, refusal } from '../acme/fake-ca/fake-ca.ts'
 import { World } from './world.ts'
 
 const WEB = 'web.example.com'

@@ -5,7 +5,7 @@ import t from 'tap'
 import { DAY_MS, HOUR_MS, MINUTE_MS } from '../../../../providers/certificates/ordering/timing.ts'
 import { safety } from '../../../safety.ts'
 import { seededRandom } from '../../../seeded-random.ts'
-import { type Behaviour, PEBBLE } from '../../acme/fake-ca/options.ts'
+import { type Behaviour, PEBBLE } from '../acme/fake-ca/options.ts'
 import { impatienceAt, mishapsOf } from './mishaps.ts'
 import { World } from './world.ts'
 

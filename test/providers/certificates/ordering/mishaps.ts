@@ -7,7 +7,7 @@ import {
   lostAnswer,
   lostRequest,
   refusal,
-} from '../../acme/fake-ca/fake-ca.ts'
+} from '../acme/fake-ca/fake-ca.ts'
 import type { World } from './world.ts'
 
 /** All that can happen to one request, or to the holder while it waits for the answer. */

@@ -2,9 +2,9 @@
 import { generateKeyPairSync } from 'node:crypto'
 import t from 'tap'
 import { DAY_MS, HOUR_MS, MINUTE_MS } from '../../../../providers/certificates/ordering/timing.ts'
-import { badGateway, down, type Fault, lostRequest, refusal, withFields } from '../../acme/fake-ca/fake-ca.ts'
-import { type Behaviour, PEBBLE } from '../../acme/fake-ca/options.ts'
-import type { Step } from '../../acme/fake-ca/resources.ts'
+import { badGateway, down, type Fault, lostRequest, refusal, withFields } from '../acme/fake-ca/fake-ca.ts'
+import { type Behaviour, PEBBLE } from '../acme/fake-ca/options.ts'
+import type { Step } from '../acme/fake-ca/resources.ts'
 import { impatienceAt } from './mishaps.ts'
 import { World } from './world.ts'
 

@@ -1,9 +1,9 @@
 import { createPrivateKey, generateKeyPairSync, X509Certificate } from 'node:crypto'
 import t from 'tap'
-import { newKey } from '../../../../providers/acme/keys.ts'
+import { newKey } from '../../../../providers/certificates/acme/keys.ts'
 import { DAY_MS, HOUR_MS, MINUTE_MS } from '../../../../providers/certificates/ordering/timing.ts'
-import { lostAnswer, refusal } from '../../acme/fake-ca/fake-ca.ts'
-import { PEBBLE } from '../../acme/fake-ca/options.ts'
+import { lostAnswer, refusal } from '../acme/fake-ca/fake-ca.ts'
+import { PEBBLE } from '../acme/fake-ca/options.ts'
 import { World } from './world.ts'
 
 const WEB = 'web.example.com'

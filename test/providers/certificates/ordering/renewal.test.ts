@@ -2,8 +2,8 @@
 import t from 'tap'
 import { DAY_MS, HOUR_MS, MINUTE_MS } from '../../../../providers/certificates/ordering/timing.ts'
 import { seededRandom } from '../../../seeded-random.ts'
-import { down, refusal } from '../../acme/fake-ca/fake-ca.ts'
-import { PEBBLE } from '../../acme/fake-ca/options.ts'
+import { down, refusal } from '../acme/fake-ca/fake-ca.ts'
+import { PEBBLE } from '../acme/fake-ca/options.ts'
 import { makeCa } from '../test-ca.ts'
 import { World } from './world.ts'
 

@@ -14,9 +14,9 @@ import {
 } from '../../../../providers/certificates/ordering/solver.ts'
 import type { KeyedCertificate } from '../../../../providers/certificates/store.ts'
 import { FakeConsensus } from '../../../agent/http/fake-consensus.ts'
-import { FakeCa } from '../../acme/fake-ca/fake-ca.ts'
-import type { Behaviour } from '../../acme/fake-ca/options.ts'
-import { stillClock } from '../../acme/still-clock.ts'
+import { FakeCa } from '../acme/fake-ca/fake-ca.ts'
+import type { Behaviour } from '../acme/fake-ca/options.ts'
+import { stillClock } from '../acme/still-clock.ts'
 import { memoryStore } from '../memory-store.ts'
 
 const LEASE_KEY = 'constellation/lease/certificates'

@@ -1,7 +1,7 @@
-import { analyse } from '../../../../providers/projects/compose/analyse.ts'
 import type { Project } from '../../../../providers/projects/project.ts'
+import { analyse } from '../../../../providers/projects/spec/analyse.ts'
 import type { Shape, Version } from '../../../../providers/projects/version.ts'
-import { bundleOf } from '../compose/sources.ts'
+import { bundleOf } from '../spec/sources.ts'
 
 /** What a service mounts, or that and its image. */
 type Service = readonly string[] | { readonly image: string; readonly volumes?: readonly string[] }

@@ -10,7 +10,7 @@ import {
   secretsInBundle,
   withoutQuotations,
 } from '../../../../providers/projects/runner/redaction.ts'
-import { bundleOf, type Files, web } from '../compose/sources.ts'
+import { bundleOf, type Files, web } from '../spec/sources.ts'
 
 async function maskFor(yaml: string, files: Files, variables = {}) {
   return maskOf(await secretsInBundle({ ...bundleOf(yaml, files, variables), logins: [] }, 'shop'))

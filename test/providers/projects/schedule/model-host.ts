@@ -1,6 +1,6 @@
 import type { Assignment, Project } from '../../../../providers/projects/project.ts'
+import { versionOf } from '../../../../providers/projects/record.ts'
 import type { CopyReport } from '../../../../providers/projects/report.ts'
-import { versionOf } from '../../../../providers/projects/schedule/record.ts'
 import { SEALED } from '../../../../providers/projects/store.ts'
 import type { DataItem } from '../../../../providers/projects/version.ts'
 

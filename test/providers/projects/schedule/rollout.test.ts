@@ -1,10 +1,10 @@
 import t from 'tap'
 import type { Project } from '../../../../providers/projects/project.ts'
+import { copiesOf } from '../../../../providers/projects/record.ts'
 import { newsBetween } from '../../../../providers/projects/schedule/changes.ts'
 import type { Cluster } from '../../../../providers/projects/schedule/cluster.ts'
 import { promoted, started, stopped } from '../../../../providers/projects/schedule/commands.ts'
 import { rolledBack } from '../../../../providers/projects/schedule/deploy.ts'
-import { copiesOf } from '../../../../providers/projects/schedule/record.ts'
 import { safety } from '../../../safety.ts'
 import { content, Model, VOLUME } from './model.ts'
 

@@ -1,5 +1,6 @@
 import { ProjectError } from '../../../../providers/projects/errors.ts'
 import type { Placement, Strategy } from '../../../../providers/projects/project.ts'
+import { copiesWanted, versionOf } from '../../../../providers/projects/record.ts'
 import {
   promoted,
   removed,
@@ -9,7 +10,6 @@ import {
 } from '../../../../providers/projects/schedule/commands.ts'
 import { rolledBack } from '../../../../providers/projects/schedule/deploy.ts'
 import { moved } from '../../../../providers/projects/schedule/move-command.ts'
-import { copiesWanted, versionOf } from '../../../../providers/projects/schedule/record.ts'
 import type { DataItem } from '../../../../providers/projects/version.ts'
 import { content, Model, SHARED, VOLUME } from './model.ts'
 

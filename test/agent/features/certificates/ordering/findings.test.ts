@@ -3,7 +3,7 @@ import { ORDERING_CODES } from '../../../../../agent/features/certificates/order
 import { orderingFindings } from '../../../../../agent/features/certificates/ordering/findings.ts'
 import { ChallengeError } from '../../../../../providers/certificates/ordering/solver.ts'
 import { MINUTE_MS } from '../../../../../providers/certificates/ordering/timing.ts'
-import { down, refusal } from '../../../../providers/acme/fake-ca/fake-ca.ts'
+import { down, refusal } from '../../../../providers/certificates/acme/fake-ca/fake-ca.ts'
 import { World } from '../../../../providers/certificates/ordering/world.ts'
 import { DAY_MS, makeCa } from '../../../../providers/certificates/test-ca.ts'
 

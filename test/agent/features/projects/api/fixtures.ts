@@ -7,7 +7,7 @@ import { SourceError } from '../../../../../providers/sources/errors.ts'
 import { SourceRecords } from '../../../../../providers/sources/records.ts'
 import { Listeners } from '../../../../../runtime/listeners.ts'
 import { silent } from '../../../../consensus/cluster.ts'
-import { diskOf, type Tree } from '../../../../providers/projects/compose/sources.ts'
+import { diskOf, type Tree } from '../../../../providers/projects/spec/sources.ts'
 
 const KEYS = {
   backedUp: 'constellation/feature-state/projects/',
