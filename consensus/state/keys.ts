@@ -46,7 +46,7 @@ export const CATALOG_PREFIX = 'constellation/catalog/'
 /** Prefix of what the cluster knows about its records in outside zones (`providers/public-dns/keeper/memory.ts`). */
 export const DNS_PREFIX = 'constellation/public-dns/'
 
-/** Prefix of the keys that bound how many containers restart at once (`providers/docker/restart-brake.ts`). */
+/** Prefix of the keys that bound how many containers restart at once (`providers/docker/restarts/restart-brake.ts`). */
 export const RESTART_PREFIX = 'constellation/restart/'
 
 /** Prefix of the services whose routes outlive their last instance (`agent/features/traefik/route-memory.ts`). */

@@ -1,5 +1,5 @@
 import { compareText } from '../../runtime/text.ts'
-import type { Container } from '../docker/container.ts'
+import type { Container } from '../docker/engine/container.ts'
 import type { ComposePort } from './ports.ts'
 import type { ComposeProject } from './project.ts'
 import { type ComposeService, readService } from './service.ts'

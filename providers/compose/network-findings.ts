@@ -1,5 +1,5 @@
-import type { Container } from '../docker/container.ts'
-import { type TranslateOptions, translate } from '../docker/translate.ts'
+import { type TranslateOptions, translate } from '../docker/catalog/translate.ts'
+import type { Container } from '../docker/engine/container.ts'
 import type { Finding } from './finding.ts'
 import type { ComposeNetwork, ComposeProject } from './project.ts'
 

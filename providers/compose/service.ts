@@ -1,4 +1,4 @@
-import { registratorVariables } from '../docker/registrator-variables.ts'
+import { registratorVariables } from '../docker/labels/registrator-variables.ts'
 import { type ComposePort, readPort } from './ports.ts'
 import type { Tree } from './tree.ts'
 import { durationText, entriesOf, scalarText } from './values.ts'

@@ -1,4 +1,4 @@
-import { isEverywhere } from '../docker/endpoints.ts'
+import { isEverywhere } from '../docker/catalog/endpoints.ts'
 import type { Finding } from './finding.ts'
 import type { ComposeProject } from './project.ts'
 import type { ComposeService } from './service.ts'

@@ -6,7 +6,7 @@ import type {
   ServiceMap,
 } from '../../discovery/catalog/types.ts'
 import { SnapshotMap } from '../../runtime/snapshot-map.ts'
-import type { HostBridges } from './host-bridges.ts'
+import type { HostBridges } from '../reach/host-bridges.ts'
 
 /** What the Traefik view reads. */
 type Instances = MappedCatalog & Pick<Catalog, 'node'>

@@ -1,8 +1,8 @@
-import { engineName } from './docker-engine.ts'
-import type { DockerProblem } from './problem.ts'
+import { engineName } from './engine/docker-engine.ts'
+import type { TraefikContainer } from './engine/traefik-container.ts'
+import type { EngineAddress } from './engine/types.ts'
+import type { DockerProblem } from './labels/problem.ts'
 import { type DockerSource, STOPPING } from './source.ts'
-import type { TraefikContainer } from './traefik-container.ts'
-import type { EngineAddress } from './types.ts'
 
 /** The engine of a node and all its containers, for people and for the code that explains a missing service. */
 export interface DockerReport {

@@ -20,17 +20,17 @@ import {
   portProbeId,
   probeDefinition,
   probeId,
-} from './checks.ts'
-import { COMPOSE_LABELS } from './compose-labels.ts'
-import type { Place } from './endpoints.ts'
-import { type Mask, WITHHOLD } from './mask.ts'
+} from './catalog/checks.ts'
+import type { Place } from './catalog/endpoints.ts'
+import { nameInstances } from './catalog/naming.ts'
+import type { Share } from './catalog/shares.ts'
+import { Starts } from './catalog/starts.ts'
+import { type Translation, translate } from './catalog/translate.ts'
+import type { Engine } from './engine/types.ts'
+import { COMPOSE_LABELS } from './labels/compose-labels.ts'
+import type { DockerProblem } from './labels/problem.ts'
+import { type Mask, WITHHOLD } from './masking/mask.ts'
 import { DockerMetrics } from './metrics.ts'
-import { nameInstances } from './naming.ts'
-import type { DockerProblem } from './problem.ts'
-import type { Share } from './shares.ts'
-import { Starts } from './starts.ts'
-import { type Translation, translate } from './translate.ts'
-import type { Engine } from './types.ts'
 import { DockerWatcher, type EngineStanding, type WatcherOptions } from './watcher.ts'
 
 /** Settings of the Docker source. */

@@ -1,5 +1,5 @@
 import { constants } from 'node:os'
-import type { Container } from './container.ts'
+import type { Container } from './engine/container.ts'
 
 const { SIGINT, SIGKILL, SIGQUIT, SIGTERM } = constants.signals
 /** Signals that end most programs, whatever signal their container names. */

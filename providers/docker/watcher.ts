@@ -1,12 +1,12 @@
 import type { Logger } from 'pino'
 import { backoffMs } from '../../runtime/backoff.ts'
 import type { Timers } from '../../runtime/clock.ts'
-import type { Container } from './container.ts'
+import type { Container } from './engine/container.ts'
+import type { EngineEvent } from './engine/events.ts'
+import type { Engine, EngineInfo } from './engine/types.ts'
 import { DockerError } from './errors.ts'
-import type { EngineEvent } from './events.ts'
 import type { DockerMetrics } from './metrics.ts'
 import { Stops } from './stops.ts'
-import type { Engine, EngineInfo } from './types.ts'
 
 /** How closely the watcher follows an engine. Milliseconds. */
 export interface WatcherOptions {

@@ -1,10 +1,10 @@
 import { createServer, type Server, type Socket } from 'node:net'
 import type { Logger } from 'pino'
 import type { Timer, Timers } from '../../runtime/clock.ts'
-import type { HostBridges } from '../docker/host-bridges.ts'
 import { resetEnd } from './bytes/splice.ts'
 import { KEEP_ALIVE } from './connector.ts'
 import { ReachError } from './errors.ts'
+import type { HostBridges } from './host-bridges.ts'
 import type { ReachMetrics } from './metrics.ts'
 import type { Traffic } from './traffic.ts'
 

@@ -2,7 +2,7 @@ import { setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
 import { pino } from 'pino'
 import type { CatalogInstance, ServiceMap } from '../../discovery/catalog/types.ts'
-import { TraefikView } from '../../providers/traefik/view.ts'
+import { TraefikView } from '../../providers/traefik/view/view.ts'
 import { SnapshotMap } from '../../runtime/snapshot-map.ts'
 
 const SERVICES = 1000

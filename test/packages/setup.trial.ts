@@ -1,6 +1,6 @@
 import t, { type Test } from 'tap'
 import { RELEASE } from '../../agent/features/traefik/setup/static-config.ts'
-import type { Poll } from '../../providers/traefik/polls.ts'
+import type { Poll } from '../../providers/traefik/polls/polls.ts'
 import { api } from '../lab/contenders/constellation.ts'
 import { dockerHosts, dockerHostsUnavailable, TRAEFIK_IMAGE } from '../lab/machines/docker-hosts.ts'
 import type { Host } from '../real/hosts/host.ts'

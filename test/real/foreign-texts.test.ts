@@ -1,7 +1,7 @@
 import { createServer } from 'node:http'
 import { join } from 'node:path'
 import type { Test } from 'tap'
-import { EngineServer } from '../providers/docker/engine-server.ts'
+import { EngineServer } from '../providers/docker/engine/engine-server.ts'
 import { inspection } from '../providers/docker/fixtures.ts'
 import type { AgentProcess } from './agent-process.ts'
 import { clusterTest } from './cluster.ts'

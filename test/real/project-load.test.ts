@@ -1,7 +1,7 @@
 // @long: run by `npm run test:long`
 
 import { setTimeout as sleep } from 'node:timers/promises'
-import { DockerEngine } from '../../providers/docker/docker-engine.ts'
+import { DockerEngine } from '../../providers/docker/engine/docker-engine.ts'
 import { LABELS } from '../../providers/projects/project.ts'
 import { loadBetween, measureCpu } from '../../providers/projects/schedule/load.ts'
 import { RealEngine } from './docker/engine.ts'

@@ -1,6 +1,6 @@
 // @long: run by `npm run test:long`
 
-import { findCompose } from '../../providers/projects/runner/compose-program.ts'
+import { findCompose } from '../../providers/projects/runner/plan/compose-program.ts'
 import { BUSYBOX } from './docker/image.ts'
 import { enterOwnNamespace, isInOwnNamespace, unavailable } from './docker/own-namespace.ts'
 

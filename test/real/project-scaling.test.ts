@@ -3,7 +3,7 @@
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { ProjectDetail } from '../../agent/features/projects/api/answers.ts'
-import { findCompose } from '../../providers/projects/runner/compose-program.ts'
+import { findCompose } from '../../providers/projects/runner/plan/compose-program.ts'
 import { runInProcess } from '../agent/cli/run.ts'
 import { until } from '../until.ts'
 import { RealEngine } from './docker/engine.ts'

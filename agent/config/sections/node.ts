@@ -1,4 +1,4 @@
-import { isContainerId } from '../../../providers/docker/own-container.ts'
+import { isContainerId } from '../../../providers/docker/engine/own-container.ts'
 import { quoteValue } from '../errors.ts'
 import type { Given } from '../given.ts'
 import { settingsOf, unset } from '../setting.ts'

@@ -1,12 +1,12 @@
 import { CertificateStore } from '../../../providers/certificates/store.ts'
 import type { Host } from '../../contract/host.ts'
 import { CertificateAdditions } from './additions.ts'
-import { setUpDns01 } from './dns-01/set-up.ts'
-import { setUpHealth } from './health/set-up.ts'
-import { setUpHttp01 } from './http-01/set-up.ts'
+import { setUpDns01 } from './dns-01/part.ts'
+import { setUpHealth } from './health/part.ts'
+import { setUpHttp01 } from './http-01/part.ts'
 import { KeyRight } from './key-right.ts'
 import { addManageRoutes } from './manage/routes.ts'
-import { setUpOrdering } from './ordering/set-up.ts'
+import { setUpOrdering } from './ordering/part.ts'
 import type { CertificatesOptions } from './settings.ts'
 
 /** Hands the certificates to the Traefik of this host, and orders them while this node holds the lease `certificates`. */

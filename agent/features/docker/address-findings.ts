@@ -1,6 +1,6 @@
 import type { CatalogInstance } from '../../../discovery/catalog/types.ts'
 import { containerAddress, type Here, wrongBridge } from '../../../providers/docker/container-addresses.ts'
-import { HostBridges } from '../../../providers/docker/host-bridges.ts'
+import { HostBridges } from '../../../providers/reach/host-bridges.ts'
 import { Collector } from '../../../runtime/snapshot-map.ts'
 import { inTurns } from '../../../runtime/steps.ts'
 import { listed } from '../../../runtime/words.ts'

@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs'
 import type { DockerErrorCode } from '../../../providers/docker/errors.ts'
-import type { DockerProblem } from '../../../providers/docker/problem.ts'
+import type { DockerProblem } from '../../../providers/docker/labels/problem.ts'
 import type { DockerSource } from '../../../providers/docker/source.ts'
 import { counted } from '../../../runtime/words.ts'
 import { optionsOf } from '../../config/feature-settings.ts'

@@ -1,4 +1,4 @@
-import { forgetContainers } from '../../../providers/docker/forget.ts'
+import { forgetContainers } from '../../../providers/docker/catalog/forget.ts'
 import { onFirstUse } from '../../../runtime/on-first-use.ts'
 import type { Host } from '../../contract/host.ts'
 import { skipped } from '../../findings/finding.ts'

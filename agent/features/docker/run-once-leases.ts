@@ -1,6 +1,6 @@
 import type { LeaseInfo } from '../../../consensus/client.ts'
 import type { LeaseClaims } from '../../../consensus/leases/lease-claims.ts'
-import type { DockerRunOnce, RunOnceLeases } from '../../../providers/docker/run-once.ts'
+import type { DockerRunOnce, RunOnceLeases } from '../../../providers/docker/run-once/run-once.ts'
 import { type LeaseTiming, RUN_ONCE_TIMING } from '../../../providers/guard/timing.ts'
 import {
   canHoldInstead,

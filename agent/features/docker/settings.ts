@@ -1,4 +1,4 @@
-import type { EngineAddress } from '../../../providers/docker/types.ts'
+import type { EngineAddress } from '../../../providers/docker/engine/types.ts'
 import type { FeatureSettings } from '../../config/feature-settings.ts'
 import { settingsOf, unset } from '../../config/setting.ts'
 import { flag, list } from '../../config/values.ts'

@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs'
 import type { Catalog, NodeRecord } from '../../../discovery/catalog/types.ts'
-import type { Container } from '../../../providers/docker/container.ts'
+import type { Container } from '../../../providers/docker/engine/container.ts'
 import { counted, listed } from '../../../runtime/words.ts'
 import type { CallerHost } from '../../contract/tables.ts'
 import { type Finding, type Summary, skipped } from '../../findings/finding.ts'
@@ -52,8 +52,8 @@ export async function labelledContainers({ node, checks, env }: CallerHost): Pro
 
 async function labelledAt(path: string): Promise<readonly Container[]> {
   const [{ DockerEngine }, { readLabels }] = await Promise.all([
-    import('../../../providers/docker/docker-engine.ts'),
-    import('../../../providers/docker/labels.ts'),
+    import('../../../providers/docker/engine/docker-engine.ts'),
+    import('../../../providers/docker/labels/labels.ts'),
   ])
   const engine = new DockerEngine({ address: { kind: 'unix', path }, timeoutMs: LOOK_MS })
   const { signal } = new AbortController()

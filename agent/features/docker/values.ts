@@ -1,5 +1,5 @@
 import { formatHostPort, hostOf } from '../../../discovery/host-port.ts'
-import type { EngineAddress } from '../../../providers/docker/types.ts'
+import type { EngineAddress } from '../../../providers/docker/engine/types.ts'
 import { parseTarget } from '../../config/host-port.ts'
 import { type ScalarKind, shaped, text } from '../../config/values.ts'
 

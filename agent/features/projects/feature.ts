@@ -2,7 +2,7 @@ import type { Feature } from '../../contract/feature.ts'
 import { deployCommand } from './cli/deploy-command.ts'
 import { projectsCommand } from './cli/projects-command.ts'
 import { secretsCommand } from './cli/secrets-command.ts'
-import { PROJECT_CODES } from './codes.ts'
+import { PROJECT_CODES } from './findings/codes.ts'
 import { PROJECTS_SETTINGS, type ProjectsOptions } from './settings.ts'
 
 /** Compose projects that the cluster places, updates and moves, and their secrets. */

@@ -3,18 +3,18 @@ import { ProjectStore } from '../../../providers/projects/store.ts'
 import { onFirstUse } from '../../../runtime/on-first-use.ts'
 import type { Host } from '../../contract/host.ts'
 import type { Context } from './api/context.ts'
-import { setUpApi } from './api/set-up.ts'
-import { setUpData } from './data.ts'
+import { setUpApi } from './api/part.ts'
 import { setUpExec } from './exec/part.ts'
-import { setUpFindings } from './findings.ts'
-import { setUpImages } from './images.ts'
+import { setUpFindings } from './findings/findings.ts'
 import { setUpLogs } from './logs/part.ts'
 import { setUpMetrics } from './metrics.ts'
-import { setUpScheduling } from './scheduling.ts'
 import type { ProjectsOptions } from './settings.ts'
+import { setUpData } from './wiring/data.ts'
+import { setUpImages } from './wiring/images.ts'
+import { setUpScheduling } from './wiring/scheduling.ts'
 
 const followModule = onFirstUse<typeof import('./following/follow.ts')>(import.meta, './following/follow.ts')
-const runningModule = onFirstUse<typeof import('./running.ts')>(import.meta, './running.ts')
+const runningModule = onFirstUse<typeof import('./wiring/running.ts')>(import.meta, './wiring/running.ts')
 
 /** Every node shows projects and takes commands. Only one with `providers.docker.projects` runs them. */
 export function setUp(host: Host<ProjectsOptions>): void {

@@ -1,6 +1,6 @@
 import { SourceRecords } from '../../../providers/sources/records.ts'
 import type { Host } from '../../contract/host.ts'
-import { setUpApi } from './api/set-up.ts'
+import { setUpApi } from './api/part.ts'
 import { setUpCopies } from './copies.ts'
 import { setUpFetching } from './fetching.ts'
 import type { FilesOptions } from './settings.ts'

@@ -1,4 +1,4 @@
-import { faultsOf } from '../../../providers/traefik/faults.ts'
+import { faultsOf } from '../../../providers/traefik/instance/faults.ts'
 import { declaredIn } from '../../../providers/traefik/syntax/declared.ts'
 import { findDangling } from '../../../providers/traefik/syntax/references.ts'
 import { decodeDocument } from '../../../providers/traefik/syntax/strict-decoder.ts'

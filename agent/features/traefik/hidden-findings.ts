@@ -1,4 +1,4 @@
-import type { HiddenRouter } from '../../../providers/traefik/hidden.ts'
+import type { HiddenRouter } from '../../../providers/traefik/document/hidden.ts'
 import { explained, type Finding, findingsOf } from '../../findings/finding.ts'
 import type { FindingSource } from '../../findings/source.ts'
 import { HIDDEN_CODES } from './hidden-codes.ts'

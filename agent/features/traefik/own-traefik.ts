@@ -1,7 +1,7 @@
 import { join } from 'node:path'
 import type { Logger } from 'pino'
-import { type Refusal, Refusals } from '../../../providers/traefik/refusals.ts'
-import { BACKOFF_MS_MAX, SteadyPolls } from '../../../providers/traefik/steady-polls.ts'
+import { type Refusal, Refusals } from '../../../providers/traefik/polls/refusals.ts'
+import { BACKOFF_MS_MAX, SteadyPolls } from '../../../providers/traefik/polls/steady-polls.ts'
 import { KeptFile } from '../../../runtime/kept-file.ts'
 import type { OwnRoutes } from '../../http/collaborators.ts'
 

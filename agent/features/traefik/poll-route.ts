@@ -1,8 +1,13 @@
 import type { Socket } from 'node:net'
 import type { FastifyReply, FastifyRequest } from 'fastify'
-import { type Additions, bodyWith, etagWith, joinedRoutes } from '../../../providers/traefik/additions.ts'
-import type { HeldPolls } from '../../../providers/traefik/held-polls.ts'
-import type { Poll } from '../../../providers/traefik/polls.ts'
+import type { HeldPolls } from '../../../providers/traefik/polls/held-polls.ts'
+import type { Poll } from '../../../providers/traefik/polls/polls.ts'
+import {
+  type Additions,
+  bodyWith,
+  etagWith,
+  joinedRoutes,
+} from '../../../providers/traefik/view/additions.ts'
 import { DurationError, parseGoDuration } from '../../../runtime/duration.ts'
 import type { ErrorAnswer } from '../../http/base/error-answers.ts'
 import { badRequest, ClientGoneError, HttpError } from '../../http/base/errors.ts'

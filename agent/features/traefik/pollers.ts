@@ -1,7 +1,7 @@
 import type { FastifyRequest } from 'fastify'
 import { type Static, Type } from 'typebox'
 import type { Member } from '../../../discovery/membership/types.ts'
-import type { Poll } from '../../../providers/traefik/polls.ts'
+import type { Poll } from '../../../providers/traefik/polls/polls.ts'
 import type { Host } from '../../contract/host.ts'
 import { allParams, hasParam } from '../../http/base/query.ts'
 import type { Routes } from '../../http/route-table.ts'

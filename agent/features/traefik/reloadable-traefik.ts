@@ -4,14 +4,14 @@ import type { AgentListener } from '../../../discovery/agent-listeners.ts'
 import type { Catalog, MappedCatalog } from '../../../discovery/catalog/types.ts'
 import type { Membership } from '../../../discovery/membership/types.ts'
 import { withoutWrongBridges } from '../../../providers/docker/container-addresses.ts'
-import { HostBridges } from '../../../providers/docker/host-bridges.ts'
-import { HeldPolls } from '../../../providers/traefik/held-polls.ts'
-import type { HiddenRouter } from '../../../providers/traefik/hidden.ts'
-import { type Poll, PollLog } from '../../../providers/traefik/polls.ts'
-import type { TraefikDocument } from '../../../providers/traefik/served.ts'
+import { HostBridges } from '../../../providers/reach/host-bridges.ts'
+import type { HiddenRouter } from '../../../providers/traefik/document/hidden.ts'
+import { HeldPolls } from '../../../providers/traefik/polls/held-polls.ts'
+import { type Poll, PollLog } from '../../../providers/traefik/polls/polls.ts'
 import type { TargetRules } from '../../../providers/traefik/targets/allowed.ts'
 import { LoopbackNames } from '../../../providers/traefik/targets/loopback-names.ts'
-import { TraefikView } from '../../../providers/traefik/view.ts'
+import type { TraefikDocument } from '../../../providers/traefik/view/served.ts'
+import { TraefikView } from '../../../providers/traefik/view/view.ts'
 import type { Clock, Timers } from '../../../runtime/clock.ts'
 import { onFirstUse } from '../../../runtime/on-first-use.ts'
 import { inTurns } from '../../../runtime/steps.ts'
@@ -28,9 +28,9 @@ const explainModule = onFirstUse<typeof import('../../../providers/traefik/expla
   import.meta,
   '../../../providers/traefik/explain.ts',
 )
-const hiddenModule = onFirstUse<typeof import('../../../providers/traefik/hidden.ts')>(
+const hiddenModule = onFirstUse<typeof import('../../../providers/traefik/document/hidden.ts')>(
   import.meta,
-  '../../../providers/traefik/hidden.ts',
+  '../../../providers/traefik/document/hidden.ts',
 )
 
 interface TraefikCollaborators {

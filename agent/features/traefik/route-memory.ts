@@ -10,7 +10,7 @@ import {
   whileHeld,
 } from '../../../consensus/client.ts'
 import { RecordMap } from '../../../consensus/records/record-map.ts'
-import { type Remembered, readRemembered } from '../../../providers/traefik/remembered.ts'
+import { type Remembered, readRemembered } from '../../../providers/traefik/view/remembered.ts'
 import type { Clock } from '../../../runtime/clock.ts'
 import { byKey } from '../../../runtime/text.ts'
 import type { Part } from '../../process/parts.ts'

@@ -1,6 +1,6 @@
+import { MANAGED_CONTAINER } from '../../../providers/docker/engine/traefik-container.ts'
 import type { DockerReport } from '../../../providers/docker/report.ts'
-import { MANAGED_CONTAINER } from '../../../providers/docker/traefik-container.ts'
-import type { Poll } from '../../../providers/traefik/polls.ts'
+import type { Poll } from '../../../providers/traefik/polls/polls.ts'
 import { flawText, hasFlaw, RETRY_FLAW, vulnerabilitiesOf } from '../../../providers/traefik/releases.ts'
 import type { ConfigProblem } from '../../config/errors.ts'
 import { explained, type Finding } from '../../findings/finding.ts'

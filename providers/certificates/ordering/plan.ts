@@ -1,5 +1,5 @@
 import { compareText } from '../../../runtime/text.ts'
-import type { Ordered } from '../../traefik/resolvers.ts'
+import type { Ordered } from '../../traefik/document/resolvers.ts'
 import { type Certificate, coveringNames } from '../certificate.ts'
 import { baseOf, isWithin, whyUnorderable } from './names.ts'
 import type { OrderSettings } from './settings.ts'

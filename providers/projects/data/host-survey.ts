@@ -1,7 +1,7 @@
 import { posix } from 'node:path'
 import type Docker from 'dockerode'
 import { byKey } from '../../../runtime/text.ts'
-import { COMPOSE_LABELS } from '../../docker/compose-labels.ts'
+import { COMPOSE_LABELS } from '../../docker/labels/compose-labels.ts'
 import { type DataPlace, LABELS } from '../project.ts'
 import { isSystemPath, tidy } from '../spec/mounts.ts'
 import type { DataItem, Shape } from '../version.ts'

@@ -1,6 +1,6 @@
 import { posix } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
-import { unlessStatus } from '../../docker/refusals.ts'
+import { unlessStatus } from '../../docker/engine/refusals.ts'
 import type { DataPlace, Home, Project } from '../project.ts'
 import type { Data } from '../runner/collaborators.ts'
 import type { DataItem, Owner, Version } from '../version.ts'

@@ -1,4 +1,4 @@
-import { COMPOSE_LABELS } from '../../docker/compose-labels.ts'
+import { COMPOSE_LABELS } from '../../docker/labels/compose-labels.ts'
 import type { Project } from '../project.ts'
 import type { DataHost } from './data-host.ts'
 import { holds, splitKey, usualPlace } from './places.ts'

@@ -1,13 +1,13 @@
 import type { Logger } from 'pino'
 import type { Timers } from '../../../runtime/clock.ts'
-import type { DockerEngine } from '../../docker/docker-engine.ts'
-import type { Share } from '../../docker/shares.ts'
+import type { Share } from '../../docker/catalog/shares.ts'
+import type { DockerEngine } from '../../docker/engine/docker-engine.ts'
 import type { Fence } from '../../guard/fence.ts'
 import type { DataPlace, Project } from '../project.ts'
 import type { ProjectStore } from '../store.ts'
 import type { DataItem, Login, Owner, Version } from '../version.ts'
-import type { Compose } from './compose-program.ts'
-import type { Subnets } from './subnets.ts'
+import type { Subnets } from './networks/subnets.ts'
+import type { Compose } from './plan/compose-program.ts'
 
 /** The images of this host. */
 export interface Images {

@@ -1,19 +1,19 @@
 import { backoffMs } from '../../../runtime/backoff.ts'
 import { messageOf } from '../../../runtime/errors.ts'
 import { Loop } from '../../../runtime/loop.ts'
-import type { Recipient } from '../../docker/container.ts'
+import type { Recipient } from '../../docker/engine/container.ts'
 import { ProjectError } from '../errors.ts'
 import type { Project } from '../project.ts'
 import { mountedBy } from '../record.ts'
 import type { CopyReport } from '../report.ts'
 import type { RunnerCollaborators } from './collaborators.ts'
+import { Site, type SiteOptions } from './copy-context.ts'
+import type { Attendant, ServiceInvocation } from './exec/processes.ts'
 import { fencingOf } from './fencing.ts'
-import { type Condition, Keeper } from './keeper.ts'
-import type { Attendant, ServiceInvocation } from './processes.ts'
-import { dropPlain } from './retreat.ts'
 import { isPassing, NoData, NotYet } from './setbacks.ts'
-import { Site, type SiteOptions } from './site.ts'
+import { type Condition, Keeper } from './supervisor.ts'
 import { numbersIn, perform, taskOf } from './task.ts'
+import { dropPlain } from './update/retreat.ts'
 
 const RETRY = { firstMs: 500, maxMs: 15_000 }
 
@@ -121,13 +121,13 @@ export class Copy {
 
   /** Runs a command of a user, and answers its exit code. @throws ProjectError */
   async execute(verb: 'exec' | 'run', asked: ServiceInvocation, attendant: Attendant): Promise<number> {
-    const processes = await import('./processes.ts')
+    const processes = await import('./exec/processes.ts')
     return processes[verb](this.#site, asked, attendant).catch((error) => this.#explain(error))
   }
 
   /** Restarts one service or all, and answers which once they are healthy. It goes on if its client leaves. @throws ProjectError */
   async restart(service: string | undefined): Promise<string[]> {
-    const { restart } = await import('./restart.ts')
+    const { restart } = await import('./exec/restart.ts')
     const { name, memory } = this.#site
     const isSettled = this.#isChecked || memory.now.failed?.task === this.#task
     if (this.#restart !== null || !isSettled) {

@@ -1,5 +1,5 @@
 import { Loop } from '../../../runtime/loop.ts'
-import type { Site } from './site.ts'
+import type { Site } from './copy-context.ts'
 
 const RETRY_MS = 500
 

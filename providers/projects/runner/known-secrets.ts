@@ -1,6 +1,6 @@
-import type { Recipient } from '../../docker/container.ts'
+import type { Recipient } from '../../docker/engine/container.ts'
 import { LABELS } from '../project.ts'
-import type { Plan } from './plan.ts'
+import type { Plan } from './plan/plan.ts'
 
 interface Known {
   readonly values: ReadonlySet<string>

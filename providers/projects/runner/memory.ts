@@ -4,7 +4,7 @@ import { KeptFile } from '../../../runtime/kept-file.ts'
 import type { Project } from '../project.ts'
 import type { CopyReport } from '../report.ts'
 import type { Share } from './collaborators.ts'
-import type { Dependency, Restart } from './plan.ts'
+import type { Dependency, Restart } from './plan/plan.ts'
 
 /** What the engine cannot tell about a container. */
 export interface Tracked {

@@ -2,13 +2,13 @@ import { abortable } from '../../../runtime/wait.ts'
 import type { Assignment } from '../project.ts'
 import { mountedBy } from '../record.ts'
 import type { DataItem } from '../version.ts'
+import type { Site } from './copy-context.ts'
 import { digestOf } from './folders.ts'
-import type { Plan } from './plan.ts'
-import { retreat, withdraw } from './retreat.ts'
+import type { Plan } from './plan/plan.ts'
+import { idOf } from './plan/versions.ts'
 import { isPassing, NoData, NotYet } from './setbacks.ts'
-import type { Site } from './site.ts'
-import { type Opened, Update } from './update.ts'
-import { idOf } from './versions.ts'
+import { retreat, withdraw } from './update/retreat.ts'
+import { type Opened, Update } from './update/update.ts'
 
 /** How long the preparation of the version that should run may go on once that of the coming version has failed. */
 const OLD_VERSION_WAIT_MS = 5_000

@@ -1,4 +1,4 @@
-import type { DockerEngine } from '../../docker/docker-engine.ts'
+import type { DockerEngine } from '../../docker/engine/docker-engine.ts'
 import { LABELS } from '../project.ts'
 
 /** The processor time that the containers of some projects have used on one host. */

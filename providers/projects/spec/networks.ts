@@ -1,6 +1,6 @@
 import { isIP } from 'node:net'
 import { entriesOf, fieldOf, scalarText } from '../../compose/values.ts'
-import { isEverywhere } from '../../docker/endpoints.ts'
+import { isEverywhere } from '../../docker/catalog/endpoints.ts'
 import type { Loaded, Service } from './load.ts'
 import { quotedKey, type Remarks } from './remark.ts'
 import { isFixed } from './shape.ts'

@@ -1,7 +1,7 @@
 import type { ComposePort } from '../../compose/ports.ts'
 import type { Tree } from '../../compose/tree.ts'
 import { entriesOf, fieldOf, itemsOf, scalarText } from '../../compose/values.ts'
-import { isBehindTraefik } from '../../docker/labels.ts'
+import { isBehindTraefik } from '../../docker/labels/labels.ts'
 import { parseName } from '../images/names.ts'
 import type { MountShape, ServiceShape } from '../version.ts'
 import type { ProjectData } from './data.ts'

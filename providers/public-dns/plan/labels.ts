@@ -1,6 +1,6 @@
 import { domainToASCII } from 'node:url'
 import type { CatalogInstance } from '../../../discovery/catalog/types.ts'
-import { labelsOf } from '../../traefik/placement.ts'
+import { labelsOf } from '../../traefik/instance/placement.ts'
 import { parseBool, parseDuration } from '../../traefik/syntax/scalars.ts'
 
 /** What the labels of one instance ask of public DNS. */

@@ -1,8 +1,6 @@
 import type { CatalogInstance } from '../../../discovery/catalog/types.ts'
 import { abridged } from '../../../runtime/text.ts'
 import { LabelError } from '../errors.ts'
-import { faultsOf, lacksUsers } from '../faults.ts'
-import { labelsOf, type Placement, placementOf } from '../placement.ts'
 import { problem, type TraefikProblem } from '../problem.ts'
 import { type Declared, declaredIn } from '../syntax/declared.ts'
 import type { JsonObject } from '../syntax/json.ts'
@@ -12,8 +10,10 @@ import { parseBool } from '../syntax/scalars.ts'
 import { NEWEST_RELEASE } from '../syntax/schema.ts'
 import { checkTargets } from '../targets/rules.ts'
 import { complete, type InstanceOptions, type Work } from './defaults.ts'
+import { faultsOf, lacksUsers } from './faults.ts'
 import { type Loss, lossesOf } from './losses.ts'
 import { type Mistake, misplacedGuards, readLabels } from './mistakes.ts'
+import { labelsOf, type Placement, placementOf } from './placement.ts'
 
 /** What one instance adds to the document. */
 export interface Contribution {

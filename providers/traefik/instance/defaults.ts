@@ -1,7 +1,6 @@
 import { domainToASCII } from 'node:url'
 import type { CatalogInstance } from '../../../discovery/catalog/types.ts'
 import { LabelError } from '../errors.ts'
-import { placementOf } from '../placement.ts'
 import { problem, type TraefikProblem } from '../problem.ts'
 import { childObject, isObject, type JsonObject, newObject, objectAt, textsOf } from '../syntax/json.ts'
 import type { Labels } from '../syntax/labels.ts'
@@ -10,6 +9,7 @@ import { NEWEST_RELEASE } from '../syntax/schema.ts'
 import { isOlder } from '../syntax/schema-node.ts'
 import type { TargetRules } from '../targets/allowed.ts'
 import type { Mistake } from './mistakes.ts'
+import { placementOf } from './placement.ts'
 import { fillServers, hasPort, type Protocol, programPort } from './servers.ts'
 
 /** Settings that shape the contribution of an instance. */

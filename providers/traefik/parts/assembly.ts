@@ -1,6 +1,6 @@
 import { SnapshotMap } from '../../../runtime/snapshot-map.ts'
 import { type Steps, visiting } from '../../../runtime/steps.ts'
-import type { RenderOptions } from '../render.ts'
+import type { RenderOptions } from '../document/render.ts'
 import { canonicalJson, type JsonObject, objectAt, sameJson } from '../syntax/json.ts'
 import { type Encoded, Encoder, type Member, type Objects } from './objects.ts'
 import { type Part, type PartMap, partOf, prefersLocal, renderGroup } from './part.ts'

@@ -1,7 +1,7 @@
 import { STEP_OBJECTS, type Steps, visiting } from '../../../runtime/steps.ts'
 import { compareText } from '../../../runtime/text.ts'
-import type { Changes } from '../changes.ts'
 import type { Contribution } from '../instance/contribution.ts'
+import type { Changes } from '../view/changes.ts'
 import { Multimap } from './multimap.ts'
 import { isLendable, type Ties, tiesOf, wordingOf } from './ties.ts'
 

@@ -1,14 +1,14 @@
 import type { CatalogInstance } from '../../../discovery/catalog/types.ts'
 import type { SnapshotMap } from '../../../runtime/snapshot-map.ts'
 import { atOnce, type Steps } from '../../../runtime/steps.ts'
+import { type Rendered, type RenderOptions, type RenderVariant, renderSteps } from '../document/render.ts'
+import type { RenderCache } from '../document/render-cache.ts'
 import { type EmptyBalancer, explainEmpty } from '../explain.ts'
 import type { Contribution } from '../instance/contribution.ts'
-import { standingIn } from '../reader.ts'
-import { standIns } from '../remembered.ts'
-import { type Rendered, type RenderOptions, type RenderVariant, renderSteps } from '../render.ts'
-import type { RenderCache } from '../render-cache.ts'
 import type { Declared } from '../syntax/declared.ts'
 import type { JsonObject } from '../syntax/json.ts'
+import { standingIn } from '../view/reader.ts'
+import { standIns } from '../view/remembered.ts'
 import type { Group } from './groups.ts'
 
 /** All that the rendering of a group depends on. */

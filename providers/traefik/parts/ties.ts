@@ -1,5 +1,5 @@
+import { hostLabel } from '../document/node-hosts.ts'
 import type { Contribution } from '../instance/contribution.ts'
-import { hostLabel } from '../node-hosts.ts'
 import type { Declared } from '../syntax/declared.ts'
 import { canonicalJson } from '../syntax/json.ts'
 import { ownName, referencesOf } from '../syntax/references.ts'

@@ -1,4 +1,4 @@
-import { translate } from '../../../providers/docker/translate.ts'
+import { translate } from '../../../providers/docker/catalog/translate.ts'
 import { fc } from '../../fast-check.ts'
 import { container, OPTIONS } from '../../providers/docker/fixtures.ts'
 import type { NamedProperty } from './property.ts'

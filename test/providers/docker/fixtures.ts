@@ -1,7 +1,7 @@
-import { type Container, readContainer } from '../../../providers/docker/container.ts'
-import type { EngineEvent } from '../../../providers/docker/events.ts'
-import type { TranslateOptions } from '../../../providers/docker/translate.ts'
-import type { Engine, EngineInfo, EventStream } from '../../../providers/docker/types.ts'
+import type { TranslateOptions } from '../../../providers/docker/catalog/translate.ts'
+import { type Container, readContainer } from '../../../providers/docker/engine/container.ts'
+import type { EngineEvent } from '../../../providers/docker/engine/events.ts'
+import type { Engine, EngineInfo, EventStream } from '../../../providers/docker/engine/types.ts'
 
 /** The parts of an inspection that a test may set. All have defaults. */
 export interface InspectionParts {

@@ -10,10 +10,10 @@ import {
   portProbeDefinition,
   probeDefinition,
   probeId,
-} from '../../../providers/docker/checks.ts'
-import { readContainer } from '../../../providers/docker/container.ts'
+} from '../../../providers/docker/catalog/checks.ts'
+import { forgetContainers } from '../../../providers/docker/catalog/forget.ts'
+import { readContainer } from '../../../providers/docker/engine/container.ts'
 import { DockerError } from '../../../providers/docker/errors.ts'
-import { forgetContainers } from '../../../providers/docker/forget.ts'
 import { dockerReport } from '../../../providers/docker/report.ts'
 import { DockerSource } from '../../../providers/docker/source.ts'
 import { FakeLocal, memoryLog, service } from '../../discovery/health/fixtures.ts'

@@ -4,8 +4,8 @@ import { createServer } from 'node:http'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import t from 'tap'
-import { DockerEngine } from '../../../providers/docker/docker-engine.ts'
-import type { EngineAddress } from '../../../providers/docker/types.ts'
+import { DockerEngine } from '../../../providers/docker/engine/docker-engine.ts'
+import type { EngineAddress } from '../../../providers/docker/engine/types.ts'
 import { GuardContainers } from '../../../providers/guard/containers.ts'
 
 function start(socket: EngineAddress, product: 'docker' | 'podman' = 'docker'): Promise<void> {

@@ -8,7 +8,7 @@ import { Guard } from '../../../providers/guard/guard.ts'
 import { systemClock } from '../../../runtime/clock.ts'
 import { fixedDelayLoop, type Loop } from '../../../runtime/loop.ts'
 import { memoryLog } from '../../discovery/health/fixtures.ts'
-import { RunOnceHost } from '../docker/run-once-host.ts'
+import { RunOnceHost } from '../docker/run-once/run-once-host.ts'
 
 const NAME = 'the-guard'
 

@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import t from 'tap'
 import { LocalRecord } from '../../../discovery/catalog/local-record.ts'
 import { CatalogStore } from '../../../discovery/catalog/store.ts'
-import { translate } from '../../../providers/docker/translate.ts'
+import { translate } from '../../../providers/docker/catalog/translate.ts'
 import {
   addressFor,
   BRIDGE_RANGE,
@@ -14,7 +14,7 @@ import {
 import { Claims } from '../../../providers/reach/tunnels/claims.ts'
 import { OwnTunnels } from '../../../providers/reach/tunnels/own-tunnels.ts'
 import { mayConnect } from '../../../providers/reach/wishes.ts'
-import { renderTraefik } from '../../../providers/traefik/render.ts'
+import { renderTraefik } from '../../../providers/traefik/document/render.ts'
 import { check, FakeMembership, record, service } from '../../discovery/catalog/fixtures.ts'
 import { capturedLog } from '../../discovery/mesh/cluster.ts'
 import { FakeTimers } from '../../fake-timers.ts'

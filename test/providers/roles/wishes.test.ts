@@ -1,7 +1,7 @@
 import { join } from 'node:path'
 import t from 'tap'
 import type { ServiceInstance } from '../../../discovery/catalog/types.ts'
-import { readContainer } from '../../../providers/docker/container.ts'
+import { readContainer } from '../../../providers/docker/engine/container.ts'
 import { withoutSecret } from '../../../providers/roles/errors.ts'
 import { loginFor } from '../../../providers/roles/login.ts'
 import { memberAddress } from '../../../providers/roles/replication/addresses.ts'

@@ -1,6 +1,6 @@
 import t from 'tap'
+import { renderTraefik } from '../../../providers/traefik/document/render.ts'
 import { explainService } from '../../../providers/traefik/explain.ts'
-import { renderTraefik } from '../../../providers/traefik/render.ts'
 import { FakeCatalog, type InstanceSpec, instance } from './fixtures.ts'
 
 const explain = (specs: readonly InstanceSpec[], service = 'web', release = '3.0') =>

@@ -1,6 +1,6 @@
 import type { CatalogInstance, ServiceMap } from '../../../discovery/catalog/types.ts'
-import type { Remembered } from '../../../providers/traefik/remembered.ts'
-import type { RenderOptions } from '../../../providers/traefik/render.ts'
+import type { RenderOptions } from '../../../providers/traefik/document/render.ts'
+import type { Remembered } from '../../../providers/traefik/view/remembered.ts'
 import { SnapshotMap } from '../../../runtime/snapshot-map.ts'
 import { compareText } from '../../../runtime/text.ts'
 import { fc } from '../../fast-check.ts'

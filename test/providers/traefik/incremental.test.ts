@@ -6,12 +6,16 @@ import { emptyRouteFindings } from '../../../agent/features/traefik/server-findi
 import { routingIn } from '../../../agent/ui/overview/routing.ts'
 import { serviceRow } from '../../../agent/ui/overview/rows.ts'
 import { ServiceTexts } from '../../../agent/ui/overview/service-texts.ts'
+import {
+  type Rendered,
+  type RenderOptions,
+  renderContributions,
+} from '../../../providers/traefik/document/render.ts'
 import { explainEmpty, explainService } from '../../../providers/traefik/explain.ts'
 import { contributionOf } from '../../../providers/traefik/instance/contribution.ts'
-import { standingIn } from '../../../providers/traefik/reader.ts'
-import { standIns } from '../../../providers/traefik/remembered.ts'
-import { type Rendered, type RenderOptions, renderContributions } from '../../../providers/traefik/render.ts'
-import type { TraefikDocument } from '../../../providers/traefik/served.ts'
+import { standingIn } from '../../../providers/traefik/view/reader.ts'
+import { standIns } from '../../../providers/traefik/view/remembered.ts'
+import type { TraefikDocument } from '../../../providers/traefik/view/served.ts'
 import { atOnce } from '../../../runtime/steps.ts'
 import { fc } from '../../fast-check.ts'
 import { history, renderOptions, World } from './histories.ts'

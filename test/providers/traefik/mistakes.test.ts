@@ -1,5 +1,5 @@
 import t from 'tap'
-import { withinLimits } from '../../../providers/docker/label-limits.ts'
+import { withinLimits } from '../../../providers/docker/labels/label-limits.ts'
 import { explainEmpty, explainService } from '../../../providers/traefik/explain.ts'
 import { renderHttp, tagged } from './short-labels.ts'
 

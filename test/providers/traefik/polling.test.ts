@@ -1,5 +1,5 @@
 import t from 'tap'
-import { TraefikView } from '../../../providers/traefik/view.ts'
+import { TraefikView } from '../../../providers/traefik/view/view.ts'
 import { memoryLog } from '../../discovery/health/fixtures.ts'
 import { fc } from '../../fast-check.ts'
 import { FakeCatalog, type InstanceSpec, instance } from './fixtures.ts'

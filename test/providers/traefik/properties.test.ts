@@ -1,14 +1,14 @@
 import t from 'tap'
 import type { CatalogInstance } from '../../../discovery/catalog/types.ts'
-import { type Contribution, contributionOf } from '../../../providers/traefik/instance/contribution.ts'
 import {
   type Rendered,
   type RenderOptions,
   type RenderVariant,
   renderContributions,
   renderTraefik,
-} from '../../../providers/traefik/render.ts'
-import { RenderCache } from '../../../providers/traefik/render-cache.ts'
+} from '../../../providers/traefik/document/render.ts'
+import { RenderCache } from '../../../providers/traefik/document/render-cache.ts'
+import { type Contribution, contributionOf } from '../../../providers/traefik/instance/contribution.ts'
 import { canonicalJson } from '../../../providers/traefik/syntax/json.ts'
 import { fc, unicodeText } from '../../fast-check.ts'
 import { decodeBody } from './decode-body.ts'

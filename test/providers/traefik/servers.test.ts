@@ -1,6 +1,6 @@
 import t from 'tap'
 import type { Endpoint } from '../../../discovery/catalog/types.ts'
-import { renderTraefik } from '../../../providers/traefik/render.ts'
+import { renderTraefik } from '../../../providers/traefik/document/render.ts'
 import { FakeCatalog, type InstanceSpec, instance } from './fixtures.ts'
 
 const rule = { 'traefik.http.routers.web.rule': 'Host(`web.example`)' }

@@ -1,4 +1,4 @@
-import { type RenderOptions, renderTraefik } from '../../../providers/traefik/render.ts'
+import { type RenderOptions, renderTraefik } from '../../../providers/traefik/document/render.ts'
 import { FakeCatalog, type InstanceSpec, instance } from './fixtures.ts'
 
 /** An instance with tags that are given without `traefik.http.`. */

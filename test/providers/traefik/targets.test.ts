@@ -1,9 +1,9 @@
 import t from 'tap'
+import { renderTraefik } from '../../../providers/traefik/document/render.ts'
 import { explainService } from '../../../providers/traefik/explain.ts'
-import { standingIn } from '../../../providers/traefik/reader.ts'
-import { standIns } from '../../../providers/traefik/remembered.ts'
-import { renderTraefik } from '../../../providers/traefik/render.ts'
 import { LoopbackNames } from '../../../providers/traefik/targets/loopback-names.ts'
+import { standingIn } from '../../../providers/traefik/view/reader.ts'
+import { standIns } from '../../../providers/traefik/view/remembered.ts'
 import { until } from '../../until.ts'
 import { FakeCatalog, type InstanceSpec, instance } from './fixtures.ts'
 

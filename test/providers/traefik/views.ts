@@ -1,6 +1,6 @@
 import { pino } from 'pino'
-import type { RenderOptions } from '../../../providers/traefik/render.ts'
-import { TraefikView } from '../../../providers/traefik/view.ts'
+import type { RenderOptions } from '../../../providers/traefik/document/render.ts'
+import { TraefikView } from '../../../providers/traefik/view/view.ts'
 import { systemClock } from '../../../runtime/clock.ts'
 
 type Collaborators = ConstructorParameters<typeof TraefikView>[1]

@@ -1,6 +1,6 @@
 import t from 'tap'
 import { probeDocker } from '../../../discovery/health/probes/docker-probe.ts'
-import { DockerEngine } from '../../../providers/docker/docker-engine.ts'
+import { DockerEngine } from '../../../providers/docker/engine/docker-engine.ts'
 import { until } from '../../until.ts'
 import type { AgentProcess } from '../agent-process.ts'
 import { Cluster, ms } from '../cluster.ts'

@@ -1,7 +1,7 @@
 import { writeFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import t from 'tap'
-import { DockerEngine } from '../../../providers/docker/docker-engine.ts'
+import { DockerEngine } from '../../../providers/docker/engine/docker-engine.ts'
 import { DockerMetrics } from '../../../providers/docker/metrics.ts'
 import type { ContainerFate } from '../../../providers/docker/source.ts'
 import { DockerWatcher } from '../../../providers/docker/watcher.ts'

@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto'
 import type { ContainerInspectInfo } from 'dockerode'
 import t from 'tap'
-import { findCompose } from '../../../providers/projects/runner/compose-program.ts'
+import { findCompose } from '../../../providers/projects/runner/plan/compose-program.ts'
 import { until } from '../../until.ts'
 import { openShop, PATIENT } from './shop.ts'
 

@@ -11,7 +11,7 @@ import { type Target, targetsOf } from '../../../../providers/certificates/healt
 import type { Ordering, OrderStatus } from '../../../../providers/certificates/ordering/status.ts'
 import { type Served, servedOf } from '../../../../providers/certificates/served.ts'
 import type { CertificateStore } from '../../../../providers/certificates/store.ts'
-import { sameItems } from '../../../../providers/traefik/merge.ts'
+import { sameItems } from '../../../../providers/traefik/document/merge.ts'
 import { perPart } from '../../../../providers/traefik/parts/part.ts'
 import { Listeners } from '../../../../runtime/listeners.ts'
 import { Loop } from '../../../../runtime/loop.ts'

@@ -1,7 +1,7 @@
 import { formatHostPort, type HostPort } from '../../../../discovery/host-port.ts'
 import { timeText } from '../../../../providers/certificates/certificate.ts'
 import type { Sighting } from '../../../../providers/certificates/health/served-watch.ts'
-import type { Poll } from '../../../../providers/traefik/polls.ts'
+import type { Poll } from '../../../../providers/traefik/polls/polls.ts'
 import { onFirstUse } from '../../../../runtime/on-first-use.ts'
 import { explained, type Finding } from '../../../findings/finding.ts'
 import { finding } from './codes.ts'

@@ -1,5 +1,5 @@
 import type { LeaseInfo } from '../../../../consensus/client.ts'
-import type { Container } from '../../../../providers/docker/container.ts'
+import type { Container } from '../../../../providers/docker/engine/container.ts'
 import { stopMs } from '../../../../providers/docker/stops.ts'
 import { SILENT_MS } from '../../../../providers/guard/deadlines.ts'
 import { type Fence, PROJECT_LEASES } from '../../../../providers/guard/fence.ts'

@@ -15,10 +15,10 @@ import { firstParam } from '../../../http/base/query.ts'
 import { clientSignal } from '../../../http/base/replies.ts'
 import { query } from '../../../http/base/schemas.ts'
 import type { Routes } from '../../../http/route-table.ts'
+import { commit, refresh } from '../deploy/records.ts'
 import { MoveRequest, ProjectDetail, RollbackRequest, ScaleRequest } from './answers.ts'
 import type { Context } from './context.ts'
 import { detailOf, projectAt } from './project-routes.ts'
-import { commit, refresh } from './records.ts'
 import { answering, refuseIf } from './requests.ts'
 
 const moveCommandModule = onFirstUse<

@@ -4,8 +4,8 @@ import type { Cluster } from '../../../../providers/projects/schedule/cluster.ts
 import type { Shape } from '../../../../providers/projects/version.ts'
 import type { TargetRules } from '../../../../providers/traefik/targets/allowed.ts'
 import type { Host } from '../../../contract/host.ts'
+import type { Records } from '../deploy/records.ts'
 import type { RouteAnswers } from './answers.ts'
-import type { Records } from './records.ts'
 
 /** What stands behind the routes of projects. */
 export interface Context extends Records, Pick<Pinner, 'pin' | 'volumesOf'> {

@@ -10,8 +10,8 @@ import {
 } from '../../../../providers/projects/schedule/summary.ts'
 import type { DataItem } from '../../../../providers/projects/version.ts'
 import { compareText } from '../../../../runtime/text.ts'
+import type { Sources } from '../deploy/sources.ts'
 import type { ProjectDetail, ProjectSummary } from './answers.ts'
-import type { Sources } from './sources.ts'
 
 type Copy = ProjectDetail['copies'][number]
 

@@ -7,11 +7,11 @@ import { leaderCall } from '../../../http/base/leader-call.ts'
 import { demand } from '../../../http/base/permissions.ts'
 import { clientSignal } from '../../../http/base/replies.ts'
 import type { Routes } from '../../../http/route-table.ts'
+import { refresh } from '../deploy/records.ts'
 import { FollowRequest, ProjectDetail } from './answers.ts'
 import { change } from './change-routes.ts'
 import type { Context } from './context.ts'
 import { DEPLOY_RESPONSES, deploy, projectName } from './project-routes.ts'
-import { refresh } from './records.ts'
 import { answering } from './requests.ts'
 
 /** Its variables and logins are kept sealed, in one key. */
@@ -32,7 +32,7 @@ export function addFollowRoutes(routes: Routes, context: Context): void {
       const body = await bodyOf(request, FollowRequest)
       const { source: named, path = '.', files = [], variables = {}, logins = [], ...options } = body
       demand(request, [['files:read', named]])
-      const { requestFrom } = await import('./from-source.ts')
+      const { requestFrom } = await import('../deploy/from-source.ts')
       await refresh(context, leaderCall(reply))
       const source = context.sources.get(named)
       const revision = source?.revisions.at(-1)

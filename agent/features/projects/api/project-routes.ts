@@ -13,6 +13,8 @@ import { leaderCall, operationCall } from '../../../http/base/leader-call.ts'
 import { admitted, demand } from '../../../http/base/permissions.ts'
 import { clientSignal } from '../../../http/base/replies.ts'
 import type { Routes } from '../../../http/route-table.ts'
+import type { FromSource } from '../deploy/from-source.ts'
+import { commit, isCurrent, refresh } from '../deploy/records.ts'
 import {
   DeployAnswer,
   DeployRefusal,
@@ -22,8 +24,6 @@ import {
   RouteAnswers,
 } from './answers.ts'
 import type { Context } from './context.ts'
-import type { FromSource } from './from-source.ts'
-import { commit, isCurrent, refresh } from './records.ts'
 import { answering, refusalText } from './requests.ts'
 
 const detailModule = onFirstUse<typeof import('./detail.ts')>(import.meta, './detail.ts')
@@ -145,9 +145,9 @@ export async function deploy(
   const { request } = reply
   // The readers of Compose files are of no use to an agent that never gets a deploy.
   const [{ inquire }, { planOf }, { requireLevel }] = await Promise.all([
-    import('./inquiry.ts'),
-    import('./plan.ts'),
-    import('./checks.ts'),
+    import('../deploy/inquiry.ts'),
+    import('../deploy/plan.ts'),
+    import('../deploy/checks.ts'),
   ])
   await refresh(context, leaderCall(reply))
   const inquiry = await inquire(context, name, body, { from, signal: clientSignal(reply) })

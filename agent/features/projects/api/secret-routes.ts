@@ -12,11 +12,11 @@ import { leaderCall, operationCall } from '../../../http/base/leader-call.ts'
 import { firstParam } from '../../../http/base/query.ts'
 import { query } from '../../../http/base/schemas.ts'
 import type { Routes } from '../../../http/route-table.ts'
+import { commit, type Decision, isCurrent, type Records } from '../deploy/records.ts'
+import { isLocked, keyRefusal, roomRefusal } from '../deploy/sealed.ts'
 import { SecretAnswer, SecretList } from './answers.ts'
 import type { Context } from './context.ts'
-import { commit, type Decision, isCurrent, type Records } from './records.ts'
 import { answering, refuseIf } from './requests.ts'
-import { isLocked, keyRefusal, roomRefusal } from './sealed.ts'
 
 type SecretRecords = Records & Pick<Context, 'sourcesUsing'>
 

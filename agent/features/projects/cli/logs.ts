@@ -1,4 +1,4 @@
-import { LineSplitter } from '../../../../providers/docker/events.ts'
+import { LineSplitter } from '../../../../providers/docker/engine/events.ts'
 import { parseJson } from '../../../../runtime/json.ts'
 import { abortable } from '../../../../runtime/wait.ts'
 import { type ApiClient, type ApiRequest, readAll } from '../../../cli/api-client.ts'

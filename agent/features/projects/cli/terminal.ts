@@ -1,6 +1,6 @@
 import { spawnSync } from 'node:child_process'
 import { ReadStream } from 'node:tty'
-import type { TerminalSize } from '../../../../providers/docker/process.ts'
+import type { TerminalSize } from '../../../../providers/docker/engine/process.ts'
 import type { CliIo } from '../../../cli/io.ts'
 import { onSignals } from '../../../process/signals.ts'
 

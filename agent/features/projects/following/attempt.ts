@@ -9,13 +9,13 @@ import {
   withTaken,
 } from '../../../../providers/projects/schedule/following.ts'
 import { SourceError } from '../../../../providers/sources/errors.ts'
-import { requireLevel } from '../api/checks.ts'
 import type { Context } from '../api/context.ts'
-import { type FromSource, requestFrom } from '../api/from-source.ts'
-import { type Inquiry, inquire, storedBundle } from '../api/inquiry.ts'
-import { planOf } from '../api/plan.ts'
-import { commit, type Decision, refresh } from '../api/records.ts'
 import { refusalText } from '../api/requests.ts'
+import { requireLevel } from '../deploy/checks.ts'
+import { type FromSource, requestFrom } from '../deploy/from-source.ts'
+import { type Inquiry, inquire, storedBundle } from '../deploy/inquiry.ts'
+import { planOf } from '../deploy/plan.ts'
+import { commit, type Decision, refresh } from '../deploy/records.ts'
 
 /** They lie in the record of the project. */
 const REFUSALS_KEPT = 5

@@ -1,5 +1,5 @@
 import { basename, join } from 'node:path'
-import { timeOf } from '../../../../providers/docker/log-times.ts'
+import { timeOf } from '../../../../providers/docker/engine/log-times.ts'
 import { FAILED_LOG } from '../../../../providers/projects/runner/folders.ts'
 import { fieldsOf, parseJson } from '../../../../runtime/json.ts'
 import { readIfThere } from '../../../../runtime/read.ts'

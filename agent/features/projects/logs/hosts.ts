@@ -1,4 +1,4 @@
-import { after, timeAt } from '../../../../providers/docker/log-times.ts'
+import { after, timeAt } from '../../../../providers/docker/engine/log-times.ts'
 import { messageOf } from '../../../../runtime/errors.ts'
 import { pause } from '../../../../runtime/wait.ts'
 import { isLine, LIVE, LOG_LIMITS, type LogItem, type LogQuery } from './lines.ts'

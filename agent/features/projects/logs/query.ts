@@ -1,4 +1,4 @@
-import { timeAt, timeOf } from '../../../../providers/docker/log-times.ts'
+import { timeAt, timeOf } from '../../../../providers/docker/engine/log-times.ts'
 import { parseGoDuration } from '../../../../runtime/duration.ts'
 import { badRequest } from '../../../http/base/errors.ts'
 import { firstParam, parseBoolean } from '../../../http/base/query.ts'

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { stripVTControlCharacters } from 'node:util'
-import { MANAGED_CONTAINER } from '../../../../providers/docker/traefik-container.ts'
+import { MANAGED_CONTAINER } from '../../../../providers/docker/engine/traefik-container.ts'
 import { releaseOfImage } from '../../../../providers/traefik/releases.ts'
 import { httpRequest } from '../../../../runtime/http-request.ts'
 import { type Printed, runProgram } from '../../../cli/setup/program.ts'

@@ -1,7 +1,7 @@
 import { connect } from 'node:net'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { connect as connectTls } from 'node:tls'
-import type { Poll } from '../../../../providers/traefik/polls.ts'
+import type { Poll } from '../../../../providers/traefik/polls/polls.ts'
 import { scopeOf } from '../../../../providers/traefik/rules/scope.ts'
 import { type Json, objectAt } from '../../../../providers/traefik/syntax/json.ts'
 import { httpRequest } from '../../../../runtime/http-request.ts'

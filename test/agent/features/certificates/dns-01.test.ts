@@ -1,5 +1,5 @@
 import t from 'tap'
-import { isCaPublic } from '../../../../agent/features/certificates/dns-01/set-up.ts'
+import { isCaPublic } from '../../../../agent/features/certificates/dns-01/part.ts'
 
 t.test('a CA is private with a root of its own, or at a private address', async (t) => {
   const isPublic = (host: string, caFile: string | null = null) =>

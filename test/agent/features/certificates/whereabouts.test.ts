@@ -2,7 +2,7 @@ import type { networkInterfaces } from 'node:os'
 import type { FastifyRequest } from 'fastify'
 import t from 'tap'
 import type { Host } from '../../../../agent/contract/host.ts'
-import { addressFor } from '../../../../agent/features/certificates/http-01/set-up.ts'
+import { addressFor } from '../../../../agent/features/certificates/http-01/part.ts'
 import { whereaboutsOf } from '../../../../agent/features/certificates/http-01/whereabouts.ts'
 
 const INTERFACES = {

@@ -2,7 +2,7 @@
 
 import t, { type Test } from 'tap'
 import { ClusterRunOnceLeases } from '../../../../agent/features/docker/run-once-leases.ts'
-import { DockerRunOnce } from '../../../../providers/docker/run-once.ts'
+import { DockerRunOnce } from '../../../../providers/docker/run-once/run-once.ts'
 import type { Guard } from '../../../../providers/guard/guard.ts'
 import { systemClock } from '../../../../runtime/clock.ts'
 import { silent, TestCluster } from '../../../consensus/cluster.ts'

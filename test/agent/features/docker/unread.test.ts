@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import t, { type Test } from 'tap'
 import { besideOthers, labelledContainers, NOT_SET } from '../../../../agent/features/docker/unread.ts'
-import { EngineServer } from '../../../providers/docker/engine-server.ts'
+import { EngineServer } from '../../../providers/docker/engine/engine-server.ts'
 import { inspection } from '../../../providers/docker/fixtures.ts'
 import { localCluster } from '../../local-cluster.ts'
 

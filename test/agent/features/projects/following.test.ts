@@ -1,7 +1,7 @@
 import t, { type Test } from 'tap'
 import type { FollowRequest, ProjectDetail } from '../../../../agent/features/projects/api/answers.ts'
+import { projectFindings } from '../../../../agent/features/projects/findings/project-findings.ts'
 import { attempt } from '../../../../agent/features/projects/following/attempt.ts'
-import { projectFindings } from '../../../../agent/features/projects/project-findings.ts'
 import { undone } from '../../../../providers/projects/schedule/rollout.ts'
 import type { Source } from '../../../../providers/sources/source.ts'
 import type { Tree } from '../../../providers/projects/spec/sources.ts'

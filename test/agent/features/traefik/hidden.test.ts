@@ -1,7 +1,7 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import t from 'tap'
-import { findHidden } from '../../../../providers/traefik/hidden.ts'
+import { findHidden } from '../../../../providers/traefik/document/hidden.ts'
 import { atOnce } from '../../../../runtime/steps.ts'
 import { FakeCatalog, type InstanceSpec, instance } from '../../../providers/traefik/fixtures.ts'
 import { viewOf } from '../../../providers/traefik/views.ts'

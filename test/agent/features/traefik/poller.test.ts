@@ -1,7 +1,7 @@
 import t from 'tap'
 import { bridgeFindings, dockerProviderFindings } from '../../../../agent/features/traefik/own-findings.ts'
 import { isInBridge, isOnHost } from '../../../../agent/features/traefik/poller.ts'
-import { readContainer } from '../../../../providers/docker/container.ts'
+import { readContainer } from '../../../../providers/docker/engine/container.ts'
 
 t.test('a container in a bridge is on this host, a neighbour in the network is not', async (t) => {
   const entry = (cidr: string) => [

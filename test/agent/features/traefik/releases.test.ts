@@ -8,7 +8,7 @@ import {
 } from '../../../../agent/features/traefik/running-releases.ts'
 import { checkRelease, updatedImage } from '../../../../agent/features/traefik/setup/image.ts'
 import { IMAGE, RELEASE } from '../../../../agent/features/traefik/setup/static-config.ts'
-import { readContainer } from '../../../../providers/docker/container.ts'
+import { readContainer } from '../../../../providers/docker/engine/container.ts'
 import { hasFlaw, RETRY_FLAW, VULNERABILITIES } from '../../../../providers/traefik/releases.ts'
 import { until } from '../../../until.ts'
 import { type LocalNode, localCluster } from '../../local-cluster.ts'

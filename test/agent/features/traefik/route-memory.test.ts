@@ -1,7 +1,7 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import t from 'tap'
 import { planMemory, RouteMemory } from '../../../../agent/features/traefik/route-memory.ts'
-import { type Remembered, readRemembered } from '../../../../providers/traefik/remembered.ts'
+import { type Remembered, readRemembered } from '../../../../providers/traefik/view/remembered.ts'
 import { systemClock } from '../../../../runtime/clock.ts'
 import { memoryLog } from '../../../discovery/health/fixtures.ts'
 import { until } from '../../../until.ts'

@@ -1,5 +1,5 @@
 import t from 'tap'
-import { PollLog } from '../../../../providers/traefik/polls.ts'
+import { PollLog } from '../../../../providers/traefik/polls/polls.ts'
 import { FakeMembership } from '../fake-discovery.ts'
 import { harness } from '../harness.ts'
 

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import t, { type Test } from 'tap'
 import { probeDocker } from '../../../../discovery/health/probes/docker-probe.ts'
 import { ProbeTimeoutError } from '../../../../discovery/health/probes/probe.ts'
-import { EngineServer } from '../../../providers/docker/engine-server.ts'
+import { EngineServer } from '../../../providers/docker/engine/engine-server.ts'
 
 async function engine(t: Test) {
   const server = new EngineServer('docker 29')

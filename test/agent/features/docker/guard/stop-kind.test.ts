@@ -1,5 +1,5 @@
 import t from 'tap'
-import { guardFindings } from '../../../../../agent/features/docker/guard/set-up.ts'
+import { guardFindings } from '../../../../../agent/features/docker/guard/part.ts'
 import { jobOf, ownUnit } from '../../../../../agent/features/docker/guard/stop-kind.ts'
 
 t.test('the unit of the process and its job are found', async (t) => {

@@ -4,7 +4,7 @@ import {
   namesOfHistory,
   SEALED_BYTES_MAX,
   sweepLoop,
-} from '../../../../../agent/features/projects/api/sealed.ts'
+} from '../../../../../agent/features/projects/deploy/sealed.ts'
 import { secretChanged } from '../../../../../providers/projects/schedule/versions.ts'
 import { systemClock } from '../../../../../runtime/clock.ts'
 import { silent } from '../../../../consensus/cluster.ts'

@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { text as textOf } from 'node:stream/consumers'
 import t from 'tap'
 import { Pace } from '../../../../../agent/features/projects/logs/pace.ts'
-import { LineSplitter } from '../../../../../providers/docker/events.ts'
+import { LineSplitter } from '../../../../../providers/docker/engine/events.ts'
 import { until } from '../../../../until.ts'
 import { type LoggingCluster, loggingCluster } from './hosts.ts'
 

@@ -1,0 +1,57 @@
+import type { ProjectStore } from '../../../../providers/projects/store.ts'
+import { onFirstUse } from '../../../../runtime/on-first-use.ts'
+import { optionsOf } from '../../../config/feature-settings.ts'
+import type { Host } from '../../../contract/host.ts'
+import { DOCKER_SETTINGS } from '../../docker/settings.ts'
+import { REACH_SETTINGS } from '../../reach/settings.ts'
+import { guard } from '../deploy/records.ts'
+import { isLocked, namesOfHistory, sweepLoop } from '../deploy/sealed.ts'
+import { sourcesOver } from '../deploy/sources.ts'
+import type { Context } from './context.ts'
+import { addApiRoutes } from './routes.ts'
+
+const urlsModule = onFirstUse<typeof import('./urls.ts')>(import.meta, './urls.ts')
+const visitsModule = onFirstUse<typeof import('./visits.ts')>(import.meta, './visits.ts')
+
+const ROUTES_REPORT = 'project-routes'
+
+/** Every node answers about projects and takes their commands, whether it runs any or not. */
+export function setUpApi(
+  host: Host,
+  store: ProjectStore,
+  parts: Pick<Context, 'clusterOf' | 'pin' | 'volumesOf' | 'survey'>,
+): Context {
+  const { client, secrets, keys, levels } = host
+  const docker = () => optionsOf(host.config(), DOCKER_SETTINGS)
+  if (docker()?.projects) host.declareProjectHost()
+  const context: Context = {
+    ...{ client, secrets, keys, levels, store },
+    ...parts,
+    sources: sourcesOver(host.views),
+    projectHosts: () => host.projectHosts(),
+    targetRules: () => host.views.traefik?.targetRules(),
+    urlsOf: (name) => urlsModule().urlsOf(host, name),
+    visit: (name, signal) => visitsModule().visitRoutes(host, ROUTES_REPORT, name, signal),
+    sourcesUsing: (secret) => host.views.sourcesUsing?.(secret) ?? [],
+    reachesUnpublished: () =>
+      optionsOf(host.config(), REACH_SETTINGS).tunnels || (docker()?.routableNetworks.length ?? 0) > 0,
+  }
+  host.reports.offer(ROUTES_REPORT, (name, _from, signal) =>
+    visitsModule().visitHere(host, String(name), signal),
+  )
+  addApiRoutes(host.routes, context)
+  host.views.projectsGuard = (isExclusive, call) => guard(context, isExclusive, call)
+  host.views.clusterSecret = (name) => {
+    const record = store.secrets.values.get(name)
+    return record === undefined ? null : store.secretValue(record.revision)
+  }
+  host.views.isSecretLocked = (name) => isLocked(context, name)
+  host.views.sealedHistory = () => namesOfHistory(context)
+  host.views.onClusterSecrets = (listener) => store.onChange(listener)
+  const sweeping = sweepLoop(context, host)
+  host.run('the sealed values of projects', {
+    start: async () => sweeping.start(),
+    stop: () => sweeping.stop(),
+  })
+  return context
+}

@@ -1,0 +1,117 @@
+import { leftBehindText } from '../../../../providers/projects/data/places.ts'
+import type { Survey } from '../../../../providers/projects/data/survey.ts'
+import type { Project } from '../../../../providers/projects/project.ts'
+import { copiesOf, copiesWanted, isSingle, pinnedTo } from '../../../../providers/projects/record.ts'
+import { type Cluster, nodeOf } from '../../../../providers/projects/schedule/cluster.ts'
+import { candidates, isAmong } from '../../../../providers/projects/schedule/eligibility.ts'
+import { withCopy } from '../../../../providers/projects/schedule/placing.ts'
+import { abridged } from '../../../../runtime/text.ts'
+import type { Plan, Refusal } from '../api/answers.ts'
+import { placeName } from '../api/detail.ts'
+import type { Inquiry } from './inquiry.ts'
+
+const NAMED_MAX = 5
+const listed = (items: readonly string[]): string => abridged(items, NAMED_MAX)
+
+/** What a plan says besides its facts. */
+export type Remarks = Pick<Plan, 'refusals' | 'notes'>
+
+/** Gives a new project its first copies where plain Compose runs it now, and not where something that it mounts is missing. */
+export function withFirstHosts(project: Project, survey: Survey | null, cluster: Cluster): Project {
+  if (survey === null || project.current !== null || pinnedTo(project) !== null) return project
+  if (survey.plain.length + survey.lacking.length === 0) return project
+  const isPlain = (name: string): number => Number(survey.plain.some(({ node }) => node === name))
+  return candidates(project, cluster)
+    .filter((name) => !survey.lacking.some(({ node }) => node === name))
+    .toSorted((a, b) => isPlain(b) - isPlain(a))
+    .slice(0, Math.max(0, copiesWanted(project) - copiesOf(project).length))
+    .reduce((next, name) => withCopy(next, name, cluster.nowMs), project)
+}
+
+/** Has the hosts of a first deploy create the absolute folders that they lack, as Compose does, unless one has ever held data. */
+export function withNewFolders(
+  project: Project,
+  { survey, analysis }: Inquiry,
+  hosts: readonly string[],
+): Project {
+  const { rollout, current, homes, formerHomes = [] } = project
+  if (survey === null || rollout === null || current !== null) return project
+  const isNew = (key: string): boolean =>
+    survey.neverUsed.includes(key) &&
+    analysis.creatable.includes(key) &&
+    analysis.shape.data.some((item) => item.key === key && item.scope === 'local') &&
+    ![...homes, ...formerHomes].some(({ places }) => key in places)
+  const creates = survey.lacking
+    .filter(({ node }) => hosts.includes(node))
+    .flatMap(({ node, keys }) => keys.filter(isNew).map((key) => ({ node, key })))
+  return creates.length === 0 ? project : { ...project, rollout: { ...rollout, creates } }
+}
+
+/** What the hosts have, held against the record after the deploy and the hosts of its copies. */
+export function surveyRemarks(
+  { name, survey, analysis }: Inquiry,
+  project: Project,
+  hosts: readonly string[],
+  cluster: Cluster,
+): Remarks {
+  const [refusals, notes]: [Refusal[], Plan['notes']] = [[], []]
+  if (survey === null) return { refusals, notes }
+  const refuse = (message: string, remedy: string) => refusals.push({ where: null, message, remedy })
+  const note = (message: string) => notes.push({ where: null, message })
+  const hasData = project.homes.length > 0 || analysis.shape.data.some(({ scope }) => scope === 'local')
+  const { on } = project.placement
+  const silent = survey.silent.filter((name) => {
+    const node = nodeOf(cluster, name)
+    if (on.kind === 'nodes') return on.nodes.includes(name)
+    return node === undefined || isAmong(on, node)
+  })
+  if (silent.length > 0 && hasData)
+    refuse(
+      `${listed(silent)} did not say whether data of "${name}" are there, and it must not begin empty elsewhere`,
+      'try again when that host is back, or choose other hosts with --on if it has none',
+    )
+  else if (survey.silent.length > 0)
+    note(
+      `${listed(survey.silent)} did not answer; containers or data that "${name}" has there are not taken over`,
+    )
+  const outdated = survey.outdated.map(({ node }) => node)
+  if (outdated.length > 0 && project.homes.length === 0)
+    refuse(
+      `the data of "${name}" on ${listed(outdated)} were left behind by a move, and no host that answers has the newer ones`,
+      `bring back the host that they were moved to, or deploy under another name with --name; ${survey.outdated.map(({ node, places }) => leftBehindText(node, places)).join('; ')}`,
+    )
+  for (const { node, keys } of survey.lacking.filter(({ node }) => hosts.includes(node))) {
+    const missing = keys.filter(
+      (key) => !project.rollout?.creates?.some((each) => each.node === node && each.key === key),
+    )
+    if (missing.length === 0) continue
+    const mayHaveData = missing.some((key) => !survey.neverUsed.includes(key))
+    refuse(
+      `${node} lacks ${listed(missing.map((key) => `"${key}"`))}${mayHaveData ? ', where the project may have had data' : ''}`,
+      `${mayHaveData ? 'restore or create' : 'create'} that there, or choose other hosts with --on`,
+    )
+  }
+  for (const { node, running } of survey.plain.filter(({ node }) => !hosts.includes(node))) {
+    if (!running) continue
+    const [message, remedy] = [
+      `plain Compose runs "${name}" on ${node}, which gets no copy`,
+      'run `docker compose down` there',
+    ]
+    if (isSingle(project))
+      refuse(`${message}, so it would run twice`, `${remedy}, or choose that host with --on`)
+    else note(`${message}; it goes on until you ${remedy}`)
+  }
+  for (const { node, place } of survey.unused)
+    note(`${node} has "${placeName(place)}" of this project, which no service mounts; it is kept`)
+  for (const { node } of survey.homes.filter(({ node }) => !hosts.includes(node)))
+    note(`${node} also has data of "${name}"; they are kept, and not used`)
+  return { refusals, notes }
+}
+
+/** Files in a writable folder stay with the caller, so the project would begin without them unless its hosts have that folder. */
+export function unshippedFolders({ request, survey }: Inquiry, project: Project | null): readonly Refusal[] {
+  const homes = project?.homes ?? survey?.homes ?? []
+  return (request.filledFolders ?? [])
+    .filter(({ key }) => homes.length === 0 || !homes.every(({ places }) => Object.hasOwn(places, key)))
+    .map(({ where, message, remedy }) => ({ where: where || null, message, remedy }))
+}

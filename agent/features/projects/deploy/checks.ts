@@ -1,0 +1,98 @@
+import type { CallOptions } from '../../../../consensus/client.ts'
+import { nodeOf } from '../../../../providers/projects/schedule/cluster.ts'
+import { abridged } from '../../../../runtime/text.ts'
+import { LEVEL, type Level } from '../../../cluster/levels/table.ts'
+import type { Refusal } from '../api/answers.ts'
+import type { Context } from '../api/context.ts'
+import type { Inquiry } from './inquiry.ts'
+import { keyRefusal } from './sealed.ts'
+
+const NAMED_MAX = 5
+
+/** What keeps a deploy from being done wherever its copies would run. */
+export function refusalsOf(context: Context, inquiry: Inquiry): readonly Refusal[] {
+  return [
+    ...inquiry.analysis.refusals.map((each) => ({ ...each, where: each.where || null })),
+    ...unreachable(context, inquiry),
+    ...missingSecrets(context, inquiry),
+    ...missingSources(context, inquiry),
+    ...inquiry.pinned.refusals.map(({ image, message, remedy }) => {
+      const service = inquiry.analysis.shape.services.find((each) => each.image === image)
+      const where = inquiry.outlines.get(service?.name ?? '')?.where ?? null
+      return { where, message: `the image ${JSON.stringify(image)}: ${message}`, remedy }
+    }),
+    ...ofCluster(context, levelFor(inquiry)),
+  ]
+}
+
+/** The level that the version of a deploy needs. A host of 0.2.0 would write a secret without its owner, and under another path. */
+function levelFor({ analysis }: Pick<Inquiry, 'analysis'>): Level {
+  return analysis.shape.services.some(({ setsOwners }) => setsOwners) ? LEVEL.levels : LEVEL.features
+}
+
+/** Requires that level before the write of a deploy, unless the plan is going to refuse it. @throws as `levels.require` */
+export async function requireLevel({ levels }: Context, inquiry: Inquiry, call: CallOptions): Promise<void> {
+  const level = levelFor(inquiry)
+  if (level > LEVEL.features && levels.refusal(level) === null) await levels.require(level, call)
+}
+
+/** Whether any member has said that it runs projects. */
+export function hasHosts({ clusterOf }: Context): boolean {
+  return clusterOf().nodes.some(({ platform }) => platform !== null)
+}
+
+/** A host that is set up stops saying that it runs projects while its engine is away, and setting it up again would not help. */
+function withoutHosts({ projectHosts, clusterOf }: Context): Refusal {
+  const cluster = clusterOf()
+  const reasons = projectHosts().map((name) => {
+    const why = nodeOf(cluster, name)?.isAlive ? 'its engine or its Compose does not answer' : 'is away'
+    return `${name} is set to run projects, but ${why}`
+  })
+  if (reasons.length > 0) {
+    const remedy = '`constellation doctor` says more; deploy again when that is mended'
+    return { where: null, message: abridged(reasons, NAMED_MAX), remedy }
+  }
+  const remedy = 'run `sudo constellation setup --projects` on each host that should'
+  return { where: null, message: 'no host runs projects', remedy }
+}
+
+function* ofCluster(context: Context, level: Level): Iterable<Refusal> {
+  if (!hasHosts(context)) yield withoutHosts(context)
+  const withoutKey = keyRefusal(context)
+  if (withoutKey !== null) yield withoutKey
+  const older = context.levels.refusal(level)
+  if (older !== null) yield { where: null, message: older, remedy: '' }
+}
+
+function* missingSecrets({ store }: Context, { analysis, outlines }: Inquiry): Iterable<Refusal> {
+  for (const name of analysis.shape.secrets) {
+    const record = store.secrets.values.get(name)
+    if (record !== undefined && store.secretValue(record.revision) !== null) continue
+    yield {
+      where: outlines.values().find(({ secrets }) => secrets.includes(name))?.where ?? null,
+      message: `the secret ${JSON.stringify(name)} ${record === undefined ? 'is not set' : 'has a value that no key of this cluster opens'}`,
+      remedy: `run \`constellation secrets set ${/^[\w.-]+$/.test(name) ? name : 'NAME'}\``,
+    }
+  }
+}
+
+function* missingSources({ sources }: Context, { analysis }: Inquiry): Iterable<Refusal> {
+  for (const { source, where } of analysis.mounted) {
+    if (sources.get(source) !== undefined) continue
+    const remedy = `make it with \`constellation files add ${source} URL\` or \`constellation files push ${source} DIR\``
+    yield { where, message: `there is no source "${source}"`, remedy }
+  }
+}
+
+function* unreachable(context: Context, { analysis, outlines }: Inquiry): Iterable<Refusal> {
+  for (const { name, isRouted } of analysis.shape.services) {
+    const { where = null, reach = 'own' } = outlines.get(name) ?? {}
+    if (!isRouted || reach === 'own' || (reach === 'setting' && context.reachesUnpublished())) continue
+    const tunnels = ', or turn tunnels on: `sudo constellation settings set providers.reach.tunnels true`'
+    yield {
+      where,
+      message: `no Traefik could reach ${JSON.stringify(name)}: it publishes no port and gets no tunnel`,
+      remedy: `publish the port of its container, as in ports: ["80"]${reach === 'setting' ? tunnels : ''}`,
+    }
+  }
+}

@@ -1,0 +1,136 @@
+import type { KvOperation } from '../../../../consensus/client.ts'
+import { serviceOf } from '../../../../providers/projects/data/changes.ts'
+import type { Project } from '../../../../providers/projects/project.ts'
+import { isGuarded, versionOf } from '../../../../providers/projects/record.ts'
+import type { Cluster } from '../../../../providers/projects/schedule/cluster.ts'
+import type { DataItem, ServiceShape, Version } from '../../../../providers/projects/version.ts'
+import type { Plan } from '../api/answers.ts'
+import { placeName } from '../api/detail.ts'
+import { declaredVolumes, knownItems } from './image-volumes.ts'
+import type { Inquiry } from './inquiry.ts'
+
+type Effect = Omit<Plan['services'][number], 'name'>
+
+/** A deploy, as the records before and after it. */
+export interface Change {
+  readonly old: Project | null
+  readonly next: Project
+  /** The one that will run. */
+  readonly version: Version
+  readonly hosts: readonly string[]
+  /** What must commit with `next`, besides its bundle. */
+  readonly operations: readonly KvOperation[]
+}
+
+/** What happens to each service. */
+export function serviceEffects(inquiry: Inquiry, change: Change, cluster: Cluster): Plan['services'] {
+  const { old, next, version, hosts } = change
+  const running = old?.wanted === 'running' ? versionOf(old, old.current) : undefined
+  const isOnce = next.placement.isOnce || isGuarded(next)
+  const changed = running && changedServices(inquiry, running, version, isOnce)
+  const reports = [...cluster.reportsOf(next.name).values()].flatMap(({ downMs }) => downMs ?? [])
+  const downMs = reports.length === 0 ? null : Math.round(Math.max(...reports))
+  const isAdopted =
+    running === undefined && inquiry.survey?.plain.some((each) => each.running && hosts.includes(each.node))
+  const effectOf = ({ name, isJob, stopsFirst, reliesOn = [] }: ServiceShape): Effect => {
+    const before = running?.shape.services.find((each) => each.name === name)
+    if (running?.number === version.number) return effect('unchanged', 'keeps running')
+    if (isJob) return effect('run', 'runs to its end on each host')
+    if (before === undefined && !isAdopted) return effect('start', 'starts')
+    const why = before === undefined ? 'plain Compose runs it now' : changed?.get(name)
+    if (why === undefined) {
+      const other = reliesOn.find((each) => changed?.has(each))
+      return effect(
+        'unchanged',
+        other ? `keeps running; it is replaced only if "${other}" gets another address` : 'keeps running',
+      )
+    }
+    const obstacle = stopsFirst ?? (isOnce ? 'the project runs only once' : null)
+    if (obstacle === null)
+      return effect('side-by-side', `${why}; the new container gets healthy before the old one stops`)
+    const others = hosts.length > 1 ? ', on one host after the other' : ''
+    return { action: 'stop-first', text: `${why}; it stops first${others}, since ${obstacle}`, downMs }
+  }
+  const { services } = version.shape
+  const gone = (running?.shape.services ?? []).filter(
+    ({ name }) => !services.some((each) => each.name === name),
+  )
+  return [
+    ...services.map((service) => ({ name: service.name, ...effectOf(service) })),
+    ...gone.map(({ name }) => ({
+      name,
+      ...effect('remove', 'is no longer in the files; its data are kept'),
+    })),
+  ]
+}
+
+function effect(action: Effect['action'], text: string): Effect {
+  return { action, text, downMs: null }
+}
+
+/** Why each service needs new containers. Hosts decide that by themselves, so in doubt it is among them. */
+function changedServices(
+  { outlines, before }: Inquiry,
+  running: Version,
+  next: Version,
+  isOnce: boolean,
+): ReadonlyMap<string, string> {
+  const earlier = before?.bundle === running.bundle ? before.outlines : undefined
+  const shapeOf = ({ shape }: Version, name: string) => shape.services.find((each) => each.name === name)
+  const imageOf = (version: Version, name: string) =>
+    version.images[shapeOf(version, name)?.image ?? '']?.reference
+  const changed = new Map<string, string>()
+  for (const [name, { fingerprint, secrets }] of outlines) {
+    const secret = secrets.find((each) => running.secrets[each] !== next.secrets[each])
+    if (imageOf(running, name) !== imageOf(next, name)) changed.set(name, 'its image has changed')
+    else if (earlier?.get(name)?.fingerprint !== fingerprint)
+      changed.set(name, 'its settings or files have changed')
+    else if (shapeOf(running, name)?.setsOwners !== shapeOf(next, name)?.setsOwners)
+      changed.set(name, 'its secrets and configs get their owners and modes')
+    else if (secret !== undefined) changed.set(name, `the secret "${secret}" has changed`)
+  }
+  // The loop also meets the entries that it adds.
+  for (const other of changed.keys()) {
+    for (const [name, { follows }] of outlines)
+      if (follows.includes(other) && !changed.has(name)) changed.set(name, `it is tied to "${other}"`)
+    // A container that starts beside the old one never has its address.
+    if (isOnce || shapeOf(next, other)?.stopsFirst !== null || shapeOf(running, other) === undefined) continue
+    for (const { name, reliesOn } of next.shape.services)
+      if (reliesOn?.includes(other) && !changed.has(name))
+        changed.set(name, `"${other}" gets another address`)
+  }
+  return changed
+}
+
+/** Where each data item is or will be. */
+export function dataEffects(inquiry: Inquiry, { old, next, version, hosts }: Change): Plan['data'] {
+  const data = knownItems(inquiry, version)
+  const created = next.rollout?.creates ?? []
+  const found = new Set(next.homes.flatMap(({ places }) => Object.keys(places)))
+  const others = [...found].filter((key) => !data.some((item) => item.key === key))
+  const items = [...data, ...others.map((key): DataItem => ({ key, scope: 'local', services: [] }))]
+  const isKnown = (node: string, key: string) =>
+    old?.current != null && old.homes.some((home) => home.node === node && Object.hasOwn(home.places, key))
+  const onHost = (node: string, { key, volume }: DataItem): string => {
+    const place = next.homes.find((home) => home.node === node)?.places[key]
+    if (place !== undefined)
+      return `${isKnown(node, key) ? 'stays' : 'is taken over as it is'} on ${node} ("${placeName(place)}")`
+    if (created.some((each) => each.node === node && each.key === key))
+      return `is missing on ${node}, and is created as an empty folder`
+    return key.startsWith('path:') || volume?.isExternal
+      ? `is what ${node} has there`
+      : `begins empty on ${node}`
+  }
+  const textOf = (item: DataItem): string => {
+    if (item.scope === 'shared') return 'is declared the same on all hosts, so the project may move'
+    if (item.scope === 'disposable') return 'is declared disposable, so it begins empty on another host'
+    const service = serviceOf(item.key)
+    const isOfImage = service !== '' && !version.shape.data.some(({ key }) => key === item.key)
+    if (isOfImage && others.includes(item.key) && declaredVolumes(inquiry, version, service) !== undefined)
+      return 'is not used by this version; its data are kept'
+    const places = hosts.map((node) => onHost(node, item)).join(', ')
+    const origin = `is a VOLUME of the image of "${service}"${others.includes(item.key) ? ' so far' : ''}, and `
+    return `${isOfImage ? origin : ''}${places}; ${hosts.length > 1 ? 'each copy has its own, and stays with its host' : 'the project stays with that host'}`
+  }
+  return items.map((item) => ({ key: item.key, scope: item.scope, text: textOf(item) }))
+}

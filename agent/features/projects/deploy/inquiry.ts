@@ -1,0 +1,100 @@
+import { randomUUID } from 'node:crypto'
+import { isDeepStrictEqual } from 'node:util'
+import type { Survey } from '../../../../providers/projects/data/survey.ts'
+import type { Pinned } from '../../../../providers/projects/images/pin.ts'
+import type { Project } from '../../../../providers/projects/project.ts'
+import { isRemoved, pinnedTo, versionOf } from '../../../../providers/projects/record.ts'
+import { isAmong } from '../../../../providers/projects/schedule/eligibility.ts'
+import { type Analysis, analyse } from '../../../../providers/projects/spec/analyse.ts'
+import type { Shape } from '../../../../providers/projects/version.ts'
+import { badRequest } from '../../../http/base/errors.ts'
+import type { DeployRequest } from '../api/answers.ts'
+import type { Context } from '../api/context.ts'
+import type { FromSource } from './from-source.ts'
+import { type Outline, outlinesOf } from './outline.ts'
+
+/** What files, registries and hosts say about a deploy. Asking takes long, so it is done once, however often the write is tried. */
+export interface Inquiry {
+  readonly name: string
+  readonly request: DeployRequest
+  /** Null for files that the caller has sent. */
+  readonly from: FromSource | null
+  readonly analysis: Analysis
+  /** The name for its bundle, unless a version has the same. */
+  readonly bundle: string
+  readonly outlines: ReadonlyMap<string, Outline>
+  /** The same of the current version, with the name of its bundle; null if there is none. */
+  readonly before: { readonly bundle: string; readonly outlines: ReadonlyMap<string, Outline> } | null
+  readonly pinned: Pinned
+  /** The `VOLUME`s of the pinned images and of those of the current version, by reference, as far as any host has these images. */
+  readonly volumes: ReadonlyMap<string, readonly string[]>
+  /** Null if the record says where the data are, or nothing is to be found. */
+  readonly survey: Survey | null
+}
+
+/** Changes nothing. @throws HttpError 400 for a confirmation of other images; the reason of the signal */
+export async function inquire(
+  context: Context,
+  name: string,
+  request: DeployRequest,
+  { from, signal }: { readonly from: FromSource | null; readonly signal: AbortSignal },
+): Promise<Inquiry> {
+  const old = context.store.projects.values.get(name)
+  const analysis = await analyse(request.bundle, name, context.targetRules())
+  const { shape } = analysis
+  const current = old && versionOf(old, old.current)
+  const running = current && context.store.bundle(current.bundle)
+  const where = { signal, ...(request.folder !== undefined && { folder: request.folder }) }
+  const [pinned, survey] = await Promise.all([
+    pin(context, old, request, shape, signal),
+    shape.services.length > 0 && mayFindData(old, shape) ? context.survey(name, shape, where) : null,
+  ])
+  const images = [pinned.images, current?.images ?? {}].flatMap((each) => Object.entries(each))
+  const volumes = await context.volumesOf(images, signal)
+  // Gossip does not say that a host runs projects while its engine is down, nor once the host is forgotten.
+  const { nodes } = context.clusterOf()
+  const unasked = context
+    .projectHosts()
+    .filter((host) => !nodes.some((node) => node.name === host && node.platform !== null))
+  return {
+    ...{ name, request, from, analysis, pinned, volumes },
+    survey: survey && { ...survey, silent: [...new Set([...survey.silent, ...unasked])].sort() },
+    bundle: randomUUID(),
+    outlines: shape.services.length > 0 ? await outlinesOf(request.bundle, name) : new Map(),
+    before: running ? { bundle: current.bundle, outlines: await outlinesOf(running, name) } : null,
+  }
+}
+
+/** The name of the stored bundle of a project that equals that of the request; null if there is none. */
+export function storedBundle({ store }: Context, old: Project | null, request: DeployRequest): string | null {
+  const names = new Set(old?.versions.map(({ bundle }) => bundle).toReversed())
+  return names.values().find((name) => isDeepStrictEqual(store.bundle(name), request.bundle)) ?? null
+}
+
+function mayFindData(old: Project | undefined, shape: Shape): boolean {
+  if (old === undefined || isRemoved(old) || old.current === null) return true
+  return old.homes.length === 0 && shape.data.some(({ scope }) => scope === 'local')
+}
+
+async function pin(
+  context: Context,
+  old: Project | undefined,
+  { bundle, confirmation, placement }: DeployRequest,
+  shape: Shape,
+  signal: AbortSignal,
+): Promise<Pinned> {
+  const names = [...new Set(shape.services.map(({ image }) => image).filter(Boolean))]
+  if (confirmation !== undefined) {
+    const { images } = confirmation
+    if (!isDeepStrictEqual(Object.keys(images).toSorted(), names.toSorted()))
+      throw badRequest('the confirmation is about other images; send that of a dry run of the same request')
+    return { images, texts: Object.fromEntries(names.map((name) => [name, 'as in the plan'])), refusals: [] }
+  }
+  const hosts = context.clusterOf().nodes.filter(({ status }) => status === 'up')
+  // Without any host each image would be refused for that one reason.
+  if (hosts.length === 0) return { images: {}, texts: {}, refusals: [] }
+  const on = placement?.on ?? old?.placement.on ?? { kind: 'any' }
+  const tied = old === undefined || placement?.on !== undefined ? null : pinnedTo(old)
+  const nodes = tied ?? hosts.filter((node) => isAmong(on, node)).map(({ name }) => name)
+  return context.pin(names, bundle.logins, nodes, { previous: old?.versions.at(-1)?.images, signal })
+}

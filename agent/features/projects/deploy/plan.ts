@@ -1,0 +1,183 @@
+import { hash } from 'node:crypto'
+import { isDeepStrictEqual } from 'node:util'
+import { ProjectError } from '../../../../providers/projects/errors.ts'
+import { MORE_ADDRESSES, type Project } from '../../../../providers/projects/project.ts'
+import { versionOf } from '../../../../providers/projects/record.ts'
+import { type Cluster, nodeOf } from '../../../../providers/projects/schedule/cluster.ts'
+import { deployed } from '../../../../providers/projects/schedule/deploy.ts'
+import { DEFAULT_PLACEMENT } from '../../../../providers/projects/schedule/placement-change.ts'
+import { previewOf } from '../../../../providers/projects/schedule/summary.ts'
+import { packed } from '../../../../providers/projects/spec/bounds.ts'
+import { notesOnChecks } from '../../../../providers/projects/spec/health.ts'
+import { sealedNamesOf } from '../../../../providers/projects/store.ts'
+import type { Plan, Refusal } from '../api/answers.ts'
+import type { Context } from '../api/context.ts'
+import { type Remarks, surveyRemarks, unshippedFolders, withFirstHosts, withNewFolders } from './adoption.ts'
+import { hasHosts, refusalsOf } from './checks.ts'
+import { type Change, dataEffects, serviceEffects } from './effects.ts'
+import { dataRemarks } from './image-volumes.ts'
+import { type Inquiry, storedBundle } from './inquiry.ts'
+import type { Decision } from './records.ts'
+import { roomRefusal } from './sealed.ts'
+import { causeOf, sourceEffects, withFollowing } from './source-effects.ts'
+
+/** Each node watches all records, and the scheduler looks at each in every step. */
+const PROJECTS_MAX = 256
+
+/** The plan of a deploy by the present records, with the write that carries it out unless something is refused. */
+export function planOf(context: Context, inquiry: Inquiry, by: string): Decision<Plan> {
+  const { name, request, analysis } = inquiry
+  const cluster = context.clusterOf()
+  const old = context.store.projects.values.get(name) ?? null
+  const stored = storedBundle(context, old, request)
+  const bundle = stored ?? inquiry.bundle
+  const made = changeOf(context, inquiry, { old, bundle, by }, cluster)
+  const change = 'next' in made ? made : null
+  const remarks = change && remarksOf(inquiry, change, cluster)
+  const bytes =
+    change && stored === null
+      ? context.store.usage.bytesIf(context.store.prefixes.projects + name, sealedNamesOf(change.next)) +
+        packed(request.bundle).length
+      : 0
+  const refusals = [
+    ...refusalsOf(context, inquiry),
+    ...('next' in made ? [] : made.refusals),
+    ...unshippedFolders(inquiry, change?.next ?? old),
+    ...(remarks?.refusals ?? []),
+    ...[roomRefusal(bytes) ?? []].flat(),
+  ]
+  const facts = { ...factsOf(inquiry, old, change, cluster), ...sourceEffects(context, inquiry) }
+  const notes = [...analysis.notes, ...(remarks?.notes ?? [])].map((each) => ({
+    where: each.where || null,
+    message: 'remedy' in each && each.remedy ? `${each.message}; ${each.remedy}` : each.message,
+  }))
+  if (change === null || refusals.length > 0)
+    return { answer: { ...facts, notes, refusals, confirmation: null } }
+  const confirmation = {
+    digest: digestOf(inquiry, facts, change.next),
+    images: structuredClone(inquiry.pinned.images),
+  }
+  const answer = { ...facts, notes, refusals, confirmation } as Plan
+  if (facts.changesNothing) return { answer }
+  const operations = stored === null ? [context.store.storingBundle(bundle, request.bundle)] : []
+  return { answer, project: change.next, operations: [...operations, ...change.operations] }
+}
+
+function changeOf(
+  context: Context,
+  inquiry: Inquiry,
+  { old, bundle, by }: { readonly old: Project | null; readonly bundle: string; readonly by: string },
+  cluster: Cluster,
+): Change | { readonly refusals: readonly Refusal[] } {
+  const {
+    name,
+    request,
+    analysis: { shape },
+    pinned: { images },
+    survey,
+  } = inquiry
+  const refusal = (message: string, remedy = '') => ({ refusals: [{ where: null, message, remedy }] })
+  // Both have a refusal already.
+  if (shape.services.length === 0 || !hasHosts(context)) return { refusals: [] }
+  if (context.store.projects.unreadable.has(name))
+    return refusal(`this release cannot read the record of "${name}"`, 'upgrade this node')
+  if (old === null && cluster.projects.length >= PROJECTS_MAX)
+    return refusal(`the cluster holds at most ${PROJECTS_MAX} projects`, 'remove one first')
+  const secrets = Object.fromEntries(
+    shape.secrets.map((each) => [each, cluster.secrets.get(each)?.revision ?? '']),
+  )
+  const { placement, strategy, healthyWithinMs } = request
+  const deploy = {
+    name,
+    content: { bundle, shape, images, secrets },
+    by,
+    cause: causeOf(inquiry),
+    placement,
+    strategy,
+    healthyWithinMs,
+  }
+  try {
+    const made = withFirstHosts(deployed(old, { ...deploy, homes: survey?.homes }, cluster), survey, cluster)
+    const version = versionOf(made, made.rollout?.to ?? made.current)
+    if (version === undefined) throw new Error(`the deploy of "${name}" has made no version`)
+    const { next, operations } = withFollowing(context, inquiry, made, version.number)
+    const hosts = previewOf(next, cluster).hosts.toSorted()
+    return { old, next: withNewFolders(next, inquiry, hosts), version, operations, hosts }
+  } catch (error) {
+    if (error instanceof ProjectError) return refusal(error.message)
+    throw error
+  }
+}
+
+function remarksOf(inquiry: Inquiry, change: Change, cluster: Cluster): Remarks {
+  const { old, next, hosts } = change
+  const found = surveyRemarks(inquiry, next, hosts, cluster)
+  const data = dataRemarks(inquiry, change)
+  const { missing, wanted } = previewOf(next, cluster)
+  const asked = inquiry.request.strategy?.kind ?? 'rolling'
+  const messages = [
+    missing !== null && `only ${hosts.length} of ${wanted} copies can run for now, with ${missing}`,
+    asked !== (next.rollout?.strategy.kind ?? 'rolling') &&
+      `--${asked} has no effect: it needs a version that runs, and another one to deploy`,
+    ...hosts.map(
+      (name) =>
+        nodeOf(cluster, name)?.lacksAddresses === true &&
+        `Docker on ${name} has no addresses left, so a new network would fail there; ${MORE_ADDRESSES}`,
+    ),
+    next.placement.isOnce &&
+      change.version.shape.data.length > 0 &&
+      `with --once a container is started again after \`docker stop\`, so for a backup use \`constellation projects stop ${next.name}\``,
+    old?.wanted === 'stopped' && 'the project is stopped, and this starts it',
+    old?.follows !== undefined &&
+      old.follows.source !== next.follows?.source &&
+      `the project stops following the source "${old.follows.source}"`,
+  ]
+  return {
+    refusals: [...found.refusals, ...data.refusals],
+    notes: [
+      ...notesOnChecks(inquiry.analysis.checks, next.healthyWithinMs),
+      ...found.notes,
+      ...data.notes,
+      ...messages.flatMap((message) => (message ? { where: null, message } : [])),
+    ],
+  }
+}
+
+function factsOf(
+  inquiry: Inquiry,
+  old: Project | null,
+  change: Change | null,
+  cluster: Cluster,
+): Omit<Plan, 'notes' | 'refusals' | 'confirmation'> {
+  const { name, request, analysis, pinned, survey } = inquiry
+  const { next, hosts = [] } = change ?? {}
+  const found = survey === null ? [] : [...survey.plain, ...survey.homes].map(({ node }) => node)
+  return {
+    project: name,
+    from: old?.current ?? null,
+    version: change?.version.number ?? (old?.versions.at(-1)?.number ?? 0) + 1,
+    changesNothing: isDeepStrictEqual(next, old),
+    placement: next?.rollout?.placementAfter ??
+      next?.placement ?? { ...(old?.placement ?? DEFAULT_PLACEMENT), ...request.placement },
+    strategy: next?.rollout?.strategy ?? { kind: 'rolling' },
+    ...(next && { healthyWithinMs: next.healthyWithinMs }),
+    hosts: [...hosts],
+    services: change === null ? [] : serviceEffects(inquiry, change, cluster),
+    images: Object.entries(pinned.images).map(([image, { reference }]) => ({
+      name: image,
+      reference,
+      text: pinned.texts[image] ?? '',
+    })),
+    data: change === null ? [] : dataEffects(inquiry, change),
+    adopts: hosts.filter((node) => found.includes(node)),
+    secrets: [...analysis.shape.secrets],
+  }
+}
+
+/** Covers what a person has agreed to, and not the words or durations with which the plan has said it. */
+function digestOf({ request }: Inquiry, facts: ReturnType<typeof factsOf>, { homes }: Project): string {
+  const { services, images, data: _, ...rest } = facts
+  const actions = services.map(({ name, action }) => [name, action])
+  const references = images.map(({ name, reference }) => `${name} ${reference}`).sort()
+  return hash('sha256', JSON.stringify([request.bundle, rest, actions, references, homes]), 'base64url')
+}

@@ -1,0 +1,57 @@
+import { randomUUID } from 'node:crypto'
+import { isDeepStrictEqual } from 'node:util'
+import type { KvOperation } from '../../../../consensus/client.ts'
+import type { Project } from '../../../../providers/projects/project.ts'
+import { without } from '../../../../providers/projects/record.ts'
+import { revisionText, withTaken } from '../../../../providers/projects/schedule/following.ts'
+import type { Source } from '../../../../providers/sources/source.ts'
+import type { Plan } from '../api/answers.ts'
+import type { Context } from '../api/context.ts'
+import type { Inquiry } from './inquiry.ts'
+
+/** What the history says about a version. */
+export function causeOf({ from }: Inquiry): string {
+  return from === null ? 'deploy' : `${revisionText(from.revision)} of ${from.source.name}`
+}
+
+/** The record of a deploy with what it follows from now on, and what must commit with that. Files that are sent end the following. */
+export function withFollowing(
+  { store }: Context,
+  { from }: Inquiry,
+  project: Project,
+  version: number,
+): { readonly next: Project; readonly operations: readonly KvOperation[] } {
+  if (from === null) return { next: without(project, 'follows'), operations: [] }
+  const { source, revision, path, files, strategy } = from
+  const kept = project.follows?.given
+  const given = kept !== undefined && isDeepStrictEqual(store.given(kept), from.given) ? kept : randomUUID()
+  return {
+    next: withTaken(project, { source: source.name, path, files, strategy, given }, revision.id, version),
+    operations: given === kept ? [] : [store.storingGiven(given, from.given)],
+  }
+}
+
+/** The sources that the project will follow and mount. Whoever can change their origins acts on the hosts, so those are shown. */
+export function sourceEffects({ sources }: Context, { from, analysis }: Inquiry): Pick<Plan, 'sources'> {
+  const followed = from === null ? [] : [from]
+  const effects = [
+    ...followed.map(({ source, revision }) => ({
+      name: source.name,
+      use: 'follows' as const,
+      text: `${revisionText(revision)}; whoever ${changerOf(source)} deploys as root from now on`,
+    })),
+    ...analysis.mounted.flatMap(({ volume, source: name }) => {
+      const source = sources.get(name)
+      if (source === undefined) return []
+      const rest = source.revisions.length === 0 ? '; copies wait until it has files' : ''
+      const text = `is the volume "${volume}", read-only, with its files in current/${rest}`
+      return { name, use: 'mounts' as const, text }
+    }),
+  ]
+  return effects.length === 0 ? {} : { sources: effects }
+}
+
+function changerOf({ origin }: Source): string {
+  // A query may hold a token.
+  return origin === null ? 'may push it' : `can change ${origin.url.replace(/\?.*/s, '')}`
+}

@@ -1,0 +1,125 @@
+import { findingsOf } from '../../../findings/finding.ts'
+
+/** Without a quorum the records do not change, and a host that seems away may only be on the other side. */
+const STALE = ['no-quorum'] as const
+
+/** What can be wrong with projects, and with the hosts that run them. */
+export const PROJECT_CODES = {
+  'compose-missing': {
+    check: 'projects',
+    severity: 'fail',
+    afterMs: 5000,
+    dependsOn: ['docker-forbidden', 'docker-missing'],
+    meaning:
+      '`providers.docker.projects` is on, and the agent finds no Compose 2 or newer. The host gets no copies.',
+    remedy:
+      "Install Compose for all users, for example Docker's package `docker-compose-plugin`; the agent notices it by itself. Or set `providers.docker.projects: false`.",
+  },
+  'address-pools-used-up': {
+    check: 'projects',
+    severity: 'warn',
+    meaning:
+      'The networks on a host that runs projects have taken all of the address pools of Docker, which by default hold 31 networks. What runs goes on, but a project that needs a new network fails there.',
+    remedy:
+      'Remove unused networks on that host with `docker network prune`: one is enough for 16 to 256 networks of projects. Or add a range to "default-address-pools" in its /etc/docker/daemon.json, and restart Docker.',
+  },
+  'project-host-away': {
+    check: 'projects',
+    severity: 'fail',
+    dependsOn: STALE,
+    meaning:
+      'A project is tied to a host by its data or by `--on`, and that host is away or runs no projects. Nothing starts elsewhere. This is a warning while other copies serve.',
+    remedy:
+      'Bring the host back. If it is lost for good, the finding has the `constellation projects move` that starts the project on another host.',
+  },
+  'project-no-data': {
+    check: 'projects',
+    severity: 'fail',
+    meaning:
+      'A host does not start its copy, because data that it should have are missing, or were left behind by a move.',
+    remedy:
+      '`constellation projects NAME` says which data, and how to go on with newer ones on another host. If they are missing, run `sudo constellation projects stop NAME`, so that it does not start on a part of them, put them back, and run `sudo constellation projects start NAME`. To begin without them: `sudo constellation projects move NAME HOST --empty`.',
+  },
+  'project-files-missing': {
+    check: 'projects',
+    severity: 'fail',
+    afterMs: 5000,
+    dependsOn: [...STALE, 'catching-up', 'secrets-locked'],
+    meaning:
+      'The files of the current version of a project, or the value of one of its secrets, were left out by a restore, or no cluster key opens them. Containers that run go on, but no host can create one. This is a warning for a stopped project, and if only the variables and logins for its source are missing.',
+    remedy:
+      'Set the secrets of the project with `sudo constellation secrets set`, and deploy it again. If you have the cluster key of the snapshot, and it was not stolen, you can instead repeat the restore with `--old-key-file`.',
+  },
+  'project-copies-missing': {
+    check: 'projects',
+    severity: 'warn',
+    afterMs: 20_000,
+    dependsOn: STALE,
+    meaning:
+      'Fewer copies of a project run than should, and no host takes the others. This is a failure if none serves.',
+    remedy:
+      'Bring a host back, end its cordon, or add one with `sudo constellation setup --projects`. Or ask for fewer copies with `constellation projects scale`.',
+  },
+  'project-copy-sick': {
+    check: 'projects',
+    severity: 'warn',
+    afterMs: 10_000,
+    dependsOn: ['docker-forbidden', 'docker-missing'],
+    meaning:
+      'A container of a copy is unhealthy or keeps ending, a copy could not start, or a spare host could not get the images. The host goes on trying. This is a failure if no copy serves.',
+    remedy:
+      '`constellation projects NAME` says what is wrong, and `sudo constellation projects logs NAME` what the containers print.',
+  },
+  'project-version-failed': {
+    check: 'projects',
+    severity: 'warn',
+    meaning:
+      'The newest version of a project did not get healthy, and was rolled back. This is told until the next version or a deploy of the files that run, and for a day at most, unless a changed secret is still not in use. It is a failure if no version has ever run.',
+    remedy: 'Read why in `constellation projects history NAME`, correct that, and deploy again.',
+  },
+  'project-behind-source': {
+    check: 'projects',
+    severity: 'warn',
+    meaning:
+      'A project follows a source whose newest revision was refused, or did not get healthy. What ran before runs on.',
+    remedy:
+      '`constellation projects NAME` says why. Correct the files and push again; if the cause lay elsewhere, repeat `constellation deploy --from`.',
+  },
+  'project-stuck': {
+    check: 'projects',
+    severity: 'warn',
+    dependsOn: STALE,
+    meaning:
+      'A step of a rollout or a move takes far longer than it should, or a removal waits for a host that is away.',
+    remedy:
+      '`constellation projects NAME` shows which host it waits for. The finding says how to give it up.',
+  },
+  'project-unpromoted': {
+    check: 'projects',
+    severity: 'warn',
+    meaning:
+      'A deploy with `--canary` or `--keep-old` has waited for a day. Until it ends there is no other deploy, and no changed secret arrives.',
+    remedy: 'Run `sudo constellation projects promote NAME` or `sudo constellation projects rollback NAME`.',
+  },
+  'project-plain-compose': {
+    check: 'projects',
+    severity: 'warn',
+    meaning:
+      'Somebody has run `docker compose up` or `run` under the name of a deployed project. Compose replaces the live containers with ones that mount the folders beside its file, and the agent then puts its own back. On a host of the project the finding stays for an hour, or until the next version or a restart of the agent.',
+    remedy:
+      'Use `sudo constellation projects run NAME SERVICE -- COMMAND` or `constellation deploy` instead. Look beside the Compose file for data that were written meanwhile, and remove leftover containers with `docker rm -f`.',
+  },
+  'project-unknown': {
+    check: 'projects',
+    severity: 'warn',
+    afterMs: 30_000,
+    dependsOn: [...STALE, 'catching-up', 'no-leader'],
+    meaning:
+      'A host has containers of a project that the cluster has no record of, as after the restore of an older snapshot. They are left running, and nothing replaces or updates them. One with a secret or a lease cannot start again.',
+    remedy:
+      'Deploy the project again, which takes over its containers and data. Or end it on that host with `docker compose -p NAME down`, which keeps its volumes.',
+  },
+} as const
+
+/** Makes a finding with one of these codes. */
+export const finding = findingsOf(PROJECT_CODES)

@@ -1,0 +1,95 @@
+import type { DockerSource } from '../../../../providers/docker/source.ts'
+import { LABELS, RUNS_PROJECTS } from '../../../../providers/projects/project.ts'
+import { findCompose } from '../../../../providers/projects/runner/plan/compose-program.ts'
+import type { Cluster } from '../../../../providers/projects/schedule/cluster.ts'
+import type { ProjectStore } from '../../../../providers/projects/store.ts'
+import { onFirstUse } from '../../../../runtime/on-first-use.ts'
+import { counted } from '../../../../runtime/words.ts'
+import { optionsOf } from '../../../config/feature-settings.ts'
+import type { Host } from '../../../contract/host.ts'
+import { type Finding, ok } from '../../../findings/finding.ts'
+import type { FindingSource } from '../../../findings/source.ts'
+import { DOCKER_SETTINGS } from '../../docker/settings.ts'
+import { finding } from './codes.ts'
+import { isExpected } from './rules/expected.ts'
+import { withNames } from './rules/with-names.ts'
+
+const projectFindingsModule = onFirstUse<typeof import('./project-findings.ts')>(
+  import.meta,
+  './project-findings.ts',
+)
+
+const COMPOSE_LOOK_MS = 10_000
+
+/** Adds what is wrong with projects, and with this host if it runs them. */
+export function setUpFindings(host: Host, store: ProjectStore, clusterOf: () => Cluster): void {
+  const { projects } = store
+  host.findings.add({
+    isShared: true,
+    find: () => {
+      if (projects.values.size === 0) return []
+      const cluster = clusterOf()
+      return cluster.projects.flatMap((project) => {
+        const source =
+          project.follows && host.views.sources?.records.sources.values.get(project.follows.source)
+        return projectFindingsModule().projectFindings(project, cluster, source?.revisions.at(-1))
+      })
+    },
+    summaries: () =>
+      projects.values.size === 0 ? [] : [ok('projects', counted(projects.values.size, 'project'))],
+    onChange: (listener) => store.onChange(listener),
+  })
+  host.findings.excuse(
+    (found) =>
+      projects.values.size > 0 &&
+      isExpected(found, (service) => host.catalog.store.instances(service), clusterOf),
+  )
+  const source = host.views.containers?.source
+  if (source === undefined || !optionsOf(host.config(), DOCKER_SETTINGS)?.projects) return
+  host.findings.add(composeSource(host, source))
+  host.findings.add({
+    find: () => {
+      const containers = source.fates().map(({ translation }) => translation.container)
+      const isKnown = (name: string): boolean => projects.values.has(name)
+      return clusterOf().isSettled ? unknownProjects(host.node, containers, isKnown) : []
+    },
+  })
+}
+
+/** The projects that have containers on a host, and no record. */
+export function unknownProjects(
+  node: string,
+  containers: readonly { readonly state: string; readonly labels: Readonly<Record<string, string>> }[],
+  isKnown: (project: string) => boolean,
+): readonly Finding[] {
+  return [...Map.groupBy(containers, ({ labels }) => labels[LABELS.project] ?? '')]
+    .filter(([name]) => name !== '' && !isKnown(name))
+    .map(([name, own]) => {
+      const has = own.some(({ state }) => state === 'running') ? 'runs' : 'has only stopped'
+      const seen = `${node} ${has} containers of the project "${name}", of which the cluster has no record`
+      return withNames(finding('project-unknown', { node, subject: name, seen }), name)
+    })
+}
+
+/** A host announces that it runs projects once it has Compose and an engine, so only one that does not is looked at. */
+function composeSource({ node, membership, clock }: Host, source: DockerSource): FindingSource {
+  let look = { at: Number.NEGATIVE_INFINITY, isMissing: Promise.resolve(false) }
+  return {
+    find: async () => {
+      if (!source.standing.connected || membership.local().meta[RUNS_PROJECTS] !== undefined) return []
+      if (clock.now() - look.at >= COMPOSE_LOOK_MS) {
+        const found = findCompose(AbortSignal.timeout(2500))
+        // A Compose that is slow to answer is not missing.
+        look = {
+          at: clock.now(),
+          isMissing: found.then(
+            (program) => program === null,
+            () => false,
+          ),
+        }
+      }
+      const seen = `${node} is set to run projects, and has no Docker Compose 2 or newer`
+      return (await look.isMissing) ? [finding('compose-missing', { node, seen })] : []
+    },
+  }
+}

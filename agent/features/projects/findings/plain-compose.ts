@@ -1,0 +1,62 @@
+import type { Container } from '../../../../providers/docker/engine/container.ts'
+import { COMPOSE_LABELS } from '../../../../providers/docker/labels/compose-labels.ts'
+import { LABELS, type Project } from '../../../../providers/projects/project.ts'
+import type { Finding } from '../../../findings/finding.ts'
+import { finding } from './codes.ts'
+import { withNames } from './rules/with-names.ts'
+
+interface Sighting {
+  readonly version: number
+  readonly untilMs: number
+  readonly services: ReadonlySet<string>
+}
+
+/** The agent puts its own containers back within seconds, and the user must still learn what has happened. */
+const REMEMBERED_MS = 3_600_000
+
+/** Notices the containers that `docker compose up` or `run` creates on this host under the name of a deployed project. */
+export class PlainCompose {
+  readonly #node: string
+  readonly #projectOf: (name: string) => Pick<Project, 'current' | 'assignments'> | undefined
+  readonly #sightings = new Map<string, Sighting>()
+  /** The containers that existed before their project was deployed. A first deploy adopts them, or its plan names them. */
+  #earlier: ReadonlySet<string> = new Set()
+
+  constructor(
+    node: string,
+    projectOf: (name: string) => Pick<Project, 'current' | 'assignments'> | undefined,
+  ) {
+    this.#node = node
+    this.#projectOf = projectOf
+  }
+
+  /** Call it with all containers of the host whenever they change. Answers the findings. */
+  look(containers: readonly Pick<Container, 'id' | 'state' | 'labels'>[], nowMs: number): Finding[] {
+    const node = this.#node
+    for (const [name, { version, untilMs }] of this.#sightings)
+      if (nowMs >= untilMs || this.#projectOf(name)?.current !== version) this.#sightings.delete(name)
+    const earlier = new Set<string>()
+    for (const { id, state, labels } of containers) {
+      const { [COMPOSE_LABELS.project]: name, [COMPOSE_LABELS.service]: service } = labels
+      // Images that Compose has built pass the two labels above to any container, but not the third.
+      if (name === undefined || service === undefined || !(COMPOSE_LABELS.oneOff in labels)) continue
+      if (LABELS.inputs in labels || LABELS.oneOff in labels) continue
+      const { current = null, assignments = [] } = this.#projectOf(name) ?? {}
+      if (current === null || this.#earlier.has(id)) earlier.add(id)
+      else if (state === 'running' || state === 'created') {
+        const hasCopy = assignments.some((each) => each.node === node && each.role !== 'spare')
+        const services = new Set(this.#sightings.get(name)?.services).add(service)
+        this.#sightings.set(name, {
+          version: current,
+          untilMs: nowMs + (hasCopy ? REMEMBERED_MS : 0),
+          services,
+        })
+      }
+    }
+    this.#earlier = earlier
+    return [...this.#sightings].map(([name, { services }]) => {
+      const seen = `plain \`docker compose\` has created containers for "${[...services].sort().join('", "')}" of the deployed project "${name}" on ${node}; they may have used other data than the project's`
+      return withNames(finding('project-plain-compose', { node, subject: name, seen }), name)
+    })
+  }
+}

@@ -1,0 +1,99 @@
+import type { Project } from '../../../../../providers/projects/project.ts'
+import { isRemoved, liveVersions, versionOf } from '../../../../../providers/projects/record.ts'
+import { isLost } from '../../../../../providers/projects/schedule/cluster.ts'
+import { whyDown } from '../../../../../providers/projects/schedule/eligibility.ts'
+import { awaitedByRemoval } from '../../../../../providers/projects/schedule/step.ts'
+import { argument, lasting } from '../../../../../runtime/words.ts'
+import { explained, type Finding } from '../../../../findings/finding.ts'
+import { finding, PROJECT_CODES } from '../codes.ts'
+import type { Facts } from './facts.ts'
+
+const DAY_MS = 86_400_000
+/** For a step that waits for nothing but hosts and registries. */
+const STEP_MS = 15 * 60_000
+
+/** The newest version, if it did not get healthy. Nobody may deploy again for long, so time ends this too. */
+export function failedVersion({ project, cluster }: Facts): readonly Finding[] {
+  const { name, current, rollout, outcomes, versions } = project
+  const newest = versions.at(-1)?.number
+  const outcome = outcomes.findLast(({ of }) => of === newest)
+  if (rollout !== null || outcome?.result !== 'failed') return []
+  const outdated = Object.entries(versionOf(project, current)?.secrets ?? {}).some(
+    ([secret, revision]) => (cluster.secrets.get(secret)?.revision ?? revision) !== revision,
+  )
+  const isOver = outcome.isWithdrawn === true || cluster.nowMs - outcome.atMs > DAY_MS
+  if (current !== null && !outdated && isOver) return []
+  const rest =
+    current === null
+      ? 'nothing runs'
+      : `it is back at version ${current}${outdated ? ', with the old value of a secret' : ''}`
+  const { remedy } = PROJECT_CODES['project-version-failed']
+  return [
+    finding('project-version-failed', {
+      node: null,
+      subject: `${name}:${newest}`,
+      severity: current === null ? 'fail' : 'warn',
+      ...explained(
+        `version ${newest} of the project "${name}" failed, and ${rest}`,
+        outcome.text.replace(/^version \d+ failed: /, ''),
+      ),
+      remedy: current === null ? `${remedy} Or run \`sudo constellation projects remove NAME\`.` : remedy,
+    }),
+  ]
+}
+
+/** A removal that waits for a host which is away. */
+export function stuckRemoval({ project, cluster }: Facts): readonly Finding[] {
+  const node = isRemoved(project) && awaitedByRemoval(project, cluster).find((each) => isLost(cluster, each))
+  if (!node) return []
+  const seen = `the removal of the project "${project.name}" waits: ${whyDown(cluster, node)}`
+  const remedy = `Bring ${node} back, with its engine. If it is gone for good, run \`sudo constellation forget ${argument(node, 'NODE')}\`.`
+  return [finding('project-stuck', { node: null, subject: project.name, seen, remedy })]
+}
+
+/** A step of a move that takes too long. */
+export function stuckMove(facts: Facts): readonly Finding[] {
+  const { project, cluster } = facts
+  const { name, move } = project
+  if (move === null) return []
+  const ms = cluster.nowMs - move.sinceMs
+  // Data may take any time while they flow: the target fails the move if they stop.
+  const report = cluster.moveOf(name)
+  const isFlowing = report?.id === move.id && (report.state === 'copying' || report.state === 'comparing')
+  const isStarting = move.step === 'starting'
+  if (isFlowing || ms < (isStarting ? startingMs(project) : STEP_MS)) return []
+  const what = `the move of the project "${name}" to ${move.to} has been ${move.step} for ${lasting(ms)}`
+  return [stuck(facts, what, isStarting ? null : `move NAME ${argument(move.from, 'FROM')}`)]
+}
+
+/** A step of a rollout that takes too long, or a version that seems forgotten. */
+export function stuckRollout(facts: Facts): readonly Finding[] {
+  const { project, summary, cluster } = facts
+  const { name, rollout } = project
+  if (rollout === null) return []
+  const { to, step, sinceMs } = rollout
+  const ms = cluster.nowMs - sinceMs
+  const eachHostMs = Math.max(1, summary.wanted) * startingMs(project)
+  if (ms < { waiting: DAY_MS, preparing: STEP_MS, updating: eachHostMs, 'rolling-back': eachHostMs }[step])
+    return []
+  const what = `version ${to} of the project "${name}" has been ${step.replace('-', ' ')} for ${lasting(ms)}`
+  if (step === 'waiting') return [finding('project-unpromoted', { node: null, subject: name, seen: what })]
+  return [stuck(facts, what, step === 'rolling-back' ? null : 'rollback NAME')]
+}
+
+function stuck({ project, summary }: Facts, what: string, givingUp: string | null): Finding {
+  const end = givingUp === null ? '' : ` \`sudo constellation projects ${givingUp}\` gives it up.`
+  const remedy = `\`constellation projects NAME\` shows which host it waits for; run \`sudo constellation doctor\` there.${end}`
+  return finding('project-stuck', {
+    node: null,
+    subject: project.name,
+    ...explained(what, summary.text),
+    remedy,
+  })
+}
+
+/** How long one host may take: its services may get healthy one after the other. */
+function startingMs(project: Project): number {
+  const services = Math.max(...liveVersions(project).map(({ shape }) => shape.services.length), 1)
+  return services * project.healthyWithinMs + STEP_MS
+}

@@ -1,0 +1,110 @@
+import { isSingle, pinnedTo } from '../../../../../providers/projects/record.ts'
+import { isLost } from '../../../../../providers/projects/schedule/cluster.ts'
+import { candidates, isAmong, whyDown } from '../../../../../providers/projects/schedule/eligibility.ts'
+import { withHostReplaced } from '../../../../../providers/projects/schedule/moving.ts'
+import { whyNoHost } from '../../../../../providers/projects/schedule/placement-change.ts'
+import type { CopySummary, Summary } from '../../../../../providers/projects/schedule/summary.ts'
+import { argument, listed } from '../../../../../runtime/words.ts'
+import { explained, type Finding } from '../../../../findings/finding.ts'
+import { finding } from '../codes.ts'
+import type { Facts } from './facts.ts'
+
+const AGENT_ALONE = 'If only its agent is down, the containers still run, and a published port still serves. '
+
+/** The hosts that a project is tied to, and that the cluster has stopped waiting for. */
+export function awayHosts({ project, summary, cluster }: Facts): readonly Finding[] {
+  const { name, homes } = project
+  const hosts = pinnedTo(project) ?? []
+  return hosts
+    .filter((node) => isLost(cluster, node))
+    .map((node) => {
+      // The best host among those that the move would allow.
+      const other = cluster.nodes
+        .map((each) => each.name)
+        .find(
+          (to) =>
+            !hosts.includes(to) && candidates(withHostReplaced(project, node, to), cluster).includes(to),
+        )
+      const from = hosts.length > 1 ? ` --from ${argument(node, 'FROM')}` : ''
+      const move = `sudo constellation projects move NAME ${argument(other ?? 'OTHER', 'OTHER')}${from}`
+      const way =
+        homes.length > 0
+          ? `If it is lost for good, restore your backup on ${other ?? 'another host'} (volumes as ${name}_VOLUME, folders below projects.data_dir in ${name}/) and run \`${move} --existing\`. To begin without the data: \`${move} --empty\`.`
+          : `If it is off for good, \`${move}${project.placement.isOnce ? ' --empty' : ''}\` starts the copy on another host.`
+      const tie = homes.length > 0 ? 'has its data' : 'is named by --on'
+      const isCordoned = cluster.nodes.some((each) => each.name === node && each.isCordoned)
+      return finding('project-host-away', {
+        // Notifications keep silent about a node that is away or cordoned. Only the second is wanted here.
+        node: isCordoned ? node : null,
+        subject: `${name}:${node}`,
+        severity: summary.ready === 0 ? 'fail' : 'warn',
+        seen: `${howItIs(name, summary)}: ${whyDown(cluster, node)}; it ${tie}, so nothing starts elsewhere`,
+        remedy: `Bring ${node} back, and the project goes on by itself. ${project.placement.isOnce ? '' : AGENT_ALONE}${way}`,
+      })
+    })
+}
+
+/** The copies that no host takes. */
+export function missingCopies({ project, summary, cluster }: Facts): readonly Finding[] {
+  if (pinnedTo(project) !== null || !cluster.isSettled) return []
+  const { name, placement } = project
+  const [other] = candidates(project, cluster)
+  const lost = summary.copies.filter(({ role, node }) => role !== 'spare' && isLost(cluster, node))
+  const about = { node: null, subject: name, severity: summary.ready === 0 ? 'fail' : 'warn' } as const
+  const unfenced = isSingle(project) && lost.find(({ assignment }) => assignment.mayRunUnguarded)
+  if (unfenced) {
+    const { node, role } = unfenced
+    const move = `move NAME ${argument(other ?? 'OTHER', 'OTHER')} --empty`
+    const command = role === 'copy' ? `projects ${move}` : `forget ${argument(node, 'NODE')}`
+    const seen = `${howItIs(name, summary)}: ${whyDown(cluster, node)}, and may still run it without the guard`
+    const remedy = `Bring ${node} back. If it is off for good, run \`sudo constellation ${command}\`.`
+    return [finding('project-copies-missing', { ...about, seen, remedy })]
+  }
+  if (summary.missing === null && (other !== undefined || !lost.some(({ role }) => role === 'copy')))
+    return []
+  const obstacles = cluster.nodes
+    .filter((node) => isAmong(placement.on, node) && node.platform !== null)
+    .flatMap((node) => whyDown(cluster, node.name) ?? (node.isCordoned ? `${node.name} is cordoned` : []))
+  const why = [...new Set([...lost.flatMap(({ node }) => whyDown(cluster, node) ?? []), ...obstacles])]
+  const seen = `${howItIs(name, summary)}, and no host can take ${summary.ready === 0 ? 'it' : 'another'}${why.length > 0 ? ` (${listed(why)})` : ''}`
+  // Other reasons name images, and the ports of other projects.
+  const detail = whyNoHost(project, cluster)
+  const isSaid = why.length > 0 && (detail === why.join(', ') || detail.startsWith('each of its hosts'))
+  return [finding('project-copies-missing', { ...about, ...(isSaid ? { seen } : explained(seen, detail)) })]
+}
+
+/** The hosts that report trouble with their copy. */
+export function troubledCopies({ project, summary }: Facts): readonly Finding[] {
+  const { name, rollout, move } = project
+  // A rollout or a move turns back by itself at such a report, and its outcome tells.
+  const isChanging = move !== null || (rollout !== null && rollout.step !== 'waiting')
+  return summary.copies.flatMap((copy) => {
+    const { node, state, role, text } = copy
+    const isOldCopy = state === 'sick' && (rollout ?? move)?.step === 'preparing'
+    if ((isChanging && !isOldCopy) || role === 'leaving') return []
+    const about = { node, subject: name }
+    if (state === 'no-data' && role === 'copy')
+      return finding('project-no-data', {
+        ...about,
+        ...explained(
+          `the project "${name}" does not start on ${node}, because its data are missing or outdated`,
+          text,
+        ),
+      })
+    if (state !== 'sick' && state !== 'failed') return []
+    return finding('project-copy-sick', {
+      ...about,
+      severity: role === 'copy' && summary.ready === 0 ? 'fail' : 'warn',
+      ...explained(`the project "${name}" ${ailmentOf(copy)}`, text),
+    })
+  })
+}
+
+function ailmentOf({ node, role, state }: CopySummary): string {
+  if (role === 'spare') return `could not be prepared on the spare host ${node}`
+  return state === 'sick' ? `is not healthy on ${node}` : `could not start on ${node}`
+}
+
+function howItIs(name: string, { ready, wanted }: Summary): string {
+  return `the project "${name}" ${ready === 0 ? 'is down' : `has ${ready} of ${wanted} copies`}`
+}

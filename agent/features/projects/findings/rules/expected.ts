@@ -1,0 +1,32 @@
+import type { CatalogInstance } from '../../../../../discovery/catalog/types.ts'
+import { LABELS } from '../../../../../providers/projects/project.ts'
+import { answerTo, type Cluster, statusOf } from '../../../../../providers/projects/schedule/cluster.ts'
+import type { Finding } from '../../../../findings/finding.ts'
+
+/** What the core and the Traefik feature say about a container that is not yet, or no longer, there for requests. */
+const OF_A_CHANGE = ['check-failing', 'no-server', 'server-unreachable', 'server-failing']
+
+/** Whether a finding is only about containers that their host is just starting, replacing or stopping. */
+export function isExpected(
+  { code, node, service }: Finding,
+  instancesOf: (service: string) => readonly CatalogInstance[],
+  clusterOf: () => Cluster,
+): boolean {
+  if (service === null || !OF_A_CHANGE.includes(code)) return false
+  const instances = instancesOf(service).filter((each) => node === null || each.node.record.name === node)
+  return (
+    instances.length > 0 &&
+    instances.every((each) => {
+      const project = each.service.labels?.[LABELS.project]
+      return project !== undefined && isAtWork(project, each.node.record.name, clusterOf())
+    })
+  )
+}
+
+function isAtWork(name: string, node: string, cluster: Cluster): boolean {
+  const project = cluster.projects.find((each) => each.name === name)
+  if (project === undefined || statusOf(cluster, node) !== 'up') return false
+  const assignment = project.assignments.find((each) => each.node === node)
+  if (assignment === undefined || assignment.version === null) return true
+  return (answerTo(project, assignment, cluster)?.state ?? 'working') === 'working'
+}

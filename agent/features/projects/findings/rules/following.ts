@@ -1,0 +1,24 @@
+import type { Project } from '../../../../../providers/projects/project.ts'
+import { revisionText, standingOf } from '../../../../../providers/projects/schedule/following.ts'
+import type { Revision } from '../../../../../providers/sources/source.ts'
+import { explained, type Finding } from '../../../../findings/finding.ts'
+import { finding } from '../codes.ts'
+
+/** The current revision of the source that a project follows, if it was refused or has failed. */
+export function undeployedRevision(project: Project, revision: Revision | undefined): readonly Finding[] {
+  const { name, follows } = project
+  if (follows === undefined || revision === undefined || project.wanted !== 'running') return []
+  const { state, text, refusals } = standingOf(project, follows, revision)
+  if (state !== 'refused' && state !== 'failed') return []
+  const what = state === 'refused' ? 'was refused' : 'has failed'
+  return [
+    finding('project-behind-source', {
+      node: null,
+      subject: name,
+      ...explained(
+        `the project "${name}" does not run the newest revision of its source, which ${what}`,
+        state === 'failed' ? text : `${revisionText(revision)} of "${follows.source}": ${refusals[0]}`,
+      ),
+    }),
+  ]
+}

@@ -1,0 +1,33 @@
+import { isRemoved } from '../../../../../providers/projects/record.ts'
+import { whyUnreadable } from '../../../../../providers/projects/schedule/unreadable.ts'
+import { SEALED } from '../../../../../providers/projects/store.ts'
+import { explained, type Finding } from '../../../../findings/finding.ts'
+import { finding } from '../codes.ts'
+import type { Facts } from './facts.ts'
+
+/** The sealed values that a project needs to start or to follow its source, if they are gone or locked. */
+export function missingFiles({ project, summary, cluster }: Facts): readonly Finding[] {
+  const { name, current, follows, wanted } = project
+  if (isRemoved(project)) return []
+  const about = { node: null, subject: name }
+  const lack = whyUnreadable(project, current, cluster)
+  if (lack !== null) {
+    const seen = explained(
+      `the project "${name}" ${summary.ready > 0 ? 'runs, but cannot start again' : 'cannot start'}`,
+      lack,
+    )
+    return [
+      finding('project-files-missing', {
+        ...about,
+        ...seen,
+        severity: wanted === 'running' ? 'fail' : 'warn',
+      }),
+    ]
+  }
+  if (follows === undefined || cluster.canRead(SEALED.given + follows.given)) return []
+  const seen = explained(
+    `the project "${name}" cannot follow its source`,
+    'its variables and logins are gone or locked; run `constellation deploy --from` again',
+  )
+  return [finding('project-files-missing', { ...about, ...seen, severity: 'warn' })]
+}

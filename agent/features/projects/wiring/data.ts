@@ -1,0 +1,65 @@
+import type { SurveyQuestion } from '../../../../providers/projects/data/host-survey.ts'
+import { type HostSurvey, type Survey, surveyOf } from '../../../../providers/projects/data/survey.ts'
+import { RUNS_PROJECTS } from '../../../../providers/projects/project.ts'
+import type { Data } from '../../../../providers/projects/runner/collaborators.ts'
+import type { ProjectStore } from '../../../../providers/projects/store.ts'
+import type { Shape } from '../../../../providers/projects/version.ts'
+import { fieldsOf, isObject } from '../../../../runtime/json.ts'
+import { onFirstUse } from '../../../../runtime/on-first-use.ts'
+import { optionsOf } from '../../../config/feature-settings.ts'
+import type { Host } from '../../../contract/host.ts'
+import { DOCKER_SETTINGS } from '../../docker/settings.ts'
+import type { ProjectsOptions } from '../settings.ts'
+
+const ownDataModule = onFirstUse<typeof import('./own-data.ts')>(import.meta, './own-data.ts')
+
+/** The data of projects, on this host and on all. */
+export interface ProjectsData {
+  /** Null on a host that runs no projects. */
+  readonly local: Data | null
+  /**
+   * Asks all hosts that run projects what they have of one. It changes nothing, and never rejects.
+   * `folder` is where the Compose file lies for a caller on this host.
+   */
+  survey(name: string, shape: Shape, options?: { signal?: AbortSignal; folder?: string }): Promise<Survey>
+}
+
+const REPORT = 'project-data'
+const SURVEY_MS = 20_000
+
+/** Has a host that runs projects answer surveys and take part in moves. */
+export function setUpData(host: Host<ProjectsOptions>, store: ProjectStore): ProjectsData {
+  const engine = optionsOf(host.config(), DOCKER_SETTINGS)?.projects
+    ? host.views.containers?.engine
+    : undefined
+  const survey: ProjectsData['survey'] = async (name, shape, { signal, folder = null } = {}) => {
+    // A host that has left may only have stopped its agent, and keeps its data.
+    const hosts = host.membership.members().filter(({ meta }) => meta[RUNS_PROJECTS] !== undefined)
+    const { answers } = await host.reports.askAll(
+      hosts.filter(({ status }) => status !== 'failed' && status !== 'left'),
+      {
+        name: REPORT,
+        question: ({ id }): SurveyQuestion => ({ name, shape, folder: id === host.mesh.id ? folder : null }),
+        read: readSurvey,
+        timeoutMs: SURVEY_MS,
+        ...(signal && { signal }),
+      },
+    )
+    const byName = new Map([...answers].map(([member, answer]) => [member.name, answer]))
+    return surveyOf(
+      byName,
+      hosts.filter((member) => !answers.has(member)).map((member) => member.name),
+    )
+  }
+  return {
+    local: engine === undefined ? null : ownDataModule().setUpOwnData(host, store, engine, REPORT),
+    survey,
+  }
+}
+
+function readSurvey(answer: unknown): HostSurvey {
+  const { places, outdated, unused, lacking } = fieldsOf(answer)
+  if (![places, outdated].every(isObject) || ![unused, lacking].every(Array.isArray))
+    throw new Error('that is no survey')
+  return answer as HostSurvey
+}

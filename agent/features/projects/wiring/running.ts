@@ -1,0 +1,187 @@
+import { join } from 'node:path'
+import { Follower } from '../../../../consensus/records/follower.ts'
+import { COMPOSE_LABELS } from '../../../../providers/docker/labels/compose-labels.ts'
+import type { DockerSource } from '../../../../providers/docker/source.ts'
+import {
+  LABELS,
+  MOUNTS_SOURCES,
+  type Project,
+  RUNS_PROJECTS,
+} from '../../../../providers/projects/project.ts'
+import type { Data, Images } from '../../../../providers/projects/runner/collaborators.ts'
+import type { Roots } from '../../../../providers/projects/runner/folders.ts'
+import { Subnets } from '../../../../providers/projects/runner/networks/subnets.ts'
+import {
+  type Compose,
+  composeAt,
+  findCompose,
+} from '../../../../providers/projects/runner/plan/compose-program.ts'
+import { reportingOf } from '../../../../providers/projects/runner/reporting.ts'
+import { Runner } from '../../../../providers/projects/runner/runner.ts'
+import type { ProjectStore } from '../../../../providers/projects/store.ts'
+import type { Timer } from '../../../../runtime/clock.ts'
+import { Loop } from '../../../../runtime/loop.ts'
+import { runtimeDirectory } from '../../../../runtime/runtime-directory.ts'
+import { optionsOf } from '../../../config/feature-settings.ts'
+import type { Host } from '../../../contract/host.ts'
+import type { Finding } from '../../../findings/finding.ts'
+import { DOCKER_SETTINGS } from '../../docker/settings.ts'
+import { FILES_SETTINGS } from '../../sources/settings.ts'
+import { watchAddressRoom } from '../findings/address-room.ts'
+import { PlainCompose } from '../findings/plain-compose.ts'
+import { createMounts } from './mounts.ts'
+import { createTraffic } from './traffic.ts'
+
+/** How long a starting agent waits for a leader before it goes by the records on its disk, which may be out of date. */
+const LEADER_WAIT_MS = 5_000
+const COMPOSE_SEARCH_MS = 10_000
+
+/** Runs the copies that the cluster gives this host, if it has `providers.docker.projects`. */
+export function setUpRunning(host: Host, store: ProjectStore, images: Images, data: Data): Runner | null {
+  const { node, client, log, clock: timers, views } = host
+  const settings = optionsOf(host.config(), DOCKER_SETTINGS)
+  const { containers, fence } = views
+  if (!settings?.projects || containers === undefined || fence === undefined) return null
+  const { engine, source } = containers
+  let compose: Compose | null = null
+  const mounts = createMounts(host, engine, () => runner.sources)
+  const subnets = new Subnets(engine)
+  watchAddressRoom(host, source, subnets)
+  watchPlainCompose(host, store, source)
+  const runner: Runner = new Runner(
+    { node, roots: rootsOf(host) },
+    {
+      ...{ engine, store, subnets, images, data, mounts, fence, timers, log },
+      compose: () => compose,
+      traffic: createTraffic(host),
+      onSecretsKnown: (project) => source.remask(project),
+      isServedElsewhere: (project) => isServedElsewhere(host, store, project),
+    },
+    () => {
+      reporting.wake()
+      mounts.sweep()
+    },
+  )
+  views.projectSecrets = (container) => runner.secretsOf(container)
+  const reporting = reportingOf(node, { reports: () => runner.reports, store, client, timers, log })
+  let platform: string | null = null
+  // Without its engine a host can neither start nor restart a container, so others must take its copies.
+  const announce = (): void => {
+    const offered = source.standing.connected ? platform : null
+    const canMount = offered !== null && optionsOf(host.config(), FILES_SETTINGS).keepsCopies
+    host.meta.set({ [RUNS_PROJECTS]: offered, [MOUNTS_SOURCES]: canMount ? 'yes' : null })
+  }
+  const offer = async (signal: AbortSignal): Promise<number> => {
+    const program = await findCompose(signal)
+    if (program === null) return COMPOSE_SEARCH_MS
+    compose = composeAt(program, settings.socket)
+    const { Os, Arch } = await engine.use(signal, (docker) => docker.version())
+    platform = `${Os}/${Arch}`
+    announce()
+    return Number.POSITIVE_INFINITY
+  }
+  const offering = new Loop(
+    { retryMs: 2_000 },
+    { timers, step: offer, failed: (err) => log.debug({ err }, 'cannot offer to run projects yet') },
+  )
+  let waiting: Timer | null = null
+  const begin = (): void => {
+    if (waiting === null) return
+    waiting.cancel()
+    waiting = null
+    runner.start()
+  }
+  const records = new Follower(
+    { selector: { kind: 'prefix', prefix: store.prefixes.projects }, consistency: 'default' },
+    {
+      client,
+      log,
+      take: async (_view, _isCurrent, call) => {
+        await store.projects.refresh('stale', call)
+        await runner.take(new Map(store.projects.values))
+        begin()
+      },
+    },
+  )
+  let unsubscribe: readonly (() => void)[] = []
+  host.run('the copies of projects', {
+    start: async () => {
+      await runner.load()
+      await mounts.start()
+      unsubscribe = [
+        followContainers(source, runner),
+        source.onChange(announce),
+        source.onChange(() => mounts.sweep()),
+      ]
+      waiting = timers.after(LEADER_WAIT_MS, begin)
+      offering.start()
+      reporting.start()
+      await records.start()
+    },
+    stop: async () => {
+      waiting?.cancel()
+      waiting = null
+      for (const each of unsubscribe) each()
+      await Promise.all([records.stop(), offering.stop(), reporting.stop()])
+      await runner.stop()
+      await mounts.stop()
+    },
+  })
+  return runner
+}
+
+/** Names what plain Compose does to deployed projects. It looks at each change, because such containers may last only a moment. */
+function watchPlainCompose({ node, clock, findings }: Host, store: ProjectStore, source: DockerSource): void {
+  const plain = new PlainCompose(node, (name) => store.projects.values.get(name))
+  const find = (): Finding[] =>
+    plain.look(
+      source.fates().map(({ translation }) => translation.container),
+      clock.now(),
+    )
+  source.onChange(find)
+  findings.add({ find })
+}
+
+/** systemd gives the unit a folder in memory, and removes it when the agent stops. */
+function rootsOf(host: Host): Roots {
+  const { dataDir } = host.config()
+  const runtime = runtimeDirectory(process.env)
+  const volatile = runtime ? join(runtime, 'projects') : join(dataDir, 'project-secrets')
+  return { durable: join(dataDir, 'projects'), volatile }
+}
+
+function isServedElsewhere({ node, membership }: Host, store: ProjectStore, project: Project): boolean {
+  const reports = store.reportsOf(project.name)
+  const alive = new Set(
+    membership.members().flatMap(({ name, status }) => (status === 'alive' ? [name] : [])),
+  )
+  return project.assignments.some(({ node: other, version, generation }) => {
+    const report = reports.get(other)
+    const isReady = report?.state === 'ready' && report.generation === generation
+    return other !== node && version !== null && isReady && alive.has(other)
+  })
+}
+
+/** Tells the runner whose containers have changed, so that it asks the engine only about those. */
+function followContainers(source: DockerSource, runner: Runner): () => void {
+  let before = new Map<string, string>()
+  let connectedMs: number | null = null
+  const look = (): void => {
+    const now = new Map<string, string>()
+    const present = new Set<string>()
+    for (const { translation } of source.fates()) {
+      const { id, state, startedAt, health, labels } = translation.container
+      const project = labels[COMPOSE_LABELS.project]
+      if (project === undefined) continue
+      now.set(project, [now.get(project), id, state, startedAt, health?.status].join())
+      if (LABELS.inputs in labels) present.add(project)
+    }
+    const changed = [...before.keys(), ...now.keys()].filter((name) => before.get(name) !== now.get(name))
+    const isSameEngine = connectedMs === source.standing.sinceMs
+    before = now
+    connectedMs = source.standing.sinceMs
+    runner.containersChanged(present, isSameEngine ? new Set(changed) : null)
+  }
+  look()
+  return source.onChange(look)
+}

@@ -1,0 +1,116 @@
+import { once } from 'node:events'
+import { type HeldLease, whileHeld } from '../../../../consensus/client.ts'
+import type { Project } from '../../../../providers/projects/project.ts'
+import { newsBetween } from '../../../../providers/projects/schedule/changes.ts'
+import type { Cluster } from '../../../../providers/projects/schedule/cluster.ts'
+import type { ProjectStore } from '../../../../providers/projects/store.ts'
+import { Loop } from '../../../../runtime/loop.ts'
+import { onFirstUse } from '../../../../runtime/on-first-use.ts'
+import type { Host } from '../../../contract/host.ts'
+import { ClusterView } from './cluster-view.ts'
+import { CpuLoad, LOAD_EVERY_MS, offerCpu } from './cpu-load.ts'
+
+const schedulerModule = onFirstUse<typeof import('../../../../providers/projects/schedule/scheduler.ts')>(
+  import.meta,
+  '../../../../providers/projects/schedule/scheduler.ts',
+)
+const placingModule = onFirstUse<typeof import('../../../../providers/projects/schedule/placing.ts')>(
+  import.meta,
+  '../../../../providers/projects/schedule/placing.ts',
+)
+
+/** Its holder is the scheduler. */
+export const PROJECTS_LEASE = 'projects'
+
+const RETRY_MS = 500
+/** Nothing wakes the scheduler when a member is forgotten, or its `node.meta` changes. */
+const REST_MS_MAX = 10_000
+
+/** What the other parts of projects need of the scheduler. */
+export interface Scheduling {
+  /** The cluster as this node sees it now. It needs no leader. */
+  clusterOf(): Cluster
+}
+
+/** A loop that runs beside the scheduler. The signal ends with the tenure of the lease. */
+type Beside = (lease: HeldLease, signal: AbortSignal) => Loop
+
+/** Places projects and drives their rollouts and moves, on the node that holds the lease `projects`. */
+export function setUpScheduling(host: Host, store: ProjectStore, beside: Beside): Scheduling {
+  const view = new ClusterView(host, store)
+  host.run('the view of projects', view)
+  offerCpu(host, store)
+  announceChanges(host, store)
+  host.views.leavingProjects = (node) => {
+    if (store.projects.values.size === 0) return []
+    const cluster = view.now()
+    return cluster.projects
+      .filter((project) => placingModule().isLeaving(project, node, cluster))
+      .map(({ name }) => name)
+  }
+  // A cluster that has never had a project gets no lease for them.
+  const stopWaiting = store.onChange(() => {
+    if (store.projects.values.size === 0) return
+    stopWaiting()
+    host.leases.define(PROJECTS_LEASE)
+  })
+  const task = (lease: HeldLease, signal: AbortSignal) =>
+    schedule(host, store, view, lease, beside(lease, signal), signal)
+  host.run(
+    'the scheduler of projects',
+    whileHeld(host.leases, PROJECTS_LEASE, task, { log: host.log, survivesLapse: true }),
+  )
+  return { clusterOf: () => view.now() }
+}
+
+async function schedule(
+  host: Host,
+  store: ProjectStore,
+  view: ClusterView,
+  lease: HeldLease,
+  beside: Loop,
+  signal: AbortSignal,
+): Promise<void> {
+  const { client, clock, log } = host
+  const load = new CpuLoad(host, store)
+  const scheduler = new (schedulerModule().Scheduler)({
+    ...{ store, client, lease, log },
+    now: () => clock.now(),
+    clusterOf: () => view.now(),
+    refresh: (stopped) => view.refresh(stopped),
+    cpuOf: (name) => load.of(name),
+  })
+  const failed = (err: unknown): void => log.debug({ err }, 'projects cannot be scheduled now; trying again')
+  const rounds = new Loop(
+    { retryMs: RETRY_MS },
+    {
+      step: async (stopped) =>
+        lease.holds() ? Math.min(REST_MS_MAX, await scheduler.round(stopped)) : RETRY_MS,
+      watch: (wake) => [view.onChange(wake)],
+      failed,
+    },
+  )
+  const measure = async (stopped: AbortSignal): Promise<number> => {
+    if (await load.measure(stopped)) rounds.wake()
+    return LOAD_EVERY_MS
+  }
+  const loops = [rounds, beside, new Loop({ retryMs: LOAD_EVERY_MS }, { step: measure, failed })]
+  for (const loop of loops) loop.start()
+  if (!signal.aborted) await once(signal, 'abort')
+  await Promise.all(loops.map((loop) => loop.stop()))
+}
+
+/** Every node tells what it sees change in the records. What it reads as it starts is no news. */
+function announceChanges({ events, readiness }: Host, store: ProjectStore): void {
+  let known: ReadonlyMap<string, Project> = new Map()
+  store.onChange(() => {
+    const before = known
+    known = new Map(store.projects.values)
+    if (!readiness.ready()) return
+    for (const project of new Set([...before.keys(), ...known.keys()])) {
+      const [old = null, now = null] = [before.get(project), known.get(project)]
+      for (const { type, text } of old === now ? [] : newsBetween(old, now))
+        events.add(type, { project, text })
+    }
+  })
+}

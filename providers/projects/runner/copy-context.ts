@@ -1,0 +1,192 @@
+import { messageOf } from '../../../runtime/errors.ts'
+import { SerialQueue } from '../../../runtime/serial-queue.ts'
+import { ProjectError } from '../errors.ts'
+import { healthLimitMs } from '../health-limit.ts'
+import { type Assignment, type DataPlace, LABELS, type Project } from '../project.ts'
+import type { Version } from '../version.ts'
+import type { RunnerCollaborators, Share } from './collaborators.ts'
+import { Containers, type ProjectContainer } from './containers.ts'
+import { OneOffs } from './exec/one-offs.ts'
+import type { Folders } from './folders.ts'
+import type { Memory, Tracked } from './memory.ts'
+import { Versions } from './plan/versions.ts'
+import { isPassing, NoData, NotYet } from './setbacks.ts'
+
+/** Where a copy lives. */
+export interface SiteOptions {
+  readonly node: string
+  readonly folders: Folders
+  readonly memory: Memory
+  /** Aborts when the agent stops. */
+  readonly lifetime: AbortSignal
+}
+
+/** One project on this host: its parts, and the steps on containers that updates, restarts and removals share. */
+export class Site {
+  readonly name: string
+  readonly folders: Folders
+  readonly memory: Memory
+  readonly containers: Containers
+  readonly versions: Versions
+  readonly oneOffs: OneOffs = new OneOffs(this)
+  readonly with: RunnerCollaborators
+  /** While it is set, no container of the copy gets requests. It counts from the next `steer`. */
+  isDrained = false
+  /** The services whose new containers are slow to get healthy. */
+  readonly awaited = new Set<string>()
+  /** The longest time limit that a HEALTHCHECK has asked for beyond that of the project, in this task; null if none has. */
+  extendedLimitMs: number | null = null
+  readonly #node: string
+  /** The engine goes on with a start or a stop that its client gives up, so only the end of the agent gives one up. */
+  readonly #lifetime: AbortSignal
+  readonly #starts = new SerialQueue()
+
+  constructor({ node, folders, memory, lifetime }: SiteOptions, collaborators: RunnerCollaborators) {
+    this.name = memory.now.project.name
+    this.folders = folders
+    this.memory = memory
+    this.with = collaborators
+    this.#node = node
+    this.#lifetime = lifetime
+    this.containers = new Containers(this.name, collaborators.engine, (each) => this.versions.secretsOf(each))
+    this.versions = new Versions(this.name, { ...collaborators, folders, memory })
+  }
+
+  get project(): Project {
+    return this.memory.now.project
+  }
+
+  get assignment(): Assignment | undefined {
+    return this.project.assignments.find(({ node }) => node === this.#node)
+  }
+
+  /** Whether this host is to run the project under its lease. */
+  get isGuarded(): boolean {
+    return this.assignment?.isGuarded === true && this.assignment.version !== null
+  }
+
+  /** Resolves when no start is under way. */
+  get startsEnded(): Promise<void> {
+    return this.#starts.idle
+  }
+
+  /** @throws ProjectError if the record lacks it */
+  version(number: number): Version {
+    const version = this.project.versions.find((each) => each.number === number)
+    if (version === undefined)
+      throw new ProjectError('PRJ_NOT_FOUND', `there is no version ${number} any more`)
+    return version
+  }
+
+  tracked({ id }: { readonly id: string }): Tracked | undefined {
+    return this.memory.now.containers[id]
+  }
+
+  /** How long a container may take to get healthy, in milliseconds. The report tells the scheduler of a longer limit than the project's. */
+  limitMsOf({ check }: ProjectContainer): number {
+    const limitMs = healthLimitMs(this.project.healthyWithinMs, check)
+    if (limitMs > this.project.healthyWithinMs)
+      this.extendedLimitMs = Math.max(this.extendedLimitMs ?? 0, limitMs)
+    return limitMs
+  }
+
+  /** Whether a container may run only under the lease. One of plain Compose is the user's until it is replaced. */
+  needsLease(container: ProjectContainer): boolean {
+    const isOurs = container.inputs !== null || LABELS.oneOff in container.labels
+    return isOurs && (this.isGuarded || this.hasFenceLabels(container))
+  }
+
+  hasFenceLabels({ labels }: ProjectContainer): boolean {
+    return Object.keys(this.with.fence.labels(this.name)).some((label) => label in labels)
+  }
+
+  /** Where the data are. @throws NoData; DockerError while the engine is away, which says nothing about them */
+  async openData(version: Version, signal: AbortSignal): Promise<Readonly<Record<string, DataPlace>>> {
+    try {
+      return await this.with.data.open(this.project, version, signal)
+    } catch (error) {
+      throw signal.aborted || isPassing(error) ? error : new NoData(messageOf(error))
+    }
+  }
+
+  /** Starts a container, unless `isWanted` says no at the last moment. @throws NotYet without the lease, DockerError */
+  start(container: ProjectContainer, signal: AbortSignal, isWanted = (): boolean => true): Promise<void> {
+    return this.#starts.run(async () => {
+      const { fence } = this.with
+      signal.throwIfAborted()
+      if (!isWanted()) return
+      if (this.needsLease(container) && fence.standing(this.name) !== 'may-run')
+        throw new NotYet(fence.note(this.name))
+      await this.containers.start(container, this.#lifetime)
+    })
+  }
+
+  /** Gives containers a share, and tells Traffic all shares of the project. */
+  async steer(containers: readonly { readonly id: string }[], share: Share | null): Promise<void> {
+    await this.memory.track(containers, { share })
+    const shares = Object.entries(this.memory.now.containers).flatMap(([id, tracked]) => {
+      const given = this.isDrained ? 'none' : tracked.share
+      return given === null ? [] : [[id, given] as const]
+    })
+    await this.with.traffic.steer(this.name, new Map(shares))
+  }
+
+  /** Resolves when every Traefik follows the shares of these containers. */
+  async applied(containers: readonly ProjectContainer[], signal: AbortSignal): Promise<void> {
+    const ids = containers.map(({ id }) => id)
+    if (ids.length > 0) await this.with.traffic.applied(ids, signal)
+    signal.throwIfAborted()
+  }
+
+  /** Takes the requests from containers. */
+  async drain(containers: readonly ProjectContainer[], signal: AbortSignal): Promise<void> {
+    await this.steer(containers, 'none')
+    await this.applied(
+      containers.filter(({ isUp }) => isUp),
+      signal,
+    )
+  }
+
+  /** Stops containers with their own grace, dependents first. Neither the agent nor the engine starts them again. */
+  async stop(containers: readonly ProjectContainer[], signal: AbortSignal): Promise<void> {
+    signal.throwIfAborted()
+    await this.memory.track(containers, { isKept: false })
+    await this.startsEnded
+    await this.interrupt(containers, signal)
+  }
+
+  /** Stops containers as `stop` does, but leaves it to the keeper whether they start again. */
+  async interrupt(containers: readonly ProjectContainer[], signal: AbortSignal): Promise<void> {
+    const stop = async (container: ProjectContainer): Promise<void> => {
+      if (container.restartPolicy !== 'no') await this.containers.setPolicy(container, { Name: 'no' }, signal)
+      await this.containers.stop(container, null, this.#lifetime)
+    }
+    const ranks = Map.groupBy(containers, (container) => this.tracked(container)?.rank ?? 0)
+    for (const [, wave] of [...ranks].sort(([a], [b]) => b - a)) await Promise.all(wave.map(stop))
+  }
+
+  /** Stops and removes containers. Their volumes stay. */
+  async remove(containers: readonly ProjectContainer[], signal: AbortSignal): Promise<void> {
+    if (containers.length === 0) return
+    await this.stop(containers, signal)
+    await Promise.all(containers.map((container) => this.containers.remove(container, this.#lifetime)))
+    await this.memory.forget(containers.map(({ id }) => id))
+    await this.steer([], null)
+  }
+
+  /** Gives a container a name. One of the project that has it gets its id in front, as Compose does it. */
+  async giveName(container: ProjectContainer, name: string, signal: AbortSignal): Promise<void> {
+    const holder = (await this.containers.list(signal)).find((other) => other.name === name)
+    if (holder?.id === container.id) return
+    if (holder !== undefined)
+      await this.containers.rename(holder, `${holder.id.slice(0, 12)}_${name}`, signal)
+    await this.containers.rename(container, name, signal)
+  }
+
+  /** Undoes what `giveName` has done to a container that had the name before. */
+  async restoreName(container: ProjectContainer, signal: AbortSignal): Promise<void> {
+    const prefix = `${container.id.slice(0, 12)}_`
+    if (container.name.startsWith(prefix))
+      await this.giveName(container, container.name.slice(prefix.length), signal)
+  }
+}

@@ -1,0 +1,70 @@
+import type Docker from 'dockerode'
+import { ATTACHED, consoleSize, type Invocation } from '../../../docker/engine/process.ts'
+import { COMPOSE_LABELS } from '../../../docker/labels/compose-labels.ts'
+import { LABELS } from '../../project.ts'
+import { creationOf, type Surroundings } from '../plan/creation.ts'
+import type { Model } from '../plan/model.ts'
+import type { Plan, ServicePlan } from '../plan/plan.ts'
+
+/** By these, requests for the service would reach the container. Docker 25 and later also resolve a `hostname`. */
+const IDENTITY: readonly string[] = ['ports', 'expose', 'hostname', 'mac_address']
+/** They overrule the labels of the image, and the setting that lists every container. */
+const UNLISTED = { 'constellation.enable': 'false', 'traefik.enable': 'false' } as const
+
+/**
+ * The model from which Compose creates the template of a one-off container: the service under another name, without its ports,
+ * labels, aliases and fixed addresses.
+ * @param networks the names of those that the engine has
+ */
+export function templateOf(
+  name: string,
+  plan: Plan,
+  service: ServicePlan,
+  surroundings: Surroundings,
+  networks: ReadonlySet<string>,
+): Model {
+  const model = creationOf(plan, service, surroundings, { scale: 1, networks })
+  const whole = model.services[service.name] ?? {}
+  const template = {
+    ...Object.fromEntries(Object.entries(whole).filter(([field]) => !IDENTITY.includes(field))),
+    ...(whole.networks && {
+      networks: Object.fromEntries(Object.keys(whole.networks).map((key) => [key, null])),
+    }),
+    container_name: `${name}-template`,
+    labels: { ...UNLISTED, [LABELS.oneOff]: name },
+  }
+  return { ...model, services: { [name]: template } }
+}
+
+/** The engine's definition of a one-off container. Compose cannot create one that removes itself, or whose input can end. */
+export function oneOffOf(
+  name: string,
+  { Config, HostConfig }: Docker.ContainerInspectInfo,
+  { project, labels }: Surroundings,
+  { command, entrypoint, env = [], user, workdir, terminal }: Invocation,
+): object {
+  const variables = new Map([...(Config.Env ?? []), ...env].map((each) => [each.split('=', 1)[0], each]))
+  return {
+    ...Config,
+    ...ATTACHED,
+    ...(entrypoint !== undefined && { Entrypoint: [entrypoint], Cmd: [] }),
+    ...(command.length > 0 && { Cmd: command }),
+    Env: [...variables.values()],
+    User: user ?? Config.User,
+    WorkingDir: workdir ?? Config.WorkingDir,
+    Hostname: '',
+    Tty: terminal !== undefined,
+    OpenStdin: true,
+    StdinOnce: true,
+    Healthcheck: { Test: ['NONE'] },
+    Labels: {
+      ...labels,
+      ...UNLISTED,
+      [LABELS.oneOff]: name,
+      [COMPOSE_LABELS.project]: project,
+      [COMPOSE_LABELS.oneOff]: 'True',
+    },
+    // Its output may be a whole database, which belongs in no log.
+    HostConfig: { ...HostConfig, ...consoleSize(terminal), AutoRemove: true, LogConfig: { Type: 'none' } },
+  }
+}

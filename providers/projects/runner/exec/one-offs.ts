@@ -1,0 +1,142 @@
+import { unlessStatus } from '../../../docker/engine/refusals.ts'
+import { COMPOSE_LABELS } from '../../../docker/labels/compose-labels.ts'
+import { ProjectError } from '../../errors.ts'
+import { type Assignment, LABELS, type Project } from '../../project.ts'
+import { isRemoved } from '../../record.ts'
+import type { RunnerCollaborators } from '../collaborators.ts'
+import { NotYet } from '../setbacks.ts'
+
+/** What one-off containers need to know of their `Site`. */
+interface Owner {
+  readonly name: string
+  readonly project: Project
+  readonly assignment: Assignment | undefined
+  readonly isGuarded: boolean
+  readonly startsEnded: Promise<void>
+  readonly with: Pick<RunnerCollaborators, 'engine' | 'fence' | 'log'>
+}
+
+interface Active {
+  readonly ending: AbortController
+  readonly isGuarded: boolean
+  /** The paths of the shipped files and secrets that it mounts. */
+  readonly files: string[]
+}
+
+const GRACE_SECONDS = 3
+const REMOVAL_MS = 120_000
+
+/** Decides when the containers of `projects run` may exist on this host, and removes them. */
+export class OneOffs {
+  readonly #site: Owner
+  /** By the value of `LABELS.oneOff`. */
+  readonly #active = new Map<string, Active>()
+
+  constructor(site: Owner) {
+    this.#site = site
+  }
+
+  /** The files that an update must leave in place. */
+  get files(): readonly string[] {
+    return [...this.#active.values()].flatMap(({ files }) => files)
+  }
+
+  /**
+   * Lets `work` create containers whose label has this name, and removes them afterwards. Its signal aborts when they must end.
+   * @throws ProjectError if none may run now; what `work` throws
+   */
+  async during<T>(name: string, work: (signal: AbortSignal, files: string[]) => Promise<T>): Promise<T> {
+    const active: Active = { ending: new AbortController(), isGuarded: this.#site.isGuarded, files: [] }
+    const obstacle = this.#obstacle(active)
+    if (obstacle !== null) throw new ProjectError('PRJ_REFUSED', obstacle)
+    this.#active.set(name, active)
+    try {
+      return await work(active.ending.signal, active.files)
+    } finally {
+      active.ending.abort()
+      await this.sweep().catch((err) =>
+        this.#site.with.log.warn({ err }, 'cannot remove a one-off container'),
+      )
+      this.#active.delete(name)
+    }
+  }
+
+  /** Ends those that the record no longer allows. */
+  review(): void {
+    for (const active of this.#active.values()) {
+      const obstacle = this.#obstacle(active)
+      if (obstacle !== null) end(active, obstacle)
+    }
+  }
+
+  /** Ends all, and resolves when none runs. @throws as `sweep` */
+  async endAll(why: string, graceSeconds = GRACE_SECONDS): Promise<void> {
+    for (const active of this.#active.values()) end(active, why)
+    await this.sweep(graceSeconds)
+  }
+
+  /** Ends all because the agent shuts down. Its next run removes what is left. */
+  async close(): Promise<void> {
+    if (this.#active.size > 0) await this.endAll('its agent is shutting down').catch(() => {})
+  }
+
+  /** Removes the containers that nobody attends, also those of an agent that has died. @throws DockerError, NotYet */
+  async sweep(graceSeconds = GRACE_SECONDS): Promise<void> {
+    const site = this.#site
+    const { engine } = site.with
+    // An agent that shuts down removes them too, so only the time limits of the engine end these calls.
+    const { signal } = new AbortController()
+    const filters = { label: [`${COMPOSE_LABELS.project}=${site.name}`, LABELS.oneOff] }
+    const all = await engine.use(signal, (client, abortSignal) =>
+      client.listContainers({ all: true, filters, abortSignal }),
+    )
+    const remove = async (id: string): Promise<void> => {
+      await site.startsEnded
+      await engine.stop(id, graceSeconds, signal).catch(unlessStatus(404))
+      // `v` takes only the unnamed volumes that were created for it. With 409 the engine is removing it already.
+      await engine
+        .use(
+          signal,
+          (client, abortSignal) =>
+            client.getContainer(id).remove({ v: true, force: true, abortSignal } as object),
+          REMOVAL_MS,
+        )
+        .catch(unlessStatus(404, 409))
+        // One that is stopped does no harm, and must not hold up the project.
+        .catch((err) => site.with.log.warn({ err }, 'cannot remove a one-off container'))
+    }
+    const left = all.filter(
+      ({ Labels }) => this.#active.get(Labels[LABELS.oneOff] ?? '')?.ending.signal.aborted ?? true,
+    )
+    await Promise.all(left.map(({ Id }) => remove(Id))).catch((cause) => {
+      throw new NotYet('it cannot stop a one-off container yet', { cause })
+    })
+  }
+
+  #obstacle({ isGuarded }: Active): string | null {
+    const {
+      name,
+      project,
+      assignment,
+      with: { fence },
+    } = this.#site
+    const see = `; see \`constellation projects ${name}\``
+    if (isRemoved(project)) return `"${name}" is being removed`
+    if (project.move !== null) return `"${name}" is moving to ${project.move.to}${see}`
+    if (
+      assignment === undefined ||
+      (assignment.version === null && (project.wanted !== 'stopped' || assignment.role))
+    )
+      return `"${name}" does not run on this host now${see}`
+    if (assignment.isGuarded && assignment.version === null)
+      return `"${name}" runs only under its lease, and has none while it is stopped; run \`constellation projects start ${name}\``
+    if (assignment.isGuarded !== isGuarded) return `the placement of "${name}" has changed`
+    if (isGuarded && fence.standing(name) === 'must-stop')
+      return `"${name}" runs only under its lease: ${fence.note(name)}${see}`
+    return null
+  }
+}
+
+function end({ ending }: Active, why: string): void {
+  ending.abort(new ProjectError('PRJ_FAILED', `the one-off container was stopped: ${why}`))
+}

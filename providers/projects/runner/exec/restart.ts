@@ -1,0 +1,132 @@
+import { setTimeout as sleep } from 'node:timers/promises'
+import { ProjectError } from '../../errors.ts'
+import type { ProjectContainer } from '../containers.ts'
+import type { Site } from '../copy-context.ts'
+import { STEADY_MS } from '../decisions.ts'
+import type { Plan } from '../plan/plan.ts'
+import type { Keeper } from '../supervisor.ts'
+import { awaitKept } from '../update/trial.ts'
+import { openAssigned, serviceIn } from './processes.ts'
+
+/**
+ * Restarts one service of a copy, or all, and waits until they are healthy. Answers the services that it has restarted.
+ * @throws ProjectError, DockerError, NoData, NotYet
+ */
+export async function restart(
+  site: Site,
+  keeper: Keeper,
+  service: string | undefined,
+  signal: AbortSignal,
+): Promise<string[]> {
+  // Nothing is stopped that could not start again.
+  const { plan } = await openAssigned(site, signal)
+  const { fence, isServedElsewhere } = site.with
+  if (site.isGuarded && fence.standing(site.name) !== 'may-run')
+    throw new ProjectError('PRJ_BUSY', `"${site.name}" runs only under its lease: ${fence.note(site.name)}`)
+  if (service !== undefined && serviceIn(plan, service).isJob)
+    throw new ProjectError(
+      'PRJ_REFUSED',
+      `"${service}" is a job; run it again with \`constellation projects run ${site.name} ${service}\``,
+    )
+  const kept = async (): Promise<ProjectContainer[]> =>
+    (await site.containers.list(signal)).filter(
+      (each) =>
+        site.tracked(each)?.isKept &&
+        !plan.services.some(({ name, isJob }) => isJob && name === each.service),
+    )
+  let all = await kept()
+  let due = all.filter((each) =>
+    service === undefined ? !hasDoneItsWork(site, each) : each.service === service,
+  )
+  if (due.length === 0)
+    throw new ProjectError(
+      'PRJ_REFUSED',
+      `there is no container to restart; see \`constellation projects ${site.name}\``,
+    )
+  const restarted = new Set<string>()
+  try {
+    if (isServedElsewhere(site.project)) {
+      site.isDrained = true
+      await site.steer([], null)
+      await site.applied(
+        all.filter(({ isUp }) => isUp),
+        signal,
+      )
+    }
+    for (let round = 0; due.length > 0 && round < plan.services.length; round++) {
+      const ids = due.map(({ id }) => id)
+      // The namespaces that others have joined end with their owner.
+      const wave = all.filter(
+        ({ id, isUp, joins }) => ids.includes(id) || (isUp && joins.some((each) => ids.includes(each))),
+      )
+      await keeper.restart(wave, signal)
+      await awaitSteady(site, keeper, wave, signal).catch((error) => {
+        if (!(error instanceof ProjectError)) throw error
+        throw new ProjectError(
+          error.code,
+          `${error.message}; see \`constellation projects logs ${site.name}\``,
+        )
+      })
+      for (const each of wave) restarted.add(each.service)
+      all = await kept()
+      due = withStaleAddresses(plan, wave, all)
+    }
+  } finally {
+    site.isDrained = false
+    await site.steer([], null)
+  }
+  await site.applied(
+    all.filter(({ isUp }) => isUp),
+    signal,
+  )
+  return [...restarted].sort()
+}
+
+function hasDoneItsWork(site: Site, container: ProjectContainer): boolean {
+  return site.tracked(container)?.isFinished === true && container.exitCode === 0
+}
+
+/** Waits for health by the rule of an update: a container without a HEALTHCHECK must stay up for some seconds. */
+async function awaitSteady(
+  site: Site,
+  keeper: Keeper,
+  containers: readonly ProjectContainer[],
+  signal: AbortSignal,
+): Promise<void> {
+  const ids = containers.map(({ id }) => id)
+  await awaitKept(site, ids, signal, (id) => keeper.crashesOf(id))
+  const unchecked = (await site.containers.list(signal)).filter(
+    ({ id, health }) => ids.includes(id) && health === null,
+  )
+  if (unchecked.length > 0) await sleep(STEADY_MS, null, { signal })
+  for (const { id, service, startedAt } of unchecked) {
+    const now = await site.containers.inspect(id, signal)
+    if (now?.startedAt !== startedAt || !(now.isUp || hasDoneItsWork(site, now)))
+      throw new ProjectError('PRJ_FAILED', `"${service}" has ended again after its start`)
+  }
+}
+
+/** Finds the neighbours that may remember an address which a restarted container has not got back. */
+function withStaleAddresses(
+  plan: Plan,
+  before: readonly ProjectContainer[],
+  now: readonly ProjectContainer[],
+): ProjectContainer[] {
+  const addresses = ({ networks }: ProjectContainer): string =>
+    networks
+      .map(({ ipv4 }) => ipv4)
+      .sort()
+      .join()
+  const moved = now.filter((each) =>
+    before.some((old) => old.id === each.id && old.isUp && addresses(old) !== addresses(each)),
+  )
+  return now.filter(({ service, isUp, startedAt }) => {
+    const relied = plan.services.find(({ name }) => name === service)?.reliesOn ?? []
+    return (
+      isUp &&
+      moved.some(
+        (each) => relied.includes(each.service) && Date.parse(each.startedAt) > Date.parse(startedAt),
+      )
+    )
+  })
+}

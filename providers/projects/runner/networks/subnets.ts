@@ -1,0 +1,184 @@
+import type Docker from 'dockerode'
+import { SerialQueue } from '../../../../runtime/serial-queue.ts'
+import type { DockerEngine } from '../../../docker/engine/docker-engine.ts'
+import { refusalIn, unlessStatus } from '../../../docker/engine/refusals.ts'
+import { COMPOSE_LABELS } from '../../../docker/labels/compose-labels.ts'
+import { ipv4Routes } from '../../../reach/host-bridges.ts'
+import { ProjectError } from '../../errors.ts'
+import { MORE_ADDRESSES } from '../../project.ts'
+import type { ModelNetwork } from '../plan/model.ts'
+import type { Plan } from '../plan/plan.ts'
+import {
+  type AddressPool,
+  type AddressUse,
+  bitsOf,
+  DEFAULT_POOLS,
+  freeSubnets,
+  hasRoom,
+  SUBNET_ADDRESSES,
+  SUBNET_BITS,
+} from './address-pools.ts'
+
+/** The label of a network that names the block of the engine from which its subnet was taken. */
+const BLOCK_LABEL = 'constellation.project.block'
+/** The fields of a network that the agent can pass to the engine. One with any other is left to Compose. */
+const KNOWN_FIELDS = new Set([
+  'name',
+  'driver',
+  'driver_opts',
+  'ipam',
+  'internal',
+  'attachable',
+  'enable_ipv6',
+  'labels',
+])
+/** Somebody else may take a subnet between the look at the engine and the request. */
+const ATTEMPTS_MAX = 3
+/** The engine writes rules of the firewall for each network, which takes longer the more it has. */
+const CREATION_MS = 120_000
+
+/**
+ * Creates the networks of all projects of this host. By itself Docker gives each network a whole block of its address pools, and
+ * has only 31 of those. So the agent lets the engine choose one block, which keeps clear of the host's networks and follows the
+ * operator's pools, and gives each network a /24 of that block. The engine hands out no block of which a part is in use.
+ */
+export class Subnets {
+  readonly #engine: Pick<DockerEngine, 'use'>
+  /** Projects that start together would each take a block. */
+  readonly #queue = new SerialQueue()
+
+  constructor(engine: Pick<DockerEngine, 'use'>) {
+    this.#engine = engine
+  }
+
+  /**
+   * Creates those of some networks of a plan that the engine lacks, unless the files choose their addresses or they need more.
+   * @param keys as in the Compose file
+   * @throws ProjectError if the engine has no addresses left; DockerError
+   */
+  async create(project: string, plan: Plan, keys: readonly string[], signal: AbortSignal): Promise<void> {
+    for (const key of keys) {
+      const network = plan.networks[key]
+      if (network === undefined || !isOrdinary(network) || !fitsSubnet(plan, key)) continue
+      await this.#queue.run(() => this.#create(requestFor(project, key, network), signal))
+    }
+  }
+
+  /** Whether one more network would get addresses. @throws DockerError */
+  hasRoom(signal: AbortSignal): Promise<boolean> {
+    return this.#queue.run(async () => hasRoom(await this.#useOf(await this.#list(signal), signal)))
+  }
+
+  async #create(request: Docker.NetworkCreateOptions, signal: AbortSignal): Promise<void> {
+    const networks = await this.#list(signal)
+    if (networks.some(({ Name }) => Name === request.Name)) return
+    const use = await this.#useOf(networks, signal)
+    if (await this.#createInBlock(request, use, signal)) return
+    const whole = await this.#request(request, signal).catch((error) => {
+      if (!isOutOfAddresses(refusalIn(error)?.message ?? '')) throw error
+      throw outOfAddresses(`the network "${request.Name}" cannot be created`)
+    })
+    const [block] = (await this.#list(signal)).filter(({ Id }) => Id === whole.id).flatMap(subnetsOf)
+    if (block === undefined || bitsOf(block) >= SUBNET_BITS) return
+    await this.#engine.use(signal, (_client, abortSignal) => whole.remove({ abortSignal }), CREATION_MS)
+    if (!(await this.#createInBlock(request, { ...use, blocks: [block] }, signal)))
+      await this.#request(request, signal)
+  }
+
+  /** Answers false if no block has a subnet that the engine takes. */
+  async #createInBlock(
+    request: Docker.NetworkCreateOptions,
+    use: AddressUse,
+    signal: AbortSignal,
+  ): Promise<boolean> {
+    for (const [Subnet, block] of Iterator.from(freeSubnets(use)).take(ATTEMPTS_MAX)) {
+      const Labels = { ...request.Labels, [BLOCK_LABEL]: block }
+      try {
+        await this.#request({ ...request, Labels, IPAM: { Driver: 'default', Config: [{ Subnet }] } }, signal)
+        return true
+      } catch (error) {
+        // A refusal for another reason than the subnet comes again when the engine chooses one, and is reported then.
+        if (refusalIn(error) === null) throw error
+      }
+    }
+    return false
+  }
+
+  #request(request: Docker.NetworkCreateOptions, signal: AbortSignal): Promise<Docker.Network> {
+    return this.#engine.use(
+      signal,
+      (client, abortSignal) => client.createNetwork({ ...request, abortSignal }),
+      CREATION_MS,
+    )
+  }
+
+  #list(signal: AbortSignal): Promise<Docker.NetworkInspectInfo[]> {
+    return this.#engine.use(signal, (client, abortSignal) => client.listNetworks({ abortSignal }))
+  }
+
+  async #useOf(networks: readonly Docker.NetworkInspectInfo[], signal: AbortSignal): Promise<AddressUse> {
+    // A proxy of the socket may not allow the question.
+    const info = await this.#engine.use(signal, (client, abortSignal) =>
+      (client as unknown as InfoClient).info({ abortSignal }).catch(unlessStatus(403)),
+    )
+    const pools = info?.DefaultAddressPools?.filter(({ Base }) => isIpv4(Base)) ?? []
+    const { attached, routed } = ipv4Routes()
+    return {
+      pools: pools.length > 0 ? pools : DEFAULT_POOLS,
+      blocks: [...new Set(networks.map(({ Labels }) => Labels?.[BLOCK_LABEL] ?? '').filter(isIpv4))].sort(),
+      taken: [...networks.flatMap(subnetsOf), ...attached],
+      routed,
+    }
+  }
+}
+
+/** The types of dockerode lack the options of this call. */
+interface InfoClient {
+  info(options: {
+    readonly abortSignal: AbortSignal
+  }): Promise<{ readonly DefaultAddressPools?: readonly AddressPool[] | null }>
+}
+
+/** Whether the engine says that its address pools are used up, in the words of Docker before or since release 27. */
+export function isOutOfAddresses(said: string): boolean {
+  return /non-overlapping IPv4 address pool|address pools have been fully subnetted/.test(said)
+}
+
+/** The error for that, with its remedy. @param failure what could not be done */
+export function outOfAddresses(failure: string): ProjectError {
+  return new ProjectError('PRJ_FAILED', `${failure}: Docker's address pools are used up; ${MORE_ADDRESSES}`)
+}
+
+function isOrdinary(network: ModelNetwork): boolean {
+  const { driver = 'bridge', ipam = {}, external: _, ...others } = network
+  const isKnown = Object.keys(others).every((field) => KNOWN_FIELDS.has(field) || field.startsWith('x-'))
+  return !network.external && driver === 'bridge' && Object.keys(ipam).length === 0 && isKnown
+}
+
+/** During an update the containers of two versions run side by side. */
+function fitsSubnet({ services }: Plan, key: string): boolean {
+  const members = services.filter(({ definition }) => key in (definition.networks ?? {}))
+  return 2 * members.reduce((sum, { replicas }) => sum + replicas, 0) <= SUBNET_ADDRESSES
+}
+
+/** With the labels of Compose, so that `docker compose down` removes it. */
+function requestFor(project: string, key: string, network: ModelNetwork): Docker.NetworkCreateOptions {
+  return {
+    Name: network.name ?? `${project}_${key}`,
+    CheckDuplicate: true,
+    Driver: 'bridge',
+    Options: { ...network.driver_opts },
+    Internal: network.internal,
+    Attachable: network.attachable,
+    EnableIPv6: network.enable_ipv6,
+    Labels: { ...network.labels, [COMPOSE_LABELS.project]: project, [COMPOSE_LABELS.network]: key },
+  }
+}
+
+function subnetsOf({ IPAM }: Docker.NetworkInspectInfo): string[] {
+  return (IPAM?.Config ?? []).map(({ Subnet = '' }) => Subnet).filter(isIpv4)
+}
+
+function isIpv4(subnet: string): boolean {
+  return /^(?:\d{1,3}\.){3}\d{1,3}\/(?:[89]|[12]\d|3[0-2])$/.test(subnet)
+}

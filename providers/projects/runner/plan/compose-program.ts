@@ -1,0 +1,102 @@
+import { spawn } from 'node:child_process'
+import { onPath, pathOfAgent } from '../../../../runtime/program.ts'
+import { readUpTo } from '../../../../runtime/read.ts'
+import type { EngineAddress } from '../../../docker/engine/types.ts'
+import { ProjectError } from '../../errors.ts'
+import { NotYet } from '../setbacks.ts'
+
+/** The Compose of this host. */
+export interface ComposeProgram {
+  /** An absolute path. */
+  readonly program: string
+  /** What comes before the flags of Compose. */
+  readonly args: readonly string[]
+  /** Such as `2.29.7`, or `dev` for some builds. */
+  readonly version: string
+}
+
+/** One run of Compose. */
+export interface ComposeCall {
+  readonly args: readonly string[]
+  readonly cwd: string
+  /** Its environment, besides what leads to the engine. Nothing of the agent's is passed on. */
+  readonly variables?: Readonly<Record<string, string>>
+  readonly input?: string
+}
+
+/** How a run has ended. Both texts may hold secrets. */
+export interface ComposeResult {
+  readonly isOk: boolean
+  readonly out: string
+  readonly err: string
+}
+
+/** Runs Compose against the engine of this host. An abort ends it. @throws ProjectError if it does not end, or says too much; NotYet if a signal has ended it */
+export type Compose = (call: ComposeCall, signal: AbortSignal) => Promise<ComposeResult>
+
+const RUN_MS_MAX = 300_000
+const OUTPUT_BYTES_MAX = 16 * 1024 * 1024
+/** The exit codes that stand for SIGINT, SIGKILL and SIGTERM. */
+const SIGNALLED = [130, 137, 143]
+/** A folder that is empty everywhere, so that nobody's contexts, proxies or plugins apply. */
+const NO_CONFIG = '/nonexistent'
+
+/** `docker compose`, or else a `docker-compose` on the PATH; null if neither is Compose 2 or later. */
+export async function findCompose(signal: AbortSignal): Promise<ComposeProgram | null> {
+  for (const [name, ...args] of [['docker', 'compose'], ['docker-compose']] as const) {
+    const program = await onPath(name)
+    if (program === null) continue
+    const call = { args: [...args, 'version', '--short'], cwd: '/' }
+    const result = await run(program, call, {}, signal).catch(() => null)
+    signal.throwIfAborted()
+    const version = result?.isOk ? result.out.trim().replace(/^v/, '') : ''
+    if (version !== '' && !/^[01]\./.test(version)) return { program, args, version }
+  }
+  return null
+}
+
+/** Binds a Compose to an engine. */
+export function composeAt({ program, args }: ComposeProgram, engine: EngineAddress): Compose {
+  const host = engine.kind === 'unix' ? '' : engine.host.includes(':') ? `[${engine.host}]` : engine.host
+  const DOCKER_HOST = engine.kind === 'unix' ? `unix://${engine.path}` : `tcp://${host}:${engine.port}`
+  return (call, signal) =>
+    run(program, { ...call, args: [...args, '--ansi', 'never', ...call.args] }, { DOCKER_HOST }, signal)
+}
+
+async function run(
+  program: string,
+  { args, cwd, variables, input }: ComposeCall,
+  ours: Readonly<Record<string, string>>,
+  signal: AbortSignal,
+): Promise<ComposeResult> {
+  signal.throwIfAborted()
+  const env = { ...variables, PATH: pathOfAgent(), DOCKER_CONFIG: NO_CONFIG, ...ours }
+  // `docker` runs Compose as a child, so the two get a process group that one signal ends.
+  const child = spawn(program, args, { cwd, env, detached: true })
+  const kill = (): void => {
+    if (child.pid === undefined || child.exitCode !== null || child.signalCode !== null) return
+    process.kill(-child.pid, 'SIGKILL')
+  }
+  const timeout = AbortSignal.timeout(RUN_MS_MAX)
+  const ending = AbortSignal.any([signal, timeout])
+  ending.addEventListener('abort', kill)
+  const tooLarge = (): Error => new ProjectError('PRJ_FAILED', 'Compose has printed more than 16 MiB')
+  // A Compose that ends early does not read its input. Its exit code says so.
+  child.stdin.on('error', () => {}).end(input)
+  try {
+    const [code, out, err] = await Promise.all([
+      new Promise<number | null>((resolve, reject) => child.once('close', resolve).once('error', reject)),
+      readUpTo(child.stdout, OUTPUT_BYTES_MAX, tooLarge),
+      readUpTo(child.stderr, OUTPUT_BYTES_MAX, tooLarge),
+    ])
+    signal.throwIfAborted()
+    if (timeout.aborted) throw new ProjectError('PRJ_FAILED', 'Compose has not ended within 5 minutes')
+    // When the agent is stopped or restarted, systemd signals all processes of the unit. That says nothing about the project.
+    if (code === null || SIGNALLED.includes(code) || (code !== 0 && err.includes('context canceled')))
+      throw new NotYet('Compose was interrupted')
+    return { isOk: code === 0, out: out.toString(), err: err.toString() }
+  } finally {
+    ending.removeEventListener('abort', kill)
+    kill()
+  }
+}

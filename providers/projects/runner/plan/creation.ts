@@ -1,0 +1,136 @@
+import { posix } from 'node:path'
+import { ProjectError } from '../../errors.ts'
+import { type DataPlace, LABELS } from '../../project.ts'
+import { digestOf } from '../folders.ts'
+import type { Model, ModelMount, ModelResource, ModelService } from './model.ts'
+import type { Plan, ServicePlan } from './plan.ts'
+import type { DataMount } from './plan-mounts.ts'
+
+/** What a container depends on besides its version. */
+export interface Surroundings {
+  readonly project: string
+  readonly places: Readonly<Record<string, DataPlace>>
+  /** Those of the fence; none if the copy is not guarded. */
+  readonly labels: Readonly<Record<string, string>>
+  /** The id of a container of each service that it joins. */
+  readonly joined: ReadonlyMap<string, string>
+}
+
+/** The value of the label that tells whether a container is the one that this service needs here. */
+export function inputsOf(service: ServicePlan, { places, labels, joined }: Surroundings): string {
+  const data = [...service.data, ...imageVolumes(service, places)]
+  return digestOf(
+    service.inputs,
+    // A volume that Compose has created gets its place afterwards, and is still the same.
+    data.map(({ key, volume }) => places[key] ?? { volume: volume?.name }),
+    labels,
+    service.joins.map((name) => joined.get(name)),
+  )
+}
+
+/**
+ * A Compose project of this one service, from which Compose can only add containers: the other services, the networks that exist
+ * and the data are not its own, so it never replaces them.
+ * @param scale the containers that the service has, of any version, and those to add
+ * @param networks the names of those that the engine has
+ */
+export function creationOf(
+  plan: Plan,
+  service: ServicePlan,
+  surroundings: Surroundings,
+  { scale, networks }: { readonly scale: number; readonly networks: ReadonlySet<string> },
+): Model {
+  const { project, places, labels, joined } = surroundings
+  const { definition } = service
+  const volumes: Record<string, ModelResource> = {}
+  const data = [...service.data, ...imageVolumes(service, places)].map(
+    ({ key, subpath, mount, volume }): ModelMount => {
+      const place = places[key]
+      const { target, read_only = false } = mount
+      if (place === undefined) {
+        if (key.startsWith('folder:'))
+          throw new ProjectError('PRJ_NO_DATA', `"${key}" has no place on this host`)
+        if (volume !== undefined) volumes[mount.source ?? ''] = volume
+        return mount
+      }
+      if ('path' in place) {
+        const bind = { ...(subpath !== '' && { create_host_path: true }), ...mount.bind }
+        return { type: 'bind', source: posix.join(place.path, subpath), target, read_only, bind }
+      }
+      const source = `data-${digestOf(place.volume)}`
+      volumes[source] = { name: place.volume, external: true }
+      return {
+        type: 'volume',
+        source,
+        target,
+        read_only,
+        volume: { ...mount.volume, ...(subpath && { subpath }) },
+      }
+    },
+  )
+  const used = Object.keys(definition.networks ?? {}).map((key) => {
+    const network = plan.networks[key] ?? {}
+    return [key, networks.has(network.name ?? '') ? { name: network.name, external: true } : network]
+  })
+  const ours = {
+    [LABELS.project]: project,
+    [LABELS.version]: String(plan.version.number),
+    [LABELS.inputs]: inputsOf(service, surroundings),
+  }
+  const whole = {
+    ...withContainers(definition, joined),
+    ...withUsualNames(project, service),
+    scale,
+    volumes: [...(definition.volumes ?? []), ...data],
+    labels: { ...definition.labels, ...labels, ...ours },
+  }
+  return { services: { [service.name]: whole }, networks: Object.fromEntries(used), volumes }
+}
+
+/** Compose calls a container PROJECT-SERVICE-1, and others may use that name. Here the numbers grow with each update, so aliases keep it. */
+function withUsualNames(project: string, { name, replicas, definition }: ServicePlan): Partial<ModelService> {
+  if (definition.networks === undefined) return {}
+  const usual = Array.from({ length: replicas }, (_, at) => `${project}-${name}-${at + 1}`)
+  const entries = Object.entries(definition.networks).map(([key, network]) => [
+    key,
+    { ...network, aliases: [...(network?.aliases ?? []), ...usual] },
+  ])
+  return { networks: Object.fromEntries(entries) }
+}
+
+/** The `VOLUME`s of its image that have a place, and that the file does not mount. */
+function imageVolumes({ name, data, definition }: ServicePlan, places: Surroundings['places']): DataMount[] {
+  const prefix = `anonymous:${name}:`
+  const mounts = [...data.map(({ mount }) => mount), ...(definition.volumes ?? [])]
+  const taken = new Set(mounts.map(({ target }) => posix.resolve(target)))
+  return Object.keys(places)
+    .filter((key) => key.startsWith(prefix) && !taken.has(key.slice(prefix.length)))
+    .sort()
+    .map((key) => ({
+      key,
+      subpath: '',
+      mount: { type: 'volume', target: key.slice(prefix.length) },
+    }))
+}
+
+/** Compose would take any container of a service that is joined, which may be the old one. */
+function withContainers(definition: ModelService, joined: Surroundings['joined']): ModelService {
+  const { links, external_links = [], volumes_from, ...rest } = definition
+  const spaces = (['network_mode', 'pid', 'ipc'] as const).flatMap((field) => {
+    const id = joined.get(/^service:(.+)/.exec(definition[field] ?? '')?.[1] ?? '')
+    return id === undefined ? [] : [[field, `container:${id}`]]
+  })
+  const from = volumes_from?.map((entry) =>
+    entry.replace(/^[^:]+/, (name) => (joined.has(name) ? `container:${joined.get(name)}` : name)),
+  )
+  const linked = (links ?? []).map((link) => {
+    const [name = '', alias = name] = link.split(':')
+    return `${joined.get(name)}:${alias}`
+  })
+  return {
+    ...rest,
+    ...Object.fromEntries(spaces),
+    ...(from && { volumes_from: from }),
+    external_links: [...external_links, ...linked],
+  }
+}

@@ -1,0 +1,147 @@
+import { join, posix } from 'node:path'
+import { ProjectError } from '../../errors.ts'
+import { pathBelow, tidy, useOf } from '../../spec/mounts.ts'
+import type { Bundle, Owner, ProjectFile, Version } from '../../version.ts'
+import { digestOf, type Folders, type Placed } from '../folders.ts'
+import type { Model, ModelGrant, ModelMount, ModelResource } from './model.ts'
+
+/** A mount whose source is known only when the data are opened. */
+export interface DataMount {
+  readonly key: string
+  readonly subpath: string
+  /** As the file has it. */
+  readonly mount: ModelMount
+  /** For a named volume: its entry in the file. */
+  readonly volume?: ModelResource
+}
+
+/** Where the content of mounted files comes from, and where it goes. */
+export interface MountSources {
+  readonly bundle: Bundle
+  readonly folders: Pick<Folders, 'source' | 'shipped' | 'secrets'>
+  /** Where this host has the releases of a source. */
+  readonly folderOf: (source: string) => string
+  /** The values of the cluster's secrets, by name. */
+  readonly secrets: ReadonlyMap<string, Buffer>
+  /** The values of the variables that `secrets` and `configs` name with `environment`. */
+  readonly variables: Readonly<Record<string, string>>
+}
+
+interface Mounts {
+  readonly mounts: ModelMount[]
+  readonly data: DataMount[]
+  readonly placed: Placed[]
+}
+
+/** Sorts the volumes, secrets and configs of a service into data, and mounts of files that are yet to be placed. */
+export function mountsOf(service: string, model: Model, version: Version, sources: MountSources): Mounts {
+  const { bundle, folders } = sources
+  const result: Mounts = { mounts: [], data: [], placed: [] }
+  const add = (placed: Placed, mount: ModelMount): void => {
+    result.placed.push(placed)
+    // Otherwise the engine would put an empty folder in the place of a secret that is not written yet.
+    result.mounts.push({ ...mount, source: placed.path, bind: { ...mount.bind, create_host_path: false } })
+  }
+  const layout = { root: folders.source, composeFiles: bundle.composeFiles, data: version.shape.data }
+  const useOfMount = ({ type, source = '', target }: ModelMount) =>
+    useOf({ service, type, source, target }, layout)
+  const { volumes = [], secrets = [], configs = [], user } = model.services[service] ?? {}
+  const mounted = new Map(Object.entries(version.shape.sources ?? {}))
+  for (const mount of volumes) {
+    const source = mount.type === 'volume' ? mounted.get(mount.source ?? '') : undefined
+    if (source !== undefined) {
+      const bound = { type: 'bind', source: sources.folderOf(source), target: mount.target }
+      result.mounts.push({ ...bound, read_only: true, bind: { create_host_path: false } })
+      continue
+    }
+    const use = useOfMount(mount)
+    const volume = mount.type === 'volume' ? model.volumes?.[mount.source ?? ''] : undefined
+    if (use.kind === 'system') result.mounts.push(mount)
+    else if (use.kind === 'data')
+      result.data.push({ key: use.key, subpath: use.subpath, mount, ...(volume && { volume }) })
+    else {
+      const files = filesAt(use.path, bundle)
+      add(placedIn(folders.shipped, use.path, files, mountPointsIn(mount, files, volumes)), mount)
+    }
+  }
+  const setsOwners = version.shape.services.some(({ name, setsOwners }) => name === service && setsOwners)
+  const grant = (kind: 'secrets' | 'configs', given: ModelGrant): void => {
+    const { name = given.source, external, file, content, environment } = model[kind]?.[given.source] ?? {}
+    const target = posix.resolve(kind === 'secrets' ? '/run/secrets' : '/', given.target ?? given.source)
+    const mount = { type: 'bind', target, read_only: true }
+    const owner = setsOwners ? ownerOf(given, user) : null
+    // The engine does not sync a file that it writes for another owner, so that one is written anew after each boot.
+    const folder =
+      kind === 'secrets' || file === undefined || owner !== null ? folders.secrets : folders.shipped
+    const give = (placed: Placed): void =>
+      add({ ...withOwner(placed, owner), isSecret: kind === 'secrets' }, mount)
+    if (file !== undefined) {
+      const use = useOfMount({ ...mount, source: file })
+      if (use.kind === 'shipped') give(placedIn(folder, use.path, filesAt(use.path, bundle)))
+      else if (use.kind === 'data') result.data.push({ ...use, mount: { ...mount, source: file } })
+      else result.mounts.push({ ...mount, source: file })
+      return
+    }
+    const value = external ? sources.secrets.get(name) : (content ?? sources.variables[environment ?? ''])
+    if (value === undefined)
+      throw new ProjectError('PRJ_REFUSED', `${kind}.${given.source} has no value; give it one, or remove it`)
+    const files = [{ path: '', base64: Buffer.from(value).toString('base64'), ...modeOf(given) }]
+    // Paths show in `docker inspect`, so that of a secret of the cluster is no hash of its value.
+    if (external) give({ path: join(folder, digestOf(version.secrets[name], modeOf(given))), files })
+    else give(placedIn(folder, given.source, files))
+  }
+  for (const secret of secrets) grant('secrets', secret)
+  for (const config of configs) grant('configs', config)
+  return result
+}
+
+function placedIn(
+  folder: string,
+  name: string,
+  files: readonly ProjectFile[],
+  folders: readonly string[] = [],
+): Placed {
+  return { path: join(folder, digestOf(name, files, folders)), files, folders }
+}
+
+/** The engine cannot make the places of other mounts within a read-only one, and data are not shipped. */
+function mountPointsIn(
+  { target }: ModelMount,
+  files: readonly ProjectFile[],
+  all: readonly ModelMount[],
+): string[] {
+  const inner = all.flatMap((other) => pathBelow(tidy(target), tidy(other.target)) || [])
+  return inner.filter((path) => !files.some((file) => file.path === '' || file.path === path))
+}
+
+function filesAt(path: string, { files }: Bundle): ProjectFile[] {
+  return files.flatMap((file) => {
+    const below = pathBelow(path, file.path)
+    return below === null ? [] : [{ ...file, path: below }]
+  })
+}
+
+function modeOf({ mode = 0 }: ModelGrant): Pick<ProjectFile, 'isExecutable'> {
+  return bitsOf(mode) & 0o111 ? { isExecutable: true } : {}
+}
+
+/** Null if an entry asks for nothing. What it leaves out is taken from the numbers in the `user` of its service, or else is root's. */
+function ownerOf({ uid, gid, mode }: ModelGrant, user = ''): Owner | null {
+  if ((uid ?? gid ?? mode) === undefined) return null
+  const [userId, groupId] = user.split(':')
+  return {
+    uid: Number(uid ?? userId) || 0,
+    gid: Number(gid ?? groupId) || 0,
+    mode: bitsOf(mode ?? 0o444) & 0o777,
+  }
+}
+
+/** A folder stays as it is. */
+function withOwner(placed: Placed, owner: Owner | null): Placed {
+  if (owner === null || placed.files[0]?.path !== '') return placed
+  return { ...placed, path: `${placed.path}-${digestOf(owner).slice(0, 8)}`, owner }
+}
+
+function bitsOf(mode: number | string): number {
+  return typeof mode === 'string' ? Number.parseInt(mode, 8) : mode
+}

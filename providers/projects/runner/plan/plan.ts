@@ -1,0 +1,192 @@
+import { isDeepStrictEqual } from 'node:util'
+import { byKey } from '../../../../runtime/text.ts'
+import { ProjectError } from '../../errors.ts'
+import type { Version } from '../../version.ts'
+import { digestOf, type Placed } from '../folders.ts'
+import type { Model, ModelNetwork, ModelService } from './model.ts'
+import { type DataMount, type MountSources, mountsOf } from './plan-mounts.ts'
+
+/** What follows the end of a container. `unset`: the file does not say. */
+export interface Restart {
+  readonly when: 'always' | 'on-failure' | 'no' | 'unset'
+  /** Restarts in a row; null without a limit. */
+  readonly attemptsMax: number | null
+}
+
+/** An entry of `depends_on`. */
+export interface Dependency {
+  readonly service: string
+  /** False if it only has to be started. */
+  readonly mustBeReady: boolean
+}
+
+/** One service of a version, as this host runs it. */
+export interface ServicePlan {
+  readonly name: string
+  /** For Compose. It lacks the data, and still names the services whose containers it joins. It holds secrets. */
+  readonly definition: ModelService
+  readonly data: readonly DataMount[]
+  readonly placed: readonly Placed[]
+  /** The same in two versions if a container of one serves for the other. */
+  readonly inputs: string
+  readonly replicas: number
+  readonly containerName: string | null
+  readonly restart: Restart
+  readonly after: readonly Dependency[]
+  /** The services whose addresses it may keep, so that it is replaced when one of them has another. */
+  readonly reliesOn: readonly string[]
+  /** The length of its longest chain of dependencies. */
+  readonly rank: number
+  /** The services whose namespaces or mounts it shares. */
+  readonly joins: readonly string[]
+  readonly isJob: boolean
+  readonly isRouted: boolean
+  /** By the files alone, two containers of it cannot run at once. */
+  readonly stopsFirst: boolean
+  /** Such as `8080/tcp`. */
+  readonly ports: readonly string[]
+}
+
+/** A version as this host runs it. */
+export interface Plan {
+  readonly version: Version
+  /** Each comes after those that it depends on. */
+  readonly services: readonly ServicePlan[]
+  readonly networks: Readonly<Record<string, ModelNetwork>>
+}
+
+/** The runner does what these ask for, or Compose has done it already. */
+const CONSUMED = new Set([
+  ...['build', 'develop', 'profiles', 'env_file', 'label_file', 'depends_on', 'container_name'],
+  ...['scale', 'deploy', 'secrets', 'configs', 'links'],
+])
+/** Compose acts on these when it starts or stops a container, which it never does here. */
+const UNSUPPORTED = ['pre_start', 'post_start', 'pre_stop', 'provider', 'models']
+
+/** Turns the model of Compose into what this host runs. Pure. @throws ProjectError for what it cannot run */
+export function planOf(model: Model, version: Version, sources: MountSources): Plan {
+  const planned = new Map<string, ServicePlan>()
+  const visit = (name: string, path: readonly string[]): void => {
+    const service = model.services[name]
+    if (service === undefined || planned.has(name)) return
+    if (path.includes(name)) throw refusal(name, 'depends on itself')
+    for (const other of [...Object.keys(service.depends_on ?? {}), ...joinsOf(service)])
+      visit(other, [...path, name])
+    planned.set(name, servicePlan(name, service, { model, version, sources, planned }))
+  }
+  for (const [name] of Object.entries(model.services).sort(byKey)) visit(name, [])
+  const services = [...planned.values()]
+  return { version, services, networks: model.networks ?? {} }
+}
+
+interface Context {
+  readonly model: Model
+  readonly version: Version
+  readonly sources: MountSources
+  readonly planned: ReadonlyMap<string, ServicePlan>
+}
+
+function servicePlan(name: string, service: ModelService, context: Context): ServicePlan {
+  const { model, version, sources, planned } = context
+  const shape = version.shape.services.find((each) => each.name === name)
+  const image = shape && version.images[shape.image]?.reference
+  if (shape === undefined || image === undefined)
+    throw refusal(name, 'was not in the plan of the deploy, so it has no image; check its profiles')
+  const unsupported = UNSUPPORTED.find((field) => field in service)
+  if (unsupported !== undefined) throw refusal(name, `has ${unsupported}, which is not supported; remove it`)
+  const { mounts, data, placed } = mountsOf(name, model, version, sources)
+  const { replicas, restart_policy: _, ...others } = service.deploy ?? {}
+  // Compose adds empty sections, which would replace the containers of a service that only gets more of them.
+  const deploy = Object.fromEntries(
+    Object.entries(others).filter(([, value]) => !isDeepStrictEqual(value, {})),
+  )
+  const passed = Object.entries(service).filter(([field]) => !CONSUMED.has(field) && !field.startsWith('x-'))
+  const definition: ModelService = {
+    ...Object.fromEntries(passed),
+    ...linked(name, service, model),
+    ...(Object.keys(deploy).length > 0 && { deploy }),
+    image,
+    pull_policy: 'never',
+    restart: 'no',
+    volumes: mounts,
+  }
+  const joins = joinsOf(service).filter((other) => planned.has(other))
+  const wishes = { ...Object.fromEntries(joins.map((other) => [other, {}])), ...service.depends_on }
+  const needed = Object.entries(wishes).flatMap(([other, wish]) => {
+    const plan = planned.get(other)
+    return plan === undefined ? [] : [{ plan, ...(wish as { condition?: string; restart?: boolean }) }]
+  })
+  const relied = shape.reliesOn ?? (shape.isJob ? [] : needed.map(({ plan }) => plan.name))
+  const isJoined = Object.values(model.services).some((other) => joinsOf(other).includes(name))
+  return {
+    name,
+    definition,
+    data,
+    placed,
+    inputs: digestOf(
+      definition,
+      data,
+      service.container_name,
+      Object.keys(service.networks ?? {}).map((key) => model.networks?.[key]),
+      needed.filter(({ restart }) => restart).map(({ plan }) => plan.inputs),
+      shape.isJob ? version.number : null,
+    ),
+    replicas: service.scale ?? replicas ?? 1,
+    containerName: service.container_name ?? null,
+    restart: restartOf(service),
+    after: needed.map(({ plan, condition = 'service_started' }) => ({
+      service: plan.name,
+      mustBeReady: condition !== 'service_started',
+    })),
+    // One that it joins takes it along anyway, and may not get healthy without it.
+    reliesOn: relied.filter((other) => !joins.includes(other)),
+    rank: Math.max(0, ...needed.map(({ plan }) => plan.rank + 1)),
+    joins,
+    isJob: shape.isJob,
+    isRouted: shape.isRouted,
+    stopsFirst: shape.stopsFirst !== null || shape.isJob || isJoined || joins.length > 0,
+    ports: shape.ports,
+  }
+}
+
+function joinsOf({
+  network_mode,
+  pid,
+  ipc,
+  volumes_from = [],
+  links = [],
+  networks,
+}: ModelService): string[] {
+  const spaces = [network_mode, pid, ipc].flatMap((mode) => /^service:(.+)/.exec(mode ?? '')?.[1] ?? [])
+  const named = [...volumes_from.filter((from) => !from.startsWith('container:')), ...(networks ? [] : links)]
+  return [...new Set([...spaces, ...named.map((entry) => entry.split(':')[0] ?? '')])]
+}
+
+/** A link of the engine names one container, and breaks when that is replaced. An alias on the network does not. */
+function linked(name: string, { networks, links }: ModelService, model: Model): Partial<ModelService> {
+  if (networks === undefined) return links === undefined ? {} : { links }
+  const aliases = Object.values(model.services)
+    .flatMap((other) => other.links ?? [])
+    .flatMap((link) => (link.startsWith(`${name}:`) ? [link.slice(name.length + 1)] : []))
+  if (aliases.length === 0) return {}
+  const entries = Object.entries(networks).map(([key, network]) => [
+    key,
+    { ...network, aliases: [...new Set([...(network?.aliases ?? []), ...aliases])] },
+  ])
+  return { networks: Object.fromEntries(entries) }
+}
+
+/** As in Compose, `deploy.restart_policy` beats `restart`. */
+function restartOf({ restart, deploy }: ModelService): Restart {
+  const policy = deploy?.restart_policy
+  const [word, attempts] = policy
+    ? [policy.condition ?? 'any', policy.max_attempts]
+    : (restart?.split(':') ?? [])
+  if (word === undefined) return { when: 'unset', attemptsMax: null }
+  if (word === 'on-failure') return { when: word, attemptsMax: Number(attempts) || null }
+  return { when: word === 'no' || word === 'none' ? 'no' : 'always', attemptsMax: null }
+}
+
+function refusal(service: string, what: string): ProjectError {
+  return new ProjectError('PRJ_REFUSED', `the service "${service}" ${what}`)
+}

@@ -1,0 +1,86 @@
+import { shorten } from '../../../../runtime/text.ts'
+import { ComposeError } from '../../../compose/errors.ts'
+import { HIDDEN, type Mask } from '../../../docker/masking/mask.ts'
+import {
+  isPlain,
+  passwordsIn,
+  secretsInEnvFile,
+  secretsInEnvironment,
+  secretsInSecret,
+} from '../../../docker/masking/secret-values.ts'
+import { load } from '../../spec/load.ts'
+import { Shipped } from '../../spec/shipped.ts'
+import type { Bundle, ProjectFile } from '../../version.ts'
+import type { Model } from './model.ts'
+import type { Plan } from './plan.ts'
+
+const TEXT_CHARS_MAX = 400
+
+/** The values of a bundle that must be hidden: those of its variables, env files and logins, and the passwords in its other files. */
+export async function secretsInBundle(bundle: Bundle, project: string): Promise<string[]> {
+  const { composeFiles, files, variables, logins } = bundle
+  const assigned = Object.entries(variables)
+  const shipped = new Shipped(bundle)
+  await load(
+    composeFiles.map((path) => shipped.pathTo(path)),
+    (path) => shipped.bytes(path)?.toString() ?? null,
+    { ...variables, COMPOSE_PROJECT_NAME: project },
+    { onEnvValue: (name, value) => assigned.push([name, value]) },
+  ).catch((error) => {
+    // A version that an earlier release has accepted must still run. Its `.env` is read before all else.
+    if (!(error instanceof ComposeError)) throw error
+  })
+  return [
+    ...assigned.flatMap(([name, value]) => secretsInEnvFile(name, value)),
+    ...logins.map(({ password }) => password),
+    // In the source of a program, `token = request.token` is no password.
+    ...files.flatMap((file) => passwordsIn(contentOf(file))).filter((value) => !isPlain(value)),
+  ]
+}
+
+/** The values that must be hidden of the variables that Compose gives to the services. */
+export function secretsInModel({ services }: Model): string[] {
+  return Object.values(services)
+    .flatMap(({ environment = {} }) => Object.entries(environment))
+    .flatMap(([name, value]) => secretsInEnvironment(name, value ?? ''))
+}
+
+/** The values that must be hidden of the secrets that the services mount, whether of the cluster, of a file or of a variable. */
+export function secretsInPlan({ services }: Plan): string[] {
+  const secrets = services.flatMap(({ placed }) => placed).filter(({ isSecret }) => isSecret)
+  return [...new Set(secrets.flatMap(({ files }) => files.map(contentOf)))].flatMap(secretsInSecret)
+}
+
+/** Makes one short line for a report out of what a program has said, without what `mask` hides. */
+export function redact(text: string, mask: Mask): string {
+  return shorten(
+    mask(text)
+      .replace(/[\s\p{Cc}]+/gu, ' ')
+      .trim(),
+    TEXT_CHARS_MAX,
+  )
+}
+
+/** The reason in the error output of Compose, without its warnings and its progress. */
+export function reasonIn(output: string): string {
+  const isNoise = (line: string): boolean =>
+    /level=warn|^WARN|^ *(Container|Network|Volume) \S+ +(Creat|Runn|Error)|^\s*$/.test(line)
+  const said = output.split('\n').filter((line) => !isNoise(line))
+  return said.join('\n') || 'it gave no reason'
+}
+
+/**
+ * Hides the quotations in a complaint of Compose about the files of a bundle. Compose quotes a line of an env file that it cannot
+ * parse, which no list of values can know. A quotation stays if it is a word of the Compose files, such as a key or a name.
+ */
+export function withoutQuotations(text: string, { composeFiles, files }: Bundle): string {
+  const written = files.filter(({ path }) => composeFiles.includes(path))
+  const words = new Set(written.flatMap((file) => contentOf(file).match(/[\w.-]+/g) ?? []))
+  return text.replace(/"((?:[^"\\]|\\.)*)"/g, (whole, quoted: string) =>
+    quoted.length <= 1 || words.has(quoted) ? whole : `"${HIDDEN}"`,
+  )
+}
+
+function contentOf({ base64 }: ProjectFile): string {
+  return Buffer.from(base64, 'base64').toString()
+}

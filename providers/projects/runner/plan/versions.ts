@@ -1,0 +1,192 @@
+import { join } from 'node:path'
+import { fieldsOf } from '../../../../runtime/json.ts'
+import { SerialQueue } from '../../../../runtime/serial-queue.ts'
+import type { Recipient } from '../../../docker/engine/container.ts'
+import { maskOf } from '../../../docker/masking/mask.ts'
+import { ProjectError } from '../../errors.ts'
+import type { ProjectStore } from '../../store.ts'
+import type { Bundle, Version } from '../../version.ts'
+import type { Mounts, RunnerCollaborators } from '../collaborators.ts'
+import { digestOf, type Folders } from '../folders.ts'
+import { KnownSecrets } from '../known-secrets.ts'
+import type { Memory } from '../memory.ts'
+import { isOutOfAddresses, outOfAddresses } from '../networks/subnets.ts'
+import { NotYet } from '../setbacks.ts'
+import type { Compose, ComposeCall } from './compose-program.ts'
+import { type Model, modelText, parseModel } from './model.ts'
+import { type Plan, planOf } from './plan.ts'
+import {
+  reasonIn,
+  redact,
+  secretsInBundle,
+  secretsInModel,
+  secretsInPlan,
+  withoutQuotations,
+} from './redaction.ts'
+
+interface VersionsCollaborators extends Pick<RunnerCollaborators, 'onSecretsKnown' | 'data'> {
+  readonly folders: Folders
+  readonly memory: Memory
+  readonly mounts: Pick<Mounts, 'folderOf'>
+  readonly store: Pick<ProjectStore, 'bundle' | 'secretValue'>
+  /** Null while this host has none. */
+  readonly compose: () => Compose | null
+}
+
+/** Has Compose read the versions of one project, and writes the files that their containers mount. */
+export class Versions {
+  readonly #project: string
+  readonly #with: VersionsCollaborators
+  readonly #plans = new Map<string, Plan>()
+  readonly #secrets: KnownSecrets
+  /** All versions use one folder, and two runs of Compose would both create the network. */
+  readonly #queue = new SerialQueue()
+
+  constructor(project: string, collaborators: VersionsCollaborators) {
+    this.#project = project
+    this.#with = collaborators
+    this.#secrets = new KnownSecrets(collaborators.folders.secrets)
+  }
+
+  /** The plan of a version, with all its files in place. @throws NotYet, ProjectError, errors of the file system */
+  open(version: Version, signal: AbortSignal): Promise<Plan> {
+    return this.#queue.run(async () => {
+      const { folders, data } = this.#with
+      await folders.make()
+      const plan = this.#plans.get(idOf(version)) ?? (await this.#read(version, signal))
+      this.#plans.set(idOf(version), plan)
+      for (const { placed } of plan.services)
+        for (const each of placed) await folders.place(each, (...file) => data.writeAs(...file, signal))
+      return plan
+    })
+  }
+
+  /** @throws NotYet while this host cannot read it */
+  bundleOf({ bundle, number }: Version): Bundle {
+    return this.#with.store.bundle(bundle) ?? unreadable(`the files of version ${number}`)
+  }
+
+  /** Creates the containers that a model of one service lacks, and starts none. @throws NotYet, ProjectError */
+  create(modelOf: () => Promise<Model>, signal: AbortSignal): Promise<void> {
+    return this.#queue.run(async () => {
+      const model = await modelOf()
+      const call = {
+        args: ['--file', '-', 'up', '--no-start', '--no-recreate', '--no-build'],
+        cwd: this.#with.folders.home,
+        variables: { COMPOSE_IGNORE_ORPHANS: 'true' },
+        input: modelText(model),
+      }
+      await this.#run(call, `Compose cannot create "${Object.keys(model.services)[0]}"`, signal)
+    })
+  }
+
+  /** One line for a report, without the values of any version that is open. */
+  redact(text: string): string {
+    return redact(text, maskOf(this.#secrets.all))
+  }
+
+  /** The secrets that a container may have from this project; null unless its version is open. */
+  secretsOf(container: Recipient): readonly string[] | null {
+    return this.#secrets.of(container, this.#with.memory.now.containers[container.id]?.version ?? null)
+  }
+
+  /** Forgets all other versions, and removes their files unless a container mounts them. */
+  keepOnly(versions: readonly Version[], mounted: readonly string[]): Promise<void> {
+    return this.#queue.run(async () => {
+      const { folders, memory } = this.#with
+      const ids = new Set(versions.map(idOf))
+      for (const id of this.#plans.keys()) if (!ids.has(id)) this.#plans.delete(id)
+      this.#secrets.keepOnly(ids)
+      const services = [...this.#plans.values()].flatMap((plan) => plan.services)
+      const planned = services.flatMap(({ placed }) => placed.map(({ path }) => path))
+      await folders.sweep(new Set([...planned, ...mounted]))
+      const inputs = Object.entries(memory.now.inputs).filter(([id]) => ids.has(id))
+      await memory.change({ inputs: Object.fromEntries(inputs) })
+    })
+  }
+
+  async #read(version: Version, signal: AbortSignal): Promise<Plan> {
+    const { folders, memory, store } = this.#with
+    const id = idOf(version)
+    const bundle = this.bundleOf(version)
+    const secrets = new Map(
+      Object.entries(version.secrets).map(([name, revision]) => [
+        name,
+        store.secretValue(revision) ?? unreadable(`the secret "${name}"`),
+      ]),
+    )
+    this.#secrets.add(id, await secretsInBundle(bundle, this.#project))
+    const model = await this.#config(version, bundle, signal)
+    const variables = await this.#variablesOf(model, version, bundle, signal)
+    const folderOf = (source: string): string => this.#with.mounts.folderOf(source)
+    const plan = planOf(model, version, { bundle, folders, folderOf, secrets, variables })
+    this.#secrets.add(id, [...secretsInModel(model), ...secretsInPlan(plan)], plan)
+    this.#with.onSecretsKnown(this.#project)
+    const first =
+      memory.now.inputs[id] ?? Object.fromEntries(plan.services.map((each) => [each.name, each.inputs]))
+    await memory.change({ inputs: { ...memory.now.inputs, [id]: first } })
+    return {
+      ...plan,
+      services: plan.services.map((each) => ({ ...each, inputs: first[each.name] ?? each.inputs })),
+    }
+  }
+
+  /** The model leaves out the values of secrets that come from variables, so Compose is asked to fill them into an extension. */
+  async #variablesOf(model: Model, version: Version, bundle: Bundle, signal: AbortSignal) {
+    const files = [...Object.values(model.secrets ?? {}), ...Object.values(model.configs ?? {})]
+    const names = files.flatMap(({ environment = '' }) => (/^\w+$/.test(environment) ? [environment] : []))
+    if (names.length === 0) return {}
+    const asked = {
+      'x-constellation-values': Object.fromEntries(names.map((name) => [name, `\${${name}?}`])),
+    }
+    const filled = await this.#config(version, bundle, signal, JSON.stringify(asked))
+    return fieldsOf(filled['x-constellation-values']) as Readonly<Record<string, string>>
+  }
+
+  #config(version: Version, bundle: Bundle, signal: AbortSignal, override?: string): Promise<Model> {
+    const { folders } = this.#with
+    const files = [
+      ...bundle.composeFiles.map((path) => join(folders.source, path)),
+      ...(override ? ['-'] : []),
+    ]
+    const call = {
+      args: [...files.flatMap((path) => ['--file', path]), 'config', '--format', 'json'],
+      cwd: folders.source,
+      variables: bundle.variables,
+      input: override ?? '',
+    }
+    const hideQuotations = (reason: string): string => withoutQuotations(reason, bundle)
+    return folders.withSource(bundle.files, async () => {
+      const out = await this.#run(call, `Compose refuses version ${version.number}`, signal, hideQuotations)
+      try {
+        return parseModel(out)
+      } catch {
+        throw new ProjectError('PRJ_FAILED', '`docker compose config` has printed no JSON; upgrade Compose')
+      }
+    })
+  }
+
+  async #run(
+    call: ComposeCall,
+    failure: string,
+    signal: AbortSignal,
+    hideMore = (reason: string): string => reason,
+  ): Promise<string> {
+    const compose = this.#with.compose()
+    if (compose === null) throw new NotYet('it looks for Docker and Compose 2 or later')
+    const { isOk, out, err } = await compose({ ...call, args: ['-p', this.#project, ...call.args] }, signal)
+    if (isOk) return out
+    if (isOutOfAddresses(err)) throw outOfAddresses(failure)
+    const reason = hideMore(reasonIn(err.replaceAll(`${this.#with.folders.source}/`, '')))
+    throw new ProjectError('PRJ_FAILED', `${failure}: ${this.redact(reason)}`)
+  }
+}
+
+/** A project that was removed and deployed again counts from 1 again. */
+export function idOf({ number, bundle, at }: Version): string {
+  return digestOf(number, bundle, at)
+}
+
+function unreadable(what: string): never {
+  throw new NotYet(`it cannot read ${what} yet`)
+}

@@ -1,0 +1,189 @@
+import { isDeepStrictEqual } from 'node:util'
+import { ProjectError } from '../../errors.ts'
+import type { Share } from '../collaborators.ts'
+import type { ProjectContainer } from '../containers.ts'
+import type { Site } from '../copy-context.ts'
+import { inTheWay } from '../decisions.ts'
+import { creationOf, inputsOf, type Surroundings } from '../plan/creation.ts'
+import type { Plan, ServicePlan } from '../plan/plan.ts'
+import { awaitKept, prove } from './trial.ts'
+
+/** The containers that one service of one version is to have. */
+export interface Goal {
+  readonly plan: Plan
+  readonly service: ServicePlan
+  readonly surroundings: Surroundings
+  readonly stopsFirst: boolean
+  readonly share: Share | null
+}
+
+/** What the replacements of one update have in common. */
+export interface Progress {
+  /** The labels `inputs` that are wanted, as far as they are known yet. */
+  readonly wanted: Set<string>
+  /** The ids of the containers that must be replaced although their inputs are the wanted ones. */
+  readonly outdated: ReadonlySet<string>
+  /** The services whose containers it has started. */
+  readonly started: Set<string>
+  /** It only adds what is missing from a copy that was ready. */
+  readonly isRepair: boolean
+  readonly tell: (text: string) => void
+  /** Takes the requests from the whole copy if another one can have them. */
+  readonly drainCopy: (signal: AbortSignal) => Promise<void>
+  readonly wasDown: (ms: number) => void
+}
+
+/** Brings one service to its goal in three steps. Each looks at what is there, so it can be repeated after a crash. */
+export class Replacement {
+  /** Those of the goal; known after `start`. */
+  containers: readonly ProjectContainer[] = []
+  readonly inputs: string
+  readonly #site: Site
+  readonly #goal: Goal
+  readonly #progress: Progress
+  #onTrial: readonly ProjectContainer[] = []
+  #replaces = false
+  #downSinceMs: number | null = null
+
+  constructor(site: Site, goal: Goal, progress: Progress) {
+    this.#site = site
+    this.#goal = goal
+    this.#progress = progress
+    this.inputs = inputsOf(goal.service, goal.surroundings)
+    progress.wanted.add(this.inputs)
+  }
+
+  /** Creates and starts what is missing. @throws ProjectError, DockerError, NotYet */
+  async start(signal: AbortSignal): Promise<void> {
+    const site = this.#site
+    const { service, plan, stopsFirst } = this.#goal
+    const { started, isRepair, tell } = this.#progress
+    let all = await site.containers.list(signal)
+    this.containers = this.#among(all)
+    const isJoined = plan.services.some(({ joins }) => joins.includes(service.name))
+    if (site.memory.now.done.includes(this.inputs) && (this.containers.length > 0 || !isJoined)) return
+    if (this.containers.length < service.replicas) {
+      all = await this.#create(all, signal)
+      this.containers = this.#among(all)
+      if (this.containers.length < service.replicas)
+        throw new ProjectError('PRJ_FAILED', `Compose has not created the containers of "${service.name}"`)
+    }
+    this.#onTrial = this.containers.filter((container) => {
+      const { isKept = false, isFinished = false } = site.tracked(container) ?? {}
+      return !isKept || (isFinished && container.exitCode !== 0 && !isRepair)
+    })
+    if (this.#onTrial.length === 0) return
+    const old = this.#othersIn(all)
+    const running = old.filter(({ isUp }) => isUp)
+    this.#replaces = old.some((each) => site.tracked(each)?.isProven && !site.tracked(each)?.isFinished)
+    await site.memory.track(this.#onTrial, { ...this.#description, isKept: false, isFinished: false })
+    // Requests wait for the verdict, unless nothing else could answer them.
+    const isHeld = this.#goal.share !== null || (running.length > 0 && !stopsFirst)
+    await site.steer(this.#onTrial, isHeld ? 'none' : null)
+    if (stopsFirst) await this.#makeRoom(old, all, signal)
+    tell(`starting "${service.name}" of version ${plan.version.number}`)
+    started.add(service.name)
+    for (const container of this.#onTrial) {
+      // Only one that never runs beside another can keep its name from version to version.
+      const usual = stopsFirst && service.replicas === 1 ? `${site.name}-${service.name}-1` : null
+      const name = service.containerName ?? usual
+      if (name !== null) await site.giveName(container, name, signal)
+      await site.start(container, signal)
+    }
+  }
+
+  /** Waits until what was started is healthy. @throws ProjectError if it is not; DockerError, NotYet */
+  async prove(signal: AbortSignal): Promise<void> {
+    const { memory } = this.#site
+    const { service, plan } = this.#goal
+    const { started, wasDown, isRepair, tell } = this.#progress
+    const trial = { service, replaces: this.#replaces, tell, hasCompany: () => started.size > 1 }
+    let upMs = Number.POSITIVE_INFINITY
+    for (const container of this.#onTrial) {
+      const { isFinished, sinceMs } = await prove(this.#site, container, trial, signal)
+      await memory.track([container], { isFinished })
+      upMs = Math.min(upMs, sinceMs)
+    }
+    // Dependents count on those too that were there before, which may be starting after a reboot.
+    const isNeeded = plan.services.some(({ after }) =>
+      after.some((each) => each.service === service.name && each.mustBeReady),
+    )
+    const kept = this.containers.filter((each) => !this.#onTrial.includes(each)).map(({ id }) => id)
+    if (isNeeded && !isRepair) await awaitKept(this.#site, kept, signal)
+    if (this.#downSinceMs !== null) wasDown(upMs - this.#downSinceMs)
+    if (service.isJob && this.#onTrial.length > 0)
+      await memory.change({ done: [...new Set([...memory.now.done, this.inputs])] })
+  }
+
+  /** Gives the containers their requests, and resolves when every Traefik follows. */
+  async serve(signal: AbortSignal): Promise<void> {
+    const site = this.#site
+    const { share } = this.#goal
+    const isNew = (container: ProjectContainer): boolean =>
+      this.#onTrial.includes(container) || !isDeepStrictEqual(site.tracked(container)?.share, share)
+    const changed = this.containers.filter(isNew)
+    const turns = Object.values(site.memory.now.containers).map(({ turn }) => turn)
+    const turn = share === null && { turn: Math.max(0, ...turns) + 1 }
+    await site.memory.track(this.containers, { ...this.#description, ...turn, isKept: true, isProven: true })
+    await site.steer(this.containers, share)
+    // After a crash the share may be set and not yet applied, while the old containers are about to go.
+    const hasRivals = this.#othersIn(await site.containers.list(signal)).length > 0
+    if (!site.isDrained) await site.applied(hasRivals ? this.containers : changed, signal)
+  }
+
+  get #description() {
+    const { restart, after, rank } = this.#goal.service
+    return { restart, after, rank, version: this.#goal.plan.version.number }
+  }
+
+  /** Of too many, those that run stay. */
+  #among(all: readonly ProjectContainer[]): ProjectContainer[] {
+    const { name, replicas } = this.#goal.service
+    const matching = all.filter(({ service, inputs }) => service === name && inputs === this.inputs)
+    const { outdated } = this.#progress
+    const usable = matching.filter(
+      ({ id, state }) => state !== 'dead' && state !== 'removing' && !outdated.has(id),
+    )
+    return usable.sort((a, b) => Number(b.isUp) - Number(a.isUp)).slice(0, replicas)
+  }
+
+  #othersIn(all: readonly ProjectContainer[]): ProjectContainer[] {
+    const isOurs = ({ id }: ProjectContainer): boolean => this.containers.some((each) => each.id === id)
+    return all.filter((each) => each.service === this.#goal.service.name && !isOurs(each))
+  }
+
+  async #create(all: readonly ProjectContainer[], signal: AbortSignal): Promise<ProjectContainer[]> {
+    const { name, containers, versions } = this.#site
+    const { plan, service, surroundings } = this.#goal
+    const scale = this.#othersIn(all).length + service.replicas
+    await versions.create(async () => {
+      await this.#site.with.subnets.create(name, plan, Object.keys(service.definition.networks ?? {}), signal)
+      const networks = new Set((await containers.networks(signal)).map(({ name }) => name))
+      return creationOf(plan, service, surroundings, { scale, networks })
+    }, signal)
+    return containers.list(signal)
+  }
+
+  async #makeRoom(
+    old: readonly ProjectContainer[],
+    all: readonly ProjectContainer[],
+    signal: AbortSignal,
+  ): Promise<void> {
+    const site = this.#site
+    const { service, plan } = this.#goal
+    const { wanted, tell, drainCopy } = this.#progress
+    const others = inTheWay(service, {
+      fresh: this.containers,
+      all,
+      services: new Set(plan.services.map(({ name }) => name)),
+      isCurrent: ({ inputs }) => wanted.has(inputs ?? ''),
+    })
+    const leaving = [...old, ...others]
+    if (!service.isJob && leaving.some(({ isUp }) => isUp)) {
+      tell(`stopping "${service.name}" first`)
+      await drainCopy(signal)
+      this.#downSinceMs = site.with.timers.now()
+    }
+    await site.stop(leaving, signal)
+  }
+}

@@ -1,0 +1,81 @@
+import { type JsonObject, sameJson } from '../syntax/json.ts'
+import { byPrecedence, type Merged, type MergedObject } from './merge.ts'
+
+/** A router that never gets a request, because another one takes them all. */
+interface Shadowed {
+  readonly router: MergedObject
+  readonly by: MergedObject
+}
+
+/**
+ * Finds routers with different names that match the same requests. Traefik would pick any of them, possibly another one
+ * after each change. The first in the order of precedence is kept, and the others are returned.
+ */
+export function findShadowed(merged: Merged): readonly Shadowed[] {
+  const routers: MergedObject[] = []
+  for (const object of merged.values()) {
+    if (object.kind === 'routers' && object.section !== 'udp') routers.push(object)
+  }
+  return sameRules(routers, ({ value }) => value).flatMap((group) => {
+    const kept: MergedObject[] = []
+    return group.toSorted(byDeclaration).flatMap((each) => {
+      const winner = kept.find(
+        (other) =>
+          other.section === each.section &&
+          // The router of a service that is gone yields to any other, whatever its priority.
+          ((each.owner.gone && !other.owner.gone) ||
+            (meets(other.value, each.value) && !sameJson(other.value, each.value))),
+      )
+      if (winner !== undefined) return [{ router: each, by: winner }]
+      kept.push(each)
+      return []
+    })
+  })
+}
+
+/** Orders by the instance that declares the router, then by the position in its labels. */
+function byDeclaration(a: MergedObject, b: MergedObject): number {
+  if (a.owner !== b.owner) return byPrecedence(a.owner, b.owner)
+  const at = ({ key }: MergedObject) => a.owner.declared.findIndex((each) => each.key === key)
+  return at(a) - at(b)
+}
+
+/**
+ * True if Traefik cannot decide between the two routers: they have the same rule, the same priority and a common entry point.
+ * A router with TLS never meets one without.
+ */
+export function meets(a: JsonObject, b: JsonObject): boolean {
+  if (a.rule !== b.rule || (a.tls === undefined) !== (b.tls === undefined)) return false
+  if (priorityOf(a) !== priorityOf(b)) return false
+  const [left, right] = [a.entryPoints, b.entryPoints]
+  if (!Array.isArray(left) || !Array.isArray(right) || left.length === 0 || right.length === 0) return true
+  return left.some((each) => right.includes(each))
+}
+
+/** Groups of routers that share a rule and their parents. Only these can meet. */
+export function sameRules<R>(
+  routers: readonly R[],
+  router: (each: R) => JsonObject,
+): readonly (readonly R[])[] {
+  const first = new Map<string, R>()
+  const groups = new Map<string, R[]>()
+  for (const each of routers) {
+    const { rule: text = '', parentRefs } = router(each)
+    const rule = parentRefs === undefined ? String(text) : `${parentRefs}\0${text}`
+    const other = first.get(rule)
+    if (other === undefined) {
+      first.set(rule, each)
+      continue
+    }
+    const group = groups.get(rule)
+    if (group === undefined) groups.set(rule, [other, each])
+    else group.push(each)
+  }
+  return [...groups.values()]
+}
+
+/** The priority of a router; by default the length of its rule. */
+export function priorityOf(router: JsonObject): number {
+  const priority = Number(router.priority ?? 0)
+  return priority === 0 ? String(router.rule ?? '').length : priority
+}

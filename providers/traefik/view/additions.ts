@@ -1,0 +1,49 @@
+import { hash } from 'node:crypto'
+import { childObject, type JsonObject } from '../syntax/json.ts'
+
+/** A value, and a text that changes whenever the value does. */
+export interface Addition<Value> {
+  readonly tag: string
+  readonly value: Value
+}
+
+/** What one poller gets beside the routes of the catalog. The view never holds it, so no explanation or bug report shows a key. */
+export interface Additions {
+  /** Objects of the section `http`, by kind and name. */
+  readonly routes: Addition<Readonly<Record<string, JsonObject>>> | null
+  /** `tls.certificates`, as JSON. */
+  readonly certificates: Addition<Buffer> | null
+}
+
+/** The objects of two additions together. */
+export function joinedRoutes(one: Additions['routes'], other: Additions['routes']): Additions['routes'] {
+  if (one === null || other === null) return one ?? other
+  return {
+    tag: `${one.tag} ${other.tag}`,
+    get value() {
+      const [a, b] = [one.value, other.value]
+      return Object.fromEntries(Object.keys({ ...a, ...b }).map((kind) => [kind, { ...a[kind], ...b[kind] }]))
+    },
+  }
+}
+
+/** The entity tag of a document with its additions. Without any it is that of the document. */
+export function etagWith(etag: string, { routes, certificates }: Additions): string {
+  if (routes === null && certificates === null) return etag
+  return `"${hash('sha256', JSON.stringify([etag, routes?.tag, certificates?.tag]), 'base64url').slice(0, 22)}"`
+}
+
+/** The bytes of a document with its additions. Labels cannot make a section `tls`, so the certificates are simply appended. */
+export function bodyWith(body: Buffer, { routes, certificates }: Additions): Buffer {
+  const bytes = routes === null ? body : Buffer.from(withRoutes(String(body), routes.value))
+  if (certificates === null) return bytes
+  const between = Buffer.from(',"tls":{"certificates":')
+  return Buffer.concat([bytes.subarray(0, -1), between, certificates.value, Buffer.from('}}')])
+}
+
+function withRoutes(body: string, routes: Readonly<Record<string, JsonObject>>): string {
+  const document: JsonObject = JSON.parse(body)
+  for (const [kind, objects] of Object.entries(routes))
+    Object.assign(childObject(childObject(document, 'http'), kind), objects)
+  return JSON.stringify(document)
+}

@@ -1,0 +1,143 @@
+import t from 'tap'
+import { parse } from 'yaml'
+import { creationOf, inputsOf } from '../../../../../providers/projects/runner/plan/creation.ts'
+import { type Model, modelText, parseModel } from '../../../../../providers/projects/runner/plan/model.ts'
+import { type Plan, planOf, type ServicePlan } from '../../../../../providers/projects/runner/plan/plan.ts'
+import type { Version } from '../../../../../providers/projects/version.ts'
+import { safety } from '../../../../safety.ts'
+
+const bundleOf = (files: Record<string, string>) => ({
+  composeFiles: ['compose.yaml'],
+  files: Object.entries(files).map(([path, text]) => ({
+    path,
+    base64: Buffer.from(text).toString('base64'),
+  })),
+  variables: {},
+  logins: [],
+})
+
+function plan(model: Model, { files = {}, revision = 'r1', number = 1 } = {}): Plan {
+  const services = Object.keys(model.services).map((name) => ({
+    ...{ name, image: 'app', stopsFirst: null, isRouted: false, ports: [] },
+    isJob: name === 'job',
+  }))
+  const shape = { services, data: [{ key: 'folder:data' }], secrets: [] }
+  const version = { number, shape, images: { app: { reference: 'pinned' } }, secrets: { word: revision } }
+  const folders = { source: '/source', shipped: '/shipped', secrets: '/secrets' }
+  const sources = {
+    bundle: bundleOf(files),
+    folders,
+    folderOf: (source: string) => `/mounts/${source}`,
+    secrets: new Map([['word', Buffer.from('x')]]),
+    variables: {},
+  }
+  return planOf(model, version as unknown as Version, sources)
+}
+
+const AROUND = { project: 'shop', places: {}, labels: {}, joined: new Map<string, string>() }
+const first = ({ services }: Plan): ServicePlan => services[0] as ServicePlan
+const bind = (source: string, target: string) => ({ type: 'bind', source, target })
+
+t.test('a version changes the inputs of only those services that it concerns', async (t) => {
+  const services = {
+    conf: { volumes: [bind('/source/a', '/a')] },
+    follower: { depends_on: { conf: { restart: true } } },
+    job: {},
+    plain: { depends_on: { conf: {} } },
+    secret: { secrets: [{ source: 'word' }] },
+  }
+  const model = { services, secrets: { word: { external: true } } }
+  const before = plan(model, { files: { a: '1', b: '1' } }).services
+  const changed = (next: Plan) =>
+    next.services.flatMap(({ name, inputs }, at) => (inputs === before[at]?.inputs ? [] : name))
+  t.same(changed(plan(model, { files: { a: '1', b: '2' }, number: 2 })), ['job'])
+  t.same(changed(plan(model, { files: { a: '2' } })), ['conf', 'follower'])
+  t.same(changed(plan(model, { files: { a: '1' }, revision: 'r2' })), ['secret'])
+  const scaled = {
+    ...services,
+    plain: { ...services.plain, restart: 'always', deploy: { replicas: 3, placement: {} } },
+  }
+  t.same(changed(plan({ ...model, services: scaled }, { files: { a: '1' } })), [])
+})
+
+t.test('the engine gets no restart policy, and the agent the one that counts', async (t) => {
+  const deploy = {
+    restart_policy: { condition: 'on-failure', max_attempts: 3 },
+    resources: { limits: { cpus: 1 } },
+  }
+  const service = first(plan({ services: { web: { restart: 'no', deploy } } }))
+  t.same(service.restart, { when: 'on-failure', attemptsMax: 3 })
+  t.same(
+    [service.definition.restart, service.definition.deploy],
+    ['no', { resources: deploy.resources }],
+    safety('the engine starts nothing'),
+  )
+  t.same(first(plan({ services: { web: { restart: 'on-failure:2' } } })).restart, {
+    when: 'on-failure',
+    attemptsMax: 2,
+  })
+})
+
+t.test('data are mounted from their places', async (t) => {
+  const volumes = [{ type: 'volume', source: 'store', target: '/store' }, bind('/source/data/db', '/db')]
+  const whole = plan({ services: { db: { volumes } }, volumes: { store: { name: 'shop_store' } } })
+  const create = (places: object) =>
+    creationOf(whole, first(whole), { ...AROUND, places: { ...places } }, { scale: 1, networks: new Set() })
+  const folder = { 'folder:data': { path: '/srv/shop' } }
+  const made = create({
+    ...folder,
+    'volume:store': { volume: 'moved' },
+    'anonymous:db:/image': { volume: 'adopted' },
+  })
+  const mounts = made.services.db?.volumes?.map(({ source = '', target }) => [
+    target,
+    made.volumes?.[source] ?? source,
+  ])
+  t.same(mounts, [
+    ['/store', { name: 'moved', external: true }],
+    ['/db', '/srv/shop/db'],
+    ['/image', { name: 'adopted', external: true }],
+  ])
+  t.throws(
+    () => create({}),
+    { code: 'PRJ_NO_DATA' },
+    safety('a folder is never mounted from the files of a version'),
+  )
+  const inputs = (volume?: string) =>
+    inputsOf(first(whole), {
+      ...AROUND,
+      places: { ...folder, ...(volume && { 'volume:store': { volume } }) },
+    })
+  t.equal(inputs('shop_store'), inputs(), 'a volume that Compose has made is the same afterwards')
+  t.not(inputs('moved'), inputs())
+})
+
+t.test('a service joins the container that the agent names', async (t) => {
+  const whole = plan({ services: { a: { network_mode: 'service:z', volumes_from: ['z:ro'] }, z: {} } })
+  t.has(whole.services, [
+    { name: 'z', stopsFirst: true },
+    { name: 'a', stopsFirst: true, rank: 1 },
+  ])
+  const around = { ...AROUND, joined: new Map([['z', 'abc']]) }
+  const { services } = creationOf(whole, whole.services[1] as ServicePlan, around, {
+    scale: 1,
+    networks: new Set(),
+  })
+  t.has(services.a, { network_mode: 'container:abc', volumes_from: ['container:abc:ro'] })
+})
+
+t.test('what cannot run is refused', async (t) => {
+  t.throws(
+    () => plan({ services: { a: { depends_on: { b: {} } }, b: { depends_on: { a: {} } } } }),
+    /"a" depends on itself/,
+  )
+  t.throws(() => plan({ services: { a: { post_start: [] } } }), /post_start, which is not supported/)
+  t.throws(() => plan({ services: { a: { secrets: [{ source: 's' }] } } }), /secrets\.s has no value/)
+})
+
+t.test('texts pass through Compose unchanged', async (t) => {
+  const model = parseModel('{"services":{"a":{"environment":{"A":"$$$$1 $$B \\u0085\\u2028ü"}}}}')
+  t.same(model.services.a?.environment, { A: '$$1 $B \u0085\u2028ü' })
+  t.equal(parse(modelText(model)).services.a.environment.A, '$$$$1 $$B \u0085\u2028ü')
+  t.notMatch(modelText(model), /[\u0085\u2028]/)
+})
