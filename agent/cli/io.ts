@@ -1,6 +1,6 @@
 import type { Readable } from 'node:stream'
+import { visible } from '../../runtime/visible-text.ts'
 import type { Tables } from '../contract/tables.ts'
-import { visible } from '../visible-text.ts'
 import { CliError } from './errors.ts'
 
 type Written = (error?: Error | null) => void

@@ -1,4 +1,4 @@
-import { visible } from '../visible-text.ts'
+import { visible } from '../../runtime/visible-text.ts'
 
 const LABEL_WIDTH = 10
 export const STALE_NOTE = 'warning: this node has no leader, so it may have missed changes'

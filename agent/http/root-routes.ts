@@ -1,5 +1,5 @@
 import { Type } from 'typebox'
-import { visible } from '../visible-text.ts'
+import { visible } from '../../runtime/visible-text.ts'
 import { sendText } from './base/replies.ts'
 import type { HttpContext } from './collaborators.ts'
 import type { RouteTable } from './route-table.ts'

@@ -1,6 +1,6 @@
 import { execFile } from 'node:child_process'
 import type { Logger } from 'pino'
-import { visible } from '../visible-text.ts'
+import { visible } from '../../runtime/visible-text.ts'
 
 /** What systemd tells the process about notifications, in its environment. */
 interface SystemdEnvironment {

@@ -2,8 +2,8 @@ import { fstatSync } from 'node:fs'
 import { type DestinationStream, type LogFn, type Logger, pino, symbols } from 'pino'
 import { isObject } from '../../runtime/json.ts'
 import { onFirstUse } from '../../runtime/on-first-use.ts'
+import { stackLines, visible } from '../../runtime/visible-text.ts'
 import type { Config } from '../config/types.ts'
-import { stackLines, visible } from '../visible-text.ts'
 import type { LogFeed } from './log-feed.ts'
 
 const pinoPrettyModule = onFirstUse<typeof import('pino-pretty')>(import.meta, 'pino-pretty')

@@ -24,7 +24,7 @@ export async function startTracing(parts: ConsensusParts): Promise<Tracing | nul
   const { Spans } = await import('../telemetry/tracing/spans.ts')
   const { WriteTraces } = await import('../telemetry/tracing/writes.ts')
   const { DocumentTraces } = await import('../telemetry/tracing/documents.ts')
-  const { traceRequests } = await import('../telemetry/tracing/requests.ts')
+  const { traceRequests } = await import('../http/oversight/tracing.ts')
   const spans = new Spans(
     { url, headers, samplePercent, cluster: cluster.name, node: node.name },
     { counter, log: logger('tracing') },

@@ -21,7 +21,7 @@ export const NOTIFY_PREFIX = `${CLAIM_PREFIX}notify/`
 /** Prefix of the DNS writes under way (`providers/public-dns/keeper/journal.ts`). As a claim it is in no backup, so no restore repeats one. */
 export const DNS_JOURNAL_PREFIX = `${CLAIM_PREFIX}dns-journal/`
 
-/** Prefix of the revoked hosts (`agent/security/revocation`). It is below the claims, so that no restore lets one in again. */
+/** Prefix of the revoked hosts (`agent/cluster/revocation`). It is below the claims, so that no restore lets one in again. */
 export const REVOKED_PREFIX = `${CLAIM_PREFIX}revoked/`
 
 /**

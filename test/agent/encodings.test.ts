@@ -2,8 +2,8 @@ import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import t from 'tap'
 import { clientTls } from '../../agent/cli/client-tls.ts'
+import { readClientCa, readKeyPair } from '../../agent/config/certificate-files.ts'
 import { checkKeyFile } from '../../agent/config/key-file.ts'
-import { readClientCa, readKeyPair } from '../../agent/security/tls/certificate-files.ts'
 import { readHeadersFile } from '../../agent/telemetry/tracing/headers-file.ts'
 import {
   generateClusterKey,

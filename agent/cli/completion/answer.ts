@@ -1,5 +1,5 @@
 import type { Command } from 'commander'
-import { visible } from '../../visible-text.ts'
+import { visible } from '../../../runtime/visible-text.ts'
 import { childrenOf, summaryOf } from '../command-tree.ts'
 import type { CliIo } from '../io.ts'
 import { namesFor } from './names.ts'

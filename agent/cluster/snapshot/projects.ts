@@ -6,8 +6,8 @@ import { PROJECT_EXAMPLE, sealedNamesOf } from '../../../providers/projects/stor
 import type { Version } from '../../../providers/projects/version.ts'
 import { counted } from '../../../runtime/words.ts'
 import { PROJECTS_PREFIX } from '../../security/secrets/names.ts'
-import type { Readable } from '../../security/secrets/restore-map.ts'
 import { named, quoted, type Target, type Verdict } from './decision.ts'
+import type { Readable } from './secrets.ts'
 
 interface ProjectsVerdict extends Verdict {
   /** The sources of the projects that the cluster keeps as they are. */

@@ -2,8 +2,8 @@ import { isDeepStrictEqual } from 'node:util'
 import { type KeyRecord, SOURCES_PREFIX } from '../../../consensus/client.ts'
 import { fieldsOf, parseJson } from '../../../runtime/json.ts'
 import { counted } from '../../../runtime/words.ts'
-import type { Readable } from '../../security/secrets/restore-map.ts'
 import { named, quoted, type Target, type Verdict } from './decision.ts'
+import type { Readable } from './secrets.ts'
 
 /** The names of the secrets with which these sources log in to their origins. */
 export function secretsOfSources(records: readonly KeyRecord[]): readonly string[] {

@@ -1,4 +1,4 @@
-import { CertificateFileError, readClientCa, readKeyPair } from '../../security/tls/certificate-files.ts'
+import { CertificateFileError, readClientCa, readKeyPair } from '../certificate-files.ts'
 import type { Given } from '../given.ts'
 import { settingsOf, unset } from '../setting.ts'
 import type { TlsConfig } from '../types.ts'

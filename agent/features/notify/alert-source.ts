@@ -9,13 +9,13 @@ import {
 } from '../../../providers/notify/incidents/situation.ts'
 import type { Told } from '../../../providers/notify/outbox/records.ts'
 import { parseBool } from '../../../providers/traefik/syntax/scalars.ts'
+import { visible } from '../../../runtime/visible-text.ts'
 import { counted, listed } from '../../../runtime/words.ts'
 import { idOfAll } from '../../findings/copies.ts'
 import type { Diagnosis } from '../../findings/diagnosis.ts'
 import type { Finding } from '../../findings/finding.ts'
 import type { Findings } from '../../findings/findings.ts'
 import { shownTo } from '../../findings/readers.ts'
-import { visible } from '../../visible-text.ts'
 
 /** A side without a quorum cannot know whether the others are dead or it is cut off itself. */
 const ABOUT_OTHERS = ['host-failed', 'host-suspect', 'voter-silent']

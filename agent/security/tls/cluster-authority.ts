@@ -2,10 +2,10 @@ import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { CallOptions } from '../../../consensus/client.ts'
 import { replaceFile } from '../../../runtime/atomic-file.ts'
+import type { KeyPair } from '../../config/certificate-files.ts'
 import type { Secret } from '../secrets/seal.ts'
 import { SealedRecord, type SealedRecordCollaborators } from '../secrets/sealed-record.ts'
 import { AUTHORITY } from './authority-secret.ts'
-import type { KeyPair } from './certificate-files.ts'
 import { makeAuthority } from './issue.ts'
 
 interface AuthorityOptions {

@@ -1,7 +1,7 @@
 import { X509Certificate } from 'node:crypto'
 import { createSecureContext } from 'node:tls'
 import type { Logger } from 'pino'
-import { fileVersions, type KeyPair } from './certificate-files.ts'
+import { fileVersions, type KeyPair } from '../../config/certificate-files.ts'
 
 /** What a TLS server needs. `ca` holds the authorities of its clients. */
 export interface ServerSecrets extends KeyPair {

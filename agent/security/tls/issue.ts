@@ -11,7 +11,7 @@ import {
 import { AsnConvert } from '@peculiar/asn1-schema'
 import * as x509 from '@peculiar/asn1-x509'
 import { alternativeNames, extension, publicKeyInfo, signedPartOf } from '../../../runtime/x509.ts'
-import type { KeyPair } from './certificate-files.ts'
+import type { KeyPair } from '../../config/certificate-files.ts'
 
 const ECDSA_WITH_SHA256 = '1.2.840.10045.4.3.2'
 const COMMON_NAME = '2.5.4.3'

@@ -1,7 +1,7 @@
 import { hostname, networkInterfaces } from 'node:os'
+import type { KeyPair } from '../../config/certificate-files.ts'
 import { isWildcard } from '../../config/host-port.ts'
 import type { Config } from '../../config/types.ts'
-import type { KeyPair } from './certificate-files.ts'
 import { issueForServer } from './issue.ts'
 
 interface OwnCertificateCollaborators {

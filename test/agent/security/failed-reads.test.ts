@@ -1,6 +1,6 @@
 import { Socket } from 'node:net'
 import t from 'tap'
-import { RevokedList } from '../../../agent/security/revocation/revoked-list.ts'
+import { RevokedList } from '../../../agent/cluster/revocation/revoked-list.ts'
 import { silent } from '../../consensus/cluster.ts'
 import { tempDir } from '../../discovery/temp-dir.ts'
 import { until } from '../../until.ts'

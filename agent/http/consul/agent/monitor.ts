@@ -1,6 +1,6 @@
 import { Readable } from 'node:stream'
 import type { FastifyReply, FastifyRequest } from 'fastify'
-import { visible } from '../../../visible-text.ts'
+import { visible } from '../../../../runtime/visible-text.ts'
 import { badRequest } from '../../base/errors.ts'
 import { WakeUp } from '../../base/event-stream.ts'
 import { firstParam, hasParam } from '../../base/query.ts'

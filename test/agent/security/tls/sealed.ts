@@ -1,6 +1,6 @@
+import type { KeyPair } from '../../../../agent/config/certificate-files.ts'
 import { decodeSealed, encodeSealed, seal, unseal } from '../../../../agent/security/secrets/seal.ts'
 import { AUTHORITY } from '../../../../agent/security/tls/authority-secret.ts'
-import type { KeyPair } from '../../../../agent/security/tls/certificate-files.ts'
 
 /** The stored text of an authority, from a node whose primary key has this version. */
 export function sealAuthority({ cert, key }: KeyPair, clusterKey: Uint8Array, version: number): string {

@@ -12,8 +12,8 @@ import {
   roster,
 } from '../../cluster/joining/member/roster.ts'
 import { type Finding, finding } from '../../findings/finding.ts'
+import { isOlder } from '../../security/access/announcement.ts'
 import { waitFor } from '../../wait-for.ts'
-import { isOlder } from '../access/announcement.ts'
 import type { RevokedHost, RevokedList } from './revoked-list.ts'
 
 const REPORT = 'revoked'

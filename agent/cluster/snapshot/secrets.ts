@@ -1,10 +1,17 @@
 import { isDeepStrictEqual } from 'node:util'
 import { type KeyRecord, textToKey } from '../../../consensus/client.ts'
 import type { Decision, Target } from '../../cluster/snapshot/decision.ts'
-import { amountsOf } from './amounts.ts'
-import { kindOf, nameOf, SECRET_NAMES_PREFIX, SECRETS_PREFIX } from './names.ts'
-import { decideNames, valueKeyOf } from './restore-names.ts'
-import { decodeSealed, encodeSealed, type Keyring, type Secret, seal, unseal } from './seal.ts'
+import { amountsOf } from '../../security/secrets/amounts.ts'
+import { kindOf, nameOf, SECRET_NAMES_PREFIX, SECRETS_PREFIX } from '../../security/secrets/names.ts'
+import {
+  decodeSealed,
+  encodeSealed,
+  type Keyring,
+  type Secret,
+  seal,
+  unseal,
+} from '../../security/secrets/seal.ts'
+import { decideNames, valueKeyOf } from './secret-names.ts'
 
 const OR_KEEP = 'or go on without them with --secrets keep (?secrets=keep over HTTP)'
 

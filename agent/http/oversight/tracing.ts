@@ -3,9 +3,9 @@ import { parseTraceParent } from '@opentelemetry/core'
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify'
 import type { CallOptions } from '../../../consensus/client.ts'
 import { firstParam } from '../../http/base/query.ts'
-import type { DocumentTraces } from './documents.ts'
-import type { Spans } from './spans.ts'
-import type { WriteTraces } from './writes.ts'
+import type { DocumentTraces } from '../../telemetry/tracing/documents.ts'
+import type { Spans } from '../../telemetry/tracing/spans.ts'
+import type { WriteTraces } from '../../telemetry/tracing/writes.ts'
 
 interface Traces {
   readonly spans: Spans

@@ -1,5 +1,5 @@
 import t from 'tap'
-import { stackLines, visible } from '../../agent/visible-text.ts'
+import { stackLines, visible } from '../../runtime/visible-text.ts'
 
 t.test('what cannot be seen is shown as in JSON', async (t) => {
   for (const [text, shown] of [

@@ -1,6 +1,6 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto'
 import { readFileSync, statSync } from 'node:fs'
-import { decodeAscii, EncodingError } from '../../../runtime/encoding.ts'
+import { decodeAscii, EncodingError } from '../../runtime/encoding.ts'
 
 /** A certificate with its intermediates, and its private key, both in PEM. */
 export interface KeyPair {

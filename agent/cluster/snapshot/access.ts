@@ -1,8 +1,8 @@
-import { ACCESS_PREFIX, type KeyRecord } from '../../../../consensus/client.ts'
-import { counted } from '../../../../runtime/words.ts'
-import { areSame, type Decision, type Target } from '../../../cluster/snapshot/decision.ts'
-import { Directory } from './directory.ts'
-import { RESTORING_KEY, REVISION_KEY, recordKey } from './records.ts'
+import { ACCESS_PREFIX, type KeyRecord } from '../../../consensus/client.ts'
+import { counted } from '../../../runtime/words.ts'
+import { Directory } from '../../security/access/state/directory.ts'
+import { RESTORING_KEY, REVISION_KEY, recordKey } from '../../security/access/state/records.ts'
+import { areSame, type Decision, type Target } from './decision.ts'
 
 /**
  * Decides whose tokens, policies and roles count after a restore. It never opens a closed cluster, and brings deleted tokens back

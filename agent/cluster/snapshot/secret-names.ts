@@ -1,7 +1,7 @@
 import { type KeyRecord, keyToText } from '../../../consensus/client.ts'
 import { fieldsOf, parseJson } from '../../../runtime/json.ts'
 import { named } from '../../cluster/snapshot/decision.ts'
-import { kindOf, SECRET_NAMES_PREFIX } from './names.ts'
+import { kindOf, SECRET_NAMES_PREFIX } from '../../security/secrets/names.ts'
 
 /**
  * Decides which sealed value each name of `constellation secrets` has after a restore. A value that no name points to is deleted
