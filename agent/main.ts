@@ -22,6 +22,6 @@ const io = {
 if (process.argv[2] === GUARD_ARGUMENT) void import('../providers/guard/main.ts')
 else if (process.argv[2] === RELEASE_ARGUMENT) void import('../providers/floating-address/main.ts')
 else
-  void import('./cli/run-cli.ts').then(async ({ runCli }) => {
+  void import('./run-cli.ts').then(async ({ runCli }) => {
     process.exitCode = await runCli(process.argv.slice(2), io)
   })

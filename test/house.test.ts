@@ -79,7 +79,7 @@ t.test('imports along the one way are allowed', async (t) => {
     ['agent/a-new-folder/*', '../../consensus/errors.ts'],
     ['agent/agent.ts', '../consensus/node.ts'],
     ['agent/wiring/*', '../../consensus/node.ts'],
-    ['agent/cli/run-cli.ts', '../features/all.ts'],
+    ['agent/run-cli.ts', './features/all.ts'],
     ['agent/features/reboot/*', '../public-dns/settings.ts'],
     ['agent/features/docker/*', '../../../consensus/leases/lease-claims.ts'],
     ['consensus/raft/*', './types.ts'],

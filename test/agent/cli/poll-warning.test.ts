@@ -1,6 +1,6 @@
 import { Readable } from 'node:stream'
 import t from 'tap'
-import { runCli } from '../../../agent/cli/run-cli.ts'
+import { runCli } from '../../../agent/run-cli.ts'
 import { stubAgent } from './run.ts'
 
 const POLLERS = [

@@ -3,8 +3,8 @@ import { createServer, type IncomingMessage } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { Readable } from 'node:stream'
 import { fileURLToPath } from 'node:url'
-import { runCli } from '../../../agent/cli/run-cli.ts'
 import type { Feature } from '../../../agent/contract/feature.ts'
+import { runCli } from '../../../agent/run-cli.ts'
 import { type Running, startCommand } from '../../real/command.ts'
 
 /** The entry of the program. */

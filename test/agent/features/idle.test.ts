@@ -75,7 +75,7 @@ t.test('an idle agent with the defaults loads no feature that is off, until it i
     )
     const advice = 'load it with import() or runtime/on-first-use.ts'
     t.strictSame([...folders].filter((name) => !FOLDERS.includes(name)).sort(), [], advice)
-    const others = ['agent/cli/core-commands.ts', 'agent/ui/bundle.ts', 'consensus/etcd/etcd-node.ts']
+    const others = ['agent/core-commands.ts', 'agent/ui/bundle.ts', 'consensus/etcd/etcd-node.ts']
     for (const file of [...WORKERS, ...others])
       t.ok(existsSync(join(ROOT, file)) && !atRest.includes(file), file)
     t.strictSame(libraries(), [], advice)

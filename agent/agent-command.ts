@@ -1,8 +1,8 @@
 import type { Command } from 'commander'
-import { newCommand } from '../client-command.ts'
-import { addConfigOptions, type ConfigOptions, configLoader } from '../config-options.ts'
-import type { CliIo } from '../io.ts'
-import type { CommandEntry } from '../overview.ts'
+import { newCommand } from './cli/client-command.ts'
+import { addConfigOptions, type ConfigOptions, configLoader } from './cli/config-options.ts'
+import type { CliIo } from './cli/io.ts'
+import type { CommandEntry } from './cli/overview.ts'
 
 /** How long a timer or socket left behind may keep the process alive after the agent has stopped. */
 const LINGER_MS = 3000
@@ -30,7 +30,7 @@ function agentCommand(io: CliIo): Command {
     const load = await configLoader(options, file, io)
     const config = load()
     if (io.env.CONSTELLATION_PARENT_PIPE === '1') stopWithParent(io)
-    const { runAgent } = await import('../../run.ts')
+    const { runAgent } = await import('./run.ts')
     io.exitCode = await runAgent(config, { reload: load })
     setTimeout(() => process.exit(io.exitCode), LINGER_MS).unref()
   })
