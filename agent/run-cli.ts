@@ -2,13 +2,15 @@ import { type Command, CommanderError } from 'commander'
 import { onFirstUse } from '../runtime/on-first-use.ts'
 import { stackLines } from '../runtime/visible-text.ts'
 import { AGENT_COMMAND } from './agent-command.ts'
+import { ACCESS_SETUP } from './cli/access/setup.ts'
 import { newCommand } from './cli/client-command.ts'
 import { childOf, didYouMean, withVerbFirst } from './cli/command-tree.ts'
 import { completeCommand } from './cli/commands/completion.ts'
 import { CliIo, type CliProcess } from './cli/io.ts'
 import { addCommands, type CommandEntry } from './cli/overview.ts'
+import { FIREWALL_SETUP } from './cli/setup/firewall/flag.ts'
 import type { Feature } from './contract/feature.ts'
-import { tablesOf } from './contract/tables.ts'
+import { type Tables, tablesOf } from './contract/tables.ts'
 import { FEATURES } from './features/all.ts'
 import { VERSION } from './version.ts'
 
@@ -27,7 +29,7 @@ export async function runCli(
   process: CliProcess,
   features: readonly Feature[] = FEATURES,
 ): Promise<number> {
-  const io = new CliIo(process, tablesOf(features))
+  const io = new CliIo(process, commandTablesOf(features))
   // The agent would keep the other commands in memory for as long as it runs.
   const program = args[0] === 'agent' ? programOf([AGENT_COMMAND], io) : buildProgram(features, io)
   try {
@@ -36,6 +38,11 @@ export async function runCli(
   } catch (error) {
     return report(error, io)
   }
+}
+
+/** Joins what the features declare with the set-up steps of the core: access control comes first, and the firewall last. */
+export function commandTablesOf(features: readonly Feature[]): Tables {
+  return tablesOf([{ setup: ACCESS_SETUP }, ...features, { setup: FIREWALL_SETUP }])
 }
 
 /** The tree of all commands. */

@@ -2,9 +2,8 @@ import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { CliIo } from '../agent/cli/io.ts'
 import { schemaOf } from '../agent/config/schema.ts'
-import { tablesOf } from '../agent/contract/tables.ts'
 import { FEATURES } from '../agent/features/all.ts'
-import { buildProgram } from '../agent/run-cli.ts'
+import { buildProgram, commandTablesOf } from '../agent/run-cli.ts'
 import { withCommands } from './reference/commands.ts'
 import { withCodes } from './reference/findings.ts'
 import { withMetrics } from './reference/metrics.ts'
@@ -18,7 +17,7 @@ const FOLDER = join(import.meta.dirname, '../docs/reference')
 export async function referencePages(): Promise<ReadonlyMap<string, string>> {
   const { openApi, metrics } = await sampleAgent()
   const isConsul = (path: string): boolean => path.startsWith('/v1/')
-  const tables = tablesOf(FEATURES)
+  const tables = commandTablesOf(FEATURES)
   const settings = [...schemaOf(tables).settings]
   const writers: Readonly<Record<string, (text: string) => string>> = {
     'api.md': (text) => withRoutes(text, openApi, (path) => !isConsul(path)),

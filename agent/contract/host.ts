@@ -15,13 +15,14 @@ import type { ConfigProblem } from '../config/errors.ts'
 import type { Config } from '../config/types.ts'
 import type { Findings } from '../findings/findings.ts'
 import type { AgentReadiness } from '../findings/readiness.ts'
-import type { FeatureViews, StatusField } from '../http/collaborators.ts'
+import type { StatusField } from '../http/collaborators.ts'
 import type { Routes } from '../http/route-table.ts'
 import type { DescriptorShares } from '../process/descriptors.ts'
 import type { Part } from '../process/parts.ts'
 import type { AccessControl } from '../security/access/access-control.ts'
 import type { SealedMap } from '../security/secrets/sealed-map.ts'
 import type { ClusterEventLog } from '../telemetry/cluster-events/event-log.ts'
+import type { FeatureViews } from './views.ts'
 
 /** When a part runs. Without any of these it starts after consensus, and stops before it. */
 export interface Schedule {

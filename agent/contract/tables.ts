@@ -1,5 +1,3 @@
-import { ACCESS_SETUP } from '../cli/access/setup.ts'
-import { FIREWALL_SETUP } from '../cli/setup/firewall/flag.ts'
 import type { FeatureSettings } from '../config/feature-settings.ts'
 import type { Config } from '../config/types.ts'
 import { type Codes, codesOf, type Kind } from '../findings/catalog.ts'
@@ -32,7 +30,7 @@ export interface Tables {
   readonly settings: readonly FeatureSettings[]
   /** Those of the core too. */
   readonly codes: Codes
-  /** In the order of their steps, which begins with access control. */
+  /** In the order of their steps. */
   readonly setups: readonly FeatureSetup[]
   examine(config: Config): readonly Finding[]
   examineAsCaller(host: CallerHost): Promise<readonly Finding[]>
@@ -43,7 +41,7 @@ export function tablesOf(features: readonly FeatureTables[]): Tables {
   return {
     settings: features.flatMap(({ settings }) => settings ?? []),
     codes: codesOf(features.map(({ codes = {} }) => codes)),
-    setups: [ACCESS_SETUP, ...features.flatMap(({ setup }) => setup ?? []), FIREWALL_SETUP],
+    setups: features.flatMap(({ setup }) => setup ?? []),
     examine: (config) => features.flatMap((feature) => feature.examine?.(config) ?? []),
     examineAsCaller: async (host) =>
       (await Promise.all(features.map((feature) => feature.examineAsCaller?.(host) ?? []))).flat(),

@@ -1,4 +1,4 @@
-import type { FastifyInstance, FastifyRequest } from 'fastify'
+import type { FastifyInstance } from 'fastify'
 import type { Logger } from 'pino'
 import type { Registry } from 'prom-client'
 import type { TSchema } from 'typebox'
@@ -6,41 +6,24 @@ import type {
   CallOptions,
   ConsensusClient,
   EngineName,
-  KvOperation,
   LeaseInfo,
   LeaseTenure,
 } from '../../consensus/client.ts'
 import type { DigestedCatalog } from '../../discovery/catalog/digest.ts'
 import type { Catalog, LocalCatalog, MappedCatalog } from '../../discovery/catalog/types.ts'
-import type { ProxyNames } from '../../discovery/dns/proxy-names.ts'
-import type { QueryNames } from '../../discovery/dns/query-names.ts'
 import type { UserEvents } from '../../discovery/events/types.ts'
 import type { HealthRunner } from '../../discovery/health/types.ts'
-import type { HostPort } from '../../discovery/host-port.ts'
 import type { Keys } from '../../discovery/keyring/types.ts'
 import type { Membership } from '../../discovery/membership/types.ts'
 import type { NodeReports } from '../../discovery/mesh/reports.ts'
-import type { Shares } from '../../providers/docker/catalog/shares.ts'
-import type { SecretsOf } from '../../providers/docker/engine/container.ts'
-import type { DockerEngine } from '../../providers/docker/engine/docker-engine.ts'
-import type { DockerReport } from '../../providers/docker/report.ts'
-import type { DockerSource } from '../../providers/docker/source.ts'
-import type { Fence } from '../../providers/guard/fence.ts'
-import type { ClusterZones } from '../../providers/public-dns/keeper/cluster-zones.ts'
 import type { ServiceFilesReport } from '../../providers/service-files/service-files.ts'
-import type { Copies } from '../../providers/sources/copies.ts'
-import type { SourceRecords } from '../../providers/sources/records.ts'
-import type { TargetReport } from '../../providers/sources/source.ts'
-import type { Poll, PollLog } from '../../providers/traefik/polls/polls.ts'
-import type { TargetRules } from '../../providers/traefik/targets/allowed.ts'
-import type { Additions } from '../../providers/traefik/view/additions.ts'
-import type { TraefikDocument } from '../../providers/traefik/view/served.ts'
 import type { PeerNames } from '../cluster/peer-names/peer-names.ts'
 import type { Revocations } from '../cluster/revocation/revocations.ts'
 import type { ClusterSettings } from '../cluster/settings/cluster-settings.ts'
 import type { Applied } from '../cluster/settings/node-settings.ts'
 import type { Backups } from '../cluster/snapshot/backups.ts'
 import type { Config } from '../config/types.ts'
+import type { FeatureViews } from '../contract/views.ts'
 import type { Findings } from '../findings/findings.ts'
 import type { AccessControl } from '../security/access/access-control.ts'
 import type { SecretStore } from '../security/access/state/kept-secrets.ts'
@@ -51,117 +34,12 @@ import type { Https } from '../security/tls/https.ts'
 import type { ClusterEventLog } from '../telemetry/cluster-events/event-log.ts'
 import type { LogFeed } from '../telemetry/log-feed.ts'
 import type { Timeline } from '../telemetry/timeline/timeline.ts'
-import type { HttpError } from './base/errors.ts'
 import type { KnownHosts } from './base/known-hosts.ts'
 import type { StoreQuota } from './consul/store/quota.ts'
 import type { ParkingLot } from './reads/blocking.ts'
 import type { KeyListings } from './reads/key-listings.ts'
 import type { SharedRenders } from './reads/shared-renders.ts'
 import type { RouteSpec } from './route-table.ts'
-
-/**
- * The routes of the Traefik on this host. `old`: it has some, but gets no news. `none`: nothing shows that it has any.
- * `why` completes "Traefik has no current routes: ".
- */
-export type OwnRoutes =
-  | { readonly state: 'current' }
-  | { readonly state: 'old' | 'none'; readonly why: string }
-
-/** What the web UI, the findings and the traces need to know about the document that Traefik polls. */
-interface TraefikView {
-  /** The latest document that can be had without holding up the agent. Ask `latest` first. */
-  current(): TraefikDocument
-  /** The document with every change from before the call. The agent works on meanwhile. */
-  latest(): Promise<TraefikDocument>
-  /** Where labels may send Traefik. */
-  targetRules(): TargetRules
-  /** Who polled last. */
-  readonly polls: Pick<PollLog, 'list'>
-  /** When a Traefik last got a document here. `etag`: that of `current` if it still has the latest; else null. */
-  lastFetch(): { readonly agoMs: number; readonly etag: string | null } | null
-  /** `routes` is null if this host has no Traefik that polls this agent. */
-  readonly own: { routes(): OwnRoutes | null }
-  /** Whether a Traefik has asked this agent lately. */
-  isPolled(): boolean
-  /** For how long no Traefik has asked this agent for routes. */
-  unpolledMs(): number
-  /** How long a change of the catalog may wait before it is in the document. */
-  readonly settleMs: number
-}
-
-/** What a poller gets beside the routes of the catalog. */
-export interface TraefikAdditions {
-  keys(request: FastifyRequest): Poll['keys']
-  /** Why it may not have what it asks for; null if it may. */
-  refusal(request: FastifyRequest): HttpError | null
-  /** Why `of` would lack something that it asks for; null if nothing is missing. */
-  lack(request: FastifyRequest): string | null
-  /** Cheap while nothing changes. */
-  of(request: FastifyRequest): Additions
-}
-
-/** What features show to the core. Each is absent while its feature is off. */
-export interface FeatureViews {
-  traefik?: TraefikView
-  traefikAdditions?: TraefikAdditions
-  /** Resolves when every Traefik of the cluster routes by what this node has registered, or has had its time for that. */
-  routesApplied?: (signal: AbortSignal) => Promise<void>
-  /** The zones that the cluster writes. */
-  dnsZones?: Pick<ClusterZones, 'list' | 'changeChallenges'>
-  /** The names, wildcards too, that the cluster wants to prove by DNS-01. */
-  dnsProvenNames?: () => Promise<readonly string[]>
-  /** Whether visitors of the Traefik on this host get a warning for a name that the cluster has a valid certificate for. */
-  lacksCertificates?: () => boolean
-  /** The containers of this host and what became of them. */
-  docker?: () => DockerReport
-  /** The engine of this host, and what follows its containers. Features after `docker` may read it in `setUp`. */
-  containers?: { readonly engine: DockerEngine; readonly source: DockerSource; readonly shares: Shares }
-  /** The secrets that the projects of this host have given to a container. */
-  projectSecrets?: SecretsOf
-  /** Lets guarded projects run on one host at a time. It is set, as early as `containers`, if this host runs projects. */
-  fence?: Fence
-  /** The projects that a node still serves and that are about to leave it. A drain waits for them. */
-  leavingProjects?: (node: string) => readonly string[]
-  /** The sources of `constellation files`, what this host has of them, and the folders that follow them here. */
-  sources?: {
-    readonly records: SourceRecords
-    readonly copies: Copies
-    readonly targets: {
-      set(source: string, report: TargetReport): void
-      remove(source: string, folder: string): void
-    }
-  }
-  /** The projects that follow or mount a source, sorted. Call `projectsGuard` first where a right depends on it. */
-  projectsUsing?: (source: string) => string[]
-  /** The value of a secret of `constellation secrets`; null if there is none that this node can read. */
-  clusterSecret?: (name: string) => Buffer | null
-  /** Whether a secret of `constellation secrets` exists, and no key of this node opens it. */
-  isSecretLocked?: (name: string) => boolean
-  /** The names of the sealed values of projects that only older versions refer to, or nothing at all. */
-  sealedHistory?: () => ReadonlySet<string>
-  /** Calls `listener` when `clusterSecret` may answer something else. Returns the function that ends this. */
-  onClusterSecrets?: (listener: () => void) => () => void
-  /** The names of the sources whose origin needs a secret. */
-  sourcesUsing?: (secret: string) => readonly string[]
-  /**
-   * Brings what this node shows of projects and secrets up to date. The operation fails a transaction if a user has changed one
-   * since. With `isExclusive` it also makes such a change, or another exclusive one, decide again if that is under way.
-   * @throws ConsensusError as `read`
-   */
-  projectsGuard?: (isExclusive: boolean, call: CallOptions) => Promise<KvOperation>
-  /** What DNS answers below `any`. */
-  proxyNames?: ProxyNames
-  /** What DNS answers below `query`. */
-  queryNames?: QueryNames
-  /** Where this host reaches a TCP port of the running container of an instance, published or not; else null. */
-  containerPlace?: (instance: string, containerPort: number) => HostPort | null
-  /** Whether the container of an instance runs and shares the network of its host, and its ports whose host port the engine picks. */
-  containerNetwork?: (instance: string) => {
-    readonly isHost: boolean
-    readonly isRunning: boolean
-    readonly chosenPorts: readonly number[]
-  } | null
-}
 
 /** A field that a feature adds to /api/v1/status. */
 export interface StatusField {

@@ -1,7 +1,6 @@
 import { type FastifyInstance, fastify, LogController } from 'fastify'
 import type { Config } from '../config/types.ts'
 import { HTTP_CLIENTS_MAX } from '../process/descriptors.ts'
-import { addPageRoutes } from '../ui/routes.ts'
 import { addAccessRoutes } from './access/routes.ts'
 import { addApiRoutes } from './api/routes.ts'
 import { hasBody, installBodyReader } from './base/body.ts'
@@ -59,6 +58,8 @@ export interface HttpLimits {
 interface HttpOptions {
   readonly config: Config
   readonly version: string
+  /** Adds the routes of the web UI, which is built on top of this server. */
+  readonly addPageRoutes: (routes: RouteTable, context: HttpContext) => void
   readonly limits?: Partial<HttpLimits>
   readonly random?: () => number
 }
@@ -148,7 +149,7 @@ export function buildHttpServer(options: HttpOptions, collaborators: HttpCollabo
   addConsulRoutes(routes, context)
   addApiRoutes(routes, context)
   addAccessRoutes(routes, context)
-  addPageRoutes(routes, context)
+  options.addPageRoutes(routes, context)
   addRootRoutes(routes, context)
   routes.close()
   return app

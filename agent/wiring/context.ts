@@ -4,8 +4,8 @@ import type { ServiceFilesReport } from '../../providers/service-files/service-f
 import type { AddressFollower } from '../cluster/own-address/follower.ts'
 import type { NodeSettings } from '../cluster/settings/node-settings.ts'
 import type { Config } from '../config/types.ts'
+import type { FeatureViews } from '../contract/views.ts'
 import type { Codes } from '../findings/catalog.ts'
-import type { FeatureViews } from '../http/collaborators.ts'
 import type { DescriptorShares } from '../process/descriptors.ts'
 
 /** What the wiring begins with. Each of its steps takes the result of the one before, and adds its parts to it. */

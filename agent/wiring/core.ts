@@ -13,6 +13,7 @@ import { BackupMetrics } from '../cluster/snapshot/metrics.ts'
 import { Findings } from '../findings/findings.ts'
 import { AgentReadiness } from '../findings/readiness.ts'
 import { levelFindings } from '../findings/rules/levels.ts'
+import { revocationFindings } from '../findings/rules/protection.ts'
 import type { FindingSource } from '../findings/source.ts'
 import { PeerViews } from '../findings/views.ts'
 import { KnownHosts } from '../http/base/known-hosts.ts'
@@ -168,7 +169,7 @@ function addFindingSources(parts: Core): void {
     protectionSource(parts.config, parts.https, parts.auditLog),
     lockedSource(parts.config, parts.secrets, parts.views),
     ...settingSources(parts),
-    { find: () => parts.revocations.findings(), isShared: true },
+    { find: () => revocationFindings(parts.revocations.list()), isShared: true },
     { find: () => levelFindings(parts.levels), isShared: true },
   ]
   for (const source of sources) parts.findings.add(source)

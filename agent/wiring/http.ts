@@ -3,6 +3,7 @@ import type { Applied } from '../cluster/settings/node-settings.ts'
 import type { HttpCollaborators } from '../http/collaborators.ts'
 import { buildHttpServer } from '../http/server.ts'
 import { HttpListeners } from '../process/listeners.ts'
+import { addPageRoutes } from '../ui/routes.ts'
 import { VERSION } from '../version.ts'
 import type { Core } from './core.ts'
 import { joinThrough } from './join.ts'
@@ -17,7 +18,7 @@ export function composeHttp(core: Core, { leave, reload, ...agent }: AgentParts)
   const { config, client, catalog, leases, dns, https } = core
   const connectionsMax = core.descriptors.httpClients
   const http = buildHttpServer(
-    { config, version: VERSION, limits: { connectionsMax } },
+    { config, version: VERSION, addPageRoutes, limits: { connectionsMax } },
     {
       ...core,
       ...agent,

@@ -1,5 +1,5 @@
 import { MeshError } from '../../discovery/mesh/errors.ts'
-import { waitFor } from '../wait-for.ts'
+import { waitFor } from '../../runtime/wait.ts'
 import type { Facts } from './facts.ts'
 
 /** How long the other node may take to answer, and then to introduce itself. */

@@ -2,7 +2,6 @@ import { optionsOf } from '../../agent/config/feature-settings.ts'
 import { type ConfigSources, loadConfig as load } from '../../agent/config/load.ts'
 import { schemaOf } from '../../agent/config/schema.ts'
 import type { Config, KnownSetting } from '../../agent/config/types.ts'
-import { tablesOf } from '../../agent/contract/tables.ts'
 import { FEATURES } from '../../agent/features/all.ts'
 import { DOCKER_SETTINGS } from '../../agent/features/docker/settings.ts'
 import { LB_SETTINGS } from '../../agent/features/load-balancer/settings.ts'
@@ -10,9 +9,10 @@ import { NOTIFY_SETTINGS } from '../../agent/features/notify/settings.ts'
 import { PUBLIC_DNS_SETTINGS } from '../../agent/features/public-dns/settings.ts'
 import { TRAEFIK_SETTINGS, type TraefikConfig } from '../../agent/features/traefik/settings.ts'
 import { findingsOf } from '../../agent/findings/finding.ts'
+import { commandTablesOf } from '../../agent/run-cli.ts'
 
 /** What the program declares, with all its features. */
-export const TABLES = tablesOf(FEATURES)
+export const TABLES = commandTablesOf(FEATURES)
 export const SCHEMA = schemaOf(TABLES)
 export const SETTINGS: Readonly<Record<string, KnownSetting>> = Object.fromEntries(SCHEMA.settings)
 export const SETTING_PATHS = [...SCHEMA.settings.keys()]

@@ -4,7 +4,7 @@ import type { OperatorRequest, OperatorResults } from '../../cluster/joining/mes
 import type { Token } from '../../cluster/joining/token.ts'
 import { CliError } from '../errors.ts'
 import type { CliIo } from '../io.ts'
-import { OPEN_PORTS } from '../setup/firewall/flag.ts'
+import { OPEN_PORTS } from '../setup/firewall/firewall.ts'
 import { flagWords } from '../setup/flags.ts'
 import { findSetup, type TermOptions } from './options.ts'
 

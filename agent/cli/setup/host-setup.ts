@@ -33,7 +33,7 @@ import {
   withFlags,
 } from './cluster-values.ts'
 import type { Dialogue } from './dialogue.ts'
-import { OPEN_PORTS } from './firewall/flag.ts'
+import { OPEN_PORTS } from './firewall/firewall.ts'
 import { activeFirewalls, closedPortsWarning, listenersWarning, openPorts } from './firewall/open-ports.ts'
 import { askOffers, type Offer } from './offers.ts'
 

@@ -4,6 +4,7 @@ import type { RingStore } from '../../../discovery/keyring/ring-store.ts'
 import { keyFingerprint } from '../../../discovery/mesh/handshake/cluster-key.ts'
 import type { NodeReports } from '../../../discovery/mesh/reports.ts'
 import { compareText } from '../../../runtime/text.ts'
+import { waitFor } from '../../../runtime/wait.ts'
 import {
   type Host,
   hostOf,
@@ -11,9 +12,7 @@ import {
   removeHost,
   roster,
 } from '../../cluster/joining/member/roster.ts'
-import { type Finding, finding } from '../../findings/finding.ts'
 import { isOlder } from '../../security/access/announcement.ts'
-import { waitFor } from '../../wait-for.ts'
 import type { RevokedHost, RevokedList } from './revoked-list.ts'
 
 const REPORT = 'revoked'
@@ -51,16 +50,6 @@ export class Revocations {
     return [...this.#with.list.hosts.values()]
       .map((host) => ({ ...host, keys: host.keys.filter((key) => installed.includes(key)) }))
       .sort((a, b) => compareText(a.since, b.since))
-  }
-
-  /** The revocations that are only half done. */
-  findings(): readonly Finding[] {
-    return this.list()
-      .filter(({ keys }) => keys.length > 0)
-      .map(({ name, keys }) => {
-        const seen = `${name} is revoked, but holds the cluster key ${keys.join(', ')}`
-        return finding('revoked-holds-key', { node: null, subject: name, seen })
-      })
   }
 
   /**

@@ -4,8 +4,8 @@ import { servedOf } from '../../../providers/certificates/served.ts'
 import type { CertificateStore } from '../../../providers/certificates/store.ts'
 import type { Poll } from '../../../providers/traefik/polls/polls.ts'
 import type { Addition, Additions } from '../../../providers/traefik/view/additions.ts'
+import type { TraefikAdditions } from '../../contract/views.ts'
 import type { HttpError } from '../../http/base/errors.ts'
-import type { TraefikAdditions } from '../../http/collaborators.ts'
 import type { KeyRight } from './key-right.ts'
 
 interface AdditionsCollaborators {

@@ -1,5 +1,5 @@
 import type { Logger } from 'pino'
-import type { OwnRoutes } from '../../http/collaborators.ts'
+import type { OwnRoutes } from '../../contract/views.ts'
 
 /** After a stall of this process a poll may be waiting to be read. So a second look must agree. */
 const CONFIRM_MS = 400

@@ -3,7 +3,7 @@ import type { Catalog, CatalogInstance } from '../../../discovery/catalog/types.
 import type { CheckRunner } from '../../../discovery/health/runner.ts'
 import type { Membership } from '../../../discovery/membership/types.ts'
 import { PROJECT_LEASES } from '../../../providers/guard/fence.ts'
-import type { FeatureViews } from '../../http/collaborators.ts'
+import type { FeatureViews } from '../../contract/views.ts'
 import { obstacles, VOTERS_MIN } from './obstacles.ts'
 import { countServices, onlyCopies, type ServiceCount, worseServices } from './own-services.ts'
 

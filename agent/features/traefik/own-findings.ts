@@ -1,8 +1,8 @@
 import type { ServiceInstance } from '../../../discovery/catalog/types.ts'
 import type { DockerReport } from '../../../providers/docker/report.ts'
 import type { ListedRefusal } from '../../../providers/traefik/polls/refusals.ts'
+import type { OwnRoutes } from '../../contract/views.ts'
 import { explained, type Finding } from '../../findings/finding.ts'
-import type { OwnRoutes } from '../../http/collaborators.ts'
 import { finding } from './codes.ts'
 
 const TOKEN_FAULTS = {

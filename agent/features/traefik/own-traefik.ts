@@ -3,7 +3,7 @@ import type { Logger } from 'pino'
 import { type Refusal, Refusals } from '../../../providers/traefik/polls/refusals.ts'
 import { BACKOFF_MS_MAX, SteadyPolls } from '../../../providers/traefik/polls/steady-polls.ts'
 import { KeptFile } from '../../../runtime/kept-file.ts'
-import type { OwnRoutes } from '../../http/collaborators.ts'
+import type { OwnRoutes } from '../../contract/views.ts'
 
 /** How long after a boot the agent waits for the cluster, before it serves what it knows. */
 const ALONE_MS = 5000

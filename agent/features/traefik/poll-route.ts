@@ -9,12 +9,12 @@ import {
   joinedRoutes,
 } from '../../../providers/traefik/view/additions.ts'
 import { DurationError, parseGoDuration } from '../../../runtime/duration.ts'
+import type { FeatureViews } from '../../contract/views.ts'
 import type { ErrorAnswer } from '../../http/base/error-answers.ts'
 import { badRequest, ClientGoneError, HttpError } from '../../http/base/errors.ts'
 import { admitted, refusalOf } from '../../http/base/permissions.ts'
 import { firstParam, hasParam } from '../../http/base/query.ts'
 import { clientSignal, sendJsonBytes } from '../../http/base/replies.ts'
-import type { FeatureViews } from '../../http/collaborators.ts'
 import { clientAddress } from '../../process/client-address.ts'
 import type { OwnTraefik } from './own-traefik.ts'
 import { isLocal, isTraefik, refusalFor, tokenStanding } from './poller.ts'

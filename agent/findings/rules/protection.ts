@@ -1,3 +1,4 @@
+import type { RevokedHost } from '../../cluster/revocation/revoked-list.ts'
 import type { AuditConfig } from '../../config/types.ts'
 import { amountsOf } from '../../security/secrets/amounts.ts'
 import { QUERY_TOKENS, TOKEN_SECRETS } from '../../security/secrets/names.ts'
@@ -59,4 +60,14 @@ export function auditFindings(
       ...explained(`${node} ${effect}, because ${file} cannot be written`, problem),
     }),
   ]
+}
+
+/** Reports each revoked host that still holds an installed cluster key, with which it could return under another identity. */
+export function revocationFindings(revoked: readonly RevokedHost[]): readonly Finding[] {
+  return revoked
+    .filter(({ keys }) => keys.length > 0)
+    .map(({ name, keys }) => {
+      const seen = `${name} is revoked, but holds the cluster key ${keys.join(', ')}`
+      return finding('revoked-holds-key', { node: null, subject: name, seen })
+    })
 }

@@ -44,6 +44,7 @@ import { AuditLog } from '../../../agent/security/audit/audit-log.ts'
 import { RequestLimits } from '../../../agent/security/limits/request-limits.ts'
 import { SealedMap } from '../../../agent/security/secrets/sealed-map.ts'
 import { ClusterEventLog } from '../../../agent/telemetry/cluster-events/event-log.ts'
+import { addPageRoutes } from '../../../agent/ui/routes.ts'
 import type { ConsensusClient } from '../../../consensus/client.ts'
 import { KeyBackup } from '../../../consensus/forwarding/key-backup.ts'
 import type { Catalog } from '../../../discovery/catalog/types.ts'
@@ -273,7 +274,7 @@ export function harness(
     },
   )
   const app = buildHttpServer(
-    { config: CONFIG, version: '9.8.7', random: () => 0, ...options },
+    { config: CONFIG, version: '9.8.7', addPageRoutes, random: () => 0, ...options },
     {
       consensus,
       access,

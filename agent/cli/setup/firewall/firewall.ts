@@ -16,3 +16,6 @@ export function covers(range: string, port: number): boolean {
   const [first = Number.NaN, last = first] = range.split(/[:-]/).map(Number)
   return first <= port && port <= last
 }
+
+/** The name of the flag with which the operator lets `init`, `join` and `setup` change the firewall. */
+export const OPEN_PORTS = 'open-ports'

@@ -1,6 +1,5 @@
 import type { FeatureSetup } from '../../../contract/setup.ts'
-
-export const OPEN_PORTS = 'open-ports'
+import { OPEN_PORTS } from './firewall.ts'
 
 /** `--open-ports` of `init`, `join` and `setup`. `HostSetup` does the work, because it needs the ports of all features. */
 export const FIREWALL_SETUP: FeatureSetup = {

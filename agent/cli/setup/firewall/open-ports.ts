@@ -6,8 +6,8 @@ import type { Config } from '../../../config/types.ts'
 import type { NeededPorts, SetupHost } from '../../../contract/setup.ts'
 import { runProgram } from '../program.ts'
 import type { Ask, Firewall } from './firewall.ts'
+import { OPEN_PORTS } from './firewall.ts'
 import { readFirewalld } from './firewalld.ts'
-import { OPEN_PORTS } from './flag.ts'
 import { readUfw } from './ufw.ts'
 
 const ask: Ask = (...command) =>

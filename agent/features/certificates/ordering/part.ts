@@ -8,7 +8,7 @@ import type { CertificateStore } from '../../../../providers/certificates/store.
 import { onFirstUse } from '../../../../runtime/on-first-use.ts'
 import type { Host } from '../../../contract/host.ts'
 import { explained, type Finding, findingsOf } from '../../../findings/finding.ts'
-import { CERTIFICATES } from '../feature.ts'
+import { CERTIFICATE_CODES } from '../codes.ts'
 import type { CertificatesOptions } from '../settings.ts'
 import { ORDERING_CODES } from './codes.ts'
 import { Lookout } from './lookout.ts'
@@ -48,9 +48,7 @@ export function setUpOrdering(
     isShared: true,
     async find() {
       const survey = store.isKnown ? await desk.survey() : null
-      return survey?.wishes.gap === null
-        ? findingsModule().orderingFindings(survey, CERTIFICATES.codes ?? {})
-        : []
+      return survey?.wishes.gap === null ? findingsModule().orderingFindings(survey, CERTIFICATE_CODES) : []
     },
     onChange: (listener) => book.onChange(['attempts', 'doubts'], listener),
   })

@@ -1,7 +1,7 @@
 import type { CallOptions } from '../../../../consensus/client.ts'
 import type { Disk } from '../../../../providers/projects/spec/disk.ts'
 import type { Source } from '../../../../providers/sources/source.ts'
-import type { FeatureViews } from '../../../http/collaborators.ts'
+import type { FeatureViews } from '../../../contract/views.ts'
 
 /** The sources of the cluster, as deploys need them. */
 export interface Sources {

@@ -16,7 +16,14 @@ import { unlessSilent } from '../logs/lines.ts'
 import { hostFor } from './choice.ts'
 import { type Frame, fieldsIn, framesOf, KINDS, SILENT_MS_MAX, send } from './frames.ts'
 import { type Order, ProcessRequest, type RestartAnswer, RestartRequest } from './requests.ts'
-import type { CopyHosts } from './routes.ts'
+
+/** The way from this node to the hosts of copies. */
+export interface CopyHosts {
+  readonly self: string
+  isAlive(node: string): boolean
+  /** Opens a connection whose other end is `serve`. @throws MeshError */
+  connect(node: string, signal: AbortSignal): Promise<Duplex>
+}
 
 /** An order that its host has answered. */
 interface Placed {

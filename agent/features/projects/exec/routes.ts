@@ -1,16 +1,8 @@
-import type { Duplex } from 'node:stream'
 import type { Routes } from '../../../http/route-table.ts'
 import type { Context } from '../api/context.ts'
 import { answering } from '../api/requests.ts'
+import type { CopyHosts } from './relay.ts'
 import { RestartAnswer, RestartRequest } from './requests.ts'
-
-/** The way from this node to the hosts of copies. */
-export interface CopyHosts {
-  readonly self: string
-  isAlive(node: string): boolean
-  /** Opens a connection whose other end is `serve`. @throws MeshError */
-  connect(node: string, signal: AbortSignal): Promise<Duplex>
-}
 
 const REFUSALS = {
   400: 'The request is wrong',

@@ -8,11 +8,11 @@ import { suggest } from '../../../../runtime/suggest.ts'
 import { counted, listed } from '../../../../runtime/words.ts'
 import { LEVEL } from '../../../cluster/levels/table.ts'
 import type { Host } from '../../../contract/host.ts'
+import type { FeatureViews } from '../../../contract/views.ts'
 import { nameIn } from '../../../http/base/api-requests.ts'
 import { badRequest, HttpError } from '../../../http/base/errors.ts'
 import { operationCall } from '../../../http/base/leader-call.ts'
 import { admitted, callerOf, demand } from '../../../http/base/permissions.ts'
-import type { FeatureViews } from '../../../http/collaborators.ts'
 import type { Handler } from '../../../http/route-table.ts'
 
 export const SOURCES_MAX = 100

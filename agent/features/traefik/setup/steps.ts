@@ -31,7 +31,6 @@ import { createContainer, prepareReplacement } from './replacement.ts'
 import { requireNoReplacement, rollBack } from './rollback.ts'
 import { FOLDER, IMAGE, PING_PORT, PING_URL, plainOrigin } from './static-config.ts'
 import { TraefikToken } from './token.ts'
-import type { UpdateOptions } from './update-command.ts'
 
 const OWN_TRAEFIK = '"constellation traefik config" prints the files for a Traefik of your own'
 
@@ -66,6 +65,13 @@ export async function plan(choices: SetupChoices, host: SetupHost): Promise<Setu
   requireUnit(host.unit, '--traefik', `run it yourself: ${OWN_TRAEFIK}`)
   const choose = (found: Found | null): string => String(named ?? found?.chosenImage ?? IMAGE)
   return planContainer(choose, { isForced: true, pullsAgain: false }, host)
+}
+
+/** The flags of `constellation traefik update`. */
+export interface UpdateOptions {
+  readonly image?: string
+  readonly force?: boolean
+  readonly dryRun?: boolean
 }
 
 /** The plan of `constellation traefik update`. @throws JoinError */

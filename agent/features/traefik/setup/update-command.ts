@@ -5,13 +5,7 @@ import { findSetup } from '../../../cli/joining/options.ts'
 import { refusal } from '../../../cluster/joining/errors.ts'
 import type { FeatureSetup } from '../../../contract/setup.ts'
 import { IMAGE } from './static-config.ts'
-
-/** The flags of `constellation traefik update`. */
-export interface UpdateOptions {
-  readonly image?: string
-  readonly force?: boolean
-  readonly dryRun?: boolean
-}
+import type { UpdateOptions } from './steps.ts'
 
 /** `constellation traefik update`: a new release for the managed Traefik of this host. */
 export function updateCommand(io: CliIo): Command {

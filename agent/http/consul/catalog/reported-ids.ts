@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import type { Catalog, NodeRecord } from '../../../../discovery/catalog/types.ts'
+import { waitFor } from '../../../../runtime/wait.ts'
 import type { Declaration } from '../../../cluster/external/declaration.ts'
-import { waitFor } from '../../../wait-for.ts'
 import { refused } from '../../base/errors.ts'
 
 const TAGS_WAIT_MS = 2000

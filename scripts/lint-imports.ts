@@ -1,0 +1,74 @@
+/**
+ * The rules about imports that Biome cannot check, as a step of `npm run lint`: no cycles, and no imports from a higher layer of
+ * `agent/`. Biome's rules neither see `import()` in a type, which is how `onFirstUse` names a module, nor can they allow only types.
+ */
+import { globSync, readFileSync } from 'node:fs'
+import { dirname, join } from 'node:path'
+
+/** The layers of `agent/` from the ground up. Its other top-level files are the composition roots, which lie above all layers. */
+const AGENT_LAYERS: readonly string[] = [
+  ...['commit.ts', 'version.ts', 'process', 'config', 'security', 'telemetry', 'cluster', 'findings', 'http'],
+  ...['service-files', 'ui', 'contract', 'wiring', 'cli', 'features'],
+]
+const SOURCES = '{agent,consensus,discovery,providers,runtime}/**/*.{ts,tsx}'
+const STATIC_IMPORT = /^(?:import|export) (?<type>type )?(?:[\w\s{},*]+ from )?'(?<path>\.[^']+)'/gm
+const LATE_IMPORT = /\bimport\(\s*'(?<path>\.[^']+)'/g
+
+interface Import {
+  readonly target: string
+  readonly isType: boolean
+}
+type ImportGraph = ReadonlyMap<string, readonly Import[]>
+
+/** Returns one line for each import that breaks a rule. `sources` has the text of each file by its path from the repository's root. */
+export function importProblems(sources: ReadonlyMap<string, string>): readonly string[] {
+  const graph = new Map(sources.entries().map(([file, text]) => [file, importsOf(file, text)]))
+  return [...cyclesIn(graph), ...upwardImportsIn(graph)]
+}
+
+function importsOf(file: string, text: string): readonly Import[] {
+  return [...text.matchAll(STATIC_IMPORT), ...text.matchAll(LATE_IMPORT)].map(({ groups }) => ({
+    target: join(dirname(file), groups?.path ?? ''),
+    isType: groups?.type !== undefined,
+  }))
+}
+
+function cyclesIn(graph: ImportGraph): ReadonlySet<string> {
+  const seen = new Set<string>()
+  const cycles = new Set<string>()
+  const visit = (file: string, path: readonly string[]): void => {
+    if (path.includes(file))
+      cycles.add(`import cycle: ${[...path.slice(path.indexOf(file)), file].join(' → ')}`)
+    if (seen.has(file)) return
+    seen.add(file)
+    for (const { target } of graph.get(file) ?? []) visit(target, [...path, file])
+  }
+  for (const file of graph.keys()) visit(file, [])
+  return cycles
+}
+
+function* upwardImportsIn(graph: ImportGraph): Iterable<string> {
+  for (const [file, imports] of graph) {
+    if (!file.startsWith('agent/')) continue
+    if (layerOf(file) === AGENT_LAYERS.length && dirname(file) !== 'agent')
+      yield `${file} is in no layer: add its folder to AGENT_LAYERS in scripts/lint-imports.ts`
+    for (const { target, isType } of imports)
+      if (!isType && target.startsWith('agent/') && layerOf(target) > layerOf(file))
+        yield `${file} imports a value from the higher layer ${target}: move the code down, or pass it in`
+  }
+}
+
+function layerOf(file: string): number {
+  const layer = AGENT_LAYERS.indexOf(file.split('/')[1] ?? '')
+  return layer === -1 ? AGENT_LAYERS.length : layer
+}
+
+if (import.meta.main) {
+  const root = join(import.meta.dirname, '..')
+  const files = globSync(SOURCES, { cwd: root })
+  const problems = importProblems(
+    new Map(files.map((file) => [file, readFileSync(join(root, file), 'utf8')])),
+  )
+  process.stdout.write(`${[...problems, `Checked the imports of ${files.length} files.`].join('\n')}\n`)
+  if (problems.length > 0) process.exitCode = 1
+}
