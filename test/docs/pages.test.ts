@@ -46,12 +46,13 @@ t.test('the index names every page', (t) => {
   t.end()
 })
 
-t.test('start and guides can be read in half an hour', (t) => {
-  const words = PAGES.filter((path) => /^docs\/(start|guides)\//.test(path)).flatMap(
-    (path) => page(path).match(/\S+/g) ?? [],
-  )
-  t.ok(words.length > 1000, 'the pages were read')
-  t.ok(words.length <= 7000, `${words.length} words; details belong in docs/reference`)
+t.test('each page of start and guides can be read in a few minutes', (t) => {
+  const guides = PAGES.filter((path) => /^docs\/(start|guides)\//.test(path))
+  t.ok(guides.length > 10, 'the pages were read')
+  for (const path of guides) {
+    const words = page(path).match(/\S+/g)?.length ?? 0
+    t.ok(words <= 1200, `${path} has ${words} words; move a topic to docs/reference if it exceeds 1,200`)
+  }
   t.end()
 })
 
