@@ -1,9 +1,15 @@
 /** Takes a stream apart into pieces of given lengths. It holds one chunk at a time. */
 export class ByteReader {
   readonly #chunks: AsyncIterator<Buffer>
+  readonly #truncated: () => Error
   #rest: Buffer = Buffer.alloc(0)
 
-  constructor(stream: AsyncIterable<Buffer>) {
+  /** @param truncated creates the error for a stream that ends in the middle of a piece */
+  constructor(
+    stream: AsyncIterable<Buffer>,
+    truncated = (): Error => new Error('the stream has ended too early'),
+  ) {
+    this.#truncated = truncated
     this.#chunks = stream[Symbol.asyncIterator]()
   }
 
@@ -20,8 +26,7 @@ export class ByteReader {
   /** The next `length` bytes, as they arrive. @throws Error if the stream ends before; what the stream throws */
   async *pieces(length: number): AsyncGenerator<Buffer> {
     for (let missing = length; missing > 0; ) {
-      if (this.#rest.length === 0 && (await this.hasEnded()))
-        throw new Error('the stream has ended too early')
+      if (this.#rest.length === 0 && (await this.hasEnded())) throw this.#truncated()
       const piece = this.#rest.subarray(0, missing)
       this.#rest = this.#rest.subarray(piece.length)
       missing -= piece.length

@@ -57,7 +57,8 @@ export class InstanceChooser {
   }
 }
 
-function hasTag({ service }: CatalogInstance, tag: string): boolean {
+/** Whether an instance has a tag, regardless of case as in DNS. `tag` must be in lower case. */
+export function hasTag({ service }: CatalogInstance, tag: string): boolean {
   return service.tags.some((other) => other.toLowerCase() === tag)
 }
 

@@ -1,5 +1,5 @@
 import { gzipSync } from 'node:zlib'
-import { TAR_END, tarHeader, tarPadding } from '../../cluster/snapshot/tar.ts'
+import { TAR_END, tarHeader, tarPadding } from '../../../runtime/tar-header.ts'
 import { renderTable } from '../table.ts'
 
 const ROOT = 'constellation-debug'

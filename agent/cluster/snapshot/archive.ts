@@ -2,9 +2,10 @@ import { createHash } from 'node:crypto'
 import { pipeline, Readable } from 'node:stream'
 import { createGunzip, createGzip } from 'node:zlib'
 import type { KeyRecord } from '../../../consensus/client.ts'
+import { TAR_END, tarHeader, tarPadding } from '../../../runtime/tar-header.ts'
 import { ArchiveError, damaged, foreign } from './errors.ts'
 import { encodeKeys, KeyDecoder, keysSize } from './key-codec.ts'
-import { readTar, TAR_END, tarHeader, tarPadding } from './tar.ts'
+import { readTar } from './tar.ts'
 
 /** Largest archive that is read, packed or unpacked: more than the highest `kv.store_bytes_max` can fill. */
 export const ARCHIVE_BYTES_MAX = 80 * 2 ** 30

@@ -1,4 +1,5 @@
 import type { Catalog, CatalogInstance } from '../../../discovery/catalog/types.ts'
+import { hasTag } from '../../../discovery/dns/instances.ts'
 import { nodeMeta } from '../../http/consul/json.ts'
 import { instancesOf } from '../../http/reads/catalog-lookups.ts'
 import type { ServiceQuery } from './query.ts'
@@ -26,8 +27,4 @@ function isHealthy({ checks }: CatalogInstance, { OnlyPassing, IgnoreCheckIDs }:
 
 function hasAll(meta: Readonly<Record<string, string>>, wanted: Readonly<Record<string, string>>): boolean {
   return Object.entries(wanted).every(([key, value]) => meta[key] === value)
-}
-
-function hasTag({ service }: CatalogInstance, tag: string): boolean {
-  return service.tags.some((other) => other.toLowerCase() === tag)
 }

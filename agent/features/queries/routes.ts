@@ -1,6 +1,6 @@
-import type { FastifyRequest } from 'fastify'
 import { Type } from 'typebox'
 import { onFirstUse } from '../../../runtime/on-first-use.ts'
+import { nameIn } from '../../http/base/api-requests.ts'
 import { namedTail } from '../../http/base/raw-path.ts'
 import { nullable, query } from '../../http/base/schemas.ts'
 import { NEAR_QUERY, READ_QUERY, ServiceEntrySchema } from '../../http/consul/schemas.ts'
@@ -140,8 +140,4 @@ export function addQueryRoutes(routes: Routes, queries: () => Queries): void {
     responses: { 200: { description: 'The query', json: Type.Object({ Query: QuerySchema }) }, ...UNKNOWN },
     handler: (request, reply) => execution().explain(queries(), nameIn(request), reply),
   })
-}
-
-function nameIn({ params }: FastifyRequest): string {
-  return (params as { readonly name: string }).name
 }

@@ -1,5 +1,6 @@
 import { createHash } from 'node:crypto'
 import { ByteReader } from '../../../runtime/byte-reader.ts'
+import { BLOCK_BYTES, TAR_END, tarHeader, tarPadding } from '../../../runtime/tar-header.ts'
 import type { Owner } from '../version.ts'
 
 /*
@@ -22,21 +23,24 @@ export interface TarEntry {
 
 export const TYPES = { file: '0', hardLink: '1', folder: '5' } as const
 
-const BLOCK = 512
 const EXTENSION_BYTES_MAX = 1024 * 1024
-const ZEROS = Buffer.alloc(BLOCK)
-export const EMPTY_TAR = Buffer.alloc(2 * BLOCK)
+const ZEROS = Buffer.alloc(BLOCK_BYTES)
+export const EMPTY_TAR = TAR_END
 
 /** The entries of an archive. @throws Error if it lacks its end or is garbled; what the stream throws */
 export async function* entriesOf(stream: AsyncIterable<Buffer>): AsyncGenerator<TarEntry> {
   const reader = new ByteReader(stream)
   let extended = new Map<string, string>()
-  for (let block = await reader.read(BLOCK); !block.equals(ZEROS); block = await reader.read(BLOCK)) {
+  for (
+    let block = await reader.read(BLOCK_BYTES);
+    !block.equals(ZEROS);
+    block = await reader.read(BLOCK_BYTES)
+  ) {
     const type = textAt(block, 156, 1) || TYPES.file
     if ('xLK'.includes(type)) {
       const size = numberAt(block, 124, 12)
       if (size > EXTENSION_BYTES_MAX) throw new Error('the archive is garbled')
-      const body = (await reader.read(size + paddingOf(size))).subarray(0, size)
+      const body = (await reader.read(size + tarPadding(size).length)).subarray(0, size)
       if (type === 'x') readRecords(body.toString('latin1'), extended)
       else extended.set(type === 'L' ? 'path' : 'linkpath', textAt(body, 0, size))
       continue
@@ -58,7 +62,7 @@ export async function* entriesOf(stream: AsyncIterable<Buffer>): AsyncGenerator<
     const content = reader.pieces(size)
     yield { name: name.replace(/\/$/, ''), type, size, attributes, content }
     for await (const _unread of content);
-    await reader.read(paddingOf(size))
+    await reader.read(tarPadding(size).length)
     extended = new Map()
   }
 }
@@ -97,18 +101,8 @@ function recordOf(key: string, value: string | number): string {
 }
 
 function blocksOf(type: string, body: Buffer, linkTo = '', mode = 0o644): Buffer {
-  const block = Buffer.alloc(BLOCK)
-  const octal = (value: number, at: number, length: number) =>
-    block.write(value.toString(8).padStart(length - 1, '0'), at)
-  block.write('entry')
-  octal(mode, 100, 8)
-  octal(body.length, 124, 12)
-  octal(Math.floor(Date.now() / 1000), 136, 12)
-  block.write(`        ${type}${linkTo}`, 148)
-  block.write('ustar\u000000', 257)
-  const checksum = block.reduce((sum, byte) => sum + byte, 0)
-  octal(checksum, 148, 8)
-  return Buffer.concat([block, body, Buffer.alloc(paddingOf(body.length))])
+  const header = tarHeader('entry', body.length, Math.floor(Date.now() / 1000), { type, mode, linkTo })
+  return Buffer.concat([header, body, tarPadding(body.length)])
 }
 
 /** Each record is `LENGTH KEY=VALUE\n`, and a value may hold any bytes. */
@@ -131,8 +125,4 @@ function numberAt(block: Buffer, at: number, length: number): number {
   if (block[at] === 0x80)
     return block.subarray(at + 1, at + length).reduce((sum, byte) => sum * 256 + byte, 0)
   return Number.parseInt(textAt(block, at, length), 8) || 0
-}
-
-function paddingOf(size: number): number {
-  return (BLOCK - (size % BLOCK)) % BLOCK
 }

@@ -148,14 +148,15 @@ function refuse(secret: string | null, why: string): never {
 async function removeLeftFolders(parent: string): Promise<void> {
   for (const name of await readdir(parent).catch(() => [])) {
     const pid = FOLDER.exec(name)?.[1]
-    if (pid === undefined || isRunning(Number(pid))) continue
+    if (pid === undefined || isOwnProcess(Number(pid))) continue
     const path = join(parent, name)
     if ((await lstat(path).catch(() => null))?.uid === process.getuid?.())
       await rm(path, { recursive: true, force: true })
   }
 }
 
-function isRunning(pid: number): boolean {
+/** Whether a process of our own user has this id. If another user has the id now, the agent that had it has ended. */
+function isOwnProcess(pid: number): boolean {
   try {
     return process.kill(pid, 0)
   } catch {
