@@ -1,11 +1,14 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { CliIo } from '../agent/cli/io.ts'
+import { loadConfig } from '../agent/config/load.ts'
 import { schemaOf } from '../agent/config/schema.ts'
 import { FEATURES } from '../agent/features/all.ts'
 import { buildProgram, commandTablesOf } from '../agent/run-cli.ts'
 import { withCommands } from './reference/commands.ts'
 import { withCodes } from './reference/findings.ts'
+import { limitValues } from './reference/limit-values.ts'
+import { withLimits } from './reference/limits.ts'
 import { withMetrics } from './reference/metrics.ts'
 import { withRoutes } from './reference/routes.ts'
 import { sampleAgent } from './reference/sample-agent.ts'
@@ -19,12 +22,14 @@ export async function referencePages(): Promise<ReadonlyMap<string, string>> {
   const isConsul = (path: string): boolean => path.startsWith('/v1/')
   const tables = commandTablesOf(FEATURES)
   const settings = [...schemaOf(tables).settings]
+  const defaults = loadConfig({ file: null, flags: {}, tables, env: {}, hostname: 'n1' })
   const writers: Readonly<Record<string, (text: string) => string>> = {
     'api.md': (text) => withRoutes(text, openApi, (path) => !isConsul(path)),
     'command-line.md': (text) => withCommands(text, buildProgram(FEATURES, new CliIo(process, tables))),
     'configuration.md': (text) => withSettings(text, settings),
     'consul-api.md': (text) => withRoutes(text, openApi, isConsul),
     'findings.md': (text) => withCodes(text, tables.codes),
+    'limits.md': (text) => withLimits(text, limitValues(defaults)),
     'metrics.md': (text) => withMetrics(text, metrics),
   }
   return new Map(

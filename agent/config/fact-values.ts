@@ -6,7 +6,7 @@ import { parseTarget } from './host-port.ts'
 import { type MapKind, name, type ScalarKind, text } from './values.ts'
 
 const WAYS: readonly string[] = ['auto', 'interface', 'echo', 'off']
-const NETWORKS_MAX = 16
+export const NETWORKS_MAX = 16
 const isNoHost = within(
   '0.0.0.0/8',
   '224.0.0.0/4',

@@ -60,7 +60,7 @@ export interface Routes {
   add(spec: RouteSpec): void
 }
 
-const DEFAULT_BODY_LIMIT_BYTES = 64 * 1024
+export const DEFAULT_BODY_LIMIT_BYTES = 64 * 1024
 
 /**
  * Adds routes to the server. `close` then makes every other method of their paths answer 405 with `Allow`.

@@ -64,7 +64,7 @@ interface HttpOptions {
   readonly random?: () => number
 }
 
-const DEFAULT_LIMITS: HttpLimits = {
+export const DEFAULT_LIMITS: HttpLimits = {
   headersTimeoutMs: 10_000,
   requestTimeoutMs: 60_000,
   checkIntervalMs: 2_000,
@@ -77,7 +77,7 @@ const DEFAULT_LIMITS: HttpLimits = {
 }
 
 /** Longest path and headers of a request. They hold keys and tokens, and some are long. */
-const HEADER_BYTES_MAX = 64 * 1024
+export const HEADER_BYTES_MAX = 64 * 1024
 /** Longest text that `*` may stand for. `HEADER_BYTES_MAX` takes effect first. */
 const PARAM_LENGTH_MAX = 64 * 1024
 

@@ -6,7 +6,7 @@ import { Collector } from '../../runtime/snapshot-map.ts'
 import { atOnce } from '../../runtime/steps.ts'
 
 /** Most services with a series of their own. */
-const NAMED_MAX = 200
+export const NAMED_MAX = 200
 
 const STATES = ['passing', 'warning', 'critical', 'maintenance'] as const
 

@@ -10,7 +10,7 @@ import type { RouteTable } from '../http/route-table.ts'
 import type { Caller } from '../security/access/caller.ts'
 import type { KeyLevel, LockHolder } from './model.ts'
 
-const LEVEL_ENTRIES_MAX = 1000
+export const LEVEL_ENTRIES_MAX = 1000
 
 /** Keys and locks without their values, from the copy of this node. With Consul's API the web UI would have to load the whole store. */
 export function addStoreRoutes(routes: RouteTable, { consensus }: HttpContext): void {

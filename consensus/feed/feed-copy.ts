@@ -9,7 +9,7 @@ import type { FollowSnapshot } from './feed-messages.ts'
 /** Records restored between two turns of the event loop. */
 const RECORDS_PER_TURN = 500
 /** A client refuses a larger state rather than fill its memory. */
-const STATE_BYTES_MAX = 1 << 30
+export const STATE_BYTES_MAX = 1 << 30
 
 /** The records of a state that arrives in parts; `next` fetches the part after the given one. */
 export async function* recordsOf(

@@ -13,7 +13,7 @@ interface LeaseOrder {
 /** An order that nobody has followed is forgotten after this time. */
 export const ORDER_TTL_MS = 4000
 /** How many holders of each lease are remembered. */
-const HISTORY_MAX = 32
+export const HISTORY_MAX = 32
 /** Flags of a free lease whose value says why it was given back. */
 const HAS_REASON = 1n
 

@@ -10,7 +10,7 @@ const ABANDONED_MS = 120_000
 /** Records restored between two turns of the event loop, so that heartbeats are answered meanwhile. */
 const RECORDS_PER_TURN = 500
 /** A follower refuses a larger snapshot rather than fill its memory. */
-const SNAPSHOT_BYTES_MAX = 1 << 30
+export const SNAPSHOT_BYTES_MAX = 1 << 30
 /** Approximate bytes of a record besides its data. */
 const RECORD_OVERHEAD_BYTES = 64
 

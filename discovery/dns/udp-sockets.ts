@@ -7,7 +7,7 @@ import type { Logger } from 'pino'
 /** Interval between checks of this host's addresses. */
 const LOOK_MS = 5_000
 /** Most addresses of this host to listen on. */
-const ADDRESSES_MAX = 256
+export const ADDRESSES_MAX = 256
 
 /** The address to listen on. "0.0.0.0" means every IPv4 address of this host, "::" every address. */
 interface UdpSocketsOptions {

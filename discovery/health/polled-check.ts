@@ -25,7 +25,7 @@ interface PolledCheckCollaborators {
 /** Consul's default timeouts. */
 const TIMEOUT_MS_DEFAULT = 10_000
 const PROGRAM_TIMEOUT_MS_DEFAULT = 30_000
-const INTERVAL_MS_MIN = 1_000
+export const INTERVAL_MS_MIN = 1_000
 /** Runs start up to this share of the interval early or late, so that checks with the same interval spread out. */
 const JITTER = 0.1
 const TIMEOUT_SLICE_MS = 250

@@ -13,7 +13,7 @@ const NAME = /[A-Za-z_][A-Za-z0-9_]*/y
 const OPERATOR = /:?[-+?]/y
 const NESTING_MAX = 16
 /** Most characters that variables may add to a value. Each line `A=$A$A` of an env file doubles it. */
-const GROWTH_MAX = 1024 * 1024
+export const GROWTH_MAX = 1024 * 1024
 
 /**
  * Replaces variables as Compose does: `$NAME`, `${NAME}`, `${NAME:-default}`, `${NAME-default}`, `${NAME:+instead}`,

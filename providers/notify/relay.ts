@@ -6,7 +6,7 @@ import { fresh, isWaiting, put, type Records } from './outbox/records.ts'
 import { WAITING_MAX } from './outbox/sender.ts'
 import type { OutboxStore } from './outbox/store.ts'
 
-const BUFFERED_MAX = 10_000
+export const BUFFERED_MAX = 10_000
 const FULL_LOOK_MS = 10_000
 /** Standard Webhooks asks for less than 20 kB. */
 const BATCH_BYTES_MAX = 19_000

@@ -5,7 +5,7 @@ import { decodeText } from '../../runtime/encoding.ts'
 import { FILE_BYTES_MAX } from './documents.ts'
 import { ServiceFileError } from './errors.ts'
 
-const FILES_MAX = 1_024
+export const FILES_MAX = 1_024
 const NAME = /^[^.].*\.(?:ya?ml|json|hcl)$/i
 
 /** A service file in the folder. */

@@ -1,7 +1,7 @@
 import type { Entry } from './entry.ts'
 import { SourceError } from './errors.ts'
 
-const FOLDERS_MAX = 200_000
+export const FOLDERS_MAX = 200_000
 
 /**
  * Bounds the folders that a new revision makes each host create. Most of them have no entry, and one path of 1,024 bytes can imply

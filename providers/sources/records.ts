@@ -19,7 +19,7 @@ export interface SourceChange {
 }
 
 const ATTEMPTS_MAX = 10
-const REMOVALS_MAX = 100
+export const REMOVALS_MAX = 100
 
 /** The sources and the reports of their fetches in the replicated state, as this node has them. */
 export class SourceRecords {

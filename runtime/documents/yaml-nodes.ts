@@ -31,10 +31,10 @@ interface WalkOptions {
   readonly dashes: boolean
 }
 
-const DEPTH_MAX = 64
+export const DEPTH_MAX = 64
 /** Most that aliases may add to a text. Without a limit, a few lines can stand for gigabytes. */
-const REPEATED_VALUES_MAX = 200_000
-const REPEATED_CHARS_MAX = 16 * 1024 * 1024
+export const REPEATED_VALUES_MAX = 200_000
+export const REPEATED_CHARS_MAX = 16 * 1024 * 1024
 
 /**
  * Replaces each alias in parsed YAML by the node of its anchor, and finds repeated keys and slips, in one pass. The library takes

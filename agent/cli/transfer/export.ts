@@ -10,7 +10,7 @@ import type { TransferEntry } from './entries.ts'
 /** Long enough for a large store over a slow connection. */
 const EXPORT_TIMEOUT_MS = 300_000
 /** V8 has no longer strings. */
-const EXPORT_BYTES_MAX = 500 * 1024 * 1024
+export const EXPORT_BYTES_MAX = 500 * 1024 * 1024
 
 /** The API shows this character for each byte of a key that is not UTF-8. */
 const REPLACEMENT = '\uFFFD'

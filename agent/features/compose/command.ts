@@ -26,7 +26,7 @@ interface ComposeOptions {
 
 /** Stands for the address of the host if no option gives it. */
 const HOST = 'HOST'
-const FILE_BYTES_MAX = 4 * 1024 * 1024
+export const FILE_BYTES_MAX = 4 * 1024 * 1024
 
 /**
  * `constellation compose`: shows what a Compose file would publish, or makes service definitions from it. Needs no agent.

@@ -21,7 +21,7 @@ export interface LbConfig {
   readonly minHoldMs: number
 }
 
-const ITEMS_MAX = 8
+export const ITEMS_MAX = 8
 
 const setting = settingsOf((options: LbConfig) => options)
 

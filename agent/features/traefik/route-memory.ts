@@ -55,7 +55,7 @@ const STEPS_MAX = 50
 /** The time that is left is stored after each tenth of the grace period, but not more often than this. */
 const COUNTDOWN_MS_MIN = 60_000
 /** Services beyond this are not remembered. */
-const SERVICES_MAX = 4_096
+export const SERVICES_MAX = 4_096
 
 /**
  * What to write. A service with routes is remembered as it is. One that lost its last instance gets a time to live. One that has

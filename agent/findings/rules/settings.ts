@@ -9,7 +9,7 @@ import type { Code } from '../catalog.ts'
 import { type Finding, finding } from '../finding.ts'
 
 /** The largest state that a node takes from another, in a Raft snapshot or as a client. */
-const TRANSFER_BYTES_MAX = 1 << 30
+export const TRANSFER_BYTES_MAX = 1 << 30
 
 /** Whether the store can grow, or has grown, beyond what a new node can get. `bytesMax`: `kv.store_bytes_max`. */
 export function storeSizeFindings(bytes: number, bytesMax: number): readonly Finding[] {

@@ -14,7 +14,7 @@ import { bodyBytes, bodyJson } from '../base/body.ts'
 import { Fields } from '../base/fields.ts'
 
 const DESCRIPTION_LENGTH_MAX = 1024
-const LINKS_MAX = 64
+export const LINKS_MAX = 64
 const LIFE_MS_MIN = 1000
 const LIFE_MS_MAX = 100 * 365 * 24 * 3_600_000
 

@@ -22,7 +22,7 @@ interface AuditCollaborators {
   readonly metrics: Registry
 }
 
-const PATH_CHARS_MAX = 1024
+export const PATH_CHARS_MAX = 1024
 const NAME_CHARS_MAX = 256
 const NAMES_MAX = 128
 const NEEDS_ESCAPES = /[^ !#-[\]-~]/

@@ -17,7 +17,7 @@ const BATCH_MS = 50
 const BATCH_CHARS = 64 * 1024
 const RETRY_MS = 1000
 /** Lines wait in memory up to this size while the file cannot be written. */
-const WAITING_CHARS_MAX = 1024 * 1024
+export const WAITING_CHARS_MAX = 1024 * 1024
 const RESERVE_BYTES = 1024 * 1024
 
 /**

@@ -5,9 +5,9 @@ import type { Config } from '../../config/types.ts'
 import { UNIX } from '../../process/client-address.ts'
 import type { Caller } from '../access/caller.ts'
 
-const DEFAULT_PER_SECOND = 20_000
+export const DEFAULT_PER_SECOND = 20_000
 const DEFAULT_BURST_SECONDS = 5
-const FAILED_LOGINS: Rate = { perSecond: 10, burst: 100 }
+export const FAILED_LOGINS: Rate = { perSecond: 10, burst: 100 }
 
 /** A failed login that would have to wait longer is refused at once. */
 export const LOGIN_DELAY_MS_MAX = 2000

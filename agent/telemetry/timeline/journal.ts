@@ -8,7 +8,7 @@ import { type Observation, observationOf, readObservations } from './observation
 /** How far the timeline reaches back. */
 export const KEPT_MS = 24 * 3_600_000
 /** Most observations of each group. Groups are bounded apart, so that a flapping check does not push out the failure of a host. */
-const GROUP_MAX = { services: 2000, events: 500, cluster: 2000 }
+export const GROUP_MAX = { services: 2000, events: 500, cluster: 2000 }
 const SAVE_THROTTLE_MS = 10_000
 /** After this time a node that has found no leader has still heard what the others know. */
 const SETTLE_MS = 15_000

@@ -23,7 +23,7 @@ import type { Counter } from 'prom-client'
 import { VERSION } from '../../version.ts'
 
 const SEND_EVERY_MS = 1000
-const QUEUED_MAX = 8192
+export const QUEUED_MAX = 8192
 /** For one batch with its retries. It is short, because the process cannot end before it is over. */
 const SEND_TIMEOUT_MS = 2000
 const DRIFT_MS_MAX = 3

@@ -7,7 +7,7 @@ const REPORT = 'traced-writes'
 const TELL_EVERY_MS = 250
 const TELL_TIMEOUT_MS = 2000
 /** Most notes that wait to be sent, and that wait for their entry. */
-const NOTES_MAX = 1024
+export const NOTES_MAX = 1024
 /** At least so many batches are remembered. */
 const BATCHES_KEPT = 4096
 

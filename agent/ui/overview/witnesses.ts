@@ -5,7 +5,7 @@ import { BEAT_MS, type IdleContainer } from '../model.ts'
 
 const REPORT = 'page'
 const STALE_MS = 10_000
-const CONTAINERS_MAX = 200
+export const CONTAINERS_MAX = 200
 
 /** What a node knows and gossip does not carry. */
 interface Account {

@@ -11,7 +11,7 @@ import { type NetworkLimits, type ProbeResult, reason } from './probe.ts'
 /** An HTTP check. */
 export type HttpKind = Extract<CheckKind, { type: 'http' }>
 
-const REDIRECTS_MAX = 10
+export const REDIRECTS_MAX = 10
 
 /** Not sent on a redirect to another host, as in Go's client: they are meant for the first target only. */
 const SENSITIVE_HEADERS: ReadonlySet<string> = new Set(['authorization', 'cookie', 'www-authenticate'])

@@ -9,7 +9,7 @@ import { type Change, type Entry, fresh, isWaiting, keyOf, put, remove } from '.
 /** Most notifications that wait for one receiver. */
 export const WAITING_MAX = 500
 /** So many sent notifications stay to be looked at and replayed, and as many that were given up. */
-const KEPT_MAX = 100
+export const KEPT_MAX = 100
 const GIVE_UP_MS = 86_400_000
 /** Keeps a transaction small. */
 const CHANGES_MAX = 16

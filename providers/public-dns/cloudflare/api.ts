@@ -13,7 +13,7 @@ import { RequestBudget } from './request-budget.ts'
 import type { Sdk } from './sdk.ts'
 
 const PAGE_RECORDS = 5000
-const RECORDS_MAX = 100_000
+export const RECORDS_MAX = 100_000
 const RETRY_AFTER_MS = 100
 /** A malformed or unknown token, as against one that lacks a right. */
 const BAD_TOKEN_CODES: readonly number[] = [1000, 6003, 6111, 9103, 9109]

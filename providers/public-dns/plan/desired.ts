@@ -68,10 +68,10 @@ interface Copy {
 }
 
 /** Most names that the services of one node may ask for in a zone, so that one host cannot crowd out the others. */
-const NAMES_PER_NODE_MAX = 500
-const SERVICE_NAMES_MAX = 2000
+export const NAMES_PER_NODE_MAX = 500
+export const SERVICE_NAMES_MAX = 2000
 /** Most addresses of one name and type. An answer with more would not fit a UDP packet. */
-const ADDRESSES_MAX = 32
+export const ADDRESSES_MAX = 32
 
 /** The records that the cluster wants in a zone. A view: the same picture and policy give the same records on every node. */
 export function desiredRecords(picture: ClusterPicture, policy: ZonePolicy): Desired {

@@ -20,7 +20,7 @@ import {
   type WireRecord,
 } from './wire.ts'
 
-const TRANSFER_BYTES_MAX = 16 * 1024 * 1024
+export const TRANSFER_BYTES_MAX = 16 * 1024 * 1024
 
 interface ConnectionOptions {
   readonly zone: string

@@ -11,7 +11,7 @@ import { SourceError } from '../errors.ts'
 export class DiskError extends SourceError {}
 
 /** What the files of sources leave free for the log and the snapshots of Raft; on a small disk, a quarter of it. */
-const RESERVE_BYTES = 256 * 2 ** 20
+export const RESERVE_BYTES = 256 * 2 ** 20
 
 /**
  * The file system of data_dir, as all sources of a host share it with Raft. One task reads and one writes at a time, so Raft always

@@ -33,7 +33,7 @@ export interface CopyCollaborators {
 const RETRY = { firstMs: 100, maxMs: 10_000 }
 const BUSY_MS_MAX = 1000
 /** One attempt asks so many hosts. In a larger cluster the next asks others. */
-const HOSTS_MAX = 16
+export const HOSTS_MAX = 16
 /** A copy gives way to a newer revision only after this time, and only so often in a row. So some revision is always reached. */
 export const SUPERSEDE_MS = 1000
 export const SUPERSEDED_MAX = 3

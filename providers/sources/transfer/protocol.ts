@@ -21,9 +21,9 @@ export interface Request {
 
 /** A transfer of more bytes than this needs one of the few places for bulk. Smaller ones never wait behind those. */
 const BULK_BYTES = 4 * 2 ** 20
-const BULK_MAX = 8
-const BULK_PER_SOURCE_MAX = 3
-const STALL_MS = 30_000
+export const BULK_MAX = 8
+export const BULK_PER_SOURCE_MAX = 3
+export const STALL_MS = 30_000
 
 /** The large transfers of a host in one direction. */
 export class Bulk {

@@ -18,7 +18,7 @@ interface SenderCollaborators {
   readonly log: Logger
 }
 
-const SOCKETS_MAX = 64
+export const SOCKETS_MAX = 64
 /** A receiver that is slower than this loses its place. */
 const BYTES_PER_MS_MIN = 16
 const SLACK_MS = 120_000

@@ -18,8 +18,8 @@ interface Token {
   readonly start: number
 }
 
-const DEPTH_MAX = 200
-const CHARS_MAX = 65_536
+export const DEPTH_MAX = 200
+export const CHARS_MAX = 65_536
 const TOKENS =
   /(?<blank>[ \t\r\n]+|\/\/[^\n]*|\/\*.*?\*\/)|\/\*.*|\w+|`[^`]*`?|"(?:[^"\\\n]|\\.)*"?|&&|\|\||./gsu
 const ESCAPES =

@@ -23,6 +23,8 @@ function helpAfter(t: Test, change: (root: string, list: string) => string): str
   for (const name of COPIED) cpSync(join(ROOT, name), join(root, name), { recursive: true })
   // The benchmarks import the tests.
   rmSync(join(root, 'scripts/bench'), { recursive: true })
+  // The page of limits is generated from constants of the features.
+  for (const file of ['docs.ts', 'reference/limit-values.ts']) rmSync(join(root, 'scripts', file))
   symlinkSync(join(ROOT, 'node_modules'), join(root, 'node_modules'))
   const list = join(root, 'agent/features/all.ts')
   writeFileSync(list, change(root, readFileSync(list, 'utf8')))

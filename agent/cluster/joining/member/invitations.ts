@@ -7,7 +7,7 @@ import { ID_BYTES, secretOf, type Token } from '../token.ts'
 
 const DAY_MS = 24 * 60 * 60_000
 /** Most uses of all invitations that have not expired. It bounds the keys and the list. */
-const SLOTS_MAX = 1000
+export const SLOTS_MAX = 1000
 const EMPTY = new Uint8Array()
 const NEW_ONE = 'run "constellation invite" on a member for a new one'
 

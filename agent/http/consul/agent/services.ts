@@ -25,7 +25,7 @@ import { keepRegistrations } from './registrations.ts'
 
 /** RFC 1035 §2.3.4. */
 const LABEL_LENGTH_MAX = 63
-const REGISTRATION_BYTES_MAX = 512 * 1024
+export const REGISTRATION_BYTES_MAX = 512 * 1024
 
 /** Services of this node: /v1/agent/services, service/* (Consul agent service API). */
 export function addAgentServiceRoutes(routes: RouteTable, context: HttpContext): void {

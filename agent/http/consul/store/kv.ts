@@ -22,7 +22,7 @@ import { deleteUserTree } from './user-trees.ts'
 type Target = Pick<FastifyRequest, 'query' | 'originalUrl'>
 
 const TTL_MIN_MS = 1_000
-const TTL_MAX_MS = 365 * 24 * 60 * 60_000
+export const TTL_MAX_MS = 365 * 24 * 60 * 60_000
 const UINT64_MAX = 2n ** 64n - 1n
 
 /** The key-value store: /v1/kv/* (Consul KV API). */

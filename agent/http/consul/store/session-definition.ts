@@ -5,10 +5,10 @@ import { badRequest, refused } from '../../base/errors.ts'
 import type { Fields } from '../../base/fields.ts'
 
 /** Longest TTL of a session. */
-const TTL_MAX_MS = 24 * 60 * 60_000
+export const TTL_MAX_MS = 24 * 60 * 60_000
 const LOCK_DELAY_DEFAULT_MS = 15_000
 /** A longer lock delay is shortened to this, as Consul does when it applies one. */
-const LOCK_DELAY_MAX_MS = 60_000
+export const LOCK_DELAY_MAX_MS = 60_000
 const NANOSECONDS_PER_MS = 1e6
 /** A lock delay below this number is in seconds, any other in nanoseconds (Consul session API, LockDelay). */
 const LOCK_DELAY_SECONDS_BELOW = 1_000

@@ -9,7 +9,7 @@ import { whyNotDeleted, whyNotWritten } from './cluster-keys.ts'
 import { type CatalogOperation, parseCatalogOperation } from './txn-catalog.ts'
 
 /** How many operations a transaction may have. Vault tries exactly this many to find out whether it may. */
-const OPERATIONS_MAX = 128
+export const OPERATIONS_MAX = 128
 
 const UINT64_MAX = 2n ** 64n - 1n
 const WRITES = ['set', 'cas', 'lock', 'unlock']

@@ -9,7 +9,7 @@ import { drop, hashSecret, type Policy, type Purpose, put, type Role, type Token
 /** The kinds of records that users make. */
 export type Kind = 'token' | 'policy' | 'role'
 
-const RECORDS_MAX: Readonly<Record<Kind, number>> = { token: 10_000, policy: 1_000, role: 1_000 }
+export const RECORDS_MAX: Readonly<Record<Kind, number>> = { token: 10_000, policy: 1_000, role: 1_000 }
 /** How many expired tokens are deleted together with the writing of another. */
 const SWEPT_MAX = 64
 

@@ -10,7 +10,7 @@ import type { Download } from './download.ts'
 import { secretLine } from './secret.ts'
 import { conditionOf } from './stamp.ts'
 
-const REDIRECTS_MAX = 10
+export const REDIRECTS_MAX = 10
 const REDIRECTS: readonly number[] = [301, 302, 303, 307, 308]
 /** GitHub's API answers this path with JSON about the asset, unless the request asks for bytes. */
 const ASSET_IN_API = /\/repos\/[^/]+\/[^/]+\/releases\/assets\/\d+$/

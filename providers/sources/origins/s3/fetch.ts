@@ -9,7 +9,7 @@ import type { Download } from '../http/download.ts'
 import { Bucket, Moved } from './bucket.ts'
 import { bareEtag, type Listing, list, type S3Object } from './listing.ts'
 
-const DOWNLOADS_AT_ONCE = 4
+export const DOWNLOADS_AT_ONCE = 4
 const REUSES_AT_ONCE = 2048
 /** Before each new start, so that an upload can end. */
 const SETTLE_PAUSES_MS: readonly number[] = [250, 1000, 2000]
