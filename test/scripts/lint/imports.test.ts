@@ -1,5 +1,5 @@
 import t from 'tap'
-import { importProblems } from '../../scripts/lint-imports.ts'
+import { importProblems } from '../../../scripts/lint/imports.ts'
 
 const problemsOf = (files: Record<string, string>) => importProblems(new Map(Object.entries(files)))
 const valueImports = (path: string) => [

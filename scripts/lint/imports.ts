@@ -51,7 +51,7 @@ function* upwardImportsIn(graph: ImportGraph): Iterable<string> {
   for (const [file, imports] of graph) {
     if (!file.startsWith('agent/')) continue
     if (layerOf(file) === AGENT_LAYERS.length && dirname(file) !== 'agent')
-      yield `${file} is in no layer: add its folder to AGENT_LAYERS in scripts/lint-imports.ts`
+      yield `${file} is in no layer: add its folder to AGENT_LAYERS in scripts/lint/imports.ts`
     for (const { target, isType } of imports)
       if (!isType && target.startsWith('agent/') && layerOf(target) > layerOf(file))
         yield `${file} imports a value from the higher layer ${target}: move the code down, or pass it in`
@@ -64,7 +64,7 @@ function layerOf(file: string): number {
 }
 
 if (import.meta.main) {
-  const root = join(import.meta.dirname, '..')
+  const root = join(import.meta.dirname, '../..')
   const files = globSync(SOURCES, { cwd: root })
   const problems = importProblems(
     new Map(files.map((file) => [file, readFileSync(join(root, file), 'utf8')])),
