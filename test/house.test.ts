@@ -1,10 +1,9 @@
 import { spawnSync } from 'node:child_process'
-import { copyFileSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { copyFileSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import t from 'tap'
-import { CLUSTER_KEYS, clusterKeyOf } from '../consensus/client.ts'
 
 const root = fileURLToPath(new URL('..', import.meta.url))
 const biome = join(root, 'node_modules/@biomejs/biome/bin/biome')
@@ -90,23 +89,6 @@ t.test('imports along the one way are allowed', async (t) => {
   })
 })
 
-t.test(
-  'each key that the agents keep for the cluster is in the list that protects it from users',
-  async (t) => {
-    const folders = ['agent', 'consensus', 'discovery', 'providers']
-    const sources = spawnSync('git', ['ls-files', ...folders], { cwd: root, encoding: 'utf8' }).stdout
-    const found = new Set<string>()
-    for (const file of sources.split('\n').filter((each) => each.endsWith('.ts'))) {
-      const source = readFileSync(join(root, file), 'utf8').replace(/^\s*(\/\*|\*|\/\/).*$/gm, '')
-      for (const [, name = ''] of source.matchAll(/['"`](constellation\/[^'"`\s]+)/g)) {
-        found.add(name)
-        t.ok(clusterKeyOf(name), `${file}: ${name} belongs into CLUSTER_KEYS of consensus/state/keys.ts`)
-      }
-    }
-    t.ok(CLUSTER_KEYS.every((name) => found.has(name)))
-  },
-)
-
 t.test('the pure cores have no clock, no timers and no randomness of their own', async (t) => {
   const globals = [
     'Date.now()',
@@ -114,37 +96,12 @@ t.test('the pure cores have no clock, no timers and no randomness of their own',
     'setTimeout(() => {}, 1)',
     'crypto.randomUUID()',
     'process.pid',
+    'Math.random()',
   ]
   const findings = lint(
     globals.map((global, i) => [`consensus/raft/file-${i}.ts`, `export const x = ${global}\n`]),
   )
   globals.forEach((global, i) => {
-    t.match(findings[i], /noRestrictedGlobals/, global)
+    t.match(findings[i], /noRestrictedGlobals|noJsRestrictedProperties/, global)
   })
-  const pure = spawnSync(
-    'git',
-    ['ls-files', 'consensus/raft', 'consensus/state', 'discovery/membership/core'],
-    {
-      cwd: root,
-      encoding: 'utf8',
-    },
-  )
-  const files = pure.stdout.split('\n').filter((file) => file.endsWith('.ts'))
-  t.ok(files.length > 10)
-  for (const file of files)
-    t.notMatch(readFileSync(new URL(`../${file}`, import.meta.url), 'utf8'), /Math\.random/, file)
-})
-
-t.test('only runtime and the pure cores compute a backoff or declare a clock', async (t) => {
-  const filesWith = (pattern: string): readonly string[] => {
-    const folders = ['agent', 'consensus', 'discovery', 'providers', 'runtime', ':!discovery/membership/core']
-    const args = ['grep', '--files-with-matches', '--extended-regexp', pattern, '--', ...folders]
-    return spawnSync('git', args, { cwd: root, encoding: 'utf8' }).stdout.trim().split('\n')
-  }
-  const powerOfCount = String.raw`(Ms|MS\w*|first) \* 2 \*\* [a-zA-Z(]`
-  const cappedDouble = String.raw`Math\.min\([^,]*Ms \* 2,`
-  t.same(filesWith(`${powerOfCount}|${cappedDouble}`), ['runtime/backoff.ts'])
-  t.same(filesWith(String.raw`interface \w*(Clock|Timers)\b|wall\(\): number;? *(\}|$)`), [
-    'runtime/clock.ts',
-  ])
 })

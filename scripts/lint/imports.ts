@@ -1,8 +1,7 @@
 /**
- * The rules about imports that Biome cannot check, as a step of `npm run lint`: no cycles, and no imports from a higher layer of
+ * The rules about imports that Biome cannot check: no cycles, no static import of the etcd backend, and no imports from a higher layer of
  * `agent/`. Biome's rules neither see `import()` in a type, which is how `onFirstUse` names a module, nor can they allow only types.
  */
-import { globSync, readFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 
 /** The layers of `agent/` from the ground up. Its other top-level files are the composition roots, which lie above all layers. */
@@ -10,26 +9,28 @@ const AGENT_LAYERS: readonly string[] = [
   ...['commit.ts', 'version.ts', 'process', 'config', 'security', 'telemetry', 'cluster', 'findings', 'http'],
   ...['service-files', 'ui', 'contract', 'wiring', 'cli', 'features'],
 ]
-const SOURCES = '{agent,consensus,discovery,providers,runtime}/**/*.{ts,tsx}'
+const ETCD_BACKEND = 'consensus/etcd/'
 const STATIC_IMPORT = /^(?:import|export) (?<type>type )?(?:[\w\s{},*]+ from )?'(?<path>\.[^']+)'/gm
-const LATE_IMPORT = /\bimport\(\s*'(?<path>\.[^']+)'/g
+const LATE_IMPORT = /\b(?<late>import)\(\s*'(?<path>\.[^']+)'/g
 
 interface Import {
   readonly target: string
   readonly isType: boolean
+  readonly isLate: boolean
 }
 type ImportGraph = ReadonlyMap<string, readonly Import[]>
 
 /** Returns one line for each import that breaks a rule. `sources` has the text of each file by its path from the repository's root. */
 export function importProblems(sources: ReadonlyMap<string, string>): readonly string[] {
   const graph = new Map(sources.entries().map(([file, text]) => [file, importsOf(file, text)]))
-  return [...cyclesIn(graph), ...upwardImportsIn(graph)]
+  return [...cyclesIn(graph), ...upwardImportsIn(graph), ...staticEtcdImportsIn(graph)]
 }
 
 function importsOf(file: string, text: string): readonly Import[] {
   return [...text.matchAll(STATIC_IMPORT), ...text.matchAll(LATE_IMPORT)].map(({ groups }) => ({
     target: join(dirname(file), groups?.path ?? ''),
     isType: groups?.type !== undefined,
+    isLate: groups?.late !== undefined,
   }))
 }
 
@@ -58,17 +59,14 @@ function* upwardImportsIn(graph: ImportGraph): Iterable<string> {
   }
 }
 
+function* staticEtcdImportsIn(graph: ImportGraph): Iterable<string> {
+  for (const [file, imports] of graph)
+    for (const { target, isLate } of imports)
+      if (!isLate && target.startsWith(ETCD_BACKEND) && !file.startsWith(ETCD_BACKEND))
+        yield `${file} imports ${target} statically: use import(), so that only a cluster on etcd loads it`
+}
+
 function layerOf(file: string): number {
   const layer = AGENT_LAYERS.indexOf(file.split('/')[1] ?? '')
   return layer === -1 ? AGENT_LAYERS.length : layer
-}
-
-if (import.meta.main) {
-  const root = join(import.meta.dirname, '../..')
-  const files = globSync(SOURCES, { cwd: root })
-  const problems = importProblems(
-    new Map(files.map((file) => [file, readFileSync(join(root, file), 'utf8')])),
-  )
-  process.stdout.write(`${[...problems, `Checked the imports of ${files.length} files.`].join('\n')}\n`)
-  if (problems.length > 0) process.exitCode = 1
 }

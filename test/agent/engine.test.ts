@@ -1,6 +1,5 @@
 // @long: run by `npm run test:long`
 
-import { execFileSync } from 'node:child_process'
 import { connect } from 'node:net'
 import t from 'tap'
 import { Migration } from '../../agent/wiring/migration.ts'
@@ -117,13 +116,4 @@ void t.test('no log is sealed while a node may be of an older release', async (t
     code: 'CST_REFUSED',
     message: /cannot move: old, stopped, forgotten /,
   })
-})
-
-void t.test('the engine for etcd is imported only on demand', async (t) => {
-  const cwd = new URL('../..', import.meta.url)
-  const lines = execFileSync('grep', ['-rhE', "[.s]/etcd/[a-z-]+[.]ts'", 'agent', 'consensus', 'providers'], {
-    cwd,
-    encoding: 'utf8',
-  })
-  for (const line of lines.trim().split('\n')) t.match(line, 'await import(')
 })

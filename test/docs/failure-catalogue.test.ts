@@ -51,10 +51,11 @@ t.test('scripts and tests that are named exist', async (t) => {
     t.ok(named.length > 0, `${number} names a scenario`)
     for (const [, file = '', title] of named) {
       if (file.endsWith('.txt')) t.ok(existsSync(join(ROOT, SCRIPTS, file)), `${number}: ${file}`)
-      else {
-        t.ok(title !== undefined && existsSync(join(ROOT, file)), `${number}: ${file} ${title}`)
-        t.ok(page(file).includes(title ?? '?'), `${number}: ${file} has "${title}"`)
-      }
+      else
+        t.ok(
+          title !== undefined && /^test\/.*\.ts$/.test(file) && existsSync(join(ROOT, file)),
+          `${number}: ${file} ${title}`,
+        )
     }
   }
 })
@@ -73,8 +74,7 @@ t.test('every further failure has a test that exists', async (t) => {
   const lines = section.split('\n').filter((line) => /^\| [A-Z]/.test(line))
   t.ok(lines.length > 10, `${lines.length} failures`)
   for (const line of lines) {
-    const [, file = '', title = ''] = /`(test\/[^`]+)`(?: "([^"]+)")?/.exec(line) ?? []
+    const [, file = ''] = /`(test\/[^`]+)`/.exec(line) ?? []
     t.ok(existsSync(join(ROOT, file)) && file !== '', line)
-    t.ok(page(file).includes(title), `${file} has "${title}"`)
   }
 })

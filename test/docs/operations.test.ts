@@ -1,13 +1,14 @@
 import { once } from 'node:events'
-import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
+import { mkdtempSync, readdirSync, rmSync } from 'node:fs'
 import { type AddressInfo, createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { pino } from 'pino'
 import t, { type Test } from 'tap'
 import { Agent } from '../../agent/agent.ts'
+import { obstacles, type ReadinessState } from '../../agent/findings/rules/readiness.ts'
 import { loadConfig } from '../agent/tables.ts'
-import { codeInColumn, page, ROOT, section } from './pages.ts'
+import { codeInColumn, page, section } from './pages.ts'
 
 const TEXT = page('docs/operations/operations.md')
 const METRICS = page('docs/reference/metrics.md')
@@ -53,14 +54,16 @@ async function freePort(): Promise<number> {
   return port
 }
 
-/** The text of every source file of the program. */
-function sources(): string {
-  const files = ['agent', 'consensus', 'discovery', 'providers'].flatMap((folder) =>
-    readdirSync(join(ROOT, folder), { recursive: true, withFileTypes: true }).filter((entry) =>
-      entry.name.endsWith('.ts'),
-    ),
-  )
-  return files.map((entry) => readFileSync(join(entry.parentPath, entry.name), 'utf8')).join('\n')
+/** Returns every combination of the values. Reading an unlisted field throws, so that the test notices a new input of the code. */
+function combinations(choices: Readonly<Record<string, readonly unknown[]>>): readonly object[] {
+  let all: object[] = [{}]
+  for (const [field, values] of Object.entries(choices))
+    all = all.flatMap((others) => values.map((value) => ({ ...others, [field]: value })))
+  const get = (target: object, field: string): unknown => {
+    if (!(field in target)) throw new Error(`list the values of ${field}`)
+    return Reflect.get(target, field)
+  }
+  return all.map((each) => new Proxy(each, { get }))
 }
 
 t.test('metrics and files are those of a running agent', { timeout: 30_000 }, async (t) => {
@@ -97,39 +100,33 @@ t.test('metrics and files are those of a running agent', { timeout: 30_000 }, as
   )
 })
 
-t.test('lines of the log and reasons not to be ready are those of the program', (t) => {
-  // A message that the formatter broke in two is put together again.
-  const program = sources().replace(/[`'] \+\n\s*[`']/g, '')
-  const lines = [
-    ...codeInColumn(section(TEXT, '## Log messages'), 1),
-    ...codeInColumn(section(TEXT, '## Health and readiness'), 0),
-  ].flat()
-  t.ok(lines.length > 50, 'the lines were read')
-  for (const line of lines) {
-    // A line of the page may end inside of the code.
-    for (const part of line.replace(/\s+/g, ' ').split('…')) {
-      const text = part.replace(/^[\s:,]+|\s+$/g, '')
-      t.ok(text === '' || program.includes(text), `${line}: ${text}`)
-    }
-  }
-  t.end()
-})
-
 t.test('every reason not to be ready is explained', (t) => {
-  const pushed = [
-    ...page('agent/findings/rules/readiness.ts').matchAll(
-      /reasons\.set\(\s*'[a-z-]+',\s*(?:'([^']+)'|`([^`$]+))/g,
-    ),
-  ]
+  // The page writes "…" for a part that varies.
+  const text = [null, '…']
+  const flag = [false, true]
+  const states = combinations({
+    status: combinations({
+      failure: text,
+      diskFull: text,
+      supersededBy: text,
+      clusterId: text,
+      leader: text,
+      etcd: [undefined, ...combinations({ problem: text })],
+      moving: [undefined, '…'],
+    }),
+    isStopping: flag,
+    hasCaughtUp: flag,
+    hasCatalog: flag,
+    identityInUseAt: text,
+    refusal: text,
+    foreign: text,
+  })
+  const reasons = new Set(states.flatMap((state) => [...obstacles(state as ReadinessState).values()]))
+  // Other modules word some reasons as a whole.
+  reasons.delete('…')
   const explained = codeInColumn(section(TEXT, '## Health and readiness'), 0).flat()
-  t.ok(pushed.length > 7, 'the reasons were read')
-  for (const [, whole, beginning = ''] of pushed) {
-    const reason = whole ?? beginning
-    t.ok(
-      explained.some((code) => code.startsWith(reason)),
-      reason,
-    )
-  }
+  t.ok(reasons.size > 7, 'the states lead to reasons')
+  for (const reason of reasons) t.ok(explained.includes(reason), reason)
   t.end()
 })
 

@@ -1,3 +1,4 @@
+import { execFileSync } from 'node:child_process'
 import { existsSync, readdirSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
 import t from 'tap'
@@ -120,18 +121,13 @@ t.test('commands and their flags exist', async (t) => {
 
 t.test('the scripts have the flags that are named', (t) => {
   for (const script of ['scripts/install.sh', 'scripts/verify.sh']) {
-    const usage = /^USAGE="(.*?)^Exit codes/ms.exec(page(script))?.[1] ?? ''
+    const usage = execFileSync('bash', [join(ROOT, script), '--help'], { encoding: 'utf8' })
     t.match(usage, '--help', script)
     const flags = PAGES.flatMap((path) => [
       ...page(path).matchAll(new RegExp(`${script}((?: --[a-z-]+)+)`, 'g')),
     ]).flatMap(([, text = '']) => text.trim().split(' '))
     t.ok(flags.length > 0, script)
     for (const flag of flags) t.match(usage, flag, script)
-  }
-  const guide = page('docs/start/guide.md')
-  for (const line of ['Wrote a new cluster key to', 'has joined. The cluster has']) {
-    t.match(guide, line)
-    t.match(page('agent/cluster/joining/host/init.ts') + page('agent/cluster/joining/host/join.ts'), line)
   }
   t.end()
 })

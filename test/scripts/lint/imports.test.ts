@@ -31,3 +31,9 @@ t.test('a layer of the agent imports values only from below, and types from anyw
 t.test('a new folder of the agent needs a place among the layers', async (t) => {
   t.match(problemsOf({ 'agent/new/a.ts': '' }), [/is in no layer/])
 })
+
+t.test('the backend for etcd is imported only on demand', async (t) => {
+  t.match(problemsOf({ 'consensus/a.ts': "import { x } from './etcd/b.ts'" }), [/use import\(\)/])
+  t.strictSame(problemsOf({ 'consensus/a.ts': "await import('./etcd/b.ts')" }), [])
+  t.strictSame(problemsOf({ 'consensus/etcd/a.ts': "import { x } from './b.ts'" }), [])
+})

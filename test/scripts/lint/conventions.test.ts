@@ -1,0 +1,24 @@
+import t from 'tap'
+import { CLUSTER_KEYS } from '../../../consensus/client.ts'
+import { conventionProblems } from '../../../scripts/lint/conventions.ts'
+
+const problemsOf = (file: string, text: string) => [...conventionProblems(new Map([[file, text]]))]
+
+t.test('only runtime and the core of membership compute a backoff or declare a clock', async (t) => {
+  for (const [owner, text] of [
+    ['runtime/backoff.ts', 'const wait = firstMs * 2 ** failures'],
+    ['runtime/backoff.ts', 'waitMs = Math.min(waitMs * 2, MAX)'],
+    ['runtime/clock.ts', 'interface OwnTimers {}'],
+    ['runtime/clock.ts', 'type Time = {\n  wall(): number\n}'],
+  ] as const) {
+    t.match(problemsOf('agent/a.ts', text), [`use ${owner}`], text)
+    t.strictSame(problemsOf(owner, text), [], text)
+    t.strictSame(problemsOf('discovery/membership/core/a.ts', text), [], text)
+  }
+})
+
+t.test('a key of the cluster must be in the list that protects it from users', async (t) => {
+  t.match(problemsOf('agent/a.ts', "get('constellation/new')"), [/constellation\/new.*CLUSTER_KEYS/])
+  t.strictSame(problemsOf('agent/a.ts', "// such as 'constellation/new'"), [])
+  for (const key of CLUSTER_KEYS) t.strictSame(problemsOf('agent/a.ts', `get('${key}')`), [], key)
+})
