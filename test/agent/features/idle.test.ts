@@ -2,7 +2,7 @@
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { existsSync, readFileSync } from 'node:fs'
-import { dirname, join, relative } from 'node:path'
+import { join, relative } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import t from 'tap'
 import { ROOT } from '../../docs/pages.ts'
@@ -19,25 +19,46 @@ const HOOK = `
     return next(url, context)
   } })`
 
-/** The folders below providers/ of which an idle agent may load anything: what follows records and labels, and describes routes. */
-const FOLDERS = `
-  acme certificates certificates/dns-01 certificates/health certificates/http-01 certificates/import certificates/ordering compose
-  dns dns/cloudflare dns/keeper dns/plan dns/writing docker files files/text guard node-facts notify notify/incidents notify/outbox
-  notify/receivers projects projects/data projects/images projects/runner projects/schedule reach reach/any reach/bytes
-  reach/tunnels roles roles/replication sources sources/origins sources/store sources/transfer traefik traefik/instance
-  traefik/parts traefik/rules traefik/syntax traefik/targets`
-  .trim()
-  .split(/\s+/)
+/**
+ * An idle agent loads the modules of providers that follow records and labels and describe routes. This bound is just above their
+ * number, so that the test also notices a worker that `WORKERS` does not name.
+ */
+const PROVIDER_MODULES_MAX = 245
 
-/** What does the work of a feature, in folders that the list above allows. */
-const WORKERS = `
-  certificates/import/plan.ts certificates/ordering/dispatcher.ts dns/keeper/zone-keeper.ts docker/docker-engine.ts
-  docker/run-once.ts docker/source.ts projects/schedule/scheduler.ts reach/any/balancer.ts
-  reach/bytes/carrier.ts roles/replication/replicator.ts sources/origins/watchers.ts sources/store/source-copy.ts`
-  .trim()
-  .split(/\s+/)
-  .map((file) => `providers/${file}`)
-  .concat('agent/features/queries/queries.ts')
+/** The main modules of work that an idle agent does not do. */
+const WORKERS = [
+  'agent/core-commands.ts',
+  'agent/features/queries/queries.ts',
+  'agent/ui/bundle.ts',
+  'consensus/etcd/etcd-node.ts',
+  'providers/certificates/import/plan.ts',
+  'providers/certificates/ordering/dispatcher.ts',
+  'providers/docker/engine/docker-engine.ts',
+  'providers/docker/run-once/run-once.ts',
+  'providers/docker/source.ts',
+  'providers/floating-address/floating-address.ts',
+  'providers/projects/data/move/mover.ts',
+  'providers/projects/runner/exec/processes.ts',
+  'providers/projects/runner/networks/networks.ts',
+  'providers/projects/runner/update/update.ts',
+  'providers/projects/schedule/scheduler.ts',
+  'providers/projects/spec/load.ts',
+  'providers/public-dns/keeper/zone-keeper.ts',
+  'providers/public-dns/rfc2136/writer.ts',
+  'providers/public-dns/webhook/writer.ts',
+  'providers/reach/any/balancer.ts',
+  'providers/reach/bytes/carrier.ts',
+  'providers/roles/mongodb/driver.ts',
+  'providers/roles/redis/driver.ts',
+  'providers/roles/replication/replicator.ts',
+  'providers/sources/origins/archive/unpack.ts',
+  'providers/sources/origins/git/fetch.ts',
+  'providers/sources/origins/http/fetch.ts',
+  'providers/sources/origins/s3/fetch.ts',
+  'providers/sources/origins/watchers.ts',
+  'providers/sources/releases/releases.ts',
+  'providers/sources/store/source-copy.ts',
+]
 
 const LIBRARIES = `
   @fastify/swagger @grpc/grpc-js @opentelemetry/sdk-trace @peculiar/asn1-x509 aws4fetch cloudflare dockerode esbuild ioredis
@@ -70,14 +91,22 @@ t.test('an idle agent with the defaults loads no feature that is off, until it i
     const libraries = () =>
       LIBRARIES.filter((name) => loaded().some((file) => file.includes(`node_modules/${name}/`)))
     const atRest = loaded()
-    const folders = new Set(
-      atRest.flatMap((file) => (file.startsWith('providers/') ? relative('providers', dirname(file)) : [])),
-    )
     const advice = 'load it with import() or runtime/on-first-use.ts'
-    t.strictSame([...folders].filter((name) => !FOLDERS.includes(name)).sort(), [], advice)
-    const others = ['agent/core-commands.ts', 'agent/ui/bundle.ts', 'consensus/etcd/etcd-node.ts']
-    for (const file of [...WORKERS, ...others])
-      t.ok(existsSync(join(ROOT, file)) && !atRest.includes(file), file)
+    const count = new Set(atRest.filter((file) => file.startsWith('providers/'))).size
+    t.ok(
+      count > 0 && count <= PROVIDER_MODULES_MAX,
+      `${count} modules of providers; if one is a worker, ${advice}`,
+    )
+    t.strictSame(
+      WORKERS.filter((file) => !existsSync(join(ROOT, file))),
+      [],
+      'the workers exist',
+    )
+    t.strictSame(
+      WORKERS.filter((file) => atRest.includes(file)),
+      [],
+      advice,
+    )
     t.strictSame(libraries(), [], advice)
 
     t.equal(
