@@ -96,7 +96,8 @@ t.test(
 
     await t.test('the next holder ends the order of a dead one', async (t) => {
       for (const name of ['n2', 'n3']) writeFileSync(rootOf(name), pebble.serverRoot)
-      const ordered = () => n1.log().filter(({ msg }) => msg === 'ordered a certificate').length
+      const ordered = () =>
+        n1.log().filter(({ level, challenge }) => level === 30 && challenge !== undefined).length
       const before = ordered()
       const renewal = runCli(n3, ['certificates', 'renew', zone])
       await until(() => ordered() > before, { within: WITHIN_MS })

@@ -175,7 +175,7 @@ t.test('Redis with Sentinel', { timeout: 240_000, skip: lacking('redis-server', 
       const changes = () =>
         old.agent
           .log()
-          .filter(({ msg }) => msg === 'the role of a database has changed')
+          .filter(({ instance, role }) => instance !== undefined && role !== undefined)
           .map(({ role }) => role)
       const before = changes().length
       await old.redis.start()

@@ -93,7 +93,10 @@ t.test('an address that cannot be listened on is tried on, and told once', async
   other.bind(port, '127.0.0.8')
   await once(other, 'listening')
   move(all)
-  const told = () => lines.filter((line) => /"address":"127\.0\.0\.8".*cannot listen/.test(line)).length
+  const told = () =>
+    lines
+      .map((line) => JSON.parse(line))
+      .filter(({ level, address }) => level === 40 && address === '127.0.0.8').length
   await until(() => told() > 0)
   other.close()
   await until(() => sockets.addresses.includes('127.0.0.8'))

@@ -51,7 +51,10 @@ t.test('a service that stays critical is deregistered with its checks, and not b
     runner.definitions().map(({ id }) => id),
     ['c', 'node'],
   )
-  t.match(lines.join(''), /deregistered a critical service/)
+  t.match(
+    lines.map((line) => JSON.parse(line)).filter(({ afterMs }) => afterMs),
+    [{ level: 40, service: 'web', check: 'a', afterMs: 60_000 }],
+  )
   t.equal(runner.report('b', 'passing', ''), 'unknown')
 })
 
@@ -105,7 +108,11 @@ t.test('a probe that throws costs its run, and is told once', async (t) => {
     'critical the check could not be run: thrown later',
     'passing well',
   ])
-  t.equal(lines.filter((line) => line.includes('a check could not be run')).length, 2)
+  t.equal(
+    lines.map((line) => JSON.parse(line)).filter(({ level, check }) => level === 50 && check === 'web')
+      .length,
+    2,
+  )
 })
 
 t.test('scripts kept from before do not run when they are off', async (t) => {

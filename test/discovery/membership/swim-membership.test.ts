@@ -9,6 +9,7 @@ import { SwimMembership, type SwimMembershipOptions } from '../../../discovery/m
 import { encodeMessage, encodeSync } from '../../../discovery/membership/wire.ts'
 import { until } from '../../until.ts'
 import { type FakeMesh, FakeNetwork } from '../fake-mesh.ts'
+import type { LogLine } from '../mesh/cluster.ts'
 import { tempDir } from '../temp-dir.ts'
 
 const FAST: Partial<SwimTimings> = {
@@ -26,7 +27,7 @@ const FAST: Partial<SwimTimings> = {
 interface Agent {
   readonly mesh: FakeMesh
   readonly membership: SwimMembership
-  readonly lines: { level: number; msg: string }[]
+  readonly lines: LogLine[]
   readonly dir: string
   readonly metrics: Registry
 }
@@ -38,7 +39,7 @@ async function agent(
   options: Partial<SwimMembershipOptions> & { dataDir: string },
 ): Promise<Agent> {
   const mesh = net.add(id)
-  const lines: { level: number; msg: string }[] = []
+  const lines: LogLine[] = []
   const log = pino({ level: 'debug' }, { write: (line: string) => void lines.push(JSON.parse(line)) })
   const dir = options.dataDir
   const metrics = new Registry()
@@ -84,8 +85,7 @@ t.test('a lost process is failed soon, a leave is told at once', async (t) => {
   const seen: string[] = []
   a.membership.onChange((m, previous) => seen.push(`${m.name} ${previous?.status} ${m.status}`))
   const logged = a.lines.length
-  const events = () =>
-    a.lines.slice(logged).filter(({ level, msg }) => level >= 30 && msg.startsWith('member c '))
+  const events = () => a.lines.slice(logged).filter(({ level, member }) => level >= 30 && member === 'c')
   // Its connections are the first thing to end.
   await c.mesh.stop()
   await c.membership.stop()
@@ -146,7 +146,7 @@ t.test('a damaged membership.json is set aside', async (t) => {
   const a = await agent(t, net, 'a', { dataDir: dir })
   t.equal(a.membership.local().incarnation, 1)
   t.match(await readFile(join(dir, 'a', 'membership.json.damaged'), 'utf8'), 'incarn')
-  t.ok(a.lines.some((l) => l.msg.includes('membership.json is damaged')))
+  t.ok(a.lines.some((l) => l.level === 40 && l.file === join(dir, 'a', 'membership.json')))
 })
 
 for (const incarnation of [2 ** 24 + 1, 2 ** 50 + 1, 2 ** 53 - 3, 2 ** 53 - 1]) {
@@ -163,11 +163,14 @@ for (const incarnation of [2 ** 24 + 1, 2 ** 50 + 1, 2 ** 53 - 3, 2 ** 53 - 1]) 
     await until(() => String(statuses(b)) === 'a:failed,b:alive', { why: 'it has failed' })
     await writeFile(join(dir, 'a', 'membership.json'), JSON.stringify({ format: 1, incarnation, peers: [] }))
     const a = await agent(t, net, 'a', { dataDir: dir, join: ['b:7946'] })
-    t.ok(a.lines.some((l) => l.msg.includes('membership.json is damaged')))
+    t.ok(a.lines.some((l) => l.level === 40 && l.file === join(dir, 'a', 'membership.json')))
     await until(() => String(statuses(b)) === 'a:alive,b:alive', { why: 'it is back' })
     t.ok(a.membership.local().incarnation < 100)
   })
 }
+
+/** Recognizes the warning that compares a claimed incarnation with the known one. */
+const isImplausibleUpdate = (line: LogLine): boolean => line.level === 40 && 'known' in line
 
 t.test('nobody is pushed out by an accusation no refutation is above', async (t) => {
   const net = new FakeNetwork()
@@ -188,7 +191,7 @@ t.test('nobody is pushed out by an accusation no refutation is above', async (t)
   await until(
     () =>
       [a, b].every(({ lines }) =>
-        lines.some((l) => /hostile tells of b with incarnation .* not believed/.test(l.msg)),
+        lines.some((l) => isImplausibleUpdate(l) && l.peer === 'hostile' && l.member === 'b'),
       ),
     { why: 'both say so' },
   )
@@ -202,7 +205,7 @@ t.test('nobody is pushed out by an accusation no refutation is above', async (t)
   })
   t.match(a.membership.get('b'), { status: 'alive', address: 'b:7946' })
   t.match(await a.metrics.metrics(), /constellation_swim_implausible_updates_total 3/)
-  t.equal(a.lines.filter((l) => l.msg.includes('not believed')).length, 1, 'told once')
+  t.equal(a.lines.filter(isImplausibleUpdate).length, 1, 'told once')
 })
 
 t.test('an exchange of everything known is held to the same', async (t) => {
@@ -240,7 +243,7 @@ t.test('a node that lost its file takes the word of the others for its incarnati
   await writeFile(join(dir, 'a', 'membership.json'), JSON.stringify({ format: 1, incarnation: 7, peers: [] }))
   await a.membership.start()
   accuse(2 ** 30)
-  await until(() => a.lines.some((l) => l.msg.includes('not believed')), { why: 'it says so' })
+  await until(() => a.lines.some(isImplausibleUpdate), { why: 'it says so' })
   t.equal(a.membership.local().incarnation, 8)
 })
 
@@ -260,7 +263,7 @@ t.test('joining is tried until somebody answers, with one line in the log', asyn
   const net = new FakeNetwork()
   const dir = tempDir(t)
   const b = await agent(t, net, 'b', { dataDir: dir, join: ['a:7946'] })
-  await until(() => b.lines.filter((l) => l.msg.includes('a:7946')).length > 3, { why: 'many attempts' })
+  await until(() => b.lines.filter((l) => l.address === 'a:7946').length > 3, { why: 'many attempts' })
   t.equal(b.lines.filter((l) => l.level >= 40).length, 1, 'one warning')
   await agent(t, net, 'a', { dataDir: dir })
   await until(() => String(statuses(b)) === 'a:alive,b:alive', { why: 'joined' })
@@ -420,7 +423,7 @@ t.test('seeds: who was found at the addresses to join by, without the own one', 
 
 t.test('that nobody listens yet is a warning from the third time on', async (t) => {
   const a = await agent(t, new FakeNetwork(), 'a', { dataDir: tempDir(t), join: ['nobody:7946'] })
-  const tries = () => a.lines.filter(({ msg }) => msg.includes('nobody:7946'))
+  const tries = () => a.lines.filter(({ address }) => address === 'nobody:7946')
   await until(() => tries().length >= 5, { why: 'it tried often' })
   t.same(
     tries()

@@ -145,7 +145,10 @@ t.test('a handler that throws is logged and the next message arrives', async (t)
   a.mesh.send(b.mesh.id, 'x', bytes('1'))
   a.mesh.send(b.mesh.id, 'x', bytes('2'))
   await until(() => got.length === 2)
-  t.ok(b.lines.some((line) => line.level === 50 && line.msg.includes('handler of a message failed')))
+  t.match(
+    b.lines.filter(({ level }) => level === 50),
+    [{ channel: 'x', err: { message: 'handler bug' } }],
+  )
 })
 
 t.test('a message over the limit is dropped with a clear line', async (t) => {
@@ -167,7 +170,9 @@ t.test('a peer that sends more than the limit loses its stream, not the node', a
   await Promise.all([a.mesh.start(), b.mesh.start()])
   await a.mesh.dial(b.mesh.advertise)
   a.mesh.send(b.mesh.id, 'x', new Uint8Array(5_000))
-  await until(() => b.lines.some((line) => JSON.stringify(line).includes('5000 bytes, the limit is 1000')))
+  await until(() =>
+    b.lines.some(({ err }) => (err as { code?: string } | undefined)?.code === 'MSH_TOO_LARGE'),
+  )
   await until(() => {
     a.mesh.send(b.mesh.id, 'x', new Uint8Array(10))
     return got.includes(10)

@@ -56,7 +56,7 @@ export async function copies(t: Test, cluster: Cluster): Promise<void> {
       }
       for (const member of members) {
         t.match(await member.status(), { ready: true, term, leader: leader.name })
-        t.notMatch(member.logText(), /consensus stopped/)
+        t.notOk(member.log().some(({ level }) => level === FATAL))
       }
       await cluster.forget(twin)
       t.equal(await leader.put(`${name}-after`, '1'), true)

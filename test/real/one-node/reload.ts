@@ -8,12 +8,13 @@ import { runCli } from '../cli.ts'
 /** SIGHUP reads `config` again, the file of the agent, which sets the level `info`. */
 export async function reload(t: Test, agent: AgentProcess, config: string): Promise<void> {
   const write = (level: string, more = ''): void => writeFileSync(config, `log: { level: ${level} }\n${more}`)
+  const reloads = () => agent.log().filter(({ changed }) => Array.isArray(changed) && changed.length > 0)
   const said = (text: RegExp) => agent.log().filter(({ msg }) => text.test(msg))
 
   write('debug')
   agent.signal('SIGHUP')
-  await until(() => said(/^configuration reloaded$/)[0], { why: 'the change is reported' })
-  t.match(said(/^configuration reloaded$/)[0], { changed: ['log.level'] })
+  await until(() => reloads()[0], { why: 'the change is reported' })
+  t.match(reloads()[0], { changed: ['log.level'] })
   // The mesh has a logger of its own, and logs such a connection at this level.
   connect({ host: '127.0.0.1', port: agent.ports.mesh }, function (this: Socket) {
     this.end('junk')
@@ -42,7 +43,7 @@ export async function reload(t: Test, agent: AgentProcess, config: string): Prom
   t.equal((await named()).status, 403)
   write('info', 'http: { listen: "127.0.0.1:1", hosts: [agent.example.com] }\nnode: { priority: 7 }\n')
   agent.signal('SIGHUP')
-  await until(() => said(/^configuration reloaded$/)[1], { why: 'the good file is taken' })
+  await until(() => reloads()[1], { why: 'the good file is taken' })
   t.equal(await agent.put('after', 'reload'), true)
   t.equal((await named()).status, 200)
 

@@ -142,7 +142,9 @@ async function partitions(t: Test, scene: Scene): Promise<void> {
   const [writer, a, b] = await roles(scene)
   const { agents } = scene.cluster
   const watch = new LeaseWatch(t, agents)
-  const written = () => writer.log().filter(({ msg }) => msg === 'a DNS record was written').length
+  const written = () =>
+    writer.log().filter(({ record, fencingToken }) => record !== undefined && fencingToken !== undefined)
+      .length
   const writtenBefore = written()
   scene.isolate([writer])
   await scene.right([a, b])

@@ -74,6 +74,11 @@ function broken(): Readable {
   return Readable.from(bytes(), { objectMode: false })
 }
 
+function isFailedSave(line: string): boolean {
+  const { level, directory } = JSON.parse(line)
+  return level === 40 && directory !== undefined
+}
+
 t.test('saves at once and then every hour, if a key changed, and keeps the newest', async (t) => {
   const { schedule, clock, store, files, directory, metric } = await scheduled(t)
   await schedule.check()
@@ -159,7 +164,7 @@ t.test('removes only what it made', async (t) => {
   await writeFile(join(directory, 'constellation-n1-20201121T000000Z-3.tgz.tmp'), 'of a crash')
   await writeFile(join(directory, leftoverOf('constellation-n1-20201121T000000Z-4.tgz')), 'of a crash')
   await schedule.check()
-  t.notMatch(lines.join(''), /could not be saved/)
+  t.strictSame(lines.filter(isFailedSave), [])
   const expected = [...others, 'constellation-n1-20201121T000000Z-2.tgz']
   t.same(await files(), [...expected, 'constellation-n1-20261121T000000Z-45.tgz'].toSorted())
   // The clock is set back, so the file just made looks older than the one before.
@@ -201,7 +206,7 @@ t.test('a failure is counted, leaves no file, and the next time goes on', async 
   await schedule.check()
   t.equal(store.saves, 1)
   t.same(await files(), [], 'a full disk leaves nothing')
-  t.equal(lines.filter((line) => /could not be saved/.test(line)).length, 2)
+  t.equal(lines.filter(isFailedSave).length, 2)
   t.match(lines[1], /no space left/)
   store.breakAfter = Number.POSITIVE_INFINITY
   clock.ms += 60_000
@@ -222,7 +227,7 @@ t.test('a folder that cannot be made is a failure like any other', async (t) => 
   await writeFile(join(base, 'file'), '')
   const { schedule, lines } = await scheduled(t, { directory: join(base, 'file', 'snapshots') })
   await schedule.check()
-  t.match(lines[0], /could not be saved/)
+  t.ok(isFailedSave(lines[0] ?? '{}'))
 })
 
 t.test('a snapshot that fails or stays away is a finding until one is saved', async (t) => {

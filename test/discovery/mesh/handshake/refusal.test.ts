@@ -8,7 +8,7 @@ import { bytes, INFO, type LogLine, makeNode, metric, text, WARN } from '../clus
 import { CLAIMS, claim, SAID_BY_A_STRANGER, startStranger } from '../stranger.ts'
 
 const loud = (lines: readonly LogLine[]) =>
-  lines.filter((line) => line.level >= INFO && !line.msg.includes('mesh listens'))
+  lines.filter((line) => line.level >= INFO && line.listen === undefined)
 
 const cases = [
   {

@@ -422,7 +422,8 @@ t.test('a name that DNS cannot have is taken, and said once', async (t) => {
   const { log, lines } = memoryLog()
   const { app } = harness({ log })
   t.teardown(() => app.close())
-  const said = () => lines.filter((line) => /cannot be found by DNS/.test(line)).length
+  const said = () =>
+    lines.map((line) => JSON.parse(line)).filter(({ level, service }) => level === 40 && service).length
   for (const Name of ['web', 'Web_2', 'v1.web', 'x'.repeat(63)]) {
     await send(app, '/v1/agent/service/register', { Name })
   }
