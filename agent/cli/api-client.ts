@@ -2,6 +2,7 @@ import { type IncomingMessage, type RequestOptions, request as requestHttp } fro
 import { request as requestHttps } from 'node:https'
 import { pipeline } from 'node:stream/promises'
 import { formatHostPort } from '../../discovery/host-port.ts'
+import { isAnonymousDenied } from '../../runtime/consul-texts.ts'
 import { fieldsOf, parseJson } from '../../runtime/json.ts'
 import { readUpTo } from '../../runtime/read.ts'
 import { isLoopback, isWildcard, parseTarget } from '../config/host-port.ts'
@@ -184,7 +185,7 @@ export class ApiClient {
   /** The error for an answer with an error status: `CLI_DENIED` if it was 403, else `CLI_FAILED`. */
   refusal(response: Pick<ApiResponse, 'status' | 'body'>): CliError {
     const words = errorText(response.body)
-    const hint = words.includes('anonymous token lacks') ? `; ${TOKEN_HINT}` : ''
+    const hint = isAnonymousDenied(words) ? `; ${TOKEN_HINT}` : ''
     return new CliError(
       response.status === 403 ? 'CLI_DENIED' : 'CLI_FAILED',
       `the agent at ${this.address} answered ${response.status}${words === '' ? '' : `: ${words}`}${hint}`,

@@ -1,4 +1,5 @@
 import type { Command } from 'commander'
+import { NO_NODE_FOUND } from '../../../runtime/consul-texts.ts'
 import type { ApiClient } from '../api-client.ts'
 import {
   type ClientOptions,
@@ -68,6 +69,6 @@ async function removePeer(api: ApiClient, node: string): Promise<Fields | null> 
 /** Removes a node from the members. Returns false for an unknown one, which Consul's API reports only in words. */
 async function prune(api: ApiClient, node: string): Promise<boolean> {
   const answer = await api.send(`/v1/agent/force-leave/${encodeURIComponent(node)}?prune`, { method: 'PUT' })
-  if (answer.status !== 200 && !answer.body.includes('No node found')) throw api.refusal(answer)
+  if (answer.status !== 200 && !answer.body.includes(NO_NODE_FOUND)) throw api.refusal(answer)
   return answer.status === 200
 }

@@ -1,3 +1,4 @@
+import { INVALID_SESSION } from '../../../runtime/consul-texts.ts'
 import { type ApiClient, type ApiResponse, encodeKey } from '../api-client.ts'
 import { type Fields, record, records } from '../client-command.ts'
 import { CliError } from '../errors.ts'
@@ -99,7 +100,7 @@ export class LockApi {
    */
   async acquire(session: string, signal: AbortSignal): Promise<boolean> {
     const response = await this.#put(`acquire=${session}&flags=${LOCK_FLAGS}`, signal)
-    if (response.status === 500 && response.body.toString('utf8').includes('invalid session')) {
+    if (response.status === 500 && response.body.toString('utf8').includes(INVALID_SESSION)) {
       throw new CliError('CLI_SESSION_GONE', 'the session has ended')
     }
     return this.#isTrue(response)

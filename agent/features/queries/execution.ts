@@ -1,5 +1,6 @@
 import type { FastifyReply, FastifyRequest } from 'fastify'
 import { isConsensusError } from '../../../consensus/errors.ts'
+import { ACL_NOT_FOUND } from '../../../runtime/consul-texts.ts'
 import { badRequest, HttpError, notFound, refused } from '../../http/base/errors.ts'
 import { leaderCall } from '../../http/base/leader-call.ts'
 import { knownCaller } from '../../http/base/permissions.ts'
@@ -39,7 +40,11 @@ export async function execute(queries: Queries, name: string, reply: FastifyRepl
     found = run()
   }
   if (found === null)
-    throw new HttpError('HTTP_FORBIDDEN', 403, 'ACL not found: the token that this query stores is not valid')
+    throw new HttpError(
+      'HTTP_FORBIDDEN',
+      403,
+      `${ACL_NOT_FOUND}: the token that this query stores is not valid`,
+    )
   return sendJson(request, reply, {
     Service: query.Service.Service,
     Nodes: (limit > 0 ? found.slice(0, limit) : found).map(serviceEntryJson),

@@ -6,6 +6,7 @@ import {
   type KvOperation,
   type StateView,
 } from '../../../consensus/client.ts'
+import { INVALID_SESSION } from '../../../runtime/consul-texts.ts'
 import { SerialQueue } from '../../../runtime/serial-queue.ts'
 import { pause } from '../../../runtime/wait.ts'
 import { HttpError, refused } from '../../http/base/errors.ts'
@@ -100,7 +101,7 @@ export class QueryWriter {
     if (table.withId(name) !== undefined) throw refused(`name '${name}' aliases an existing query ID`)
     const session = view.session(id)
     if (id !== '' && (session === undefined || isAgentSession(session)))
-      throw refused(`invalid session ${JSON.stringify(id)}`)
+      throw refused(`${INVALID_SESSION} ${JSON.stringify(id)}`)
     if (before === undefined && table.all.length >= QUERIES_MAX) {
       const text = `There are ${QUERIES_MAX} prepared queries, which is the limit: delete some, or replace similar ones by a template`
       throw new HttpError('HTTP_STORE_FULL', 507, text)

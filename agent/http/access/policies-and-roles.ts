@@ -1,6 +1,7 @@
 import { randomUUID } from 'node:crypto'
 import type { FastifyReply } from 'fastify'
 import { Type } from 'typebox'
+import { ACL_NOT_FOUND } from '../../../runtime/consul-texts.ts'
 import type { Directory } from '../../security/access/state/directory.ts'
 import { dropRecord, putPolicy, putRole } from '../../security/access/state/edits.ts'
 import { badRequest, notFound } from '../base/errors.ts'
@@ -114,6 +115,6 @@ async function save(
 
 function shown(directory: Directory, kind: Kind, id: string): object {
   const found = directory.records[kind].get(id)
-  if (found === undefined) throw notFound(`Requested ${kind} does not exist: ACL not found`)
+  if (found === undefined) throw notFound(`Requested ${kind} does not exist: ${ACL_NOT_FOUND}`)
   return 'rules' in found ? policyJson(found) : roleJson(found, directory)
 }

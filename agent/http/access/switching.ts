@@ -1,6 +1,7 @@
 import { randomUUID } from 'node:crypto'
 import type { FastifyReply } from 'fastify'
 import type { Member } from '../../../discovery/membership/types.ts'
+import { PERMISSION_DENIED } from '../../../runtime/consul-texts.ts'
 import { waitFor } from '../../../runtime/wait.ts'
 import { announced, expectedMembers, isOlder } from '../../security/access/announcement.ts'
 import { conflict } from '../../security/access/errors.ts'
@@ -46,7 +47,7 @@ export async function enable(
     if (context.access.lacksRules) throw withoutRules(context.access)
     const since = directory.onSince('access')
     if (since !== null) {
-      const text = `Permission denied: ACL bootstrap no longer allowed (reset index: ${since})`
+      const text = `${PERMISSION_DENIED}: ACL bootstrap no longer allowed (reset index: ${since})`
       const help =
         'access control is on; if all tokens are lost, run `constellation access recover` on a host'
       throw new HttpError('HTTP_FORBIDDEN', 403, `${text}: ${help}`)
@@ -98,7 +99,7 @@ export async function recover(context: AccessContext, reply: FastifyReply, proof
   const { dataDir, node } = context.config
   if (!(await takeProof(dataDir, proof))) {
     const help = 'run `constellation access recover` as root on the host of this agent, with its --data-dir'
-    throw new HttpError('HTTP_FORBIDDEN', 403, `Permission denied: ${help}`)
+    throw new HttpError('HTTP_FORBIDDEN', 403, `${PERMISSION_DENIED}: ${help}`)
   }
   const secret = randomUUID()
   const token = operatorToken(secret, `Recovered on ${node.name}`, Date.now())

@@ -2,6 +2,7 @@ import { randomUUID } from 'node:crypto'
 import type { FastifyReply, FastifyRequest } from 'fastify'
 import { Type } from 'typebox'
 import type { KvOperation } from '../../../consensus/client.ts'
+import { ACL_NOT_FOUND } from '../../../runtime/consul-texts.ts'
 import { BUILT_IN_TOKEN } from '../../security/access/state/built-in.ts'
 import { type Directory, isValidAt } from '../../security/access/state/directory.ts'
 import { dropRecord, putToken } from '../../security/access/state/edits.ts'
@@ -63,7 +64,7 @@ export function addTokenRoutes(routes: RouteTable, context: AccessContext): void
 export function tokenAt(directory: Directory, id: string): Token & Indexes {
   const token = directory.records.token.get(id)
   if (token !== undefined && isValidAt(token, Date.now())) return token
-  throw new HttpError('HTTP_FORBIDDEN', 403, 'token does not exist: ACL not found')
+  throw new HttpError('HTTP_FORBIDDEN', 403, `token does not exist: ${ACL_NOT_FOUND}`)
 }
 
 /** A token with its secret, for a client that has made or sent it. @throws HttpError as `tokenAt` */
@@ -105,7 +106,7 @@ function addReads(routes: RouteTable, context: AccessContext): void {
     answer(request, reply) {
       const { kind, name } = knownCaller(request)
       const { directory } = context.access
-      if (tokenOf(request) === null) throw new HttpError('HTTP_FORBIDDEN', 403, 'ACL not found')
+      if (tokenOf(request) === null) throw new HttpError('HTTP_FORBIDDEN', 403, ACL_NOT_FOUND)
       setOwnViewHeaders(reply, context, directory.index)
       return withSecret(directory, kind === 'anonymous' ? BUILT_IN_TOKEN.default : name, tokenOf(request))
     },

@@ -1,4 +1,10 @@
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify'
+import {
+  ACL_NOT_FOUND,
+  ANONYMOUS_TOKEN,
+  LACKS_PERMISSION,
+  PERMISSION_DENIED,
+} from '../../../runtime/consul-texts.ts'
 import type { AccessControl } from '../../security/access/access-control.ts'
 import { type Caller, RIGHTS, type Right } from '../../security/access/caller.ts'
 import { alsoNeeded } from '../../security/access/rules/rights.ts'
@@ -152,7 +158,7 @@ export function demand(request: FastifyRequest, needs: readonly Need[]): void {
 export function denied(caller: Caller, [right, resource]: Need): HttpError {
   const { kind, name } = caller
   const who =
-    kind === 'token' ? `token with AccessorID '${name}'` : kind === 'anonymous' ? 'anonymous token' : name
+    kind === 'token' ? `token with AccessorID '${name}'` : kind === 'anonymous' ? ANONYMOUS_TOKEN : name
   const lacking = alsoNeeded(right, resource ?? '').find((other) => !caller.may(other)) ?? right
   let where = caller.maySome(right) ? ` on every ${right.split(':')[0]}` : ''
   if (resource !== undefined)
@@ -160,7 +166,7 @@ export function denied(caller: Caller, [right, resource]: Need): HttpError {
   return new HttpError(
     'HTTP_FORBIDDEN',
     403,
-    `Permission denied: ${who} lacks permission '${lacking}'${where}`,
+    `${PERMISSION_DENIED}: ${who} ${LACKS_PERMISSION} '${lacking}'${where}`,
   )
 }
 
@@ -182,7 +188,7 @@ function refusalOfStranger(request: FastifyRequest, { kind }: Caller): HttpError
     tokenOf(request) === HIDDEN
       ? `: ${HIDDEN} stands for a secret that the cluster has not kept; run \`constellation settings set access.keep_secrets true\`, and create the token again`
       : ''
-  return new HttpError('HTTP_FORBIDDEN', 403, `ACL not found${advice}`)
+  return new HttpError('HTTP_FORBIDDEN', 403, `${ACL_NOT_FOUND}${advice}`)
 }
 
 /** The answer of a node that lacks the rules. Clients try again, or elsewhere, after a 500. */

@@ -1,5 +1,6 @@
 import type { FastifyInstance, FastifyRequest } from 'fastify'
 import { UNTRUSTED_HEADER } from '../../../providers/traefik/targets/own-objects.ts'
+import { PERMISSION_DENIED } from '../../../runtime/consul-texts.ts'
 import { HttpError } from './errors.ts'
 import { callerOf } from './permissions.ts'
 import { onEveryRequest } from './request-hook.ts'
@@ -34,6 +35,10 @@ export function requireTokenOfUntrusted(app: FastifyInstance): void {
       request.routeOptions.config.permission === 'public' && ['GET', 'HEAD'].includes(request.method)
     // A secret that belongs to no token is refused later, as a failed login.
     if (!isPublic && !['token', 'unknown'].includes(callerOf(request).kind))
-      throw new HttpError('HTTP_FORBIDDEN', 403, 'Permission denied: a request through Traefik needs a token')
+      throw new HttpError(
+        'HTTP_FORBIDDEN',
+        403,
+        `${PERMISSION_DENIED}: a request through Traefik needs a token`,
+      )
   })
 }

@@ -1,4 +1,5 @@
 import { hash, randomUUID } from 'node:crypto'
+import { ACL_NOT_FOUND } from '../../../../runtime/consul-texts.ts'
 import { aclPath, call } from '../../../cli/access/calls.ts'
 import type { ApiClient } from '../../../cli/api-client.ts'
 import { record, records } from '../../../cli/client-command.ts'
@@ -46,7 +47,7 @@ export class TraefikToken {
   async #read(): Promise<Readonly<Record<string, unknown>> | null> {
     const response = await this.#api.send(aclPath('token', this.accessor))
     if (response.status === 200) return record(this.#api.parse(response.body))
-    if (response.body.includes('ACL not found')) return null
+    if (response.body.includes(ACL_NOT_FOUND)) return null
     throw this.#api.refusal(response)
   }
 }

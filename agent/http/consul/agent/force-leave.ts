@@ -1,5 +1,6 @@
 import type { FastifyRequest } from 'fastify'
 import { MembershipError } from '../../../../discovery/membership/errors.ts'
+import { NO_NODE_FOUND } from '../../../../runtime/consul-texts.ts'
 import { setProjectHost } from '../../../security/access/project-hosts.ts'
 import { Changes } from '../../../security/access/state/changes.ts'
 import { badRequest, refused } from '../../base/errors.ts'
@@ -38,7 +39,7 @@ export function addForceLeaveRoute(routes: RouteTable, context: HttpContext): vo
       } catch (error) {
         if (!(error instanceof MembershipError)) throw error
         if (error.code !== 'MBR_UNKNOWN_MEMBER') throw badRequest(error.message)
-        if (!endsProjects) throw refused(`agent: No node found with name '${node}'`)
+        if (!endsProjects) throw refused(`agent: ${NO_NODE_FOUND} with name '${node}'`)
       }
       // A host that is gone for good cannot say that it runs no projects any more.
       if (endsProjects) await setProjectHost(new Changes(context), node, false, leaderCall(reply))

@@ -2,6 +2,7 @@ import { createHash } from 'node:crypto'
 import { Type } from 'typebox'
 import type { ServiceInstance } from '../../../../discovery/catalog/types.ts'
 import { dropRegistration, putRegistration, sourceName } from '../../../../discovery/health/registration.ts'
+import { LACKS_PERMISSION, PERMISSION_DENIED } from '../../../../runtime/consul-texts.ts'
 import { bodyJson } from '../../base/body.ts'
 import { badRequest, HttpError, notFound } from '../../base/errors.ts'
 import { Fields } from '../../base/fields.ts'
@@ -153,6 +154,6 @@ function deregister(context: HttpContext, id: string): void {
 /** The registration would succeed, and no catalog would show the service. */
 function refuseUnannounced({ access }: HttpContext, { name }: ServiceInstance): void {
   if (access.mayAnnounce(access.node, name)) return
-  const why = `the token of the node ${access.node} lacks permission 'service:write' on ${JSON.stringify(name)}`
-  throw new HttpError('HTTP_FORBIDDEN', 403, `Permission denied: ${why}`)
+  const why = `the token of the node ${access.node} ${LACKS_PERMISSION} 'service:write' on ${JSON.stringify(name)}`
+  throw new HttpError('HTTP_FORBIDDEN', 403, `${PERMISSION_DENIED}: ${why}`)
 }

@@ -5,6 +5,7 @@ import {
   clusterKeyOf,
   ROUTES_PREFIX,
 } from '../../../../consensus/client.ts'
+import { PERMISSION_DENIED } from '../../../../runtime/consul-texts.ts'
 import { parseExternalKey } from '../../../cluster/external/keys.ts'
 
 /** What the cluster keeps in its own keys, and what changes it instead of a write to the key. */
@@ -29,7 +30,7 @@ const PURPOSES: Readonly<Record<(typeof CLUSTER_KEYS)[number], string>> = {
 /** Why nobody may write this key, or delete what begins with it; null for a key of a user. */
 export function whyNotWritten(key: ByteKey): string | null {
   const name = clusterKeyOf(key)
-  return name === undefined ? null : `Permission denied: ${name} holds ${PURPOSES[name]}`
+  return name === undefined ? null : `${PERMISSION_DENIED}: ${name} holds ${PURPOSES[name]}`
 }
 
 /**

@@ -2,6 +2,7 @@ import { randomUUID } from 'node:crypto'
 import type { FastifyReply, FastifyRequest } from 'fastify'
 import { Type } from 'typebox'
 import { isAgentSession, type Session, type StateView } from '../../../../consensus/client.ts'
+import { PERMISSION_DENIED } from '../../../../runtime/consul-texts.ts'
 import { validateSessionChecks } from '../../../cluster/session-invalidation/session-checks.ts'
 import { bodyBytes, bodyJson } from '../../base/body.ts'
 import { badRequest, HttpError, notFound, refused } from '../../base/errors.ts'
@@ -149,7 +150,7 @@ function usersSessions(view: StateView): readonly Session[] {
 function refuseAgentSession(session: Session | undefined): void {
   if (session === undefined || !isAgentSession(session)) return
   const why = `this session holds the leases of ${session.node}; \`constellation drain\` gives them to others`
-  throw new HttpError('HTTP_FORBIDDEN', 403, `Permission denied: ${why}`)
+  throw new HttpError('HTTP_FORBIDDEN', 403, `${PERMISSION_DENIED}: ${why}`)
 }
 
 function sessionsQuery(

@@ -1,5 +1,6 @@
 import type { FastifyReply, FastifyRequest } from 'fastify'
 import type { KvEntry, KvOperation, TransactionOutcome } from '../../../../consensus/client.ts'
+import { isPermissionDenied } from '../../../../runtime/consul-texts.ts'
 import { refused } from '../../base/errors.ts'
 import { leaderCall } from '../../base/leader-call.ts'
 import { knownCaller } from '../../base/permissions.ts'
@@ -185,7 +186,7 @@ function send(
       Errors: null,
     })
   }
-  if (errors.some(({ what }) => what.startsWith('Permission denied'))) request.trail?.deny()
+  if (errors.some(({ what }) => isPermissionDenied(what))) request.trail?.deny()
   const Errors = errors.map(({ operation, what }) => ({ OpIndex: operation, What: what }))
   return sendJson(request, reply.code(409), { Results: null, Errors })
 }

@@ -1,5 +1,6 @@
 import type { ComponentChildren, VNode } from 'preact'
 import { useLayoutEffect, useRef, useState } from 'preact/hooks'
+import { isPermissionDenied } from '../../../../runtime/consul-texts.ts'
 import { type Api, ApiError } from '../data/api.ts'
 import { type Question, useApp } from '../data/app.ts'
 
@@ -62,9 +63,8 @@ export function Dialog({ asked }: { readonly asked: Question }): VNode {
         dialog.current?.close()
       } else question.value = outcome
     } catch (failure) {
-      // Consul's API marks a denial only by this fixed text: in a transaction its status is 409.
       const advice =
-        failure instanceof ApiError && failure.message.startsWith('Permission denied')
+        failure instanceof ApiError && isPermissionDenied(failure.message)
           ? '. Sign in with a token that has it.'
           : ''
       const message = (failure as Error).message + advice
