@@ -4,6 +4,7 @@ import type { Registration } from '../../discovery/health/registration.ts'
 import { hostOf } from '../../discovery/host-port.ts'
 import { ServiceFileError } from '../../providers/service-files/errors.ts'
 import type { Config } from '../config/types.ts'
+import { RequestDecodeError } from '../http/base/errors.ts'
 import { Fields } from '../http/base/fields.ts'
 import { parseService } from '../http/definitions/service-definition.ts'
 import { readFields } from './fields.ts'
@@ -55,10 +56,8 @@ function naming<T>(definition: Mapping, read: () => T): T {
   try {
     return read()
   } catch (cause) {
-    const { message } = cause as Error
-    throw new ServiceFileError('FIL_INVALID', `${what}${message.replace(/^Request decode failed: /, '')}`, {
-      cause,
-    })
+    const reason = cause instanceof RequestDecodeError ? cause.reason : (cause as Error).message
+    throw new ServiceFileError('FIL_INVALID', `${what}${reason}`, { cause })
   }
 }
 

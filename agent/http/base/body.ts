@@ -1,7 +1,7 @@
 import type { IncomingMessage } from 'node:http'
 import type { FastifyInstance, FastifyRequest } from 'fastify'
 import { isObject } from '../../../runtime/json.ts'
-import { badRequest, HttpError } from './errors.ts'
+import { badRequest, HttpError, RequestDecodeError } from './errors.ts'
 import { onEveryRequest } from './request-hook.ts'
 
 /**
@@ -102,14 +102,14 @@ export function bodyJson(request: FastifyRequest): unknown {
 }
 
 function parseJson(request: FastifyRequest, text: string): unknown {
-  if (text.trim() === '') throw badRequest('Request decode failed: the body is empty')
+  if (text.trim() === '') throw new RequestDecodeError('the body is empty')
   let decoded: unknown
   let failure: Error | null = null
   request.server.getDefaultJsonParser('error', 'error')(request, text, (error, value) => {
     failure = error
     decoded = value
   })
-  if (failure !== null) throw badRequest('Request decode failed: the body is not valid JSON')
+  if (failure !== null) throw new RequestDecodeError('the body is not valid JSON')
   return decoded
 }
 
@@ -131,7 +131,7 @@ export function bodyJsonExact(request: FastifyRequest): unknown {
   try {
     return JSON.parse(text, exactNumber)
   } catch {
-    throw badRequest('Request decode failed: the body is not valid JSON')
+    throw new RequestDecodeError('the body is not valid JSON')
   }
 }
 

@@ -28,6 +28,17 @@ export class HttpError<Code extends string = HttpErrorCode> extends CodedError<C
   }
 }
 
+/** 400 with Consul's text for a request body that is not JSON or has the wrong shape. */
+export class RequestDecodeError extends HttpError {
+  /** What is wrong with the body, for callers that word the message differently. */
+  readonly reason: string
+
+  constructor(reason: string) {
+    super('HTTP_BAD_REQUEST', 400, `Request decode failed: ${reason}`)
+    this.reason = reason
+  }
+}
+
 /** 400 with this text. */
 export function badRequest(message: string): HttpError {
   return new HttpError('HTTP_BAD_REQUEST', 400, message)

@@ -1,6 +1,6 @@
 import { formatGoDuration, parseGoDuration } from '../../../runtime/duration.ts'
 import { isObject } from '../../../runtime/json.ts'
-import { badRequest } from './errors.ts'
+import { RequestDecodeError } from './errors.ts'
 
 const NANOSECONDS_PER_MS = 1e6
 /** As a time of a check, a smaller number counts as seconds. Consul has this rule for the LockDelay of a session. */
@@ -18,7 +18,7 @@ export class Fields {
   #folded: Map<string, unknown> | undefined
 
   constructor(value: unknown, what: string) {
-    if (!isObject(value)) throw decodeFailed(`${what} must be an object`)
+    if (!isObject(value)) throw new RequestDecodeError(`${what} must be an object`)
     this.#exact = value
   }
 
@@ -47,7 +47,7 @@ export class Fields {
     for (const name of names) {
       const value = this.#get(name)
       if (value === undefined || value === '') continue
-      if (typeof value !== 'string') throw decodeFailed(`${name} must be a string`)
+      if (typeof value !== 'string') throw new RequestDecodeError(`${name} must be a string`)
       return unicode(value, name)
     }
     return ''
@@ -56,27 +56,27 @@ export class Fields {
   /** As `string`, for the output of programs: what is not valid Unicode becomes U+FFFD. */
   prose(name: string): string {
     const value = this.#get(name) ?? ''
-    if (typeof value !== 'string') throw decodeFailed(`${name} must be a string`)
+    if (typeof value !== 'string') throw new RequestDecodeError(`${name} must be a string`)
     return value.toWellFormed()
   }
 
   integer(name: string): number | undefined {
     const value = this.#get(name)
     if (value === undefined) return undefined
-    if (!Number.isSafeInteger(value)) throw decodeFailed(`${name} must be a whole number`)
+    if (!Number.isSafeInteger(value)) throw new RequestDecodeError(`${name} must be a whole number`)
     return value as number
   }
 
   boolean(name: string): boolean {
     const value = this.#get(name) ?? false
-    if (typeof value !== 'boolean') throw decodeFailed(`${name} must be true or false`)
+    if (typeof value !== 'boolean') throw new RequestDecodeError(`${name} must be true or false`)
     return value
   }
 
   strings(name: string): readonly string[] {
     const value = this.#get(name) ?? []
     if (!Array.isArray(value) || !value.every((item) => typeof item === 'string')) {
-      throw decodeFailed(`${name} must be a list of strings`)
+      throw new RequestDecodeError(`${name} must be a list of strings`)
     }
     for (const item of value) unicode(item, name)
     return value
@@ -86,7 +86,7 @@ export class Fields {
   stringMap(name: string): Readonly<Record<string, string>> {
     const map = this.#entries(name)
     for (const [key, value] of map) {
-      if (typeof value !== 'string') throw decodeFailed(`${name}.${key} must be a string`)
+      if (typeof value !== 'string') throw new RequestDecodeError(`${name}.${key} must be a string`)
       unicode(value, `${name}.${key}`)
     }
     return Object.fromEntries(map) as Record<string, string>
@@ -98,7 +98,7 @@ export class Fields {
       this.#entries(name).map(([key, value]) => {
         const list: unknown[] = Array.isArray(value) ? value : [value]
         if (!list.every((item) => typeof item === 'string')) {
-          throw decodeFailed(`${name}.${key} must be a list of strings`)
+          throw new RequestDecodeError(`${name}.${key} must be a list of strings`)
         }
         for (const item of list) unicode(item, `${name}.${key}`)
         return [key, list]
@@ -123,7 +123,7 @@ export class Fields {
 
   objects(name: string): readonly Fields[] {
     const value = this.#get(name) ?? []
-    if (!Array.isArray(value)) throw decodeFailed(`${name} must be a list`)
+    if (!Array.isArray(value)) throw new RequestDecodeError(`${name} must be a list`)
     return value.filter((item) => item !== null).map((item) => new Fields(item, name))
   }
 
@@ -136,7 +136,7 @@ export class Fields {
       ms = typeof value === 'string' ? parseGoDuration(value) : numberOf(value) / NANOSECONDS_PER_MS
     } catch {
       // Go's clients look for the words "invalid duration".
-      throw decodeFailed(`${name} must be a duration such as "10s" (invalid duration)`)
+      throw new RequestDecodeError(`${name} must be a duration such as "10s" (invalid duration)`)
     }
     return ms === 0 ? undefined : ms
   }
@@ -154,7 +154,8 @@ export class Fields {
     const value = this.#get(name)
     const ms = this.durationMs(name) ?? 0
     if (typeof value !== 'number') return this.string(name)
-    if (Math.abs(value) > Number.MAX_SAFE_INTEGER) throw decodeFailed(`${name} is too long a duration`)
+    if (Math.abs(value) > Number.MAX_SAFE_INTEGER)
+      throw new RequestDecodeError(`${name} is too long a duration`)
     return formatGoDuration(ms)
   }
 
@@ -171,7 +172,7 @@ export class Fields {
 
   #entries(name: string): readonly (readonly [string, unknown])[] {
     const value = this.#get(name) ?? {}
-    if (!isObject(value)) throw decodeFailed(`${name} must be an object`)
+    if (!isObject(value)) throw new RequestDecodeError(`${name} must be an object`)
     const entries = Object.entries(value).filter(([, field]) => field !== null)
     for (const [key] of entries) unicode(key, name)
     return entries
@@ -180,11 +181,7 @@ export class Fields {
 
 function unicode(text: string, name: string): string {
   if (text.isWellFormed()) return text
-  throw decodeFailed(`${name} is not valid Unicode: it holds half of a surrogate pair`)
-}
-
-function decodeFailed(reason: string): Error {
-  return badRequest(`Request decode failed: ${reason}`)
+  throw new RequestDecodeError(`${name} is not valid Unicode: it holds half of a surrogate pair`)
 }
 
 /** The name of a field in lower case and without underscores, which do not matter. */

@@ -3,7 +3,7 @@ import { readService } from '../../../../discovery/catalog/shapes.ts'
 import type { HealthCheck, ServiceInstance } from '../../../../discovery/catalog/types.ts'
 import type { Declaration, Retraction } from '../../../cluster/external/declaration.ts'
 import { type ExternalHost, readExternalCheck, readHost } from '../../../cluster/external/values.ts'
-import { badRequest, HttpError, refused } from '../../base/errors.ts'
+import { HttpError, RequestDecodeError, refused } from '../../base/errors.ts'
 import { type Fields, foldName } from '../../base/fields.ts'
 import { parseStatus } from '../../definitions/check-definition.ts'
 import { parseInstance, parseLocality } from '../../definitions/service-definition.ts'
@@ -127,7 +127,7 @@ function inBounds<T>(read: () => T): T {
   try {
     return read()
   } catch (error) {
-    if (error instanceof CatalogError) throw badRequest(`Request decode failed: ${error.message}`)
+    if (error instanceof CatalogError) throw new RequestDecodeError(error.message)
     throw error
   }
 }
@@ -137,8 +137,7 @@ function asRefusal<T>(read: () => T): T {
   try {
     return read()
   } catch (error) {
-    if (error instanceof HttpError && !error.message.startsWith('Request decode'))
-      throw refused(error.message)
+    if (error instanceof HttpError && !(error instanceof RequestDecodeError)) throw refused(error.message)
     throw error
   }
 }

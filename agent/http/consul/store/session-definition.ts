@@ -1,7 +1,7 @@
 import type { SessionSpec } from '../../../../consensus/client.ts'
 import { formatGoDuration, parseGoDuration } from '../../../../runtime/duration.ts'
 import type { Config } from '../../../config/types.ts'
-import { badRequest, refused } from '../../base/errors.ts'
+import { RequestDecodeError, refused } from '../../base/errors.ts'
 import type { Fields } from '../../base/fields.ts'
 
 /** Longest TTL of a session. */
@@ -64,7 +64,7 @@ function parseLockDelay(fields: Fields): number {
   const value = fields.value('LockDelay')
   if (value === undefined || value === '') return LOCK_DELAY_DEFAULT_MS
   const ms = typeof value === 'number' ? numericDelayMs(value) : (fields.durationMs('LockDelay') ?? 0)
-  if (ms < 0) throw badRequest('Request decode failed: LockDelay must not be negative')
+  if (ms < 0) throw new RequestDecodeError('LockDelay must not be negative')
   return Math.min(ms, LOCK_DELAY_MAX_MS)
 }
 

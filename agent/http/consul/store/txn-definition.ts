@@ -2,7 +2,7 @@ import type { FastifyRequest } from 'fastify'
 import type { ByteKey, KvOperation } from '../../../../consensus/client.ts'
 import { keyToText } from '../../../../consensus/client.ts'
 import { bodyJsonExact } from '../../base/body.ts'
-import { badRequest, HttpError } from '../../base/errors.ts'
+import { badRequest, HttpError, RequestDecodeError } from '../../base/errors.ts'
 import { Fields } from '../../base/fields.ts'
 import { keyText, textKey } from '../../base/raw-path.ts'
 import { whyNotDeleted, whyNotWritten } from './cluster-keys.ts'
@@ -31,7 +31,7 @@ export function parseTransaction(
 ): readonly ParsedOperation[] {
   try {
     const body = bodyJsonExact(request)
-    if (!Array.isArray(body)) throw badRequest('Request decode failed: the body must be a list of operations')
+    if (!Array.isArray(body)) throw new RequestDecodeError('the body must be a list of operations')
     if (body.length > OPERATIONS_MAX) {
       const text = `Transaction contains too many operations (${body.length} > ${OPERATIONS_MAX})`
       throw new HttpError('HTTP_TOO_LARGE', 413, text)
@@ -43,7 +43,9 @@ export function parseTransaction(
     return operations
   } catch (error) {
     if (!(error instanceof HttpError) || error.statusCode !== 400) throw error
-    throw badRequest(error.message.replace(/^Request decode failed:/, 'Failed to parse body:'))
+    throw badRequest(
+      error instanceof RequestDecodeError ? `Failed to parse body: ${error.reason}` : error.message,
+    )
   }
 }
 
