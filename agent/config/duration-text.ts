@@ -17,9 +17,14 @@ const MILLISECONDS_FROM = 1e6
  * Reads a duration that a person wrote, in milliseconds. A number without a unit is none: it would be nanoseconds for Go, and seconds
  * for most people.
  * @param isAllowed whether a duration fits, so that the message proposes none that is refused next
+ * @param example a duration for the message to propose if it is unclear what the text means
  * @throws Error whose message completes `VALUE …` and says what to write, if that is clear
  */
-export function readDuration(text: string, isAllowed: (ms: number) => boolean = () => true): number {
+export function readDuration(
+  text: string,
+  isAllowed: (ms: number) => boolean = () => true,
+  example?: string,
+): number {
   try {
     return parseGoDuration(text)
   } catch {
@@ -29,7 +34,8 @@ export function readDuration(text: string, isAllowed: (ms: number) => boolean = 
       const ms = parsed(each)
       return ms !== null && isAllowed(ms)
     })
-    throw new Error(meant === undefined ? reason : `${reason}; write ${meant}`)
+    if (meant !== undefined) throw new Error(`${reason}; write ${meant}`)
+    throw new Error(example === undefined ? reason : `${reason}; write one such as ${example}`)
   }
 }
 

@@ -59,12 +59,11 @@ export const duration: ReadValue<string> = (value, name) => {
   if (Number.isSafeInteger(Number(written)) && Number(written) >= NANOSECONDS_FROM)
     return `${Number(written)}ns`
   try {
-    readDuration(written)
+    readDuration(written, () => true, '10s')
     return written
   } catch (error) {
     const { message } = error as Error
-    const example = message.includes(';') ? '' : '; write one such as 10s'
-    throw invalid(`${name}: ${JSON.stringify(written.slice(0, 80))} ${message}${example}`)
+    throw invalid(`${name}: ${JSON.stringify(written.slice(0, 80))} ${message}`)
   }
 }
 

@@ -14,6 +14,8 @@ interface ImportedServices {
   readonly names: readonly string[]
   /** One sentence for each service that is left out, and for each part of a service that changes. */
   readonly notes: readonly string[]
+  /** The reason for each service that is left out, by the name of the service. */
+  readonly leftOut: ReadonlyMap<string, string>
 }
 
 interface CheckDefinition {
@@ -56,9 +58,10 @@ const NEEDS_ENGINE = /^constellation\.(check\.|restart|run-once)/i
  */
 export function importProject(report: LintReport): ImportedServices {
   const notes: string[] = []
+  const leftOut = new Map<string, string>()
   const definitions: { readonly definition: Definition; readonly where: string }[] = []
   for (const linted of report.services) {
-    const definition = definitionOf(linted, notes)
+    const definition = definitionOf(linted, notes, leftOut)
     if (definition !== null) definitions.push({ definition, where: linted.where })
   }
   const document = new Document({ services: definitions.map(({ definition }) => definition) })
@@ -72,13 +75,19 @@ export function importProject(report: LintReport): ImportedServices {
     yaml: document.toString({ lineWidth: 0 }),
     names: definitions.map(({ definition }) => definition.name),
     notes,
+    leftOut,
   }
 }
 
-function definitionOf(linted: LintedService, notes: string[]): Definition | null {
+function definitionOf(
+  linted: LintedService,
+  notes: string[],
+  leftOut: Map<string, string>,
+): Definition | null {
   const { instance, name, planned: service } = linted
   const leaveOut = (why: string) => {
     notes.push(`${name} is left out: ${why}`)
+    leftOut.set(name, why)
     return null
   }
   if (instance === null) return leaveOut(linted.reason)

@@ -1,4 +1,4 @@
-import { engineName } from './engine/docker-engine.ts'
+import { formatEngineAddress } from './engine/docker-engine.ts'
 import type { TraefikContainer } from './engine/traefik-container.ts'
 import type { EngineAddress } from './engine/types.ts'
 import type { DockerProblem } from './labels/problem.ts'
@@ -67,7 +67,7 @@ export function dockerReport(
   const { connected, info, error, sinceMs } = source.standing
   return {
     engine: {
-      address: engineName(address).replace(/^the engine at /, ''),
+      address: formatEngineAddress(address),
       connected,
       product: info?.product ?? null,
       version: info?.version ?? null,

@@ -88,11 +88,11 @@ function importCommand(io: CliIo): Command {
     .action(async (files: string[], options: ComposeOptions) => {
       const { report } = await lint(io, files, options)
       const { importProject } = await import('../../../providers/compose/import.ts')
-      const { yaml, names, notes } = importProject(report)
+      const { yaml, names, notes, leftOut } = importProject(report)
       for (const note of notes) io.note(note)
       for (const finding of report.findings) {
-        const isSaid = notes.includes(`${finding.service} is left out: ${finding.message}`)
-        if (finding.severity !== 'note' && !isSaid) io.note(findingLine(finding))
+        const isDuplicate = leftOut.get(finding.service) === finding.message
+        if (finding.severity !== 'note' && !isDuplicate) io.note(findingLine(finding))
       }
       if (names.length === 0) throw new CliError('CLI_FAILED', 'no service of these files can be taken over')
       if (options.output === undefined) {

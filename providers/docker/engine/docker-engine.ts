@@ -217,7 +217,12 @@ export class DockerEngine implements Engine {
 
 /** The name of an engine in messages. */
 export function engineName(address: EngineAddress): string {
-  return `the engine at ${address.kind === 'unix' ? address.path : `tcp://${address.host}:${address.port}`}`
+  return `the engine at ${formatEngineAddress(address)}`
+}
+
+/** Formats the address of an engine as the path of its socket or as `tcp://HOST:PORT`. */
+export function formatEngineAddress(address: EngineAddress): string {
+  return address.kind === 'unix' ? address.path : `tcp://${address.host}:${address.port}`
 }
 
 /** @param clients one for each of `VERSIONS_TO_ASK` */

@@ -3,8 +3,8 @@ import { DeliveryError } from '../errors.ts'
 
 /** @throws DeliveryError `NTF_UNUSABLE`, as all readers here do */
 export function readSecret(path: string): Promise<string> {
-  return readSecretFile(path).catch((error: Error) => {
-    throw new DeliveryError('NTF_UNUSABLE', error.message.replace('token or key', 'secret'))
+  return readSecretFile(path, 'secret').catch((error: Error) => {
+    throw new DeliveryError('NTF_UNUSABLE', error.message)
   })
 }
 
