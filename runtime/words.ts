@@ -1,5 +1,3 @@
-import { suggest } from './suggest.ts'
-
 const NAMES_MAX = 5
 
 /** "n1, n2 and n3"; a long list ends with "and 7 more". */
@@ -30,15 +28,4 @@ export function sized(bytes: number): string {
 /** A name inside a command that people will paste. One that a shell would read as more than a word becomes `placeholder`. */
 export function argument(name: string, placeholder: string): string {
   return /^[\w/][\w./:-]*$/.test(name) ? name : placeholder
-}
-
-/** In a message about an unknown field, puts the field that was probably meant in the place of the list of all. */
-export function withGuess(message: string): string {
-  return message.replace(
-    /no field "(\w+)"; allowed are ([\w, ]+)\./,
-    (whole, field: string, allowed: string) => {
-      const meant = suggest(field, allowed.split(', '))
-      return meant === null ? whole : `no field "${field}"; did you mean "${meant}"?`
-    },
-  )
 }

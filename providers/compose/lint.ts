@@ -3,7 +3,7 @@ import { compareText } from '../../runtime/text.ts'
 import { type TranslateOptions, type Translation, translate } from '../docker/catalog/translate.ts'
 import type { DockerProblem } from '../docker/labels/problem.ts'
 import { type RenderOptions, renderTraefik } from '../traefik/document/render.ts'
-import type { TraefikProblem } from '../traefik/problem.ts'
+import { messageWithoutInstance, type TraefikProblem } from '../traefik/problem.ts'
 import { isObject, type JsonObject } from '../traefik/syntax/json.ts'
 import { type PlannedContainer, plannedContainers } from './containers.ts'
 import { currentBindFindings } from './current-binds.ts'
@@ -186,10 +186,11 @@ function dockerFindings(
 }
 
 function traefikFinding(
-  { code, instance, label, message }: TraefikProblem,
+  problem: TraefikProblem,
   instances: ReadonlyMap<string, ServiceInstance>,
   planned: ReadonlyMap<string, PlannedContainer>,
 ): Finding {
+  const { code, instance, label } = problem
   const name = [...instances].find(([, { id }]) => id === instance)?.[0] ?? ''
   const { service, stranger = null } = planned.get(name) ?? {}
   const isAboutPort = code === 'unreachable' || label.endsWith('.loadbalancer.server.port')
@@ -198,7 +199,7 @@ function traefikFinding(
     severity: mayWork ? 'warning' : 'error',
     where: service === undefined ? '' : whereOf(service, label),
     service: name,
-    message: message.replace(/^service "[^"]*" on node "[^"]*": /, ''),
+    message: messageWithoutInstance(problem),
   }
 }
 

@@ -6,7 +6,7 @@ import { OWN_RESOLVER } from './document/resolvers.ts'
 import { ADDITIONS } from './document/retries.ts'
 import type { Contribution } from './instance/contribution.ts'
 import { isPlacementLabel } from './instance/placement.ts'
-import type { TraefikProblem } from './problem.ts'
+import { messageWithoutInstance, type TraefikProblem } from './problem.ts'
 import { isObject, type JsonObject, objectAt } from './syntax/json.ts'
 import { isConfigLabel } from './syntax/labels.ts'
 
@@ -239,9 +239,8 @@ function routersTo(document: JsonObject, balancers: readonly string[]): readonly
 }
 
 /** The message without the instance and the label at its beginning. */
-export function sentence({ message, label }: TraefikProblem): string {
-  const at = message.indexOf(`: ${label} `)
-  return at === -1 ? message : message.slice(at + label.length + 3)
+export function sentence(problem: TraefikProblem): string {
+  return messageWithoutInstance(problem).slice(problem.label.length + 1)
 }
 
 function isAbout(problem: TraefikProblem, { service, node }: CatalogInstance): boolean {

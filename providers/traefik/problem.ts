@@ -1,4 +1,5 @@
 import type { CatalogInstance } from '../../discovery/catalog/types.ts'
+import { suggest } from '../../runtime/suggest.ts'
 
 /**
  * Why the document lacks something that an operator may expect. `label`: a label has a mistake.
@@ -44,13 +45,49 @@ export function problem(
   what: string,
 ): TraefikProblem {
   const { service, node } = instance
-  const who = `service ${JSON.stringify(service.name)} on node ${JSON.stringify(node.record.name)}`
   return {
     code,
     service: service.name,
     node: node.record.name,
     instance: service.id,
     label,
-    message: `${who}: ${label} ${what}`,
+    message: `${instancePrefix(service.name, node.record.name)}${label} ${what}`,
   }
+}
+
+function instancePrefix(service: string, node: string): string {
+  return `service ${JSON.stringify(service)} on node ${JSON.stringify(node)}: `
+}
+
+/** Returns the message of a problem from its label on, for output that names the instance elsewhere. */
+export function messageWithoutInstance({ service, node, message }: TraefikProblem): string {
+  return message.slice(instancePrefix(service, node).length)
+}
+
+// The API returns problems as they are, and the two mistakes below have the code `label` there, like all other mistakes in labels. So
+// they are recognised by their text, and only in this file.
+
+/** What is wrong with the port label if neither the label nor the service has a port. */
+export const PORT_MISSING = 'is missing and the service has no port: give one of the two'
+
+/** Tells whether a problem reports `PORT_MISSING`. */
+export function isPortMissing({ message }: TraefikProblem): boolean {
+  return message.includes(PORT_MISSING)
+}
+
+const NO_FIELD = 'has no field'
+const ALLOWED = 'allowed are'
+const UNKNOWN_FIELD = new RegExp(String.raw`${NO_FIELD} "(\w+)"; ${ALLOWED} ([\w, ]+)\.`)
+
+/** Says what is wrong with a label that names an unknown field. */
+export function unknownFieldText(field: string, allowed: readonly string[]): string {
+  return `${NO_FIELD} ${JSON.stringify(field)}; ${ALLOWED} ${allowed.join(', ')}`
+}
+
+/** Shortens a message with an `unknownFieldText` for findings and the web UI: the likely field replaces the list of all fields. */
+export function withGuess(message: string): string {
+  return message.replace(UNKNOWN_FIELD, (whole, field: string, allowed: string) => {
+    const meant = suggest(field, allowed.split(', '))
+    return meant === null ? whole : `${NO_FIELD} "${field}"; did you mean "${meant}"?`
+  })
 }

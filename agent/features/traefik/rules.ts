@@ -1,8 +1,8 @@
 import { hostOf } from '../../../discovery/catalog/node-view.ts'
 import type { Member } from '../../../discovery/membership/types.ts'
 import { sentence } from '../../../providers/traefik/explain.ts'
-import type { TraefikProblem } from '../../../providers/traefik/problem.ts'
-import { argument, counted, withGuess } from '../../../runtime/words.ts'
+import { isPortMissing, type TraefikProblem, withGuess } from '../../../providers/traefik/problem.ts'
+import { argument, counted } from '../../../runtime/words.ts'
 import { finding as coreFinding, type Finding } from '../../findings/finding.ts'
 import { finding } from './codes.ts'
 
@@ -23,7 +23,7 @@ export function routeFindings(
     const { code, node, service, instance, label, message: seen } = problem
     // A refused label takes its object along, which the other labels of the instance then miss.
     if (['link', 'reference', 'unused'].includes(code) && misspelt.has(instanceOf(problem))) return []
-    if (seen.includes('the service has no port') && isContainer(problem))
+    if (isPortMissing(problem) && isContainer(problem))
       return coreFinding('port-not-published', {
         node,
         service,

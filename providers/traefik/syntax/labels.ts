@@ -1,5 +1,6 @@
 import { formatGoDuration } from '../../../runtime/duration.ts'
 import { LabelError } from '../errors.ts'
+import { unknownFieldText } from '../problem.ts'
 import { type Json, type JsonObject, newObject } from './json.ts'
 import { ALLOWED, ALLOWED_IN_HTTP, parseBool, parseDuration, parseHttp, parseInteger } from './scalars.ts'
 import { dynamicConfiguration, NEWEST_RELEASE } from './schema.ts'
@@ -148,10 +149,7 @@ function lookUp(node: Node, schema: StructSchema) {
   const allowed = [...schema.fields.values()].map(({ name, schema }) =>
     schema.kind === 'list' && schema.single !== undefined ? schema.single : name,
   )
-  throw new LabelError(
-    node.label,
-    `has no field ${JSON.stringify(node.name)}; allowed are ${allowed.join(', ')}`,
-  )
+  throw new LabelError(node.label, unknownFieldText(node.name, allowed))
 }
 
 function fill(node: Node, schema: Schema, target: Target): Json | undefined {
