@@ -26,6 +26,7 @@ import { nameInstances } from './catalog/naming.ts'
 import type { Share } from './catalog/shares.ts'
 import { Starts } from './catalog/starts.ts'
 import { type Translation, translate } from './catalog/translate.ts'
+import { stateIn } from './check-output.ts'
 import type { Engine } from './engine/types.ts'
 import { COMPOSE_LABELS } from './labels/compose-labels.ts'
 import type { DockerProblem } from './labels/problem.ts'
@@ -366,11 +367,6 @@ export class DockerSource {
 
 /** The check of a container that has been told to stop and has not ended yet. */
 export const STOPPING = { status: 'critical', output: 'it is asked to end' } as const
-
-/** The output of an engine check without the details after its first colon. */
-function stateIn(output: string): string {
-  return output.split(':', 1)[0] ?? ''
-}
 
 function placeOf({ address, port, endpoints }: ServiceInstance): Partial<ServiceInstance> {
   return { address, port, ...(endpoints === undefined ? {} : { endpoints }) }

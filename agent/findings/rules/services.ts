@@ -6,6 +6,7 @@ import {
   serviceMaintenanceId,
 } from '../../../discovery/health/maintenance.ts'
 import { formatHostPort, type HostPort } from '../../../discovery/host-port.ts'
+import { loopbackBindingIn, withoutPortAdvice } from '../../../providers/docker/check-output.ts'
 import { isLoopback } from '../../config/host-port.ts'
 import { OR_TUNNEL, PAST_FIREWALL } from '../codes/services.ts'
 import { explained, type Finding, finding } from '../finding.ts'
@@ -64,17 +65,18 @@ function closedPort({ node: { record }, check }: NodeCheck): Finding | undefined
   if (instance === undefined || main?.problem !== check.output) return undefined
   const about = { node: record.name, service: instance.name, subject: instance.id }
   const who = `"${instance.name}" on ${record.name}`
-  const [, at, port] = /published on (\S+:(\d+)),/.exec(check.output) ?? []
-  if (at === undefined)
+  const binding = loopbackBindingIn(check.output)
+  if (binding === null)
     return finding('port-not-published', {
       ...about,
-      ...explained(who, check.output.replace(/: publish it.*/, '')),
+      ...explained(who, withoutPortAdvice(check.output)),
     })
+  const { address, port } = binding
   const ports = `${port}:${main.containerPort}`
-  const remedy = `Publish it as \`${formatHostPort({ host: record.address, port: Number(port) })}:${main.containerPort}\` or \`${ports}\`. ${PAST_FIREWALL} ${OR_TUNNEL}`
+  const remedy = `Publish it as \`${formatHostPort({ host: record.address, port })}:${main.containerPort}\` or \`${ports}\`. ${PAST_FIREWALL} ${OR_TUNNEL}`
   return finding('port-on-loopback', {
     ...about,
-    seen: `${who} is published on ${at}, so other hosts cannot use it`,
+    seen: `${who} is published on ${address}, so other hosts cannot use it`,
     remedy,
   })
 }

@@ -2,6 +2,7 @@ import { LIMITS } from '../../../discovery/catalog/limits.ts'
 import type { Endpoint } from '../../../discovery/catalog/types.ts'
 import { isLoopback } from '../../../discovery/host-port.ts'
 import { openPorts } from '../../reach/tunnels/ports.ts'
+import { loopbackPortProblem, unpublishedPortProblem } from '../check-output.ts'
 import { byPort, type Container, type ContainerPort, type PortBinding } from '../engine/container.ts'
 import type { Wishes } from '../labels/labels.ts'
 
@@ -176,11 +177,9 @@ function bindingsOf({ bindings }: Container, { port, protocol }: ContainerPort):
 
 function why(port: ContainerPort, bindings: readonly PortBinding[], owner: Container): string {
   const [loopback] = bindings
-  if (loopback !== undefined) {
-    return `port ${nameOf(port)} is published on ${loopback.hostIp}:${loopback.hostPort}, which is for its own host only: publish it on all addresses or on one others reach`
-  }
+  if (loopback !== undefined) return loopbackPortProblem(nameOf(port), loopback.hostIp, loopback.hostPort)
   if (owner.networkMode === 'none') return `port ${nameOf(port)} cannot be reached: it has no network`
-  return `port ${nameOf(port)} is not published: publish it`
+  return unpublishedPortProblem(nameOf(port))
 }
 
 /**

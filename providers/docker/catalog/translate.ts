@@ -1,6 +1,7 @@
 import { LIMITS } from '../../../discovery/catalog/limits.ts'
 import type { CheckStatus, Endpoint, ServiceInstance } from '../../../discovery/catalog/types.ts'
 import { openPorts } from '../../reach/tunnels/ports.ts'
+import { checkOutput } from '../check-output.ts'
 import type { Container, ContainerState } from '../engine/container.ts'
 import { COMPOSE_LABELS } from '../labels/compose-labels.ts'
 import { hasRoutes, type RestartWish, readLabels, type Wishes } from '../labels/labels.ts'
@@ -251,8 +252,8 @@ function healthOf(
   if (state !== 'running') return critical(`it is ${state}`)
   if (main?.problem !== undefined) return critical(main.problem)
   if (health === null) return { status: 'passing', output: 'running; it has no HEALTHCHECK' }
-  const said = health.output === '' ? '' : `: ${health.output}`
-  if (health.status === 'healthy') return { status: 'passing', output: `healthy${said}` }
-  if (health.status === 'starting') return critical(`starting: its HEALTHCHECK has not passed yet${said}`)
-  return critical(`unhealthy${said}`)
+  if (health.status === 'healthy') return { status: 'passing', output: checkOutput('healthy', health.output) }
+  if (health.status === 'starting')
+    return critical(checkOutput('starting', checkOutput('its HEALTHCHECK has not passed yet', health.output)))
+  return critical(checkOutput('unhealthy', health.output))
 }
