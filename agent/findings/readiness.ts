@@ -2,6 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import type { ConsensusClient } from '../../consensus/client.ts'
 import { isConsensusError } from '../../consensus/errors.ts'
 import type { Catalog } from '../../discovery/catalog/types.ts'
+import type { NameRefusal } from '../../discovery/membership/types.ts'
 import type { ForeignCluster } from '../cluster/lease-eligibility/foreign-cluster.ts'
 import { obstacles, type ReadinessState } from './rules/readiness.ts'
 
@@ -27,7 +28,7 @@ export class AgentReadiness {
   readonly #mesh: { readonly identityInUseAt: string | null }
   readonly #externalNodes: { settled(): Promise<void> }
   readonly #foreign: ForeignCluster
-  readonly #membership: { readonly refusal: string | null }
+  readonly #membership: { readonly refusal: NameRefusal | null }
   readonly #now: () => number
   readonly #startedAt: number
   #lastBeat: number
@@ -45,7 +46,7 @@ export class AgentReadiness {
     /** Brings the external nodes into the catalog. */
     externalNodes: { settled(): Promise<void> }
     foreign: ForeignCluster
-    membership: { readonly refusal: string | null }
+    membership: { readonly refusal: NameRefusal | null }
     now: () => number
   }) {
     this.#consensus = collaborators.consensus
@@ -96,6 +97,7 @@ export class AgentReadiness {
   }
 
   state(): ReadinessState {
+    const { reason, yielding, staying } = this.#foreign
     return {
       status: this.#consensus.status(),
       isStopping: this.#stopping,
@@ -103,7 +105,7 @@ export class AgentReadiness {
       hasCatalog: this.#catalog.synced,
       identityInUseAt: this.#mesh.identityInUseAt,
       refusal: this.#membership.refusal,
-      foreign: this.#foreign.reason,
+      foreign: reason === null ? null : { reason, yielding, staying },
     }
   }
 

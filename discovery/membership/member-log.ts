@@ -2,7 +2,7 @@ import type { Logger } from 'pino'
 import type { PeerId } from '../mesh/types.ts'
 import type { MemberEvent } from './core/flap-damper.ts'
 import type { SwimAction } from './core/types.ts'
-import type { Member } from './types.ts'
+import type { Member, NameRefusal } from './types.ts'
 
 /** A member that came back this often within a minute gets a warning. */
 const FLAPPING = 3
@@ -11,7 +11,7 @@ const FLAPPING = 3
 export class MemberLog {
   readonly #selfId: PeerId
   readonly #log: Logger
-  #refusal: string | null = null
+  #refusal: NameRefusal | null = null
 
   constructor(selfId: PeerId, log: Logger) {
     this.#selfId = selfId
@@ -19,7 +19,7 @@ export class MemberLog {
   }
 
   /** The last reason why another member did not admit this node; null if none refused it. */
-  get refusal(): string | null {
+  get refusal(): NameRefusal | null {
     return this.#refusal
   }
 
@@ -45,10 +45,11 @@ export class MemberLog {
   conflict(action: Extract<SwimAction, { type: 'conflict' }>): void {
     const { name, holder, newcomer, by } = action
     if (newcomer.id === this.#selfId) {
-      this.#refusal =
+      const message =
         `this node is not admitted by ${by}: its name "${name}" belongs to ${holder.id} at ${holder.address}. ` +
         `Give this node (${newcomer.id} at ${newcomer.address}) another name with node.name or --node and start it again`
-      this.#log.error(action, this.#refusal)
+      this.#refusal = { name, holderAddress: holder.address, ownAddress: newcomer.address, message }
+      this.#log.error(action, message)
       return
     }
     this.#log.error(

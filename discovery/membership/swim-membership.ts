@@ -14,7 +14,7 @@ import { isBehindNat } from './nat.ts'
 import type { Seed } from './seeder.ts'
 import { SYNC_CHANNEL } from './state-exchange.ts'
 import { CHANNEL, SwimRun } from './swim-run.ts'
-import type { Member, MemberMeta, Membership } from './types.ts'
+import type { Member, MemberMeta, Membership, NameRefusal } from './types.ts'
 import { checkMeta, NAME_CHARS_MAX } from './wire.ts'
 
 export interface SwimMembershipOptions {
@@ -205,7 +205,7 @@ export class SwimMembership implements Membership {
   }
 
   /** Why another member did not admit this node, as a sentence for the operator; null if none refused it since the start. */
-  get refusal(): string | null {
+  get refusal(): NameRefusal | null {
     return this.#running?.refusal ?? null
   }
 

@@ -14,7 +14,7 @@ import { isBehindNat } from './nat.ts'
 import { Plausibility } from './plausibility.ts'
 import { type Seed, Seeder } from './seeder.ts'
 import { StateExchange } from './state-exchange.ts'
-import type { Member, MemberMeta } from './types.ts'
+import type { Member, MemberMeta, NameRefusal } from './types.ts'
 import { decodeMessage, encodeMessage } from './wire.ts'
 
 /** Channel of the messages of the protocol. */
@@ -123,7 +123,7 @@ export class SwimRun {
   }
 
   /** Why another member did not admit this node; null if none refused it. */
-  get refusal(): string | null {
+  get refusal(): NameRefusal | null {
     return this.#memberLog.refusal
   }
 

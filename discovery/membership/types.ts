@@ -54,3 +54,12 @@ export interface Membership {
   /** Calls `listener` after each change of a member's record. `previous` is undefined for a new member. Returns a function that stops it. */
   onChange(listener: (member: Member, previous: Member | undefined) => void): () => void
 }
+
+/** A member did not admit this node, because another node already has its name. */
+export interface NameRefusal {
+  readonly name: string
+  readonly holderAddress: string
+  readonly ownAddress: string
+  /** The sentence for the log and for /readyz. */
+  readonly message: string
+}

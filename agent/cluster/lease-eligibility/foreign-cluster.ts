@@ -37,6 +37,7 @@ export class ForeignCluster {
   #reason: string | null = null
   #strays: readonly Stray[] = []
   #staying: readonly string[] = []
+  #yielding: readonly string[] = []
   /** The members of the last `check`, if all were of this node's cluster. The list is the same object until one changes. */
   #united: readonly Member[] | null = null
   #reportedAt = Number.NEGATIVE_INFINITY
@@ -63,6 +64,11 @@ export class ForeignCluster {
     return this.#staying
   }
 
+  /** The names on this node's side if that side yields, as of the last `check`. */
+  get yielding(): readonly string[] {
+    return this.#yielding
+  }
+
   /** As of the last `check`. They cannot tell it themselves, because no reports pass between two clusters. */
   get strays(): readonly Stray[] {
     return this.#strays
@@ -82,6 +88,7 @@ export class ForeignCluster {
       this.#reason = null
       this.#strays = []
       this.#staying = []
+      this.#yielding = []
       return
     }
     const [otherId, otherNames] = other
@@ -98,6 +105,7 @@ export class ForeignCluster {
           : 'the nodes on the smaller side yield'
     const way = `${verdict}: run ${yields ? rejoinAdvice(ownNames, otherNames) : rejoinAdvice(otherNames, ownNames)}`
     this.#staying = yields ? otherNames : []
+    this.#yielding = yields ? ownNames : []
     this.#reason = yields ? `${sentence}; ${way}` : null
     this.#strays = (yields ? [] : others).flatMap(([id, theirs]) =>
       theirs.map((node) => ({ node, isSuperseded: supersedes(own, id), theirs, ours: ownNames })),

@@ -1,4 +1,5 @@
 import type { ConsensusStatus } from '../../../consensus/client.ts'
+import type { NameRefusal } from '../../../discovery/membership/types.ts'
 import { rejoinAdvice, type Stray } from '../../cluster/lease-eligibility/foreign-cluster.ts'
 import type { Code } from '../catalog.ts'
 import { OWN_KEYS_LOST } from '../codes/cluster.ts'
@@ -15,9 +16,13 @@ export interface ReadinessState {
   readonly hasCatalog: boolean
   readonly identityInUseAt: string | null
   /** Why a member did not admit this node. */
-  readonly refusal: string | null
-  /** Why this node yields to a second cluster. */
-  readonly foreign: string | null
+  readonly refusal: NameRefusal | null
+  /** Why this node yields to a second cluster, and the node names on both sides. */
+  readonly foreign: {
+    readonly reason: string
+    readonly yielding: readonly string[]
+    readonly staying: readonly string[]
+  } | null
 }
 
 /** What keeps a node from being ready, each with its line of /readyz. Programs match on these lines. */
@@ -43,13 +48,13 @@ export function obstacles(state: ReadinessState): ReadonlyMap<Code, string> {
   else if (status.etcd?.problem) reasons.set('etcd-unusable', `etcd cannot be used: ${status.etcd.problem}`)
   else if (status.clusterId === null) {
     reasons.set('no-cluster', 'this node is not part of a cluster yet')
-    if (refusal !== null) reasons.set('name-taken', refusal)
+    if (refusal !== null) reasons.set('name-taken', refusal.message)
   } else if (status.leader === null && status.etcd !== undefined)
     reasons.set('no-leader', 'no leader is known: the agent that keeps time cannot be reached')
   else if (status.leader === null)
     reasons.set('no-leader', 'no leader is known: a majority of the voters cannot be reached')
   else if (!state.hasCaughtUp) reasons.set('catching-up', 'this node has not caught up with the leader yet')
-  if (foreign !== null) reasons.set('own-cluster', foreign)
+  if (foreign !== null) reasons.set('own-cluster', foreign.reason)
   if (!state.hasCatalog)
     reasons.set('catalogue-incomplete', 'the catalogue has not been exchanged with another node yet')
   return reasons
@@ -67,7 +72,7 @@ export function readinessFindings(
   known: readonly string[] = [],
 ): readonly Finding[] {
   return [...obstacles(state)].map(([code, reason]) => {
-    const seen = seenIn(code, reason)
+    const seen = seenIn(code, reason, state)
     if (code !== 'superseded' && code !== 'own-cluster') return finding(code, { node, seen })
     const remedy = `Run ${rejoinAdvice([node], staying)}. ${OWN_KEYS_LOST}`
     return finding(code, { node, seen, remedy, affects: code === 'superseded' ? known : [] })
@@ -79,22 +84,19 @@ export function strayFinding({ node, isSuperseded, theirs, ours }: Stray): Findi
   const remedy = `Run ${rejoinAdvice([node], ours)}. ${OWN_KEYS_LOST}`
   if (isSuperseded)
     return finding('superseded', { node, remedy, seen: `the cluster was recovered without ${node}` })
-  const seen = `two clusters share this name and key: one of ${theirs.join(', ')}, and one of ${ours.join(', ')}`
+  const seen = twoClusters(theirs, ours)
   return finding('own-cluster', { node, seen, remedy })
 }
 
 /** Some lines of /readyz also hold ids, a guess or advice. A finding has its remedy apart. */
-function seenIn(code: Code, reason: string): string {
+function seenIn(code: Code, reason: string, { foreign, refusal }: ReadinessState): string {
   if (code === 'no-leader') return 'this node knows no leader'
-  if (code === 'own-cluster')
-    return reason
-      .replace(/;.*/, '')
-      .replace(/ \(\S+\)/g, '')
-      .replace(' and key: ', ' and key: one of ')
-      .replace(/(: .*) and /, '$1, and one of ')
-  if (code !== 'name-taken') return reason
-  return reason.replace(
-    /^.*its name (".*") belongs to \S+ at (\S+)\. .* at (\S+)\).*$/,
-    'two hosts are called $1: $2 and, later, this one at $3',
-  )
+  if (code === 'own-cluster' && foreign !== null) return twoClusters(foreign.yielding, foreign.staying)
+  if (code === 'name-taken' && refusal !== null)
+    return `two hosts are called "${refusal.name}": ${refusal.holderAddress} and, later, this one at ${refusal.ownAddress}`
+  return reason
+}
+
+function twoClusters(yielding: readonly string[], staying: readonly string[]): string {
+  return `two clusters share this name and key: one of ${yielding.join(', ')}, and one of ${staying.join(', ')}`
 }

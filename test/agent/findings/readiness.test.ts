@@ -21,7 +21,7 @@ function bench() {
     status: () => status as ConsensusStatus,
     read: () => new Promise<void>((resolve, reject) => reads.push({ resolve, reject })),
   } as unknown as ConsensusClient
-  const membership = { refusal: null as string | null }
+  const membership = { refusal: null as { message: string } | null }
   const foreign = { reason: null } as unknown as ForeignCluster
   const readiness = new AgentReadiness({
     consensus,
@@ -120,7 +120,7 @@ t.test(
     const refusal = 'this node is not admitted by x: its name "n1" belongs to y'
     status.clusterId = null
     t.same(readiness.reasons(), ['this node is not part of a cluster yet'])
-    membership.refusal = refusal
+    membership.refusal = { message: refusal }
     t.same(readiness.reasons(), ['this node is not part of a cluster yet', refusal])
     status.clusterId = 'c'
     t.notOk(readiness.reasons().includes(refusal))

@@ -61,14 +61,23 @@ const FOUND: Readonly<Record<string, readonly (readonly Finding[])[]>> = {
   'other-cluster': [dials(['n4', SEED, 'other_cluster', { clusterName: 'constellation' }]), outside()],
   'name-taken': [
     outside({
-      refusal:
-        'this node is not admitted by x: its name "n2" belongs to y at 10.0.0.2:7946. Give this node (z at 10.0.0.4:7946) another name',
+      refusal: {
+        name: 'n2',
+        holderAddress: '10.0.0.2:7946',
+        ownAddress: '10.0.0.4:7946',
+        message:
+          'this node is not admitted by x: its name "n2" belongs to y at 10.0.0.2:7946. Give this node (z at 10.0.0.4:7946) another name',
+      },
     }),
   ],
   'cloned-disk': [readiness({ identityInUseAt: '10.0.0.2:7946' }, { leader: null }), silent('n2', 'n3')],
   'own-cluster': [
     readiness({
-      foreign: 'two clusters share this name and key: n4 (a) and n1, n2, n3 (b); this node stands back',
+      foreign: {
+        reason: 'two clusters share this name and key: n4 (a) and n1, n2, n3 (b); this node stands back',
+        yielding: ['n4'],
+        staying: ['n1', 'n2', 'n3'],
+      },
     }),
   ],
   'name-is-loopback': [
