@@ -46,6 +46,11 @@ export function formatProblem(problem: ConfigProblem): string {
   return line.replace(/[\u0000-\u001f\u007f]/g, (char) => JSON.stringify(char).slice(1, -1))
 }
 
+/** Tells a problem with a given value, which begins with that value in quotes, from other problems such as a missing setting. */
+export function isAboutValue({ what }: ConfigProblem): boolean {
+  return what.startsWith('"')
+}
+
 /** A value in quotes, shortened so that a message stays one readable line. */
 export function quoteValue(value: unknown): string {
   // The login of a URL must not reach the log.

@@ -8,7 +8,7 @@ import { argument } from '../../../runtime/words.ts'
 import { followed } from '../../cluster/own-address/record.ts'
 import { effectiveConfig } from '../../cluster/settings/effective.ts'
 import { readSeen } from '../../cluster/settings/record.ts'
-import { ConfigError, type ConfigProblem, formatProblem } from '../../config/errors.ts'
+import { ConfigError, type ConfigProblem, formatProblem, isAboutValue } from '../../config/errors.ts'
 import { loadConfig, readText } from '../../config/load.ts'
 import { schemaOf } from '../../config/schema.ts'
 import type { Config, Schema } from '../../config/types.ts'
@@ -113,8 +113,7 @@ function isForbidden(file: string): boolean {
 }
 
 function refusal(node: string, problem: ConfigProblem): Finding {
-  // A problem of the file begins with its quoted path. The others are about the setting, such as that it is missing.
-  if (problem.key === 'cluster.key_file' && problem.what.startsWith('"'))
+  if (problem.key === 'cluster.key_file' && isAboutValue(problem))
     return finding('bad-key-file', {
       node,
       seen: formatProblem({ ...problem, where: null, key: null, allowed: null }),
