@@ -74,7 +74,7 @@ function parse(file: string, content: string): YamlText {
   const loose = attempt(tightenYaml(content))
   if (!(loose instanceof YamlError)) return loose
   // A quote without its end takes in the lines up to the next one, so only the first reading knows where it is.
-  const { line, message } = strict.message.includes('quote') ? strict : loose
+  const { line, message } = strict.isBadQuote ? strict : loose
   throw new ComposeError(`${file}:${line}: ${message}`)
 }
 

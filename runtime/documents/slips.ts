@@ -19,6 +19,9 @@ const INVISIBLE: Readonly<Record<string, string>> = {
 const INVISIBLE_ANY = new RegExp(`[${Object.keys(INVISIBLE).join('')}]`)
 const INVISIBLE_END = new RegExp(`^${INVISIBLE_ANY.source}|${INVISIBLE_ANY.source}$`)
 const CURLY = /[“”„‟‘’‚‛]/
+/** What is wrong with a line that uses curly quotes in place of straight ones. */
+export const CURLY_QUOTES_SLIP = 'curly quotes (“ ”) are not quotes here; write "'
+
 /** A word in curly quotes, or the first part of one. Prose that only holds a quotation does not match. */
 const CURLY_QUOTED = /^[“”„‟‘’‚‛][^“”„‟‘’‚‛]*[“”„‟‘’‚‛]?$/
 const NAME = '["\']?[A-Za-z_][\\w.-]*["\']?'
@@ -43,7 +46,7 @@ export function findLineSlip(line: string): string | null {
   const invisible = INVISIBLE_ANY.exec(text)
   if (invisible !== null) return invisibleAt(text, invisible.index)
   if (/^\s*(?:\/\/|\/\*)/.test(text)) return 'a comment begins with #, not with // or /*'
-  return CURLY.test(text) ? curlyQuotes() : null
+  return CURLY.test(text) ? CURLY_QUOTES_SLIP : null
 }
 
 /**
@@ -53,7 +56,7 @@ export function findLineSlip(line: string): string | null {
 export function findWordSlip(word: string, isAlone: boolean): string | null {
   const invisible = INVISIBLE_END.exec(word)
   if (invisible !== null) return invisibleAt(word, invisible.index)
-  if (CURLY_QUOTED.test(word)) return curlyQuotes()
+  if (CURLY_QUOTED.test(word)) return CURLY_QUOTES_SLIP
   if (isAlone && /^[–—•] /.test(word)) return `an item of a list begins with "-", not with "${word[0]}"`
   if (isAlone && /^-[^\s-]/.test(word)) return 'an item of a list needs a space after its "-"'
   return null
@@ -73,10 +76,6 @@ function invisibleAt(text: string, at: number): string {
   const [, before] = /([\w.-]+:)\s*$/.exec(text.slice(Math.max(0, at - 200), at)) ?? []
   const place = before === undefined ? '' : ` after "${before}"`
   return `there is a ${INVISIBLE[char]} (U+${code})${place}; replace or remove it`
-}
-
-function curlyQuotes(): string {
-  return 'curly quotes (“ ”) are not quotes here; write "'
 }
 
 function unquoted(name: string): string {

@@ -1,5 +1,5 @@
 import { type Document, LineCounter, parseAllDocuments, type Scalar, visit } from 'yaml'
-import { findForeignLine, findLineSlip, missingSpace, type Slip } from './slips.ts'
+import { CURLY_QUOTES_SLIP, findForeignLine, findLineSlip, missingSpace, type Slip } from './slips.ts'
 import { NodeWalk, type Remark } from './yaml-nodes.ts'
 
 /** Text that is not YAML, or surely not the YAML that its author means. The message quotes no values, which may be secret. */
@@ -7,11 +7,14 @@ export class YamlError extends Error {
   readonly code = 'FIL_SYNTAX'
   /** From 1. */
   readonly line: number
+  /** Whether the message reports a missing closing quote or curly quotes. */
+  readonly isBadQuote: boolean
 
-  constructor(line: number, message: string) {
+  constructor(line: number, message: string, isBadQuote = false) {
     super(message)
     this.name = 'YamlError'
     this.line = line
+    this.isBadQuote = isBadQuote
   }
 }
 
@@ -67,8 +70,8 @@ export function parseYaml(
   const faults = documents.flatMap(({ errors, warnings }) => (lenient ? errors : [...errors, ...warnings]))
   const [first] = faults.toSorted((a, b) => a.pos[0] - b.pos[0])
   if (first !== undefined) {
-    const { line, what } = findForeignLine(text) ?? explain(first, text, lines)
-    throw new YamlError(line, what)
+    const foreign = findForeignLine(text)
+    throw foreign === null ? explain(first, text, lines) : new YamlError(foreign.line, foreign.what)
   }
   const walk = new NodeWalk(text, { uniqueKeys, dashes: lenient })
   for (const { contents } of documents) walk.document(contents)
@@ -78,15 +81,18 @@ export function parseYaml(
   return { documents, lines, slips: walk.slips.map(placed) }
 }
 
-function explain({ pos, code, message }: Fault, text: string, counter: LineCounter) {
+function explain({ pos, code, message }: Fault, text: string, counter: LineCounter): YamlError {
   const position = counter.linePos(pos[0])
   const line = Math.max(1, position.line)
   const written = text.split('\n')[line - 1]?.slice(0, 1000) ?? ''
   const missing = code === 'MULTILINE_IMPLICIT_KEY' ? missingSpace(written) : null
   const known = findLineSlip(written) ?? missing ?? explainCode(code, text[pos[0]] ?? '', written)
+  if (known !== null) return new YamlError(line, known, known === CURLY_QUOTES_SLIP)
   // The parser quotes a token that it does not expect.
   const reason = message.replace(/: ".*/s, '')
-  return { line, what: known ?? `not valid YAML at column ${Math.max(1, position.col)}: ${reason}` }
+  // The parser uses this code for other missing characters too.
+  const isBadQuote = code === 'MISSING_CHAR' && reason.endsWith('quote')
+  return new YamlError(line, `not valid YAML at column ${Math.max(1, position.col)}: ${reason}`, isBadQuote)
 }
 
 /** The reasons of the parser that say little to somebody who does not know its words. */
