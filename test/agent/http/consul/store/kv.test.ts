@@ -1,5 +1,6 @@
 import t from 'tap'
 import { ConsensusError, outcomeUnknown } from '../../../../../consensus/errors.ts'
+import { INVALID_SESSION } from '../../../../../runtime/consul-texts.ts'
 import { harness } from '../../harness.ts'
 
 t.test('the life of a key (golden transcript A.1)', async (t) => {
@@ -108,6 +109,7 @@ t.test('locks', async (t) => {
   const unknown = await put('/v1/kv/l?acquire=00000000-0000-0000-0000-000000000000')
   t.equal(unknown.statusCode, 500)
   t.equal(unknown.body, 'invalid session "00000000-0000-0000-0000-000000000000"')
+  t.ok(unknown.body.includes(INVALID_SESSION), '`constellation lock` recognises the text')
   t.equal((await put('/v1/kv/l?acquire=')).body, 'missing session')
   t.equal((await put('/v1/kv/l?release=s2')).body, 'false')
   t.equal((await put('/v1/kv/l?release=s1', 'bye')).body, 'true')
