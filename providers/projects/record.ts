@@ -38,25 +38,6 @@ export function namedHosts({ on, copies }: Placement): readonly string[] | null 
   return on.kind === 'nodes' && copies.min === on.nodes.length ? on.nodes : null
 }
 
-/** The hosts of a project whose copies are never replaced; else null. */
-export function pinnedTo(project: Project): readonly string[] | null {
-  return project.homes.length > 0 ? project.homes.map(({ node }) => node) : namedHosts(project.placement)
-}
-
-/** Whether a copy may start only after the one before it has stopped. */
-export function isSingle(project: Project): boolean {
-  const { copies, isOnce } = project.placement
-  const sharesData = liveVersions(project).some(({ shape }) =>
-    shape.data.some(({ scope }) => scope === 'shared'),
-  )
-  return copies.max === 1 && (isOnce || sharesData || project.homes.length > 0)
-}
-
-/** Whether it runs only under its lease, because it is single and may be replaced. */
-export function isGuarded(project: Project): boolean {
-  return isSingle(project) && pinnedTo(project) === null
-}
-
 export function isRemoved({ wanted }: Project): boolean {
   return wanted === 'removed' || wanted === 'removed-with-data'
 }

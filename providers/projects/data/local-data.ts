@@ -1,6 +1,7 @@
 import { posix } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
 import { unlessStatus } from '../../docker/engine/refusals.ts'
+import { modeOf } from '../mode.ts'
 import type { DataPlace, Home, Project } from '../project.ts'
 import type { Data } from '../runner/collaborators.ts'
 import type { DataItem, Owner, Version } from '../version.ts'
@@ -183,9 +184,15 @@ export class LocalData implements Data {
   }
 
   /** Only hosts that the user has named one by one get data of their own. */
-  #demandNoHomeElsewhere({ name, homes, placement: { on } }: Project): void {
+  #demandNoHomeElsewhere(project: Project): void {
+    const { name, homes } = project
+    const { on } = project.placement
     const { node } = this.#host
-    if (homes.length === 0 || (on.kind === 'nodes' && on.nodes.length > 1 && on.nodes.includes(node))) return
+    if (
+      !modeOf(project).hasLocalData ||
+      (on.kind === 'nodes' && on.nodes.length > 1 && on.nodes.includes(node))
+    )
+      return
     const hosts = homes.map((home) => home.node).join(', ')
     throw noData(
       `the data are on ${hosts}, not on ${node}. "constellation projects move ${name}" brings them along`,

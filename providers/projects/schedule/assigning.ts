@@ -1,6 +1,7 @@
 import { isDeepStrictEqual } from 'node:util'
+import { modeOf } from '../mode.ts'
 import type { Assignment, Project, Rollout } from '../project.ts'
-import { copiesOf, isGuarded, isRemoved, isSingle, liveVersions, withAssignment, without } from '../record.ts'
+import { copiesOf, isRemoved, liveVersions, withAssignment, without } from '../record.ts'
 import { answerTo, type Cluster, hasDone } from './cluster.ts'
 import { whyUnreadable } from './unreadable.ts'
 
@@ -38,7 +39,7 @@ export function reissued(project: Project, assignment: Assignment, cluster: Clus
 
 /** The other host that may still run a single project, so that this one must not start it; else null. */
 export function awaitedBy(project: Project, name: string, cluster: Cluster): string | null {
-  if (!isSingle(project)) return null
+  if (!modeOf(project).isSingle) return null
   const other = project.assignments.find(
     ({ node, role, version, mayRunUnguarded }) =>
       node !== name && (role === 'leaving' || version !== null || mayRunUnguarded),
@@ -71,7 +72,7 @@ function ordersFor(project: Project, assignment: Assignment, cluster: Cluster): 
     : rollout
       ? inRollout(rollout, assignment.node)
       : { ...NOTHING, version: current }
-  return { ...runs, prepare, isGuarded: isGuarded(project) }
+  return { ...runs, prepare, isGuarded: modeOf(project).isGuarded }
 }
 
 function inRollout(rollout: Rollout, node: string): Runs {
@@ -96,7 +97,7 @@ function leavingOrders(project: Project, assignment: Assignment, cluster: Cluste
   )
   const hasRival = project.assignments.some((each) => each.node !== assignment.node && each.version !== null)
   if (version === null || project.wanted === 'stopped') return null
-  if (isSingle(project) && (hasSuccessor || hasRival)) return null
+  if (modeOf(project).isSingle && (hasSuccessor || hasRival)) return null
   if (project.rollout?.step !== 'rolling-back') return { version, beside, prepare, isGuarded }
   const { from } = project.rollout
   return from === null ? null : { version: from, beside: null, prepare: [from], isGuarded }

@@ -1,6 +1,7 @@
 import { ProjectError } from '../errors.ts'
+import { type ModeKind, modeOf } from '../mode.ts'
 import type { Placement, Project } from '../project.ts'
-import { copiesOf, isRemoved, isSingle, liveVersions, pinnedTo, without } from '../record.ts'
+import { copiesOf, isRemoved, liveVersions, without } from '../record.ts'
 import { type Cluster, nodeOf, statusOf } from './cluster.ts'
 import { whyDown, whyNot, whyUnfit } from './eligibility.ts'
 import { refused, whyNoHost, withPlacement } from './placement-change.ts'
@@ -56,13 +57,14 @@ export function checked(project: Project, cluster: Cluster): Project {
   requireFitStrategy(project)
   const { name } = project
   const hosts = copiesOf(place({ ...project, wanted: 'running' }, cluster)).map(({ node }) => node)
-  const isPinned = pinnedTo(project) !== null
+  const { pinnedHosts, hasLocalData } = modeOf(project)
+  const isPinned = pinnedHosts !== null
   for (const node of hosts.flatMap((host) => nodeOf(cluster, host) ?? [])) {
     const reason = whyUnfit(name, liveVersions(project), node, cluster)
     const runsThere = copiesOf(project).some((copy) => copy.node === node.name && copy.version !== null)
     if (reason !== null && (isPinned || runsThere))
       throw refused(
-        `${reason}; change that, or choose another host with ${runsThere || project.homes.length > 0 ? `\`constellation projects move ${name} NODE\`` : '--on'}`,
+        `${reason}; change that, or choose another host with ${runsThere || hasLocalData ? `\`constellation projects move ${name} NODE\`` : '--on'}`,
       )
   }
   if (isPinned && project.rollout !== null && !hosts.some((host) => statusOf(cluster, host) === 'up'))
@@ -78,14 +80,22 @@ export function checked(project: Project, cluster: Cluster): Project {
   return project
 }
 
+/** Why a project without `--once` cannot run two versions side by side; null if that depends only on its services. */
+const WHY_NOT_TWO_VERSIONS: Readonly<Record<ModeKind, string | null>> = {
+  floating: null,
+  guarded: 'a single copy with shared data runs only once',
+  pinned: null,
+  'local-data': null,
+}
+
 function requireFitStrategy(project: Project): void {
   const kind = project.rollout?.strategy.kind ?? 'rolling'
   if (kind === 'rolling') return
   const refusal = (reason: string): ProjectError =>
     refused(`--${kind} runs two versions side by side, but ${reason}; deploy without it`)
   if (project.placement.isOnce) throw refusal('this project runs only once')
-  if (isSingle(project) && pinnedTo(project) === null)
-    throw refusal('a single copy with shared data runs only once')
+  const obstacle = WHY_NOT_TWO_VERSIONS[modeOf(project).kind]
+  if (obstacle !== null) throw refusal(obstacle)
   for (const { number, shape } of liveVersions(project)) {
     const routed = shape.services.filter(({ isRouted }) => isRouted)
     if (routed.length === 0) throw refusal(`Traefik routes to no service of version ${number}`)

@@ -1,8 +1,9 @@
 import { isDeepStrictEqual } from 'node:util'
 import { ProjectError } from '../errors.ts'
 import { HEALTHY_WITHIN_MS } from '../health-limit.ts'
+import { modeOf } from '../mode.ts'
 import type { Home, Placement, Project, Strategy } from '../project.ts'
-import { isRemoved, isSingle, versionOf, without } from '../record.ts'
+import { isRemoved, versionOf, without } from '../record.ts'
 import { checked, placed, requireNoMove, requireNoStrayCopy, requireNotRemoved } from './checks.ts'
 import type { Cluster } from './cluster.ts'
 import { started } from './commands.ts'
@@ -54,7 +55,7 @@ export function deployed(old: Project | null, deploy: Deploy, cluster: Cluster):
     return isDeepStrictEqual(placement, base.placement) ? next : placed(next, placement, cluster)
   }
   const idle = superseded(base, by, cluster)
-  const homes = idle.homes.length > 0 ? idle.homes : (deploy.homes ?? [])
+  const homes = modeOf(idle).hasLocalData ? idle.homes : (deploy.homes ?? [])
   const next = withPlacement({ ...idle, homes, healthyWithinMs }, placement, cluster)
   const rolling = withRollout(next, { ...contentOf(deploy.content), by, cause }, strategy, cluster)
   return checked(withPlacementsOfRollout(rolling, idle), cluster)
@@ -113,7 +114,8 @@ function withFailureWithdrawn(project: Project): Project {
 
 /** Shared data that have had one writer get a second only by `--copies`, and not by a list of hosts. */
 function flagsOf(project: Project, { placement = {} }: Deploy): Partial<Placement> {
-  const hasOneWriter = project.current !== null && project.homes.length === 0 && isSingle(project)
+  const { isSingle, hasLocalData } = modeOf(project)
+  const hasOneWriter = project.current !== null && !hasLocalData && isSingle
   return hasOneWriter ? { ...placement, copies: placement.copies ?? project.placement.copies } : placement
 }
 
@@ -162,7 +164,8 @@ function withPlacementsOfRollout(project: Project, before: Project): Project {
   const { rollout, placement } = project
   if (rollout === null || rollout.from === null || isDeepStrictEqual(placement, before.placement))
     return project
-  if (isSingle(before) && !isSingle(project) && project.homes.length === 0)
+  const mode = modeOf(project)
+  if (modeOf(before).isSingle && !mode.isSingle && !mode.hasLocalData)
     return { ...project, placement: before.placement, rollout: { ...rollout, placementAfter: placement } }
   return { ...project, rollout: { ...rollout, placementBefore: before.placement } }
 }

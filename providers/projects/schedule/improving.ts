@@ -1,5 +1,6 @@
+import { modeOf } from '../mode.ts'
 import type { Assignment, Project } from '../project.ts'
-import { copiesOf, pinnedTo, without } from '../record.ts'
+import { copiesOf, without } from '../record.ts'
 import { reissued } from './assigning.ts'
 import { nodeOf, serves, statusOf, troubleOf, type Watched } from './cluster.ts'
 import { candidates } from './eligibility.ts'
@@ -32,7 +33,7 @@ export function retry(project: Project, cluster: Watched): Project {
     if (each.role === 'spare') return reissued(project, each, cluster)
     const setbacks = { count: count + 1, nodes: [...nodes.filter((node) => node !== each.node), each.node] }
     const [other] =
-      pinnedTo(project) === null && project.wanted === 'running' ? candidates(project, cluster) : []
+      modeOf(project).isRelocatable && project.wanted === 'running' ? candidates(project, cluster) : []
     if (other !== undefined)
       return withCopy(withLeaving({ ...project, setbacks }, each), other, cluster.nowMs)
     const state = troubleOf(project, each, cluster)?.state
@@ -43,7 +44,7 @@ export function retry(project: Project, cluster: Watched): Project {
 
 /** With failback, returns one copy to the host that it came from, or to one with a better `node.priority`. */
 export function failBack(project: Project, cluster: Watched): Project {
-  if (!project.placement.failsBack || pinnedTo(project) !== null || !isSteady(project, cluster))
+  if (!project.placement.failsBack || !modeOf(project).isRelocatable || !isSteady(project, cluster))
     return project
   const priorityOf = (name: string): number => nodeOf(cluster, name)?.priority ?? 0
   const steady = candidates(project, cluster)

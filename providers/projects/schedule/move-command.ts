@@ -1,6 +1,7 @@
 import { ProjectError } from '../errors.ts'
+import { modeOf } from '../mode.ts'
 import type { Assignment, DataPlace, Move, Project } from '../project.ts'
-import { copiesOf, isSingle, newAssignment, pinnedTo, withAssignment } from '../record.ts'
+import { copiesOf, newAssignment, withAssignment } from '../record.ts'
 import { requireNoMove, requireNotRemoved } from './checks.ts'
 import { answerTo, type Cluster, isLost, nodeOf, statusOf } from './cluster.ts'
 import { whyDown, whyNot } from './eligibility.ts'
@@ -55,17 +56,34 @@ export function moved(project: Project, order: MoveOrder, cluster: Cluster): Pro
     )
   const lack = whyUnreadable(project, project.current, cluster)
   if (lack !== null) throw refused(`"${name}" could not start on ${to}: ${lack}`)
-  if (project.homes.length > 0) return withData(project, next, source, cluster)
-  if (isSingle(project) && source?.mayRunUnguarded && statusOf(cluster, from) !== 'up')
+  switch (modeOf(project).kind) {
+    case 'local-data':
+      return withData(project, next, source, cluster)
+    case 'floating':
+    case 'guarded':
+    case 'pinned':
+      return withoutData(project, next, source, cluster)
+  }
+}
+
+function withoutData(
+  project: Project,
+  move: Move,
+  source: Assignment | undefined,
+  cluster: Cluster,
+): Project {
+  const { name } = project
+  const { from, to } = move
+  if (modeOf(project).isSingle && source?.mayRunUnguarded && statusOf(cluster, from) !== 'up')
     throw refused(
       `${whyDown(cluster, from)}, and may still run "${name}", which runs only once; if it is off for good, add --empty`,
     )
   const left = source === undefined ? project : withLeaving(project, source)
-  return withCopy({ ...withHostReplaced(left, from, to), move: next }, to, cluster.nowMs, { isChosen: true })
+  return withCopy({ ...withHostReplaced(left, from, to), move }, to, cluster.nowMs, { isChosen: true })
 }
 
 function hostsOf(project: Project): readonly string[] {
-  return pinnedTo(project) ?? copiesOf(project).map(({ node }) => node)
+  return modeOf(project).pinnedHosts ?? copiesOf(project).map(({ node }) => node)
 }
 
 function sourceOf(project: Project, { from, to, data }: MoveOrder): string {

@@ -1,6 +1,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import { abridged } from '../../../runtime/text.ts'
 import { ProjectError } from '../errors.ts'
+import { modeOf } from '../mode.ts'
 import type { Placement, Project } from '../project.ts'
 import { namedHosts } from '../record.ts'
 import { type Cluster, nodeOf } from './cluster.ts'
@@ -52,13 +53,23 @@ export function changedPlacement(old: Placement, change: Partial<Placement>): Pl
  * @throws ProjectError `PRJ_REFUSED` if it would leave its data, or have copies that lack them
  */
 export function withPlacement(project: Project, placement: Placement, cluster: Cluster): Project {
+  switch (modeOf(project).kind) {
+    case 'floating':
+    case 'guarded':
+    case 'pinned':
+      return { ...project, placement }
+    case 'local-data':
+      return withPlacementAtHomes(project, placement, cluster)
+  }
+}
+
+function withPlacementAtHomes(project: Project, placement: Placement, cluster: Cluster): Project {
   const next = { ...project, placement }
   const homes = project.homes.map(({ node }) => node)
-  if (homes.length === 0) return next
   const named = namedHosts(placement)
   if (named?.some((node) => homes.includes(node))) return homedAt(next, named)
   const where = `the data of "${project.name}" are on ${homes.join(', ')}`
-  if (named === null && homes.length > 1)
+  if (named === null && modeOf(project).hasDataPerCopy)
     throw refused(`${where}, and each host has its own; name those that should run it with --on`)
   if (named === null && placement.copies.max > 1)
     throw refused(

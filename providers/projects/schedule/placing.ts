@@ -1,14 +1,6 @@
+import { modeOf } from '../mode.ts'
 import type { Assignment, Project } from '../project.ts'
-import {
-  copiesOf,
-  copiesWanted,
-  isGuarded,
-  isSingle,
-  newAssignment,
-  pinnedTo,
-  withAssignment,
-  without,
-} from '../record.ts'
+import { copiesOf, copiesWanted, newAssignment, withAssignment, without } from '../record.ts'
 import { answerTo, type Cluster, hasDone, isLost, nodeOf, serves, statusOf } from './cluster.ts'
 import { candidates, isAmong, ranked, whyNot } from './eligibility.ts'
 
@@ -16,9 +8,7 @@ const SPARES_MAX = 2
 
 /** Chooses the hosts of a project and their roles. What each of them then runs is up to `assign`. */
 export function place(project: Project, cluster: Cluster): Project {
-  const pinned = pinnedTo(project)
-  const placed = pinned === null ? placeFreely(project, cluster) : placeAt(project, pinned, cluster)
-  return withSpares(dismissLeaving(placed, cluster), cluster)
+  return withSpares(dismissLeaving(placeCopies(project, cluster), cluster), cluster)
 }
 
 /** Gives a host a copy. */
@@ -51,10 +41,22 @@ export function isMisplaced(project: Project, copy: Assignment, cluster: Cluster
 
 /** Whether the copy of a host that is not up may be started elsewhere. */
 function isReplaceable(project: Project, copy: Assignment, cluster: Cluster): boolean {
-  if (!isSingle(project)) return isLost(cluster, copy.node)
+  if (!modeOf(project).isSingle) return isLost(cluster, copy.node)
   if (copy.mayRunUnguarded) return statusOf(cluster, copy.node) === 'gone'
   // The lease has waited for the host already, and is kept through a restart of its agent.
   return cluster.isSettled && cluster.holderOf(project.name) !== copy.node
+}
+
+function placeCopies(project: Project, cluster: Cluster): Project {
+  const { kind, pinnedHosts } = modeOf(project)
+  switch (kind) {
+    case 'floating':
+    case 'guarded':
+      return placeFreely(project, cluster)
+    case 'pinned':
+    case 'local-data':
+      return placeAt(project, pinnedHosts ?? [], cluster)
+  }
 }
 
 function placeAt(project: Project, nodes: readonly string[], cluster: Cluster): Project {
@@ -103,7 +105,7 @@ function dismissLeaving(project: Project, cluster: Cluster): Project {
   const needed = bestFirst(project, running, cluster).slice(0, lacking)
   const assignments = project.assignments.flatMap((each): readonly Assignment[] => {
     if (each.role !== 'leaving') return [each]
-    if (isSingle(project)) return hasStopped(project, each, cluster) ? [] : [each]
+    if (modeOf(project).isSingle) return hasStopped(project, each, cluster) ? [] : [each]
     if (needed.includes(each)) return [each]
     if (statusOf(cluster, each.node) !== 'up') return []
     if (each.version !== null) return [{ ...each, version: null, generation: 0 }]
@@ -117,13 +119,14 @@ function hasStopped(project: Project, copy: Assignment, cluster: Cluster): boole
   if (statusOf(cluster, copy.node) === 'gone') return true
   if (copy.mayRunUnguarded || cluster.holderOf(project.name) === copy.node) return false
   // Between two guarded copies the lease decides. An unguarded successor has only the word of this host.
-  if (isGuarded(project)) return copy.version === null || statusOf(cluster, copy.node) !== 'up'
+  if (modeOf(project).isGuarded) return copy.version === null || statusOf(cluster, copy.node) !== 'up'
   return isLost(cluster, copy.node) || (copy.version === null && hasDone(project, copy, cluster))
 }
 
 function withSpares(project: Project, cluster: Cluster): Project {
   // Before the first version is healthy, nobody knows whether the project has data and will never move.
-  const needsSpares = project.wanted === 'running' && project.current !== null && pinnedTo(project) === null
+  const needsSpares =
+    project.wanted === 'running' && project.current !== null && modeOf(project).isRelocatable
   const isFit = (name: string): boolean =>
     needsSpares && (statusOf(cluster, name) === 'away' || whyNot(project, name, cluster) === null)
   const kept = project.assignments.filter(

@@ -1,3 +1,4 @@
+import { modeOf } from '../mode.ts'
 import type { Assignment, Outcome, Project, Rollout } from '../project.ts'
 import { copiesOf, versionOf, withOutcome, without } from '../record.ts'
 import {
@@ -49,7 +50,7 @@ export const GIVEN_UP = 'given up'
 export function undone(project: Project, rollout: Rollout, rest: string, nowMs: number): Project {
   const isFreeAgain = rollout.homes === 'added' && rollout.from !== null
   const next = isFreeAgain ? homedAt(project, []) : project
-  const placement = (next.homes.length === 0 && rollout.placementBefore) || next.placement
+  const placement = (!modeOf(next).hasLocalData && rollout.placementBefore) || next.placement
   const isGivenUp = rollout.reason?.startsWith(GIVEN_UP) === true
   const what = isGivenUp ? `was ${rollout.reason}` : `failed: ${rollout.reason}`
   const outcome: Outcome = {
@@ -103,7 +104,7 @@ function prepare(
   ]
   const local = [...new Set(items.filter(({ scope }) => scope === 'local').map(({ key }) => key))]
   const updating: Rollout = { ...rollout, step: 'updating', sinceMs: cluster.nowMs }
-  if (local.length > 0 === project.homes.length > 0) return { ...project, rollout: updating }
+  if (local.length > 0 === modeOf(project).hasLocalData) return { ...project, rollout: updating }
   if (local.length === 0) return { ...project, rollout: { ...updating, homes: 'released' } }
   const homed = withHomes({ ...project, placement: rollout.placementAfter ?? project.placement }, local)
   if (typeof homed === 'string') return abandoned(project, rollout, homed, cluster.nowMs)

@@ -1,6 +1,7 @@
 import { isDeepStrictEqual } from 'node:util'
+import { type ModeKind, modeOf } from '../mode.ts'
 import type { Assignment, Project, Rollout } from '../project.ts'
-import { copiesOf, copiesWanted, isGuarded, isRemoved, pinnedTo } from '../record.ts'
+import { copiesOf, copiesWanted, isRemoved } from '../record.ts'
 import type { CopyReport } from '../report.ts'
 import { assign, awaitedBy } from './assigning.ts'
 import { answerTo, type Cluster, hasDone, isLost, nodeOf, serves } from './cluster.ts'
@@ -60,10 +61,11 @@ export function summaryOf(project: Project, cluster: Cluster): Summary {
   const hosts = copiesOf(project)
     .map(({ node }) => node)
     .toSorted()
-  const wanted = project.wanted === 'running' ? (pinnedTo(project)?.length ?? copiesWanted(project)) : 0
+  const wanted =
+    project.wanted === 'running' ? (modeOf(project).pinnedHosts?.length ?? copiesWanted(project)) : 0
   const ready = project.assignments.filter((each) => serves(project, each, cluster)).length
   const lacksHost =
-    hosts.length < wanted && pinnedTo(project) === null && candidates(project, cluster).length === 0
+    hosts.length < wanted && modeOf(project).isRelocatable && candidates(project, cluster).length === 0
   const missing = lacksHost
     ? `no host for ${hosts.length === 0 ? 'a' : 'another'} copy: ${whyNoHost(project, cluster)}`
     : null
@@ -89,7 +91,7 @@ export function isPlaced(project: Project, cluster: Cluster): boolean {
       .map(({ node, version, isGuarded }) => `${node} ${version} ${isGuarded}`)
       .sort()
   return (
-    (pinnedTo(project) !== null || copiesOf(project).every(isAllowed)) &&
+    (!modeOf(project).isRelocatable || copiesOf(project).every(isAllowed)) &&
     isDeepStrictEqual(ordersOf(project), ordersOf(assign(place(project, cluster), cluster)))
   )
 }
@@ -178,6 +180,13 @@ function rolling(
   return { state: 'waiting', text: `version ${to} ${share}; ${rest}` }
 }
 
+const RUNNING_NOTES: Readonly<Record<ModeKind, string>> = {
+  floating: '',
+  guarded: ', only once',
+  pinned: '',
+  'local-data': ', where its data are',
+}
+
 function health(project: Project, facts: Omit<Summary, keyof Verdict>, cluster: Cluster): Verdict {
   const own = facts.copies.filter(({ role }) => role === 'copy')
   const troubled = own.find(({ state }) => state !== 'ready' && state !== 'working')
@@ -193,18 +202,28 @@ function health(project: Project, facts: Omit<Summary, keyof Verdict>, cluster: 
       state: 'starting',
       text: pending?.state === 'working' ? lineOf(pending) : 'waits for the scheduler',
     }
-  const note = project.homes.length > 0 ? ', where its data are' : isGuarded(project) ? ', only once' : ''
+  const note = RUNNING_NOTES[modeOf(project).kind]
   return { state: 'running', text: `version ${project.current} on ${facts.hosts.join(', ')}${note}` }
 }
 
 function adviceFor(project: Project, copy: CopySummary, cluster: Cluster): string {
   if (copy.state !== 'unreachable') return ''
-  const move = `constellation projects move ${project.name} NODE${project.homes.length > 1 ? ` --from ${copy.node}` : ''}`
-  if (project.homes.length > 0)
-    return ` and has its data, so it starts nowhere else. If only its agent is down, the project may still serve there. Bring ${copy.node} back; if it is lost for good, restore a backup on another host and run \`${move} --existing\`; --empty instead begins without the data`
-  if (pinnedTo(project) !== null) return `, and --on ties a copy to it. Bring it back, or run \`${move}\``
-  if (isGuarded(project) && copy.assignment.mayRunUnguarded)
-    return ` and may still run it without the guard. If it is off for good, run \`${move} --empty\``
+  const { kind, hasDataPerCopy } = modeOf(project)
+  const move = `constellation projects move ${project.name} NODE${hasDataPerCopy ? ` --from ${copy.node}` : ''}`
+  switch (kind) {
+    case 'local-data':
+      return ` and has its data, so it starts nowhere else. If only its agent is down, the project may still serve there. Bring ${copy.node} back; if it is lost for good, restore a backup on another host and run \`${move} --existing\`; --empty instead begins without the data`
+    case 'pinned':
+      return `, and --on ties a copy to it. Bring it back, or run \`${move}\``
+    case 'guarded':
+      if (!copy.assignment.mayRunUnguarded) return whyNotReplaced(project, copy, cluster)
+      return ` and may still run it without the guard. If it is off for good, run \`${move} --empty\``
+    case 'floating':
+      return whyNotReplaced(project, copy, cluster)
+  }
+}
+
+function whyNotReplaced(project: Project, copy: CopySummary, cluster: Cluster): string {
   if (cluster.holderOf(project.name) === copy.node) return ' and still holds its lease'
   return candidates(project, cluster).length === 0 ? ', and no other host can take its copy' : ''
 }

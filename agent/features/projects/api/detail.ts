@@ -1,5 +1,6 @@
+import { modeOf } from '../../../../providers/projects/mode.ts'
 import type { DataPlace, Project } from '../../../../providers/projects/project.ts'
-import { isGuarded, liveVersions } from '../../../../providers/projects/record.ts'
+import { liveVersions } from '../../../../providers/projects/record.ts'
 import { type Cluster, statusOf } from '../../../../providers/projects/schedule/cluster.ts'
 import { standingOf } from '../../../../providers/projects/schedule/following.ts'
 import {
@@ -24,7 +25,7 @@ const NO_QUORUM = 'it stops without a quorum, and this node has none; it may run
 export function shownSummary(project: Project, cluster: Cluster, mayBeStale: boolean): Summary {
   const summary = summaryOf(project, cluster)
   if (!mayBeStale || project.wanted !== 'running') return summary
-  if (!isGuarded(project)) return { ...summary, text: `${LAST_KNOWN}${summary.text}` }
+  if (!modeOf(project).isGuarded) return { ...summary, text: `${LAST_KNOWN}${summary.text}` }
   const copies = summary.copies.map(
     (copy): CopySummary =>
       copy.assignment.version === null ? copy : { ...copy, state: 'unreachable', text: NO_QUORUM },

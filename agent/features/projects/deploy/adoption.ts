@@ -1,7 +1,8 @@
 import { leftBehindText } from '../../../../providers/projects/data/places.ts'
 import type { Survey } from '../../../../providers/projects/data/survey.ts'
+import { modeOf } from '../../../../providers/projects/mode.ts'
 import type { Project } from '../../../../providers/projects/project.ts'
-import { copiesOf, copiesWanted, isSingle, pinnedTo } from '../../../../providers/projects/record.ts'
+import { copiesOf, copiesWanted } from '../../../../providers/projects/record.ts'
 import { type Cluster, nodeOf } from '../../../../providers/projects/schedule/cluster.ts'
 import { candidates, isAmong } from '../../../../providers/projects/schedule/eligibility.ts'
 import { withCopy } from '../../../../providers/projects/schedule/placing.ts'
@@ -18,7 +19,7 @@ export type Remarks = Pick<Plan, 'refusals' | 'notes'>
 
 /** Gives a new project its first copies where plain Compose runs it now, and not where something that it mounts is missing. */
 export function withFirstHosts(project: Project, survey: Survey | null, cluster: Cluster): Project {
-  if (survey === null || project.current !== null || pinnedTo(project) !== null) return project
+  if (survey === null || project.current !== null || !modeOf(project).isRelocatable) return project
   if (survey.plain.length + survey.lacking.length === 0) return project
   const isPlain = (name: string): number => Number(survey.plain.some(({ node }) => node === name))
   return candidates(project, cluster)
@@ -58,7 +59,7 @@ export function surveyRemarks(
   if (survey === null) return { refusals, notes }
   const refuse = (message: string, remedy: string) => refusals.push({ where: null, message, remedy })
   const note = (message: string) => notes.push({ where: null, message })
-  const hasData = project.homes.length > 0 || analysis.shape.data.some(({ scope }) => scope === 'local')
+  const hasData = modeOf(project).hasLocalData || analysis.shape.data.some(({ scope }) => scope === 'local')
   const { on } = project.placement
   const silent = survey.silent.filter((name) => {
     const node = nodeOf(cluster, name)
@@ -75,7 +76,7 @@ export function surveyRemarks(
       `${listed(survey.silent)} did not answer; containers or data that "${name}" has there are not taken over`,
     )
   const outdated = survey.outdated.map(({ node }) => node)
-  if (outdated.length > 0 && project.homes.length === 0)
+  if (outdated.length > 0 && !modeOf(project).hasLocalData)
     refuse(
       `the data of "${name}" on ${listed(outdated)} were left behind by a move, and no host that answers has the newer ones`,
       `bring back the host that they were moved to, or deploy under another name with --name; ${survey.outdated.map(({ node, places }) => leftBehindText(node, places)).join('; ')}`,
@@ -97,7 +98,7 @@ export function surveyRemarks(
       `plain Compose runs "${name}" on ${node}, which gets no copy`,
       'run `docker compose down` there',
     ]
-    if (isSingle(project))
+    if (modeOf(project).isSingle)
       refuse(`${message}, so it would run twice`, `${remedy}, or choose that host with --on`)
     else note(`${message}; it goes on until you ${remedy}`)
   }

@@ -1,7 +1,8 @@
 import type { KvOperation } from '../../../../consensus/client.ts'
 import { serviceOf } from '../../../../providers/projects/data/changes.ts'
+import { modeOf } from '../../../../providers/projects/mode.ts'
 import type { Project } from '../../../../providers/projects/project.ts'
-import { isGuarded, versionOf } from '../../../../providers/projects/record.ts'
+import { versionOf } from '../../../../providers/projects/record.ts'
 import type { Cluster } from '../../../../providers/projects/schedule/cluster.ts'
 import type { DataItem, ServiceShape, Version } from '../../../../providers/projects/version.ts'
 import type { Plan } from '../api/answers.ts'
@@ -26,7 +27,7 @@ export interface Change {
 export function serviceEffects(inquiry: Inquiry, change: Change, cluster: Cluster): Plan['services'] {
   const { old, next, version, hosts } = change
   const running = old?.wanted === 'running' ? versionOf(old, old.current) : undefined
-  const isOnce = next.placement.isOnce || isGuarded(next)
+  const isOnce = next.placement.isOnce || modeOf(next).isGuarded
   const changed = running && changedServices(inquiry, running, version, isOnce)
   const reports = [...cluster.reportsOf(next.name).values()].flatMap(({ downMs }) => downMs ?? [])
   const downMs = reports.length === 0 ? null : Math.round(Math.max(...reports))

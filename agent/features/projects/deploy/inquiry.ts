@@ -2,8 +2,9 @@ import { randomUUID } from 'node:crypto'
 import { isDeepStrictEqual } from 'node:util'
 import type { Survey } from '../../../../providers/projects/data/survey.ts'
 import type { Pinned } from '../../../../providers/projects/images/pin.ts'
+import { modeOf } from '../../../../providers/projects/mode.ts'
 import type { Project } from '../../../../providers/projects/project.ts'
-import { isRemoved, pinnedTo, versionOf } from '../../../../providers/projects/record.ts'
+import { isRemoved, versionOf } from '../../../../providers/projects/record.ts'
 import { isAmong } from '../../../../providers/projects/schedule/eligibility.ts'
 import { type Analysis, analyse } from '../../../../providers/projects/spec/analyse.ts'
 import type { Shape } from '../../../../providers/projects/version.ts'
@@ -73,7 +74,7 @@ export function storedBundle({ store }: Context, old: Project | null, request: D
 
 function mayFindData(old: Project | undefined, shape: Shape): boolean {
   if (old === undefined || isRemoved(old) || old.current === null) return true
-  return old.homes.length === 0 && shape.data.some(({ scope }) => scope === 'local')
+  return !modeOf(old).hasLocalData && shape.data.some(({ scope }) => scope === 'local')
 }
 
 async function pin(
@@ -94,7 +95,7 @@ async function pin(
   // Without any host each image would be refused for that one reason.
   if (hosts.length === 0) return { images: {}, texts: {}, refusals: [] }
   const on = placement?.on ?? old?.placement.on ?? { kind: 'any' }
-  const tied = old === undefined || placement?.on !== undefined ? null : pinnedTo(old)
+  const tied = old === undefined || placement?.on !== undefined ? null : modeOf(old).pinnedHosts
   const nodes = tied ?? hosts.filter((node) => isAmong(on, node)).map(({ name }) => name)
   return context.pin(names, bundle.logins, nodes, { previous: old?.versions.at(-1)?.images, signal })
 }

@@ -1,4 +1,5 @@
 import { ProjectError } from '../../../../providers/projects/errors.ts'
+import { modeOf } from '../../../../providers/projects/mode.ts'
 import type { Project } from '../../../../providers/projects/project.ts'
 import { isRemoved, liveVersions } from '../../../../providers/projects/record.ts'
 import type { Order } from './requests.ts'
@@ -16,7 +17,7 @@ export function hostFor(
   { verb, asked: { service, node } }: Order,
   { self, isAlive, isReady }: Outlook,
 ): string {
-  const { name, wanted, assignments, homes } = project
+  const { name, wanted, assignments } = project
   const see = `see \`constellation projects ${name}\``
   if (isRemoved(project)) throw refusal(`"${name}" is being removed`)
   const services = new Set(
@@ -38,10 +39,11 @@ export function hostFor(
   if (hosts.length === 0) throw new ProjectError('PRJ_BUSY', `no host runs "${name}" now; ${see}`)
   if (node !== undefined && !hosts.includes(node))
     throw refusal(`"${name}" has no copy on "${node}"; it is on ${listed}`)
+  const { hasDataPerCopy } = modeOf(project)
   // A guess would let one command write to one database, and the next read from another.
-  if (node === undefined && hosts.length > 1 && (homes.length > 1 || verb === 'restart'))
+  if (node === undefined && hosts.length > 1 && (hasDataPerCopy || verb === 'restart'))
     throw refusal(
-      `"${name}" has copies${homes.length > 1 ? ' with data of their own' : ''} on ${listed}; choose one with --node`,
+      `"${name}" has copies${hasDataPerCopy ? ' with data of their own' : ''} on ${listed}; choose one with --node`,
     )
   const merit = (host: string): number => 2 * Number(isReady(host)) + Number(host === self)
   const [chosen] = (node === undefined ? hosts : [node]).filter(isAlive).sort((a, b) => merit(b) - merit(a))

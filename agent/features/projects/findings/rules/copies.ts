@@ -1,4 +1,4 @@
-import { isSingle, pinnedTo } from '../../../../../providers/projects/record.ts'
+import { type ModeKind, modeOf } from '../../../../../providers/projects/mode.ts'
 import { isLost } from '../../../../../providers/projects/schedule/cluster.ts'
 import { candidates, isAmong, whyDown } from '../../../../../providers/projects/schedule/eligibility.ts'
 import { withHostReplaced } from '../../../../../providers/projects/schedule/moving.ts'
@@ -11,10 +11,21 @@ import type { Facts } from './facts.ts'
 
 const AGENT_ALONE = 'If only its agent is down, the containers still run, and a published port still serves. '
 
+/** Why the copy of a lost host starts nowhere else, as a statement about that host; null if the copy is replaced. */
+const TIES: Readonly<Record<ModeKind, string | null>> = {
+  floating: null,
+  guarded: null,
+  pinned: 'is named by --on',
+  'local-data': 'has its data',
+}
+
 /** The hosts that a project is tied to, and that the cluster has stopped waiting for. */
 export function awayHosts({ project, summary, cluster }: Facts): readonly Finding[] {
-  const { name, homes } = project
-  const hosts = pinnedTo(project) ?? []
+  const { name } = project
+  const { kind, pinnedHosts, hasLocalData } = modeOf(project)
+  const tie = TIES[kind]
+  if (tie === null) return []
+  const hosts = pinnedHosts ?? []
   return hosts
     .filter((node) => isLost(cluster, node))
     .map((node) => {
@@ -27,11 +38,9 @@ export function awayHosts({ project, summary, cluster }: Facts): readonly Findin
         )
       const from = hosts.length > 1 ? ` --from ${argument(node, 'FROM')}` : ''
       const move = `sudo constellation projects move NAME ${argument(other ?? 'OTHER', 'OTHER')}${from}`
-      const way =
-        homes.length > 0
-          ? `If it is lost for good, restore your backup on ${other ?? 'another host'} (volumes as ${name}_VOLUME, folders below projects.data_dir in ${name}/) and run \`${move} --existing\`. To begin without the data: \`${move} --empty\`.`
-          : `If it is off for good, \`${move}${project.placement.isOnce ? ' --empty' : ''}\` starts the copy on another host.`
-      const tie = homes.length > 0 ? 'has its data' : 'is named by --on'
+      const way = hasLocalData
+        ? `If it is lost for good, restore your backup on ${other ?? 'another host'} (volumes as ${name}_VOLUME, folders below projects.data_dir in ${name}/) and run \`${move} --existing\`. To begin without the data: \`${move} --empty\`.`
+        : `If it is off for good, \`${move}${project.placement.isOnce ? ' --empty' : ''}\` starts the copy on another host.`
       const isCordoned = cluster.nodes.some((each) => each.name === node && each.isCordoned)
       return finding('project-host-away', {
         // Notifications keep silent about a node that is away or cordoned. Only the second is wanted here.
@@ -46,12 +55,12 @@ export function awayHosts({ project, summary, cluster }: Facts): readonly Findin
 
 /** The copies that no host takes. */
 export function missingCopies({ project, summary, cluster }: Facts): readonly Finding[] {
-  if (pinnedTo(project) !== null || !cluster.isSettled) return []
+  if (!modeOf(project).isRelocatable || !cluster.isSettled) return []
   const { name, placement } = project
   const [other] = candidates(project, cluster)
   const lost = summary.copies.filter(({ role, node }) => role !== 'spare' && isLost(cluster, node))
   const about = { node: null, subject: name, severity: summary.ready === 0 ? 'fail' : 'warn' } as const
-  const unfenced = isSingle(project) && lost.find(({ assignment }) => assignment.mayRunUnguarded)
+  const unfenced = modeOf(project).isSingle && lost.find(({ assignment }) => assignment.mayRunUnguarded)
   if (unfenced) {
     const { node, role } = unfenced
     const move = `move NAME ${argument(other ?? 'OTHER', 'OTHER')} --empty`

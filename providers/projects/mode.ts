@@ -1,0 +1,66 @@
+import type { Project } from './project.ts'
+import { liveVersions, namedHosts } from './record.ts'
+
+/**
+ * The kinds of project, which differ in what happens when a host is lost:
+ *
+ * - `floating`: the scheduler chooses the hosts and replaces a lost copy. The old and the new copy may overlap.
+ * - `guarded`: the scheduler chooses the host of the only copy, and a lease keeps the old and the new copy from overlapping.
+ *   The project has `--once`, or one copy with shared data.
+ * - `pinned`: `--on` names a host for every copy, and a lost copy is not replaced.
+ * - `local-data`: the copies run on the hosts that store their data (`Project.homes`), and a lost copy is not replaced.
+ *
+ * Do not compare a kind with `===`. Read a property of {@link ProjectMode}, or list all kinds in a `Record` or in a `switch` that
+ * returns a value and has no `default`. The compiler then reports each decision that a new kind lacks.
+ */
+export type ModeKind = 'floating' | 'guarded' | 'pinned' | 'local-data'
+
+/** The properties that all projects of one kind share. */
+interface ModeTraits {
+  /** The scheduler may put a copy on any eligible host: at the first deploy, after failures and for failback. It keeps spares for that. */
+  readonly isRelocatable: boolean
+  /** A copy runs only while its host holds the lease of the project, and therefore stops without a quorum. */
+  readonly isGuarded: boolean
+  /** The record lists hosts that store data of the project on their own disks. */
+  readonly hasLocalData: boolean
+}
+
+/** How a project is placed and protected. The mode is derived from the record and never stored. */
+export interface ProjectMode extends ModeTraits {
+  readonly kind: ModeKind
+  /** The hosts that must each run a copy; null if the scheduler chooses the hosts. */
+  readonly pinnedHosts: readonly string[] | null
+  /** At most one copy may run, so a copy starts only after its predecessor has stopped. Comments call this a "single" project. */
+  readonly isSingle: boolean
+  /** There are several copies, and each has different data. */
+  readonly hasDataPerCopy: boolean
+}
+
+const TRAITS: Readonly<Record<ModeKind, ModeTraits>> = {
+  floating: { isRelocatable: true, isGuarded: false, hasLocalData: false },
+  guarded: { isRelocatable: true, isGuarded: true, hasLocalData: false },
+  pinned: { isRelocatable: false, isGuarded: false, hasLocalData: false },
+  'local-data': { isRelocatable: false, isGuarded: false, hasLocalData: true },
+}
+
+/** Derives the mode of a project. A host's runner follows `Assignment.isGuarded` instead, which may lag behind the mode. */
+export function modeOf(project: Project): ProjectMode {
+  const { homes, placement } = project
+  const hasOneCopy = placement.copies.max === 1
+  if (homes.length > 0) {
+    const pinnedHosts = homes.map(({ node }) => node)
+    return mode('local-data', { pinnedHosts, isSingle: hasOneCopy, hasDataPerCopy: homes.length > 1 })
+  }
+  const pinnedHosts = namedHosts(placement)
+  const isSingle = hasOneCopy && (placement.isOnce || hasSharedData(project))
+  const kind = pinnedHosts !== null ? 'pinned' : isSingle ? 'guarded' : 'floating'
+  return mode(kind, { pinnedHosts, isSingle, hasDataPerCopy: false })
+}
+
+function mode(kind: ModeKind, details: Omit<ProjectMode, 'kind' | keyof ModeTraits>): ProjectMode {
+  return { kind, ...TRAITS[kind], ...details }
+}
+
+function hasSharedData(project: Project): boolean {
+  return liveVersions(project).some(({ shape }) => shape.data.some(({ scope }) => scope === 'shared'))
+}
