@@ -4,7 +4,11 @@ import type { Finding } from './finding.ts'
 import type { Tree } from './tree.ts'
 import { durationText, entriesOf, scalarText } from './values.ts'
 
-type Found = Omit<Finding, 'service'>
+interface Found extends Omit<Finding, 'service'> {
+  readonly code?: 'unknown-key'
+  /** Replaces a message that quotes a value, for readers who must not see the values of variables. */
+  readonly discreet?: string
+}
 
 /** The keys that decide what is published. Compose keeps gaining others, so only a key that is nearly one of these is reported. */
 const SERVICE_KEYS = [
@@ -25,18 +29,27 @@ const LISTS = ['ports', 'expose', 'profiles', 'networks']
 
 /** Mistakes in how a service is written. Without a word about them, a part of it would be missing or changed in silence. */
 export function formFindings(service: string, tree: Tree & { readonly kind: 'map' }): readonly Finding[] {
+  return formMistakes(tree).map(({ severity, where, message }) => ({ severity, where, message, service }))
+}
+
+/** Returns the same mistakes as `formFindings`, with the details by which a deploy selects and words them. */
+export function formMistakes(tree: Tree & { readonly kind: 'map' }): readonly Found[] {
   return [
     ...misspelt(tree.entries, SERVICE_KEYS),
     ...noLists(tree.entries),
     ...ofHealthCheck(tree.entries.get('healthcheck')),
     ...ofLabels(entriesOf(tree, 'labels')),
-  ].map((found) => ({ ...found, service }))
+  ]
 }
 
 function* misspelt(entries: ReadonlyMap<string, Tree>, known: readonly string[]): Iterable<Found> {
   for (const [key, { where }] of entries) {
     const better = known.includes(key) || key.startsWith('x-') ? null : suggest(key, known)
-    if (better !== null) yield error(where, `unknown key ${JSON.stringify(key)}; did you mean "${better}"?`)
+    if (better !== null)
+      yield {
+        ...error(where, `unknown key ${JSON.stringify(key)}; did you mean "${better}"?`),
+        code: 'unknown-key',
+      }
   }
 }
 
@@ -65,7 +78,8 @@ function* ofHealthCheck(health: Tree | undefined): Iterable<Found> {
       yield error(tree.where, 'healthcheck.retries must be a whole number')
     if ((key === 'interval' || key === 'timeout') && !isDuration(durationText(tree))) {
       const hint = isDuration(`${text}s`) ? `has no unit; write ${text}s` : 'is not a duration such as 30s'
-      yield error(tree.where, `healthcheck.${key}: ${JSON.stringify(text)} ${hint}`)
+      const discreet = `healthcheck.${key} is no duration such as 30s`
+      yield { ...error(tree.where, `healthcheck.${key}: ${JSON.stringify(text)} ${hint}`), discreet }
     }
   }
 }

@@ -96,7 +96,7 @@ class Interpolation {
     if (operator.endsWith('?')) {
       const told = (why: string) =>
         `the variable ${name} is required and not set${why === '' ? '' : `: ${why}`}`
-      throw new ComposeError(told(argument), told(written))
+      throw new ComposeError(told(argument), told(written), { code: 'required-variable' })
     }
     return argument
   }

@@ -150,7 +150,11 @@ export class Loader {
 
 /** @param name the value that names the file */
 export function missingFile(message: string, name: Tree): ComposeError {
-  return new ComposeError(message, `${name.where}: the project has no file "${writtenText(name)}"`)
+  const path = writtenText(name)
+  return new ComposeError(message, `${name.where}: the project has no file "${path}"`, {
+    code: 'missing-file',
+    path,
+  })
 }
 
 function below(folder: string, path: Tree): string {

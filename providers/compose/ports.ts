@@ -18,7 +18,7 @@ export interface ComposePort {
 /** The ports of one entry of `ports`, or what is wrong with it. */
 type PortEntry =
   | { readonly ports: readonly ComposePort[] }
-  | { readonly where: string; readonly problem: string }
+  | { readonly where: string; readonly problem: string; readonly code?: 'range-too-long' }
 
 const PORT_MAX = 65_535
 const RANGE_MAX = 1024
@@ -49,7 +49,7 @@ function readShort(source: string, where: string): PortEntry {
   if (hostIp !== '' && isIP(hostIp) === 0) return wrong(`names the address ${hostIp}, which is no IP address`)
   const target = readRange(last)
   if (target === null) return wrong('has a container port that is none')
-  if (target[1] - target[0] >= RANGE_MAX) return wrong(TOO_MANY)
+  if (target[1] - target[0] >= RANGE_MAX) return { ...wrong(TOO_MANY), code: 'range-too-long' }
   const published = isChosen(middle) ? null : readRange(middle)
   if (!isChosen(middle) && published === null) return wrong('has a host port that is none')
   const common = { hostIp, protocol, where } as const
@@ -64,7 +64,7 @@ function readLong(tree: Tree & { readonly kind: 'map' }): PortEntry {
   }
   const target = readRange(text('target'))
   if (target === null) return { where, problem: 'has no target that is a port' }
-  if (target[1] - target[0] >= RANGE_MAX) return { where, problem: TOO_MANY }
+  if (target[1] - target[0] >= RANGE_MAX) return { where, problem: TOO_MANY, code: 'range-too-long' }
   const protocol = text('protocol').toLowerCase() || 'tcp'
   if (protocol !== 'tcp' && protocol !== 'udp') {
     return { where, problem: `has the protocol ${protocol}, which is neither tcp nor udp` }

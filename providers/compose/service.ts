@@ -30,7 +30,14 @@ export interface ComposeService {
   /** The names in `environment` that registrator would read. */
   readonly registratorVariables: readonly string[]
   readonly profiles: readonly string[]
-  readonly problems: readonly { readonly where: string; readonly message: string }[]
+  readonly problems: readonly PortProblem[]
+}
+
+interface PortProblem {
+  readonly where: string
+  readonly message: string
+  /** Set for a range that Compose accepts, and that is only too long to be read here. */
+  readonly code?: 'range-too-long'
 }
 
 /**
@@ -39,12 +46,17 @@ export interface ComposeService {
  */
 export function readService(name: string, tree: Tree): ComposeService {
   const entries = tree.kind === 'map' ? tree.entries : new Map<string, Tree>()
-  const problems: { where: string; message: string }[] = []
+  const problems: PortProblem[] = []
   const ports: ComposePort[] = []
   for (const item of itemsOf(entries.get('ports'))) {
     const read = readPort(item)
     if ('ports' in read) ports.push(...read.ports)
-    else problems.push({ where: read.where, message: `the port ${read.problem}` })
+    else
+      problems.push({
+        where: read.where,
+        message: `the port ${read.problem}`,
+        ...(read.code && { code: read.code }),
+      })
   }
   const deploy = entries.get('deploy')
   const health = entries.get('healthcheck')

@@ -74,8 +74,9 @@ function parse(file: string, content: string): YamlText {
   const loose = attempt(tightenYaml(content))
   if (!(loose instanceof YamlError)) return loose
   // A quote without its end takes in the lines up to the next one, so only the first reading knows where it is.
-  const { line, message } = strict.isBadQuote ? strict : loose
-  throw new ComposeError(`${file}:${line}: ${message}`)
+  const { line, message, repeatedKey: key } = strict.isBadQuote ? strict : loose
+  const text = `${file}:${line}: ${message}`
+  throw new ComposeError(text, text, key === undefined ? undefined : { code: 'repeated-key', key })
 }
 
 function attempt(content: string): YamlText | YamlError {
@@ -150,7 +151,7 @@ class TreeReader {
       return text
     } catch (error) {
       if (!(error instanceof ComposeError)) throw error
-      throw new ComposeError(`${where}: ${error.message}`, `${where}: ${error.discreet}`)
+      throw new ComposeError(`${where}: ${error.message}`, `${where}: ${error.discreet}`, error.mistake)
     }
   }
 }

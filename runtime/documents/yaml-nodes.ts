@@ -16,6 +16,7 @@ import { findWordSlip } from './slips.ts'
 export interface Remark {
   readonly at: number
   readonly what: string
+  readonly repeatedKey?: string
 }
 
 /** How much a node holds once its aliases are replaced. */
@@ -109,7 +110,7 @@ export class NodeWalk {
     const seen = new Set<unknown>()
     for (const key of map.items.map((pair) => pair.key).filter(isScalar)) {
       if (seen.has(key.source))
-        this.#fault(key, `${JSON.stringify(key.source?.slice(0, 200))} is given twice`)
+        this.#fault(key, `${JSON.stringify(key.source?.slice(0, 200))} is given twice`, key.source)
       seen.add(key.source)
     }
   }
@@ -124,8 +125,8 @@ export class NodeWalk {
     if (what !== null) this.slips.push({ at, what })
   }
 
-  #fault(node: Node, what: string): Node {
-    this.faults.push({ at: node.range?.[0] ?? 0, what })
+  #fault(node: Node, what: string, repeatedKey?: string): Node {
+    this.faults.push({ at: node.range?.[0] ?? 0, what, ...(repeatedKey && { repeatedKey }) })
     return node
   }
 }

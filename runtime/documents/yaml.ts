@@ -9,11 +9,18 @@ export class YamlError extends Error {
   readonly line: number
   /** Whether the message reports a missing closing quote or curly quotes. */
   readonly isBadQuote: boolean
+  /** The key, if the mistake is that a mapping has it twice. */
+  readonly repeatedKey: string | undefined
 
-  constructor(line: number, message: string, isBadQuote = false) {
+  constructor(
+    line: number,
+    message: string,
+    { isBadQuote = false, repeatedKey }: Partial<Pick<YamlError, 'isBadQuote' | 'repeatedKey'>> = {},
+  ) {
     super(message)
     this.name = 'YamlError'
     this.line = line
+    this.repeatedKey = repeatedKey
     this.isBadQuote = isBadQuote
   }
 }
@@ -77,7 +84,7 @@ export function parseYaml(
   for (const { contents } of documents) walk.document(contents)
   const placed = ({ at, what }: Remark): Slip => ({ line: Math.max(1, lines.linePos(at).line), what })
   const mistake = walk.faults[0] ?? (lenient ? undefined : walk.slips[0])
-  if (mistake !== undefined) throw new YamlError(placed(mistake).line, mistake.what)
+  if (mistake !== undefined) throw new YamlError(placed(mistake).line, mistake.what, mistake)
   return { documents, lines, slips: walk.slips.map(placed) }
 }
 
@@ -87,12 +94,14 @@ function explain({ pos, code, message }: Fault, text: string, counter: LineCount
   const written = text.split('\n')[line - 1]?.slice(0, 1000) ?? ''
   const missing = code === 'MULTILINE_IMPLICIT_KEY' ? missingSpace(written) : null
   const known = findLineSlip(written) ?? missing ?? explainCode(code, text[pos[0]] ?? '', written)
-  if (known !== null) return new YamlError(line, known, known === CURLY_QUOTES_SLIP)
+  if (known !== null) return new YamlError(line, known, { isBadQuote: known === CURLY_QUOTES_SLIP })
   // The parser quotes a token that it does not expect.
   const reason = message.replace(/: ".*/s, '')
   // The parser uses this code for other missing characters too.
   const isBadQuote = code === 'MISSING_CHAR' && reason.endsWith('quote')
-  return new YamlError(line, `not valid YAML at column ${Math.max(1, position.col)}: ${reason}`, isBadQuote)
+  return new YamlError(line, `not valid YAML at column ${Math.max(1, position.col)}: ${reason}`, {
+    isBadQuote,
+  })
 }
 
 /** The reasons of the parser that say little to somebody who does not know its words. */

@@ -87,14 +87,23 @@ const WITHOUT_ENV_FILE =
 export function remarkOf(error: ComposeError): Remark {
   const { discreet } = error
   const [, where = '', message = discreet] = /^(.+?:\d+|\S+): (.*)$/s.exec(discreet) ?? []
-  if (/^the variable \w+ is required/.test(message)) return { where, message, remedy: SET_IT }
-  if (message === '"<<" is given twice') return { where, message, remedy: 'write "<<: [*first, *second]"' }
-  const [, missing] = /^the project has no file "(.*)"$/s.exec(message) ?? []
-  const remedy = missing === undefined ? '' : remedyForMissing(missing)
+  const remedy = remedyFor(error)
   return {
     where,
     message,
     remedy: error instanceof MissingEnvFile ? `${remedy}. ${WITHOUT_ENV_FILE}` : remedy,
+  }
+}
+
+function remedyFor({ mistake }: ComposeError): string {
+  if (mistake === undefined) return ''
+  switch (mistake.code) {
+    case 'required-variable':
+      return SET_IT
+    case 'repeated-key':
+      return mistake.key === '<<' ? 'write "<<: [*first, *second]"' : ''
+    case 'missing-file':
+      return remedyForMissing(mistake.path)
   }
 }
 
@@ -130,8 +139,8 @@ async function* readEnvFiles(
     const text = await read(path, item.where)
     const isOptional = scalarText(fieldOf(item, 'required')) === 'false' && !/^[/~]/.test(scalarText(name))
     if (text === null && !isOptional) {
-      const { message, discreet } = missingFile('an env file is missing', name)
-      throw new MissingEnvFile(message, discreet)
+      const { message, discreet, mistake } = missingFile('an env file is missing', name)
+      throw new MissingEnvFile(message, discreet, mistake)
     }
     if (text === null) continue
     if (scalarText(fieldOf(item, 'format')) === 'raw') {

@@ -50,7 +50,7 @@ export function checkNetworks({ tree }: Service, { project }: Loaded, remarks: R
 export function checkPorts(services: readonly Service[], remarks: Remarks): void {
   const taken = new Map<string, { readonly name: string; readonly hostIp: string }[]>()
   for (const { name, ports, problems, replicas } of services) {
-    for (const { where } of problems.filter(({ message }) => !message.includes('is left out')))
+    for (const { where } of problems.filter(({ code }) => code !== 'range-too-long'))
       remarks.refuse(
         where,
         'this is no port',

@@ -1,4 +1,4 @@
-import { formFindings } from '../../compose/form-findings.ts'
+import { formMistakes } from '../../compose/form-findings.ts'
 import { entriesOf, fieldOf, itemsOf, plain, scalarText } from '../../compose/values.ts'
 import { parseName } from '../images/names.ts'
 import type { ServiceShape } from '../version.ts'
@@ -41,14 +41,9 @@ export function checkServices(loaded: Loaded, shapes: readonly ServiceShape[], r
     noteClusterNames(service, remarks)
     checkOthers(service, loaded, remarks)
     checkNetworks(service, loaded, remarks)
-    for (const { severity, where, message } of formFindings(service.name, service.tree)) {
+    for (const { severity, where, message, code, discreet } of formMistakes(service.tree)) {
       // Unknown keys have a refusal of their own, and quoted values may come from variables.
-      if (severity === 'error' && !message.startsWith('unknown key'))
-        remarks.refuse(
-          where,
-          message.replace(/^(healthcheck\.\w+): .*/s, '$1 is no duration such as 30s'),
-          '',
-        )
+      if (severity === 'error' && code !== 'unknown-key') remarks.refuse(where, discreet ?? message, '')
     }
   }
   checkPorts(services, remarks)
