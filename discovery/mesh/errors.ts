@@ -38,3 +38,11 @@ export class NobodyListensError extends MeshError {
     this.name = 'NobodyListensError'
   }
 }
+
+/** Only the text of a refusal reaches the peer, which may run another release, so these words must not change. */
+export const NO_SOCKETS_TEXT = 'accepts no sockets'
+
+/** Tells whether the peer has refused a socket because it has no handler for the socket's purpose. */
+export function isUnknownPurpose(error: MeshError): boolean {
+  return error.message.includes(NO_SOCKETS_TEXT)
+}

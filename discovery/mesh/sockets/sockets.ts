@@ -3,7 +3,7 @@ import type { TLSSocket } from 'node:tls'
 import { messageOf } from '../../../runtime/errors.ts'
 import { abortable } from '../../../runtime/wait.ts'
 import type { Connections } from '../connections/connections.ts'
-import { MeshError } from '../errors.ts'
+import { MeshError, NO_SOCKETS_TEXT } from '../errors.ts'
 import type { MeshMetrics } from '../metrics.ts'
 import type { Relay } from '../nat/relay.ts'
 import { encodeTicket } from '../transport/ticket.ts'
@@ -77,7 +77,7 @@ export class Sockets implements MeshSockets {
       throw new MeshError('MSH_PROTOCOL', 'the request for a socket is malformed')
     const handler = this.#handlers.get(purpose)
     if (handler === undefined)
-      throw new MeshError('MSH_REMOTE', `that node accepts no sockets for "${purpose.slice(0, 64)}"`)
+      throw new MeshError('MSH_REMOTE', `that node ${NO_SOCKETS_TEXT} for "${purpose.slice(0, 64)}"`)
     this.#demandRoom(from)
     return { handler, key }
   }

@@ -3,7 +3,7 @@ import { type ModeKind, modeOf } from '../mode.ts'
 import type { Placement, Project } from '../project.ts'
 import { copiesOf, isRemoved, liveVersions, without } from '../record.ts'
 import { type Cluster, nodeOf, statusOf } from './cluster.ts'
-import { whyDown, whyNot, whyUnfit } from './eligibility.ts'
+import { isKeptOffByCordon, whyDown, whyNot, whyUnfit } from './eligibility.ts'
 import { refused, whyNoHost, withPlacement } from './placement-change.ts'
 import { place } from './placing.ts'
 
@@ -74,7 +74,7 @@ export function checked(project: Project, cluster: Cluster): Project {
   // A copy that runs on a cordoned host, for want of another, can still be updated.
   const isUsable = (host: string): boolean =>
     whyNot(project, host, cluster) === null ||
-    (whyNot(project, host, cluster) === `${host} is cordoned` && project.current !== null)
+    (isKeptOffByCordon(project, host, cluster) && project.current !== null)
   if (!isPinned && !hosts.some(isUsable))
     throw refused(`no host can run "${name}": ${whyNoHost(project, cluster)}`)
   return project

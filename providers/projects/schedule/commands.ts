@@ -1,13 +1,14 @@
 import { ProjectError } from '../errors.ts'
 import type { Assignment, Placement, Project } from '../project.ts'
 import { copiesOf, isRemoved, liveVersions, newAssignment, without } from '../record.ts'
+import { GIVEN_UP } from '../wording.ts'
 import { assign, reissued } from './assigning.ts'
 import { placed, requireNoMove, requireNotRemoved } from './checks.ts'
 import { type Cluster, troubleOf } from './cluster.ts'
 import { whyNotWithData } from './homes.ts'
 import { ended } from './moving.ts'
 import { changedPlacement, refused, requireKnownHosts } from './placement-change.ts'
-import { GIVEN_UP, undone } from './rollout.ts'
+import { undone } from './rollout.ts'
 import { secretChanged } from './versions.ts'
 
 /* The commands that make no version of their own. Each answers the new record, and the scheduler does the rest. */

@@ -4,6 +4,7 @@ import { HEALTHY_WITHIN_MS } from '../health-limit.ts'
 import { modeOf } from '../mode.ts'
 import type { Home, Placement, Project, Strategy } from '../project.ts'
 import { isRemoved, versionOf, without } from '../record.ts'
+import { GIVEN_UP } from '../wording.ts'
 import { checked, placed, requireNoMove, requireNoStrayCopy, requireNotRemoved } from './checks.ts'
 import type { Cluster } from './cluster.ts'
 import { started } from './commands.ts'
@@ -15,7 +16,7 @@ import {
   requireKnownHosts,
   withPlacement,
 } from './placement-change.ts'
-import { abandoned, GIVEN_UP } from './rollout.ts'
+import { abandoned } from './rollout.ts'
 import { type Content, contentOf, isSameContent, presentSecrets, ROLLING, withRollout } from './versions.ts'
 
 export interface Deploy {

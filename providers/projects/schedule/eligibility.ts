@@ -33,6 +33,12 @@ export function whyNot(project: Project, name: string, cluster: Cluster): string
   return whyUnfit(project.name, liveVersions(project), node, cluster)
 }
 
+/** Tells whether a node is up and allowed by `--on`, but cordoned. */
+export function isKeptOffByCordon(project: Project, name: string, cluster: Cluster): boolean {
+  const node = nodeOf(cluster, name)
+  return node?.status === 'up' && isAmong(project.placement.on, node) && node.isCordoned
+}
+
 /** Why the images, the sources or the fixed ports of some versions do not fit a node; null if they do. */
 export function whyUnfit(
   project: string,

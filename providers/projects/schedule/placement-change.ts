@@ -4,7 +4,7 @@ import { ProjectError } from '../errors.ts'
 import { modeOf } from '../mode.ts'
 import type { Placement, Project } from '../project.ts'
 import { namedHosts } from '../record.ts'
-import { type Cluster, nodeOf } from './cluster.ts'
+import { type Cluster, type Node, nodeOf } from './cluster.ts'
 import { isAmong, whyDown, whyNot } from './eligibility.ts'
 import { homedAt } from './homes.ts'
 
@@ -104,13 +104,21 @@ export function requireKnownHosts(placement: Placement, old: Placement, cluster:
 /** Why each node that has no copy of a project cannot take one, in one line. */
 export function whyNoHost(project: Project, cluster: Cluster): string {
   const { on } = project.placement
-  const allowed = cluster.nodes.filter(
-    (node) => isAmong(on, node) && (on.kind === 'nodes' || node.platform !== null),
-  )
+  const allowed = allowedNodes(project, cluster)
   if (allowed.length === 0)
     return on.kind === 'any'
       ? 'no host runs projects now; `constellation doctor` says if one has lost its engine, and `sudo constellation setup --projects` adds one'
       : 'no host that runs projects matches --on'
   const reasons = allowed.flatMap(({ name }) => whyNot(project, name, cluster) ?? [])
   return reasons.length === 0 ? 'each of its hosts has a copy' : abridged(reasons, REASONS_SHOWN)
+}
+
+/** Tells whether `--on` allows some hosts and all of them are eligible, so that `whyNoHost` has no obstacle to name. */
+export function isEveryHostEligible(project: Project, cluster: Cluster): boolean {
+  const allowed = allowedNodes(project, cluster)
+  return allowed.length > 0 && allowed.every(({ name }) => whyNot(project, name, cluster) === null)
+}
+
+function allowedNodes({ placement: { on } }: Project, cluster: Cluster): readonly Node[] {
+  return cluster.nodes.filter((node) => isAmong(on, node) && (on.kind === 'nodes' || node.platform !== null))
 }

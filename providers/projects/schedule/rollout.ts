@@ -1,6 +1,7 @@
 import { modeOf } from '../mode.ts'
 import type { Assignment, Outcome, Project, Rollout } from '../project.ts'
 import { copiesOf, versionOf, withOutcome, without } from '../record.ts'
+import { isGivenUp, unsuccessfulText } from '../wording.ts'
 import {
   answerTo,
   type Cluster,
@@ -43,20 +44,15 @@ export function abandoned(project: Project, rollout: Rollout, reason: string, no
   }
 }
 
-/** The reason of a rollout that a user has ended begins with this. */
-export const GIVEN_UP = 'given up'
-
 /** Ends a rollout without its version. `rest` says what runs now. */
 export function undone(project: Project, rollout: Rollout, rest: string, nowMs: number): Project {
   const isFreeAgain = rollout.homes === 'added' && rollout.from !== null
   const next = isFreeAgain ? homedAt(project, []) : project
   const placement = (!modeOf(next).hasLocalData && rollout.placementBefore) || next.placement
-  const isGivenUp = rollout.reason?.startsWith(GIVEN_UP) === true
-  const what = isGivenUp ? `was ${rollout.reason}` : `failed: ${rollout.reason}`
   const outcome: Outcome = {
     of: rollout.to,
-    result: isGivenUp ? 'given-up' : 'failed',
-    text: `version ${rollout.to} ${what}; ${rest}`,
+    result: isGivenUp(rollout.reason) ? 'given-up' : 'failed',
+    text: unsuccessfulText(rollout.to, rollout.reason, rest),
     atMs: nowMs,
   }
   // What was stopped before the deploy, and has not started since, stays stopped.

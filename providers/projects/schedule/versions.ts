@@ -2,6 +2,7 @@ import { isDeepStrictEqual } from 'node:util'
 import type { Project, Rollout, Strategy } from '../project.ts'
 import { versionOf, withVersion } from '../record.ts'
 import type { Version } from '../version.ts'
+import { secretCause } from '../wording.ts'
 import type { Cluster } from './cluster.ts'
 import { isReadable, whyUnreadable } from './unreadable.ts'
 
@@ -50,7 +51,7 @@ export function secretChanged(project: Project, cluster: Cluster, isStarting = f
   const since = project.versions.filter(({ number }) => number >= current.number && !isDue(number))
   if (since.some((version) => isSameContent(version, content))) return project
   const changed = Object.keys(secrets).filter((name) => secrets[name] !== current.secrets[name])
-  const cause = `the secret${changed.length > 1 ? 's' : ''} ${changed.join(', ')} changed`
+  const cause = secretCause(changed)
   const by = cluster.secrets.get(changed[0] ?? '')?.by ?? current.by
   return withRollout(project, { ...content, by, cause }, ROLLING, cluster)
 }

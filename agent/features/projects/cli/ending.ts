@@ -1,3 +1,4 @@
+import { failureIn } from '../../../../providers/projects/wording.ts'
 import { lasting } from '../../../../runtime/words.ts'
 import type { ApiClient } from '../../../cli/api-client.ts'
 import type { ProjectDetail } from '../api/answers.ts'
@@ -34,7 +35,7 @@ export function endLines(watched: Watched, first: ProjectDetail, tookMs: number)
   return [
     ...lastLines.slice(0, 1).map(({ service, node }) => `The last lines of "${service}" on ${node}:`),
     ...lastLines.map((line) => `  ${plainText(line.text)}`),
-    /^version \d+ failed/.test(text) ? text.replace('v', 'V') : `Failed: ${text}`,
+    failureIn(text) !== null ? text.replace('v', 'V') : `Failed: ${text}`,
   ]
 }
 

@@ -1,4 +1,5 @@
 import { isDeepStrictEqual } from 'node:util'
+import { isSecretCause } from '../../../../providers/projects/wording.ts'
 import type { ProjectDetail } from '../api/answers.ts'
 
 /** How a change has ended for the one who watches it. */
@@ -70,7 +71,7 @@ export function secretGoal(newest: number): Goal {
   return (project) => {
     if (project === null) return REMOVED
     const { history, rollout, summary } = project
-    const next = history.find(({ number, cause }) => number > newest && cause.startsWith('the secret'))
+    const next = history.find(({ number, cause }) => number > newest && isSecretCause(cause))
     if (next !== undefined) return versionGoal(next.number, 'done')(project)
     if (rollout?.step === 'waiting')
       return {

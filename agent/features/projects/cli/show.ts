@@ -1,3 +1,4 @@
+import { withoutVersion } from '../../../../providers/projects/wording.ts'
 import { type ClientOptions, connect } from '../../../cli/client-command.ts'
 import type { CliIo } from '../../../cli/io.ts'
 import { cell, localTime, renderTable, STALE_NOTE, section } from '../../../cli/table.ts'
@@ -109,7 +110,7 @@ function followsLines({ follows }: ProjectDetail): readonly string[] {
 function historyLines({ history, outcomes, rollout }: ProjectDetail): readonly string[] {
   const rows = history.map(({ number, at, by, cause, isCurrent }) => {
     const outcome = outcomes.findLast(({ of }) => of === number)
-    const ended = outcome?.result === 'done' ? 'replaced' : outcome?.text.replace(/^version \d+ (was )?/, '')
+    const ended = outcome?.result === 'done' ? 'replaced' : outcome && withoutVersion(outcome.text)
     const result = rollout?.to === number ? rollout.step : isCurrent ? 'current' : ended
     return [String(number), localTime(at), by, cause, cell(result)]
   })

@@ -1,7 +1,7 @@
 import { addAbortSignal, type Duplex, PassThrough, type Writable } from 'node:stream'
 import type { FastifyReply } from 'fastify'
 import { Check } from 'typebox/value'
-import { MeshError } from '../../../../discovery/mesh/errors.ts'
+import { isUnknownPurpose, MeshError } from '../../../../discovery/mesh/errors.ts'
 import { ProjectError } from '../../../../providers/projects/errors.ts'
 import { messageOf } from '../../../../runtime/errors.ts'
 import { bodyOf, nameIn } from '../../../http/base/api-requests.ts'
@@ -144,9 +144,7 @@ async function place(order: Order, context: Context, hosts: CopyHosts, reply: Fa
 }
 
 function unreachable(node: string, error: unknown): ProjectError {
-  const isOlder =
-    error instanceof MeshError &&
-    (error.code === 'MSH_PROTOCOL' || error.message.includes('accepts no sockets'))
+  const isOlder = error instanceof MeshError && (error.code === 'MSH_PROTOCOL' || isUnknownPurpose(error))
   return isOlder
     ? new ProjectError('PRJ_REFUSED', `the agent on ${node} is too old for this command; upgrade it`)
     : new ProjectError(

@@ -3,6 +3,7 @@ import { isRemoved, liveVersions, versionOf } from '../../../../../providers/pro
 import { isLost } from '../../../../../providers/projects/schedule/cluster.ts'
 import { whyDown } from '../../../../../providers/projects/schedule/eligibility.ts'
 import { awaitedByRemoval } from '../../../../../providers/projects/schedule/step.ts'
+import { failureIn } from '../../../../../providers/projects/wording.ts'
 import { argument, lasting } from '../../../../../runtime/words.ts'
 import { explained, type Finding } from '../../../../findings/finding.ts'
 import { finding, PROJECT_CODES } from '../codes.ts'
@@ -35,7 +36,7 @@ export function failedVersion({ project, cluster }: Facts): readonly Finding[] {
       severity: current === null ? 'fail' : 'warn',
       ...explained(
         `version ${newest} of the project "${name}" failed, and ${rest}`,
-        outcome.text.replace(/^version \d+ failed: /, ''),
+        failureIn(outcome.text) ?? outcome.text,
       ),
       remedy: current === null ? `${remedy} Or run \`sudo constellation projects remove NAME\`.` : remedy,
     }),

@@ -2,7 +2,10 @@ import { type ModeKind, modeOf } from '../../../../../providers/projects/mode.ts
 import { isLost } from '../../../../../providers/projects/schedule/cluster.ts'
 import { candidates, isAmong, whyDown } from '../../../../../providers/projects/schedule/eligibility.ts'
 import { withHostReplaced } from '../../../../../providers/projects/schedule/moving.ts'
-import { whyNoHost } from '../../../../../providers/projects/schedule/placement-change.ts'
+import {
+  isEveryHostEligible,
+  whyNoHost,
+} from '../../../../../providers/projects/schedule/placement-change.ts'
 import type { CopySummary, Summary } from '../../../../../providers/projects/schedule/summary.ts'
 import { argument, listed } from '../../../../../runtime/words.ts'
 import { explained, type Finding } from '../../../../findings/finding.ts'
@@ -78,7 +81,7 @@ export function missingCopies({ project, summary, cluster }: Facts): readonly Fi
   const seen = `${howItIs(name, summary)}, and no host can take ${summary.ready === 0 ? 'it' : 'another'}${why.length > 0 ? ` (${listed(why)})` : ''}`
   // Other reasons name images, and the ports of other projects.
   const detail = whyNoHost(project, cluster)
-  const isSaid = why.length > 0 && (detail === why.join(', ') || detail.startsWith('each of its hosts'))
+  const isSaid = why.length > 0 && (detail === why.join(', ') || isEveryHostEligible(project, cluster))
   return [finding('project-copies-missing', { ...about, ...(isSaid ? { seen } : explained(seen, detail)) })]
 }
 

@@ -1,0 +1,39 @@
+/*
+ * Phrases that are stored in the record of a project and recognised again, possibly by another release. Their wording is part of the
+ * stored format and must not change.
+ */
+
+/** Begins `Rollout.reason` if a user has ended the rollout. */
+export const GIVEN_UP = 'given up'
+
+const SECRET_CAUSE = 'the secret'
+
+/** Tells from `Rollout.reason` whether a user has ended the rollout, as opposed to a failure. */
+export function isGivenUp(reason: string | null): boolean {
+  return reason?.startsWith(GIVEN_UP) === true
+}
+
+/** Returns `Version.cause` for a version that rolls out new values of these secrets. */
+export function secretCause(names: readonly string[]): string {
+  return `${SECRET_CAUSE}${names.length > 1 ? 's' : ''} ${names.join(', ')} changed`
+}
+
+/** Tells whether `Version.cause` comes from `secretCause`. */
+export function isSecretCause(cause: string): boolean {
+  return cause.startsWith(SECRET_CAUSE)
+}
+
+/** Returns the text of the outcome of a rollout that has failed or was given up. @param rest says what runs now */
+export function unsuccessfulText(version: number, reason: string | null, rest: string): string {
+  return `version ${version} ${isGivenUp(reason) ? 'was' : 'failed:'} ${reason}; ${rest}`
+}
+
+/** Returns what follows "version 3 failed: " in an `unsuccessfulText`; null for any other text. */
+export function failureIn(text: string): string | null {
+  return /^version \d+ failed: (.*)$/s.exec(text)?.[1] ?? null
+}
+
+/** Removes the version from the beginning of an `unsuccessfulText`, for a table that shows the version already. */
+export function withoutVersion(text: string): string {
+  return text.replace(/^version \d+ (was )?/, '')
+}
