@@ -1,5 +1,9 @@
-import { connect } from 'node:net'
-import { connect as connectTls } from 'node:tls'
+import {
+  DEFAULT_ENTRY_PORTS,
+  type EntryPorts,
+  isGatewayError,
+  viaLocalTraefik,
+} from '../../../../providers/traefik/local-request.ts'
 import { HttpRequestError, httpRequest } from '../../../../runtime/http-request.ts'
 import { fieldsOf } from '../../../../runtime/json.ts'
 import type { Host } from '../../../contract/host.ts'
@@ -8,13 +12,6 @@ import { urlsOf } from './urls.ts'
 
 type Visit = RouteAnswers['routes'][number]
 
-/** Where the Traefik of a host takes visitors. */
-export interface EntryPorts {
-  readonly http: number
-  readonly https: number
-}
-
-const PORTS: EntryPorts = { http: 80, https: 443 }
 const ANSWER_MS = 8_000
 /** How many other hosts are asked when this one has no Traefik. */
 const OTHERS_MAX = 8
@@ -66,7 +63,7 @@ export async function visitHere(
 export async function faultOf(
   url: string,
   signal: AbortSignal,
-  ports: EntryPorts = PORTS,
+  ports: EntryPorts = DEFAULT_ENTRY_PORTS,
   timeoutMs: number = ANSWER_MS,
 ): Promise<string | null | undefined> {
   // An entry point may redirect to HTTPS, or add TLS to routers that say nothing of it.
@@ -82,14 +79,9 @@ async function ask(
   signal: AbortSignal,
 ): Promise<string | null | undefined> {
   if (!URL.canParse(url)) return undefined
-  const { protocol, hostname, host } = new URL(url)
-  // The certificate of a new name may still be on order, and the request carries nothing secret.
-  const tls = { rejectUnauthorized: false, ...(/[a-z]/.test(hostname) && { servername: hostname }) }
-  const createConnection = () =>
-    protocol === 'https:' ? connectTls(ports.https, '127.0.0.1', tls) : connect(ports.http, '127.0.0.1')
-  const judged = (status: number) => (status >= 502 && status <= 504 ? `answers ${status}` : null)
+  const judged = (status: number) => (isGatewayError(status) ? `answers ${status}` : null)
   try {
-    const request = { headers: { host }, bytesMax: 1024, timeoutMs, signal, connection: { createConnection } }
+    const request = { bytesMax: 1024, timeoutMs, signal, ...viaLocalTraefik(url, ports) }
     return judged((await httpRequest(url, request)).status)
   } catch (error) {
     if (!(error instanceof HttpRequestError)) throw error

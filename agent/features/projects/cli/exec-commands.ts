@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util'
 import type { Command } from 'commander'
-import { nonEmpty } from '../../../cli/argument-values.ts'
+import { nonEmpty, repeated } from '../../../cli/argument-values.ts'
 import { typedWords } from '../../../cli/command-tree.ts'
 import type { CliIo } from '../../../cli/io.ts'
 import { about } from './about.ts'
@@ -61,11 +61,7 @@ function withProcess(io: CliIo, verb: 'exec' | 'run', parser: Command): Command 
     .option('--node <node>', 'the copy on this host (default: a healthy one, here if possible)', nonEmpty)
     .option('-u, --user <user>', 'run as this USER[:GROUP]', nonEmpty)
     .option('-w, --workdir <path>', 'run in this folder of the container', nonEmpty)
-    .option(
-      '-e, --env <variable>',
-      'set NAME=VALUE, or pass on your own NAME; repeatable',
-      (value: string, earlier: readonly string[] = []) => [...earlier, value],
-    )
+    .option('-e, --env <variable>', 'set NAME=VALUE, or pass on your own NAME; repeatable', repeated)
     .option('-T, --no-tty', 'give the command no terminal')
     .action(async (project: string, service: string, command: string[], options: ExecOptions) => {
       // In `exec shop db mysql -u shop` the option would silently become ours.

@@ -1,6 +1,5 @@
-import { connect } from 'node:net'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { connect as connectTls } from 'node:tls'
+import { isGatewayError, viaLocalTraefik } from '../../../../providers/traefik/local-request.ts'
 import type { Poll } from '../../../../providers/traefik/polls/polls.ts'
 import { scopeOf } from '../../../../providers/traefik/rules/scope.ts'
 import { type Json, objectAt } from '../../../../providers/traefik/syntax/json.ts'
@@ -109,17 +108,12 @@ async function urlsOf(api: ApiClient): Promise<readonly string[]> {
 /** Why the Traefik of this host does not serve a URL; null if it does. A login, a redirect or the application's own 404 count as served. */
 async function faultOf(url: string): Promise<string | null> {
   if (!URL.canParse(url)) return 'it is no URL'
-  const { protocol, hostname, host } = new URL(url)
-  // The trial is about routes, and a name without a certificate gets the self-signed one of Traefik.
-  const tls = { rejectUnauthorized: false, ...(/[a-z]/.test(hostname) && { servername: hostname }) }
-  const createConnection = () =>
-    protocol === 'https:' ? connectTls(443, '127.0.0.1', tls) : connect(80, '127.0.0.1')
   try {
-    const request = { method: 'HEAD', headers: { host }, bytesMax: 1024, timeoutMs: ANSWER_MS }
-    const { status, headers } = await httpRequest(url, { ...request, connection: { createConnection } })
+    const request = { method: 'HEAD', bytesMax: 1024, timeoutMs: ANSWER_MS }
+    const { status, headers } = await httpRequest(url, { ...request, ...viaLocalTraefik(url) })
     // The 404 of Traefik is "404 page not found" and a newline.
     if (status === 404 && headers['content-length'] === '19') return 'it has no such route'
-    return status >= 502 && status <= 504 ? `it answers ${status}` : null
+    return isGatewayError(status) ? `it answers ${status}` : null
   } catch (error) {
     return (error as Error).message
   }
