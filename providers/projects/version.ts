@@ -124,3 +124,8 @@ export interface Version {
   /** Such as `deploy`, `rollback to 3` or `the secret db_password changed`. */
   readonly cause: string
 }
+
+/** Words the key of a data item for users. Only the key of an unnamed volume changes. */
+export function dataName(key: string, article: 'the ' | '' = 'the '): string {
+  return key.replace(/^anonymous:([^:]+):(.*)$/s, `${article}unnamed volume at $2 of "$1"`)
+}

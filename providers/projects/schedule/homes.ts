@@ -1,6 +1,7 @@
 import { abridged } from '../../../runtime/text.ts'
 import type { Home, Placement, Project } from '../project.ts'
 import { copiesOf, namedHosts } from '../record.ts'
+import { dataName } from '../version.ts'
 import { answerTo, type Cluster } from './cluster.ts'
 
 const KEYS_SHOWN = 3
@@ -21,7 +22,7 @@ export function recordPlaces(project: Project, cluster: Cluster): Project {
 export function whyNotWithData(placement: Placement, keys: readonly string[]): string | null {
   if (keys.length === 0 || placement.copies.max === 1 || namedHosts(placement) !== null) return null
   return (
-    `each of several copies would have its own ${quoted(keys)}. Use --copies 1, or name the hosts with --on if that is ` +
+    `each of several copies would have its own ${listed(keys, '')}. Use --copies 1, or name the hosts with --on if that is ` +
     'what you want, or list the data as shared or disposable under x-constellation'
   )
 }
@@ -38,7 +39,7 @@ export function withHomes(project: Project, keys: readonly string[]): Project | 
   const former = (project.formerHomes ?? []).filter(({ places }) => keys.some((key) => key in places))
   if (former.length === 0 || former.some(({ node }) => nodes.includes(node))) return homedAt(project, nodes)
   const names = former.map(({ node }) => node).join(',')
-  return `an earlier version has left ${quoted(keys)} on ${names}. Deploy with --on ${names}, or give the data another name`
+  return `an earlier version has left ${listed(keys, 'the ')} on ${names}. Deploy with --on ${names}, or give the data another name`
 }
 
 /** Makes exactly these nodes the homes. Each finds the data that it had before, and the others keep theirs for later. */
@@ -51,9 +52,9 @@ export function homedAt(project: Project, nodes: readonly string[]): Project {
   return { ...project, homes: nodes.map(homeOf), formerHomes }
 }
 
-function quoted(keys: readonly string[]): string {
+function listed(keys: readonly string[], article: 'the ' | ''): string {
   return abridged(
-    keys.map((key) => `"${key}"`),
+    keys.map((key) => (key.startsWith('anonymous:') ? dataName(key, article) : `"${key}"`)),
     KEYS_SHOWN,
   )
 }

@@ -1,9 +1,10 @@
 import type { Strategy } from '../../../../providers/projects/project.ts'
+import { dataName } from '../../../../providers/projects/version.ts'
 import { formatGoDuration } from '../../../../runtime/duration.ts'
 import { lasting } from '../../../../runtime/words.ts'
 import { section } from '../../../cli/table.ts'
 import type { Plan, Refusal } from '../api/answers.ts'
-import { dataName, placementText, shortDigests } from './words.ts'
+import { placementText, shortDigests } from './words.ts'
 
 /** What a deploy is going to do, for people. */
 export function planLines(plan: Plan): readonly string[] {

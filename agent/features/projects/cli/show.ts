@@ -1,10 +1,11 @@
+import { dataName } from '../../../../providers/projects/version.ts'
 import { withoutVersion } from '../../../../providers/projects/wording.ts'
 import { type ClientOptions, connect } from '../../../cli/client-command.ts'
 import type { CliIo } from '../../../cli/io.ts'
 import { cell, localTime, renderTable, STALE_NOTE, section } from '../../../cli/table.ts'
 import type { ProjectDetail, ProjectList, ProjectSummary } from '../api/answers.ts'
 import { call, PROJECTS_PATH, pathOf } from './calls.ts'
-import { dataName, placementText, shortDigests } from './words.ts'
+import { placementText, shortDigests } from './words.ts'
 
 /** `projects` and `projects NAME`. */
 export function runList(io: CliIo, name: string | undefined, options: ClientOptions): Promise<void> {

@@ -19,11 +19,6 @@ function hostsText(on: Hosts, copies: number): string {
     .join(', ')}`
 }
 
-/** The key of a data item for people. Only that of a volume without a name needs other words. */
-export function dataName(key: string): string {
-  return key.replace(/^anonymous:([^:]+):(.*)$/s, 'the unnamed volume at $2 of "$1"')
-}
-
 /** The first 12 digits of a digest are enough for people. */
 export function shortDigests(text: string): string {
   return text.replace(/(sha256:[\da-f]{12})[\da-f]{52}/g, '$1')

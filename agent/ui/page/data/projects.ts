@@ -1,3 +1,4 @@
+import { dataName } from '../../../../providers/projects/version.ts'
 import type { Api } from './api.ts'
 import { clock, counted, joined, listed, type Standing } from './words.ts'
 
@@ -150,7 +151,7 @@ function hostsOf(words: readonly string[]): Placement['on'] {
 export function planLines({ services, images, data, notes }: Plan): string[] {
   return [
     ...[...services, ...images].map(({ name, text }) => `${name}: ${text}`),
-    ...data.map(({ key, text }) => `${key}: ${text}`),
+    ...data.map(({ key, text }) => `${dataName(key)}: ${text}`),
     ...notes.map(remarkText),
   ]
 }

@@ -1,5 +1,6 @@
 import type { VNode } from 'preact'
 import { useState } from 'preact/hooks'
+import { dataName } from '../../../../providers/projects/version.ts'
 import { url } from '../data/api.ts'
 import { useApp } from '../data/app.ts'
 import { useLoad } from '../data/load.ts'
@@ -147,7 +148,7 @@ function Sources({ project: { follows, mounts = [] } }: Props): VNode | null {
 function Data({ project }: Props): VNode {
   const facts = project.data.map(
     ({ key, scope, places }) =>
-      [key, joined([scope, ...places.map(({ node, place }) => `${place} on ${node}`)])] as const,
+      [dataName(key), joined([scope, ...places.map(({ node, place }) => `${place} on ${node}`)])] as const,
   )
   return (
     <Section title="Data" note="Local data keep a project on their host">

@@ -34,7 +34,10 @@ t.test("an image's volume ties a project to its host before the first start", as
 t.test('several copies with local data need named hosts', async (t) => {
   t.throws(() => new Model().deploy(DB, { placement: TWO }), /its own "volume:db". Use --copies 1/)
   const model = new Model().deploy(content('image-volume'), { placement: TWO }).pass(20)
-  t.match(model.summary, { state: 'failed', text: 'its own "anonymous:web:/var/db". Use --copies 1' })
+  t.match(model.summary, {
+    state: 'failed',
+    text: 'its own unnamed volume at /var/db of "web". Use --copies 1',
+  })
   t.same(
     model.hosts.map(({ starts }) => starts),
     [0, 0, 0],
