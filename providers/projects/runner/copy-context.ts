@@ -6,11 +6,11 @@ import { type Assignment, type DataPlace, LABELS, type Project } from '../projec
 import type { Version } from '../version.ts'
 import type { RunnerCollaborators, Share } from './collaborators.ts'
 import { Containers, type ProjectContainer } from './containers.ts'
+import { isPassing, NoData, NotYet } from './errors.ts'
 import { OneOffs } from './exec/one-offs.ts'
 import type { Folders } from './folders.ts'
-import type { Memory, Tracked } from './memory.ts'
 import { Versions } from './plan/versions.ts'
-import { isPassing, NoData, NotYet } from './setbacks.ts'
+import type { Memory, Tracked } from './saved-state.ts'
 
 /** Where a copy lives. */
 export interface SiteOptions {

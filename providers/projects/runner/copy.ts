@@ -8,12 +8,12 @@ import { mountedBy } from '../record.ts'
 import type { CopyReport } from '../report.ts'
 import type { RunnerCollaborators } from './collaborators.ts'
 import { Site, type SiteOptions } from './copy-context.ts'
+import { isPassing, NoData, NotYet } from './errors.ts'
 import type { Attendant, ServiceInvocation } from './exec/processes.ts'
 import { fencingOf } from './fencing.ts'
-import { isPassing, NoData, NotYet } from './setbacks.ts'
 import { type Condition, Keeper } from './supervisor.ts'
 import { numbersIn, perform, taskOf } from './task.ts'
-import { dropPlain } from './update/retreat.ts'
+import { dropPlain } from './update/cleanup.ts'
 
 const RETRY = { firstMs: 500, maxMs: 15_000 }
 

@@ -1,8 +1,8 @@
 import { backoffMs } from '../../../runtime/backoff.ts'
 import type { DataItem } from '../version.ts'
 import type { ProjectContainer } from './containers.ts'
-import type { Tracked } from './memory.ts'
 import type { Restart, ServicePlan } from './plan/plan.ts'
+import type { Tracked } from './saved-state.ts'
 
 /** What the decisions need to know about a container. */
 export type Seen = Pick<

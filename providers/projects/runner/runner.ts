@@ -10,7 +10,7 @@ import type { RunnerCollaborators } from './collaborators.ts'
 import { Copy } from './copy.ts'
 import { Folders, type Roots } from './folders.ts'
 import { withoutCopy } from './known-secrets.ts'
-import { Memory } from './memory.ts'
+import { Memory } from './saved-state.ts'
 
 /** Where the runner runs. */
 export interface RunnerOptions {

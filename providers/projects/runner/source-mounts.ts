@@ -10,8 +10,8 @@ import type { Copies } from '../../sources/copies.ts'
 import { SOURCE_NAME, type TargetReport } from '../../sources/source.ts'
 import { pathBelow } from '../spec/mounts.ts'
 import type { Mounts, MountWait } from './collaborators.ts'
+import { NotYet } from './errors.ts'
 import { MountedSource, type MountedSourceCollaborators } from './mounted-source.ts'
-import { NotYet } from './setbacks.ts'
 
 export interface SourceMountsCollaborators extends MountedSourceCollaborators {
   readonly copies: MountedSourceCollaborators['copies'] & Pick<Copies, 'report'>

@@ -7,8 +7,8 @@ import type { CopyReport } from '../report.ts'
 import type { ProjectContainer } from './containers.ts'
 import type { Site } from './copy-context.ts'
 import { endOf, restartPauseMs, restarts, troubleOf } from './decisions.ts'
-import type { Tracked } from './memory.ts'
-import { isPassing, NoData } from './setbacks.ts'
+import { isPassing, NoData } from './errors.ts'
+import type { Tracked } from './saved-state.ts'
 
 /** What a report says about a copy. */
 export type Condition = Pick<CopyReport, 'state' | 'text'>

@@ -3,11 +3,11 @@ import type { Assignment } from '../project.ts'
 import { mountedBy } from '../record.ts'
 import type { DataItem } from '../version.ts'
 import type { Site } from './copy-context.ts'
+import { isPassing, NoData, NotYet } from './errors.ts'
 import { digestOf } from './folders.ts'
 import type { Plan } from './plan/plan.ts'
 import { idOf } from './plan/versions.ts'
-import { isPassing, NoData, NotYet } from './setbacks.ts'
-import { retreat, withdraw } from './update/retreat.ts'
+import { retreat, withdraw } from './update/cleanup.ts'
 import { type Opened, Update } from './update/update.ts'
 
 /** How long the preparation of the version that should run may go on once that of the coming version has failed. */

@@ -4,7 +4,7 @@ import { ProjectError } from '../../errors.ts'
 import { type Assignment, LABELS, type Project } from '../../project.ts'
 import { isRemoved } from '../../record.ts'
 import type { RunnerCollaborators } from '../collaborators.ts'
-import { NotYet } from '../setbacks.ts'
+import { NotYet } from '../errors.ts'
 
 /** What one-off containers need to know of their `Site`. */
 interface Owner {

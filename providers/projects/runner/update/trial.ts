@@ -7,9 +7,9 @@ import { LABELS } from '../../project.ts'
 import type { ProjectContainer } from '../containers.ts'
 import type { Site } from '../copy-context.ts'
 import { restartPauseMs, troubleOf, verdictOn } from '../decisions.ts'
+import { NotYet } from '../errors.ts'
 import { FAILED_LOG } from '../folders.ts'
 import type { ServicePlan } from '../plan/plan.ts'
-import { NotYet } from '../setbacks.ts'
 
 /** The circumstances of a container's first run. */
 export interface Trial {

@@ -7,8 +7,8 @@ import {
   stopsFirst,
   verdictOn,
 } from '../../../../providers/projects/runner/decisions.ts'
-import type { Tracked } from '../../../../providers/projects/runner/memory.ts'
 import type { Restart } from '../../../../providers/projects/runner/plan/plan.ts'
+import type { Tracked } from '../../../../providers/projects/runner/saved-state.ts'
 import { safety } from '../../../safety.ts'
 
 const BLANK = { isUp: true, exitCode: 0, health: null, ports: [], bindings: [], mounts: [], joins: [] }

@@ -3,8 +3,8 @@ import type { Version } from '../../version.ts'
 import type { ProjectContainer } from '../containers.ts'
 import type { Site } from '../copy-context.ts'
 import { comingBack } from '../decisions.ts'
+import { isPassing } from '../errors.ts'
 import { removeNetworks } from '../networks/networks.ts'
-import { isPassing } from '../setbacks.ts'
 
 /**
  * After an update has failed: removes the containers that never got healthy, and brings back those that were stopped for them.
