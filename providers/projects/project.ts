@@ -1,7 +1,7 @@
 import type { Version } from './version.ts'
 
 /** The hosts that may run a project. */
-export type Hosts =
+export type HostSelector =
   | { readonly kind: 'any' }
   | { readonly kind: 'nodes'; readonly nodes: readonly string[] }
   /** Those that have all these pairs in `node.meta`. */
@@ -9,7 +9,7 @@ export type Hosts =
 
 /** Where and how often the user wants a project to run. A deploy keeps what it does not name. */
 export interface Placement {
-  readonly on: Hosts
+  readonly on: HostSelector
   readonly copies: { readonly min: number; readonly max: number }
   /** The load of a copy to scale towards, in percent of one core; null without scaling. */
   readonly cpu: number | null
@@ -101,7 +101,7 @@ export interface Move {
 }
 
 /** How a rollout or a move has ended. */
-export interface Outcome {
+export interface ChangeOutcome {
   /** The number of the version, or the id of the move. */
   readonly of: number | string
   readonly result: 'done' | 'failed' | 'given-up'
@@ -113,7 +113,7 @@ export interface Outcome {
 }
 
 /** What has become of a revision of a source that a project follows. */
-export interface Taken {
+export interface HandledRevision {
   /** Its id. */
   readonly revision: string
   /** Why it has made no version, each as a line for people. */
@@ -127,7 +127,7 @@ export interface Taken {
 }
 
 /** The source whose revisions are deployed. */
-export interface Following {
+export interface FollowedSource {
   readonly source: string
   /** The folder of the project within the source, or its Compose file. */
   readonly path: string
@@ -139,7 +139,7 @@ export interface Following {
   /** The version that the last accepted revision has made or found; null if that is to be tried again. */
   readonly version: number | null
   /** The last revision that was looked at. */
-  readonly taken: Taken | null
+  readonly taken: HandledRevision | null
 }
 
 /** Everything that the cluster has decided about a project. It lies in one key, so each change of it is atomic. */
@@ -159,7 +159,7 @@ export interface Project {
   readonly rollout: Rollout | null
   readonly move: Move | null
   /** The latest ones, oldest first. */
-  readonly outcomes: readonly Outcome[]
+  readonly outcomes: readonly ChangeOutcome[]
   /** Those of `versions` whose rollout has failed or was given up. */
   readonly failed?: readonly number[]
   /** The last one that an assignment got, so that none is used twice. */
@@ -170,7 +170,7 @@ export interface Project {
   readonly scaledTo?: number
   /** How often copies were tried again or elsewhere since all were last well, and the hosts that failed, the latest last. */
   readonly setbacks?: { readonly count: number; readonly nodes: readonly string[] }
-  readonly follows?: Following
+  readonly follows?: FollowedSource
 }
 
 /** The field of a node's meta that says that it runs projects. Its value is the platform of the engine, such as `linux/amd64`. */

@@ -1,4 +1,4 @@
-import type { Assignment, Outcome, Placement, Project } from './project.ts'
+import type { Assignment, ChangeOutcome, Placement, Project } from './project.ts'
 import type { Version } from './version.ts'
 
 /* What follows from the record of a project alone. */
@@ -74,7 +74,7 @@ export function withVersion(project: Project, version: Version): Project {
   return { ...project, versions: [...project.versions.filter((each) => !dropped.includes(each)), version] }
 }
 
-export function withOutcome(project: Project, outcome: Outcome): Project {
+export function withOutcome(project: Project, outcome: ChangeOutcome): Project {
   return { ...project, outcomes: [...project.outcomes, outcome].slice(-OUTCOMES_KEPT) }
 }
 

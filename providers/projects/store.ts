@@ -9,7 +9,7 @@ import { ProjectError } from './errors.ts'
 import type { Project } from './project.ts'
 import type { CopyReport, MoveReport } from './report.ts'
 import { SealedUsage } from './sealed-usage.ts'
-import type { Bundle, Given } from './version.ts'
+import type { Bundle, CallerEnvironment } from './version.ts'
 
 const boundsModule = onFirstUse<typeof import('./spec/bounds.ts')>(import.meta, './spec/bounds.ts')
 
@@ -42,7 +42,7 @@ interface StoreCollaborators {
 }
 
 /** What a change makes of a project: its new record or null to delete it, and what must commit with that. */
-export interface Change {
+export interface RecordChange {
   readonly project: Project | null
   readonly operations?: readonly KvOperation[]
 }
@@ -83,11 +83,11 @@ export class ProjectStore {
   /** By name. */
   readonly secrets: RecordMap<SecretRecord>
   /** By `PROJECT/NODE`. */
-  readonly copies: RecordMap<CopyReport>
+  readonly reports: RecordMap<CopyReport>
   /** By the name of the project. */
   readonly moves: RecordMap<MoveReport>
   /** Where the records of each kind lie. */
-  readonly prefixes: Readonly<Record<'projects' | 'secrets' | 'copies' | 'moves', string>>
+  readonly prefixes: Readonly<Record<'projects' | 'secrets' | 'reports' | 'moves', string>>
   /** Which sealed values the records of projects and secrets refer to. */
   readonly usage = new SealedUsage()
   readonly #with: StoreCollaborators
@@ -99,7 +99,7 @@ export class ProjectStore {
     this.prefixes = {
       projects: `${keys.backedUp}projects/`,
       secrets: `${keys.backedUp}secrets/`,
-      copies: `${keys.transient}copies/`,
+      reports: `${keys.transient}copies/`,
       moves: `${keys.transient}moves/`,
     }
     const records = <T>(prefix: string, example: object, namesIn?: (record: T) => readonly string[]) => {
@@ -120,7 +120,7 @@ export class ProjectStore {
     this.secrets = records<SecretRecord>(this.prefixes.secrets, { revision: '' }, ({ revision }) => [
       SEALED.secret + revision,
     ])
-    this.copies = records(this.prefixes.copies, { project: '', node: '', generation: 0, state: '' })
+    this.reports = records(this.prefixes.reports, { project: '', node: '', generation: 0, state: '' })
     this.moves = records(this.prefixes.moves, { id: '', state: '' })
     collaborators.secrets.onChange((names) => {
       for (const name of names) this.#weigh(name)
@@ -151,7 +151,7 @@ export class ProjectStore {
 
   /** The reports about one project, by node. */
   reportsOf(project: string): ReadonlyMap<string, CopyReport> {
-    const reports = this.copies.values.values().filter((report) => report.project === project)
+    const reports = this.reports.values.values().filter((report) => report.project === project)
     return new Map(reports.map((report) => [report.node, report]))
   }
 
@@ -178,13 +178,13 @@ export class ProjectStore {
   }
 
   /** Null while this node cannot read it. */
-  given(id: string): Given | null {
+  given(id: string): CallerEnvironment | null {
     const text = this.#with.secrets.values.get(SEALED.given + id)?.text
     return text === undefined ? null : JSON.parse(Buffer.from(text, 'base64').toString())
   }
 
   /** The operation that stores variables and logins, sealed. */
-  storingGiven(id: string, given: Given): KvOperation {
+  storingGiven(id: string, given: CallerEnvironment): KvOperation {
     const text = Buffer.from(JSON.stringify(given)).toString('base64')
     return this.#with.secrets.storing(SEALED.given + id, { label: id, text })
   }
@@ -210,7 +210,7 @@ export class ProjectStore {
    */
   async change(
     name: string,
-    change: (old: Project | null) => Change | undefined,
+    change: (old: Project | null) => RecordChange | undefined,
     call: CallOptions,
   ): Promise<Project | null> {
     const key = this.prefixes.projects + name
@@ -236,6 +236,6 @@ export class ProjectStore {
   }
 
   get #maps(): readonly RecordMap<unknown>[] {
-    return [this.projects, this.secrets, this.copies, this.moves] as RecordMap<unknown>[]
+    return [this.projects, this.secrets, this.reports, this.moves] as RecordMap<unknown>[]
   }
 }

@@ -7,7 +7,7 @@ export interface ProjectFile {
 }
 
 /** Whose a file is, and its permission bits. */
-export interface Owner {
+export interface FileOwner {
   readonly uid: number
   readonly gid: number
   readonly mode: number
@@ -32,7 +32,7 @@ export interface Bundle {
 }
 
 /** What a project that follows a source keeps of the caller's environment. It is stored sealed, too. */
-export type Given = Pick<Bundle, 'variables' | 'logins'>
+export type CallerEnvironment = Pick<Bundle, 'variables' | 'logins'>
 
 /** A place where containers keep what must outlast them. */
 export interface DataItem {

@@ -1,6 +1,6 @@
-import type { Outcome } from '../../../providers/projects/project.ts'
+import type { ChangeOutcome } from '../../../providers/projects/project.ts'
 import type { Cluster } from '../../../providers/projects/schedule/cluster.ts'
-import type { Summary } from '../../../providers/projects/schedule/summary.ts'
+import type { ProjectStatus } from '../../../providers/projects/schedule/summary.ts'
 import type { ProjectStore } from '../../../providers/projects/store.ts'
 import { MetricGroup, type Series } from '../../../runtime/metrics.ts'
 import { onFirstUse } from '../../../runtime/on-first-use.ts'
@@ -11,7 +11,7 @@ const summaryModule = onFirstUse<typeof import('../../../providers/projects/sche
   '../../../providers/projects/schedule/summary.ts',
 )
 
-const RESULTS: readonly Outcome['result'][] = ['done', 'failed', 'given-up']
+const RESULTS: readonly ChangeOutcome['result'][] = ['done', 'failed', 'given-up']
 
 /** Publishes how the projects of the cluster are doing. Every node shows the same gauges. */
 export function setUpMetrics(
@@ -21,7 +21,7 @@ export function setUpMetrics(
 ): void {
   const group = new MetricGroup(host.metrics, 'constellation_')
   /** Series with the same label add up. */
-  const summed = (seriesOf: (summary: Summary, name: string) => Series) => (): readonly Series[] => {
+  const summed = (seriesOf: (summary: ProjectStatus, name: string) => Series) => (): readonly Series[] => {
     if (store.projects.values.size === 0) return []
     const cluster = clusterOf()
     return cluster.projects.map((each) =>

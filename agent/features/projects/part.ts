@@ -2,7 +2,7 @@ import { sourcesOf } from '../../../providers/projects/record.ts'
 import { ProjectStore } from '../../../providers/projects/store.ts'
 import { onFirstUse } from '../../../runtime/on-first-use.ts'
 import type { Host } from '../../contract/host.ts'
-import type { Context } from './api/context.ts'
+import type { ProjectsContext } from './api/context.ts'
 import { setUpApi } from './api/part.ts'
 import { setUpExec } from './exec/part.ts'
 import { setUpFindings } from './findings/findings.ts'
@@ -30,7 +30,7 @@ export function setUp(host: Host<ProjectsOptions>): void {
   const images = setUpImages(host, store)
   const data = setUpData(host, store)
   const runner = data.local && runningModule().setUpRunning(host, store, images, data.local)
-  const context: Context = setUpApi(host, store, {
+  const context: ProjectsContext = setUpApi(host, store, {
     clusterOf: scheduling.clusterOf,
     pin: images.pin,
     volumesOf: images.volumesOf,

@@ -10,7 +10,7 @@ import { usedPlace } from './local-data.ts'
 import { leftMarkOf, wasUsed } from './marks.ts'
 import { holds, nestedPlace, splitKey, usualPlace, withoutEnd } from './places.ts'
 import { demandMounted } from './presence.ts'
-import type { Found } from './storage.ts'
+import type { PathContent } from './storage.ts'
 import type { HostSurvey } from './survey.ts'
 
 /** What a survey asks a host. */
@@ -78,7 +78,7 @@ export async function surveyHost(
     ...traces.flatMap(({ key, place }) => (scopeOf(key) === 'local' ? [] : [place])),
     ...marks.copies.flatMap((copy) => (copy.isEqual ? [] : Object.values(copy.places))),
   ]
-  const looked = new Map<string, Promise<Found>>()
+  const looked = new Map<string, Promise<PathContent>>()
   const foundAt = (place: DataPlace) =>
     looked.getOrInsertComputed(JSON.stringify(place), async () => {
       if ('path' in place) return storage.look(place.path, signal)

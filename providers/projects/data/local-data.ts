@@ -4,7 +4,7 @@ import { unlessStatus } from '../../docker/engine/refusals.ts'
 import { modeOf } from '../mode.ts'
 import type { DataPlace, Home, Project } from '../project.ts'
 import type { Data } from '../runner/collaborators.ts'
-import type { DataItem, Owner, Version } from '../version.ts'
+import type { DataItem, FileOwner, Version } from '../version.ts'
 import { dataChanges } from './changes.ts'
 import type { DataHost } from './data-host.ts'
 import { mountPointOf, mountPoints } from './file-systems.ts'
@@ -46,7 +46,7 @@ export class LocalData implements Data {
     return this.#host.marks.alone(project.name, () => this.#open(project, items, home, signal))
   }
 
-  writeAs(owner: Owner, path: string, content: Buffer, signal: AbortSignal): Promise<void> {
+  writeAs(owner: FileOwner, path: string, content: Buffer, signal: AbortSignal): Promise<void> {
     return this.#host.storage.writeInto(
       posix.dirname(path),
       tarOf(posix.basename(path), content, owner),

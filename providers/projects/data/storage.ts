@@ -14,7 +14,7 @@ import type { DataPlace } from '../project.ts'
 import { EMPTY_TAR, entriesOf, isLostAndFound, TYPES, tarOf } from './tar.ts'
 
 /** What lies at a path of the host. */
-export type Found = 'missing' | 'empty' | 'filled' | 'file'
+export type PathContent = 'missing' | 'empty' | 'filled' | 'file'
 
 /** How long a transfer may stand still. */
 export const STALL_MS = 60_000
@@ -67,9 +67,9 @@ export class Storage {
     return (await this.look(place.path, signal)) !== 'missing'
   }
 
-  async look(path: string, signal: AbortSignal): Promise<Found> {
-    return this.read({ path }, TOP, signal, async (tar): Promise<Found> => {
-      let found: Found = 'file'
+  async look(path: string, signal: AbortSignal): Promise<PathContent> {
+    return this.read({ path }, TOP, signal, async (tar): Promise<PathContent> => {
+      let found: PathContent = 'file'
       for await (const entry of entriesOf(tar)) {
         if (entry.name !== TOP && !isLostAndFound(entry)) return 'filled'
         if (entry.type !== TYPES.folder) return 'file'

@@ -18,7 +18,7 @@ export interface HostSurvey {
 }
 
 /** What the hosts have of a project that has no record. All lists are in the order of the hosts' names. */
-export interface Survey {
+export interface DataSurvey {
   /** The hosts with data for it. If there are several, the user must choose. */
   readonly homes: readonly Home[]
   /** The hosts where plain Compose has containers of it. */
@@ -36,7 +36,7 @@ export interface Survey {
 }
 
 /** Puts the answers together. @param answers by the name of the host */
-export function surveyOf(answers: ReadonlyMap<string, HostSurvey>, silent: readonly string[]): Survey {
+export function surveyOf(answers: ReadonlyMap<string, HostSurvey>, silent: readonly string[]): DataSurvey {
   const hosts = [...answers.keys()].sort().map((node) => ({ node, ...(answers.get(node) as HostSurvey) }))
   const isFilled = (places: Places) => Object.keys(places).length > 0
   const withData = hosts.filter(({ places }) => isFilled(places))

@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto'
 import { ByteReader } from '../../../runtime/byte-reader.ts'
 import { BLOCK_BYTES, TAR_END, tarHeader, tarPadding } from '../../../runtime/tar-header.ts'
-import type { Owner } from '../version.ts'
+import type { FileOwner } from '../version.ts'
 
 /*
  * As much of tar as the engine's archive API needs. A comparison must not decode names, which may be no UTF-8, and must not take an
@@ -84,7 +84,7 @@ export async function digestOf(stream: AsyncIterable<Buffer>): Promise<string> {
 }
 
 /** An archive of one file that belongs to root, or of one hard link. */
-export function tarOf(name: string, body: Buffer | { readonly linkTo: string }, owner?: Owner): Buffer {
+export function tarOf(name: string, body: Buffer | { readonly linkTo: string }, owner?: FileOwner): Buffer {
   const fields = { path: name, ...(owner && { uid: owner.uid, gid: owner.gid }) }
   const records = Object.entries(fields).map(([key, value]) => recordOf(key, value))
   const entry = Buffer.isBuffer(body)

@@ -3,7 +3,7 @@ import { type ImageName, ourTag } from './names.ts'
 import type { RegistryAnswer } from './registry-answer.ts'
 
 /** An image that a host has. */
-export interface Holding {
+export interface ImageOnHost {
   readonly node: string
   /** As in `LocalImage`. */
   readonly content: string
@@ -16,7 +16,7 @@ export interface Holding {
 }
 
 /** What is known about one name in a Compose file. */
-export interface Evidence {
+export interface ImageEvidence {
   readonly name: ImageName
   /** The node that deploys. */
   readonly node: string
@@ -24,17 +24,17 @@ export interface Evidence {
   readonly registry: RegistryAnswer | null
   readonly hasLogin: boolean
   /** What hosts have under that name. */
-  readonly named: readonly Holding[]
+  readonly named: readonly ImageOnHost[]
   /** What the name means in the newest version. */
   readonly previous: PinnedImage | null
   /** That image, if a host still has it. */
-  readonly kept: Holding | null
+  readonly kept: ImageOnHost | null
   /** The hosts that could not be asked. */
   readonly silent: readonly string[]
 }
 
 /** An image with a line for the plan, or why there is none. */
-export type Choice =
+export type ImageChoice =
   | { readonly image: PinnedImage; readonly text: string }
   | { readonly message: string; readonly remedy: string }
 
@@ -44,7 +44,12 @@ type Failure = Exclude<RegistryAnswer, { kind: 'found' }>
  * The image that goes before the registry's: one that was built on the deploying host, as with Compose, or on the host that the
  * project's image has come from so far. Otherwise whoever owns that name in a registry could replace a user's own image.
  */
-export function builtFirst({ node, named, previous, kept }: Omit<Evidence, 'registry'>): Holding | null {
+export function builtFirst({
+  node,
+  named,
+  previous,
+  kept,
+}: Omit<ImageEvidence, 'registry'>): ImageOnHost | null {
   const builtOn = (host?: string) => named.find((each) => each.node === host && each.isBuilt)
   const own = builtOn(node)
   if (own !== undefined) return own
@@ -55,7 +60,7 @@ export function builtFirst({ node, named, previous, kept }: Omit<Evidence, 'regi
 }
 
 /** Decides which image a name means. */
-export function choose(evidence: Evidence): Choice {
+export function choose(evidence: ImageEvidence): ImageChoice {
   const { name, registry, named, previous, kept, silent } = evidence
   const built = builtFirst(evidence)
   if (built !== null) return fromHost(evidence, built)
@@ -78,7 +83,7 @@ export function choose(evidence: Evidence): Choice {
   }
 }
 
-function withoutRegistry(evidence: Evidence, registry: Failure): Choice {
+function withoutRegistry(evidence: ImageEvidence, registry: Failure): ImageChoice {
   const { node, previous, kept } = evidence
   if (registry.kind === 'wrong-login') return refusal(evidence, registry)
   // What a host once pulled from a registry that now says no is probably outdated, and a login would get the right one.
@@ -93,7 +98,10 @@ function withoutRegistry(evidence: Evidence, registry: Failure): Choice {
   return best === null ? refusal(evidence, registry) : fromHost(evidence, best)
 }
 
-function fromHost(evidence: Evidence, { node, content, platform, createdMs, mayBePulled }: Holding): Choice {
+function fromHost(
+  evidence: ImageEvidence,
+  { node, content, platform, createdMs, mayBePulled }: ImageOnHost,
+): ImageChoice {
   const { name, registry, named } = evidence
   const made =
     createdMs > 0 ? `, built ${new Date(createdMs).toISOString().slice(0, 16).replace('T', ' ')} UTC` : ''
@@ -116,7 +124,7 @@ function fromHost(evidence: Evidence, { node, content, platform, createdMs, mayB
   }
 }
 
-function said({ name: { registry }, hasLogin }: Evidence, { kind, reason, isUnasked }: Failure): string {
+function said({ name: { registry }, hasLogin }: ImageEvidence, { kind, reason, isUnasked }: Failure): string {
   return {
     missing: `${registry} has no such image`,
     denied: `${registry} has no such image, or keeps it from ${hasLogin ? 'your login' : 'those without a login'}`,
@@ -130,7 +138,7 @@ function briefly(failure: Failure): Failure {
   return { ...failure, reason: failure.reason.split(': ').at(-1) ?? '' }
 }
 
-function refusal(evidence: Evidence, registry: Failure): Choice {
+function refusal(evidence: ImageEvidence, registry: Failure): ImageChoice {
   const { name, named, silent } = evidence
   const login = `"docker login ${name.registry}"`
   const build = 'build or load it on a host that runs projects'
@@ -148,6 +156,6 @@ function refusal(evidence: Evidence, registry: Failure): Choice {
 }
 
 /** Of equals, the first. */
-function newestOf(holdings: readonly Holding[]): Holding | null {
+function newestOf(holdings: readonly ImageOnHost[]): ImageOnHost | null {
   return holdings.toSorted((a, b) => b.createdMs - a.createdMs)[0] ?? null
 }

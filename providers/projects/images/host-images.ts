@@ -10,11 +10,11 @@ import type { Images } from '../runner/collaborators.ts'
 import type { Login, PinnedImage, Version } from '../version.ts'
 import type { EngineImages } from './engine-images.ts'
 import { parseName, repositoryOf } from './names.ts'
-import { downloads, meter, Stall } from './progress.ts'
+import { downloads, meter, StallTimeout } from './progress.ts'
 import { askHoldings, type ImageHost } from './questions.ts'
 import { reasonOf } from './registry-answer.ts'
-import type { Tags, Wanted } from './tags.ts'
-import { type Packed, PURPOSE, receive, send } from './transfer.ts'
+import type { Tags, WantedImage } from './tags.ts'
+import { type PackedImage, PURPOSE, receive, send } from './transfer.ts'
 
 interface HostImagesCollaborators {
   readonly node: string
@@ -55,7 +55,12 @@ export class HostImages implements Images {
       )
   }
 
-  async #fetch(wanted: Wanted, logins: readonly Login[], tell: Tell, signal: AbortSignal): Promise<void> {
+  async #fetch(
+    wanted: WantedImage,
+    logins: readonly Login[],
+    tell: Tell,
+    signal: AbortSignal,
+  ): Promise<void> {
     const { engine, tags, node } = this.#with
     const { name, image } = wanted
     const platform = await engine.platform(signal)
@@ -98,7 +103,7 @@ export class HostImages implements Images {
     show: ReturnType<typeof meter>,
     signal: AbortSignal,
   ): Promise<void> {
-    const stall = new Stall(this.#with.timers)
+    const stall = new StallTimeout(this.#with.timers)
     const count = downloads(show)
     const onLine: typeof count = (line) => {
       stall.allow(PULL_STALL_MS)
@@ -111,7 +116,11 @@ export class HostImages implements Images {
   }
 
   /** Those that have the tag, in random order to spread the load; then the origin, which may still have to set it. */
-  async #sourcesOf({ image }: Wanted, platform: string, signal: AbortSignal): Promise<readonly ImageHost[]> {
+  async #sourcesOf(
+    { image }: WantedImage,
+    platform: string,
+    signal: AbortSignal,
+  ): Promise<readonly ImageHost[]> {
     const others = this.#with.hosts().filter(({ name, isAlive }) => isAlive && name !== this.#with.node)
     const { of } = await askHoldings(this.#with.reports, others, [image.reference], signal)
     const holders = of(image.reference)
@@ -123,7 +132,7 @@ export class HostImages implements Images {
     return [...names].flatMap((node) => others.filter(({ name }) => name === node))
   }
 
-  async #copy(host: ImageHost, { name, image }: Wanted, tell: Tell, signal: AbortSignal): Promise<void> {
+  async #copy(host: ImageHost, { name, image }: WantedImage, tell: Tell, signal: AbortSignal): Promise<void> {
     const { engine, sockets, timers } = this.#with
     const show = meter(`copying "${name}" from ${host.name}`, tell, timers)
     const { socket } = await sockets.open(host.id, PURPOSE, signal)
@@ -141,7 +150,7 @@ export class HostImages implements Images {
   }
 
   /** Holds a turn until the signal aborts, which it does when the socket closes. */
-  async #pack(tag: string, signal: AbortSignal): Promise<Packed> {
+  async #pack(tag: string, signal: AbortSignal): Promise<PackedImage> {
     const { engine, tags } = this.#with
     const wanted = await tags.named(tag, signal)
     if (wanted === null) throw new Error('no project has that image')

@@ -1,6 +1,6 @@
-import type { Evidence, Holding } from './choice.ts'
+import type { ImageEvidence, ImageOnHost } from './choice.ts'
 import { repositoryOf } from './names.ts'
-import type { Held } from './questions.ts'
+import type { NamedImageOnHost } from './questions.ts'
 import type { RegistryAnswer } from './registry-answer.ts'
 
 /**
@@ -10,14 +10,17 @@ import type { RegistryAnswer } from './registry-answer.ts'
  * @param ask asks the registry about another name
  */
 export function withOrigins(
-  held: readonly Held[],
-  { name, previous, kept }: Pick<Evidence, 'name' | 'previous' | 'kept'>,
+  held: readonly NamedImageOnHost[],
+  { name, previous, kept }: Pick<ImageEvidence, 'name' | 'previous' | 'kept'>,
   answer: Promise<RegistryAnswer>,
   ask: (name: string) => Promise<RegistryAnswer>,
-): Promise<readonly Holding[]> {
+): Promise<readonly ImageOnHost[]> {
   const answers = new Map<string, Promise<RegistryAnswer>>()
   const wasFromRegistry = previous?.digest !== undefined
-  const seemsBuilt = async ({ createdMs, lacksPlatforms }: Held, digest: string): Promise<boolean> => {
+  const seemsBuilt = async (
+    { createdMs, lacksPlatforms }: NamedImageOnHost,
+    digest: string,
+  ): Promise<boolean> => {
     // An image that is no newer than the one that the project had from the registry is left over from an earlier pull.
     const isLeftOver = wasFromRegistry && createdMs > 0 && createdMs <= (kept?.createdMs ?? 0)
     if (isLeftOver || digest === previous?.digest) return false
@@ -29,7 +32,7 @@ export function withOrigins(
     return (await answers.getOrInsertComputed(`${repositoryOf(name)}@${digest}`, ask)).kind === 'missing'
   }
   return Promise.all(
-    held.map(async (each): Promise<Holding> => {
+    held.map(async (each): Promise<ImageOnHost> => {
       const digest = each.doubtfulDigest
       if (digest === null || !(await seemsBuilt(each, digest))) return each
       return { ...each, isBuilt: true, mayBePulled: true }

@@ -3,7 +3,7 @@ import type { Timers } from '../../../runtime/clock.ts'
 import { onFirstUse } from '../../../runtime/on-first-use.ts'
 import { within } from '../../../runtime/wait.ts'
 import type { Login, PinnedImage } from '../version.ts'
-import type { Choice, Evidence } from './choice.ts'
+import type { ImageChoice, ImageEvidence } from './choice.ts'
 import { ourTag, parseName, repositoryOf } from './names.ts'
 import type { ImageHost } from './questions.ts'
 
@@ -71,7 +71,7 @@ export class Pinner {
     const asking = AbortSignal.any([signal, done.signal])
     const holdings = questionsModule().askHoldings(reports, hosts, wanted.filter(parseName), asking)
     const choices = await Promise.all(
-      unique.map(async (text): Promise<Choice> => {
+      unique.map(async (text): Promise<ImageChoice> => {
         const name = parseName(text)
         if (name === null)
           return {
@@ -84,7 +84,7 @@ export class Pinner {
         const { of, silent } = await holdings
         const old = before.get(text) ?? null
         const kept = (old && of(old.reference)[0]) ?? null
-        const known: Omit<Evidence, 'registry'> = {
+        const known: Omit<ImageEvidence, 'registry'> = {
           ...{ name, node, silent, hasLogin: login !== null, previous: old, kept },
           named: await originModule().withOrigins(of(text), { name, previous: old, kept }, answer, ask),
         }

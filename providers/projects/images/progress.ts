@@ -6,7 +6,7 @@ import type { ProgressLine } from './engine-images.ts'
 const TELL_EVERY_MS = 3000
 
 /** Aborts its signal when nothing has happened for too long. */
-export class Stall {
+export class StallTimeout {
   readonly #timers: Timers
   readonly #abort = new AbortController()
   #timer: { cancel(): void } | null = null

@@ -2,7 +2,7 @@ import type { NodeReports } from '../../../discovery/mesh/reports.ts'
 import type { PeerId } from '../../../discovery/mesh/types.ts'
 import { fieldsOf } from '../../../runtime/json.ts'
 import type { Login } from '../version.ts'
-import type { Holding } from './choice.ts'
+import type { ImageOnHost } from './choice.ts'
 import type { EngineImages } from './engine-images.ts'
 import { type LocalImage, textsOf } from './local-image.ts'
 import { DIGEST, parseName, repositoryOf } from './names.ts'
@@ -17,7 +17,7 @@ export interface ImageHost {
 }
 
 /** What a host has under a name. */
-export interface Held extends Holding {
+export interface NamedImageOnHost extends ImageOnHost {
   /** Set if the engine does not say whether it has built or pulled the image. The registry may know it by this digest. */
   readonly doubtfulDigest: string | null
   /** As in `LocalImage`. */
@@ -56,7 +56,10 @@ export async function askHoldings(
   hosts: readonly ImageHost[],
   names: readonly string[],
   signal: AbortSignal,
-): Promise<{ readonly of: (name: string) => readonly Held[]; readonly silent: readonly string[] }> {
+): Promise<{
+  readonly of: (name: string) => readonly NamedImageOnHost[]
+  readonly silent: readonly string[]
+}> {
   const { answers } = await reports.askAll(
     hosts.filter(({ isAlive }) => isAlive),
     {
@@ -95,7 +98,7 @@ function checked(name: unknown): string {
   throw new Error('that is no name of an image')
 }
 
-function heldAs(name: string, image: LocalImage | null): Omit<Held, 'node'> | null {
+function heldAs(name: string, image: LocalImage | null): Omit<NamedImageOnHost, 'node'> | null {
   const wanted = parseName(name)
   if (image === null || wanted === null) return null
   const { id, content, platform, createdMs, pulledAs, hidesOrigin, lacksPlatforms, volumes } = image
@@ -107,7 +110,7 @@ function heldAs(name: string, image: LocalImage | null): Omit<Held, 'node'> | nu
   return { content, platform, createdMs, isBuilt, doubtfulDigest, lacksPlatforms, volumes }
 }
 
-function readHeld(answer: unknown, node: string): Held | null {
+function readHeld(answer: unknown, node: string): NamedImageOnHost | null {
   const { content, platform, createdMs, isBuilt, doubtfulDigest, lacksPlatforms, volumes } = fieldsOf(answer)
   if (!DIGEST.test(`sha256:${content}`)) return null
   return {

@@ -7,7 +7,7 @@ import type { LocalImage } from './local-image.ts'
 import { DIGEST, OURS, ourTag, parseName, repositoryOf } from './names.ts'
 
 /** An image that a version names. */
-export interface Wanted {
+export interface WantedImage {
   /** As in the Compose file. */
   readonly name: string
   readonly image: PinnedImage
@@ -34,7 +34,7 @@ export class Tags {
   }
 
   /** What the versions of all projects name, by tag. */
-  all(): ReadonlyMap<string, Wanted> {
+  all(): ReadonlyMap<string, WantedImage> {
     const images = [...this.#with.projects()].flatMap(({ versions }) =>
       versions.flatMap(({ images }) => Object.entries(images)),
     )
@@ -42,7 +42,7 @@ export class Tags {
   }
 
   /** Null unless a version names the tag. Another host may have heard of a version before this one. @throws ConsensusError */
-  async named(tag: string, signal: AbortSignal): Promise<Wanted | null> {
+  async named(tag: string, signal: AbortSignal): Promise<WantedImage | null> {
     if (!this.all().has(tag)) await this.#with.refresh(signal)
     return this.all().get(tag) ?? null
   }
@@ -59,7 +59,7 @@ export class Tags {
   }
 
   /** The image, if the engine has it under any name; it then has our tag. @throws DockerError, ProjectError for a garbled pin */
-  async hold({ name, image }: Wanted, signal: AbortSignal): Promise<LocalImage | null> {
+  async hold({ name, image }: WantedImage, signal: AbortSignal): Promise<LocalImage | null> {
     const { engine, node } = this.#with
     const { reference, digest, origin } = image
     const parts = parseName(name)

@@ -4,7 +4,7 @@ import { pipeline } from 'node:stream/promises'
 import type { Timers } from '../../../runtime/clock.ts'
 import { messageOf } from '../../../runtime/errors.ts'
 import { fieldsOf, parseJson } from '../../../runtime/json.ts'
-import { Stall } from './progress.ts'
+import { StallTimeout } from './progress.ts'
 import { reasonOf } from './registry-answer.ts'
 
 /*
@@ -21,7 +21,7 @@ const BEAT_MS = 5000
 const LINE_BYTES_MAX = 2048
 
 /** An image on its way out. */
-export interface Packed {
+export interface PackedImage {
   readonly file: Readable
   /** Roughly. */
   readonly bytes: number
@@ -30,10 +30,10 @@ export interface Packed {
 /** Answers the request on a socket, and closes that. `pack` gets the tag, and its errors go to the receiver. Never rejects. */
 export async function send(
   socket: Duplex,
-  pack: (tag: string, signal: AbortSignal) => Promise<Packed>,
+  pack: (tag: string, signal: AbortSignal) => Promise<PackedImage>,
   timers: Timers,
 ): Promise<void> {
-  const stall = new Stall(timers)
+  const stall = new StallTimeout(timers)
   const closed = new AbortController()
   const signal = AbortSignal.any([stall.signal, closed.signal])
   socket.on('error', () => {}).once('close', () => closed.abort())
@@ -43,7 +43,7 @@ export async function send(
     beat = timers.after(BEAT_MS, keepAlive)
   }
   const answer = async function* (tag: string): AsyncGenerator<string | Buffer> {
-    let packed: Packed
+    let packed: PackedImage
     try {
       packed = await pack(tag, signal)
       // The engine may send its headers long before the first byte.
@@ -93,7 +93,7 @@ export async function receive(
   timers: Timers,
   outer: AbortSignal,
 ): Promise<void> {
-  const stall = new Stall(timers)
+  const stall = new StallTimeout(timers)
   const signal = AbortSignal.any([outer, stall.signal])
   const counted = async function* (bytesInAll: number): AsyncGenerator<Buffer> {
     let bytes = 0

@@ -5,7 +5,7 @@ import type { DockerEngine } from '../../docker/engine/docker-engine.ts'
 import type { Fence } from '../../guard/fence.ts'
 import type { DataPlace, Project } from '../project.ts'
 import type { ProjectStore } from '../store.ts'
-import type { DataItem, Login, Owner, Version } from '../version.ts'
+import type { DataItem, FileOwner, Login, Version } from '../version.ts'
 import type { Subnets } from './networks/subnets.ts'
 import type { Compose } from './plan/compose-program.ts'
 
@@ -31,7 +31,7 @@ export interface Data {
    */
   open(project: Project, version: Version, signal: AbortSignal): Promise<Readonly<Record<string, DataPlace>>>
   /** Has the engine write a file into a folder that exists, since the agent may not give one to another user. @throws DockerError */
-  writeAs(owner: Owner, path: string, content: Buffer, signal: AbortSignal): Promise<void>
+  writeAs(owner: FileOwner, path: string, content: Buffer, signal: AbortSignal): Promise<void>
   /** Deletes the data of a project that is `removed-with-data`. Its containers must be gone. @throws DockerError */
   remove(project: Project, signal: AbortSignal): Promise<void>
 }

@@ -6,26 +6,26 @@ import { type Assignment, type DataPlace, LABELS, type Project } from '../projec
 import type { Version } from '../version.ts'
 import type { RunnerCollaborators, Share } from './collaborators.ts'
 import { Containers, type ProjectContainer } from './containers.ts'
-import { isPassing, NoData, NotYet } from './errors.ts'
+import { isTransient, NoData, NotYet } from './errors.ts'
 import { OneOffs } from './exec/one-offs.ts'
 import type { Folders } from './folders.ts'
 import { Versions } from './plan/versions.ts'
-import type { Memory, Tracked } from './saved-state.ts'
+import type { SavedState, TrackedContainer } from './saved-state.ts'
 
 /** Where a copy lives. */
-export interface SiteOptions {
+export interface CopyOptions {
   readonly node: string
   readonly folders: Folders
-  readonly memory: Memory
+  readonly saved: SavedState
   /** Aborts when the agent stops. */
   readonly lifetime: AbortSignal
 }
 
 /** One project on this host: its parts, and the steps on containers that updates, restarts and removals share. */
-export class Site {
+export class CopyContext {
   readonly name: string
   readonly folders: Folders
-  readonly memory: Memory
+  readonly saved: SavedState
   readonly containers: Containers
   readonly versions: Versions
   readonly oneOffs: OneOffs = new OneOffs(this)
@@ -41,19 +41,19 @@ export class Site {
   readonly #lifetime: AbortSignal
   readonly #starts = new SerialQueue()
 
-  constructor({ node, folders, memory, lifetime }: SiteOptions, collaborators: RunnerCollaborators) {
-    this.name = memory.now.project.name
+  constructor({ node, folders, saved, lifetime }: CopyOptions, collaborators: RunnerCollaborators) {
+    this.name = saved.now.project.name
     this.folders = folders
-    this.memory = memory
+    this.saved = saved
     this.with = collaborators
     this.#node = node
     this.#lifetime = lifetime
     this.containers = new Containers(this.name, collaborators.engine, (each) => this.versions.secretsOf(each))
-    this.versions = new Versions(this.name, { ...collaborators, folders, memory })
+    this.versions = new Versions(this.name, { ...collaborators, folders, saved })
   }
 
   get project(): Project {
-    return this.memory.now.project
+    return this.saved.now.project
   }
 
   get assignment(): Assignment | undefined {
@@ -78,8 +78,8 @@ export class Site {
     return version
   }
 
-  tracked({ id }: { readonly id: string }): Tracked | undefined {
-    return this.memory.now.containers[id]
+  tracked({ id }: { readonly id: string }): TrackedContainer | undefined {
+    return this.saved.now.containers[id]
   }
 
   /** How long a container may take to get healthy, in milliseconds. The report tells the scheduler of a longer limit than the project's. */
@@ -105,7 +105,7 @@ export class Site {
     try {
       return await this.with.data.open(this.project, version, signal)
     } catch (error) {
-      throw signal.aborted || isPassing(error) ? error : new NoData(messageOf(error))
+      throw signal.aborted || isTransient(error) ? error : new NoData(messageOf(error))
     }
   }
 
@@ -123,8 +123,8 @@ export class Site {
 
   /** Gives containers a share, and tells Traffic all shares of the project. */
   async steer(containers: readonly { readonly id: string }[], share: Share | null): Promise<void> {
-    await this.memory.track(containers, { share })
-    const shares = Object.entries(this.memory.now.containers).flatMap(([id, tracked]) => {
+    await this.saved.track(containers, { share })
+    const shares = Object.entries(this.saved.now.containers).flatMap(([id, tracked]) => {
       const given = this.isDrained ? 'none' : tracked.share
       return given === null ? [] : [[id, given] as const]
     })
@@ -150,7 +150,7 @@ export class Site {
   /** Stops containers with their own grace, dependents first. Neither the agent nor the engine starts them again. */
   async stop(containers: readonly ProjectContainer[], signal: AbortSignal): Promise<void> {
     signal.throwIfAborted()
-    await this.memory.track(containers, { isKept: false })
+    await this.saved.track(containers, { isKept: false })
     await this.startsEnded
     await this.interrupt(containers, signal)
   }
@@ -170,7 +170,7 @@ export class Site {
     if (containers.length === 0) return
     await this.stop(containers, signal)
     await Promise.all(containers.map((container) => this.containers.remove(container, this.#lifetime)))
-    await this.memory.forget(containers.map(({ id }) => id))
+    await this.saved.forget(containers.map(({ id }) => id))
     await this.steer([], null)
   }
 

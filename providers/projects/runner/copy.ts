@@ -7,11 +7,11 @@ import type { Project } from '../project.ts'
 import { mountedBy } from '../record.ts'
 import type { CopyReport } from '../report.ts'
 import type { RunnerCollaborators } from './collaborators.ts'
-import { Site, type SiteOptions } from './copy-context.ts'
-import { isPassing, NoData, NotYet } from './errors.ts'
-import type { Attendant, ServiceInvocation } from './exec/processes.ts'
+import { CopyContext, type CopyOptions } from './copy-context.ts'
+import { isTransient, NoData, NotYet } from './errors.ts'
+import type { ProcessClient, ServiceInvocation } from './exec/processes.ts'
 import { fencingOf } from './fencing.ts'
-import { type Condition, Keeper } from './supervisor.ts'
+import { type CopyCondition, Supervisor } from './supervisor.ts'
 import { numbersIn, perform, taskOf } from './task.ts'
 import { dropPlain } from './update/cleanup.ts'
 
@@ -19,12 +19,12 @@ const RETRY = { firstMs: 500, maxMs: 15_000 }
 
 /** The copy of one project on this host: it performs each task that the record gives it, and says how it does. */
 export class Copy {
-  readonly #site: Site
+  readonly #context: CopyContext
   readonly #node: string
   readonly #onChange: () => void
   readonly #lifetime = new AbortController()
   readonly #loop: Loop
-  readonly #keeper: Keeper
+  readonly #supervisor: Supervisor
   readonly #fencing: Loop
   #task: string
   #attempt = new AbortController()
@@ -33,72 +33,72 @@ export class Copy {
   #failures = 0
   #doing = 'preparing'
   /** Why the last attempt has come to nothing, if another follows. */
-  #setback: Condition | null = null
+  #lastFailure: CopyCondition | null = null
   /** The restart that is under way. A new task ends it, and waits for that. */
   #restart: { readonly ending: AbortController; readonly done: Promise<unknown> } | null = null
 
   /** @param onChange hears that `report`, `claims` or `isOver` may have changed */
   constructor(
-    options: Omit<SiteOptions, 'lifetime'>,
+    options: Omit<CopyOptions, 'lifetime'>,
     collaborators: RunnerCollaborators,
     onChange: () => void,
   ) {
     const { timers, log } = collaborators
-    this.#site = new Site({ ...options, lifetime: this.#lifetime.signal }, collaborators)
+    this.#context = new CopyContext({ ...options, lifetime: this.#lifetime.signal }, collaborators)
     this.#node = options.node
     this.#onChange = onChange
-    this.#task = taskOf(this.#site)
-    const failed = (err: unknown): void => log.warn({ err }, `cannot run the project "${this.#site.name}"`)
+    this.#task = taskOf(this.#context)
+    const failed = (err: unknown): void => log.warn({ err }, `cannot run the project "${this.#context.name}"`)
     this.#loop = new Loop({ retryMs: RETRY.maxMs }, { timers, step: (signal) => this.#step(signal), failed })
     const onLoss = (ids: readonly string[]): void => {
-      const { memory } = this.#site
-      if (memory.now.isUnrecorded) memory.forget(ids).then(onChange, failed)
+      const { saved } = this.#context
+      if (saved.now.isUnrecorded) saved.forget(ids).then(onChange, failed)
       else if (this.#isChecked) {
         this.#isChecked = false
         this.#loop.wake()
       }
     }
-    this.#keeper = new Keeper(this.#site, { onChange, onLoss })
-    this.#fencing = fencingOf(this.#site, () => {
-      this.#keeper.forgetRuns()
+    this.#supervisor = new Supervisor(this.#context, { onChange, onLoss })
+    this.#fencing = fencingOf(this.#context, () => {
+      this.#supervisor.forgetRuns()
       this.#attempt.abort()
     })
   }
 
   start(): void {
     this.#loop.start()
-    this.#keeper.start()
+    this.#supervisor.start()
     this.#fencing.start()
   }
 
   /** Leaves all containers as they are, except one-off containers. */
   async stop(): Promise<void> {
-    const stopped = Promise.all([this.#loop.stop(), this.#keeper.stop(), this.#fencing.stop()])
+    const stopped = Promise.all([this.#loop.stop(), this.#supervisor.stop(), this.#fencing.stop()])
     this.#lifetime.abort()
     this.#restart?.ending.abort(new NotYet('its agent is shutting down'))
-    await Promise.all([stopped, this.#restart?.done, this.#site.oneOffs.close()])
+    await Promise.all([stopped, this.#restart?.done, this.#context.oneOffs.close()])
   }
 
   /** Takes a record that a leader has confirmed. */
   take(project: Project): void {
-    const { memory } = this.#site
-    const hadCurrent = memory.now.project.current !== null
-    if (memory.now.isUnrecorded) {
+    const { saved } = this.#context
+    const hadCurrent = saved.now.project.current !== null
+    if (saved.now.isUnrecorded) {
       this.#isChecked = false
       this.#loop.wake()
     }
     // The file logs its errors, and the next step meets them again.
-    memory.change({ project, isUnrecorded: false }).catch(() => {})
-    this.#site.oneOffs.review()
-    const task = taskOf(this.#site)
+    saved.change({ project, isUnrecorded: false }).catch(() => {})
+    this.#context.oneOffs.review()
+    const task = taskOf(this.#context)
     if (task !== this.#task) {
       this.#restart?.ending.abort(new NotYet('a change of the project has interrupted the restart'))
       this.#task = task
       this.#isChecked = false
       this.#failures = 0
       this.#doing = 'preparing'
-      this.#site.extendedLimitMs = null
-      this.#setback = null
+      this.#context.extendedLimitMs = null
+      this.#lastFailure = null
       this.#attempt.abort()
       this.#loop.wake()
     } else if (this.#isChecked && !hadCurrent) this.#loop.wake()
@@ -106,39 +106,40 @@ export class Copy {
 
   /** The cluster has no record of it. What runs is kept running, and what the user removes stays away. */
   loseRecord(): void {
-    if (!this.#site.memory.now.isUnrecorded) this.#site.memory.change({ isUnrecorded: true }).catch(() => {})
+    if (!this.#context.saved.now.isUnrecorded)
+      this.#context.saved.change({ isUnrecorded: true }).catch(() => {})
   }
 
   /** Call it when its containers may have changed. @param hasEngineChanged the engine has gone or come back */
   containersChanged(hasEngineChanged: boolean): void {
-    if (hasEngineChanged) this.#keeper.forgetRuns()
-    else this.#keeper.wake()
+    if (hasEngineChanged) this.#supervisor.forgetRuns()
+    else this.#supervisor.wake()
     // With `live-restore` a one-off container outlasts the engine, and its client does not. A sweep fails while the engine is away.
-    if (hasEngineChanged) this.#site.oneOffs.sweep().catch(() => {})
+    if (hasEngineChanged) this.#context.oneOffs.sweep().catch(() => {})
     this.#fencing.wake()
-    if (hasEngineChanged && this.#setback !== null) this.#loop.wake()
+    if (hasEngineChanged && this.#lastFailure !== null) this.#loop.wake()
   }
 
   /** Runs a command of a user, and answers its exit code. @throws ProjectError */
-  async execute(verb: 'exec' | 'run', asked: ServiceInvocation, attendant: Attendant): Promise<number> {
+  async execute(verb: 'exec' | 'run', asked: ServiceInvocation, client: ProcessClient): Promise<number> {
     const processes = await import('./exec/processes.ts')
-    return processes[verb](this.#site, asked, attendant).catch((error) => this.#explain(error))
+    return processes[verb](this.#context, asked, client).catch((error) => this.#explain(error))
   }
 
   /** Restarts one service or all, and answers which once they are healthy. It goes on if its client leaves. @throws ProjectError */
   async restart(service: string | undefined): Promise<string[]> {
     const { restart } = await import('./exec/restart.ts')
-    const { name, memory } = this.#site
-    const isSettled = this.#isChecked || memory.now.failed?.task === this.#task
+    const { name, saved } = this.#context
+    const isSettled = this.#isChecked || saved.now.failed?.task === this.#task
     if (this.#restart !== null || !isSettled) {
-      const doing = this.#restart === null ? (this.#setback?.text ?? this.#doing) : 'restarting'
+      const doing = this.#restart === null ? (this.#lastFailure?.text ?? this.#doing) : 'restarting'
       throw new ProjectError(
         'PRJ_BUSY',
         `its copy is busy (${doing}); see \`constellation projects ${name}\`, and try again`,
       )
     }
     const ending = new AbortController()
-    const work = restart(this.#site, this.#keeper, service, ending.signal).finally(() => {
+    const work = restart(this.#context, this.#supervisor, service, ending.signal).finally(() => {
       this.#restart = null
     })
     this.#restart = { ending, done: work.catch(() => {}) }
@@ -150,48 +151,48 @@ export class Copy {
     if (error instanceof ProjectError) throw error
     throw new ProjectError(
       error instanceof NotYet ? 'PRJ_BUSY' : 'PRJ_FAILED',
-      this.#site.versions.redact(messageOf(error)),
+      this.#context.versions.redact(messageOf(error)),
     )
   }
 
   /** The secrets that a container may have from this project; null while they are not known. */
   secretsOf(container: Recipient): readonly string[] | null {
-    return this.#site.versions.secretsOf(container)
+    return this.#context.versions.secretsOf(container)
   }
 
   /** Whether this host wants the lease. One that it holds is kept while its containers drain. */
   get claims(): boolean {
-    const { isGuarded, memory, name } = this.#site
-    return isGuarded || (memory.now.isFenced && this.#site.with.fence.standing(name) === 'may-run')
+    const { isGuarded, saved, name } = this.#context
+    return isGuarded || (saved.now.isFenced && this.#context.with.fence.standing(name) === 'may-run')
   }
 
   /** The sources that the versions of its assignment mount. */
   get sources(): readonly string[] {
-    const { assignment, project } = this.#site
+    const { assignment, project } = this.#context
     const numbers = assignment === undefined ? [] : numbersIn(assignment)
     return mountedBy(project.versions.filter(({ number }) => numbers.includes(number)))
   }
 
   /** It has no assignment, and nothing is left of it but its files. */
   get isOver(): boolean {
-    return this.#site.assignment === undefined && this.#isChecked
+    return this.#context.assignment === undefined && this.#isChecked
   }
 
   /** It has done its task, and has no containers. */
   get isIdle(): boolean {
-    const { reached, failed, containers } = this.#site.memory.now
+    const { reached, failed, containers } = this.#context.saved.now
     return [reached, failed?.task].includes(this.#task) && Object.keys(containers).length === 0
   }
 
   /** Null while there is nothing to say: without an assignment, and until a restarted agent has looked. */
   get report(): CopyReport | null {
-    const { assignment, name, memory } = this.#site
+    const { assignment, name, saved } = this.#context
     const condition = this.#condition()
     if (assignment === undefined || condition === null) return null
-    const { running, prepared, data, places, downMs } = memory.now
-    const isFencedOff = this.#site.isGuarded && this.#site.with.fence.standing(name) === 'must-stop'
+    const { running, prepared, data, places, downMs } = saved.now
+    const isFencedOff = this.#context.isGuarded && this.#context.with.fence.standing(name) === 'must-stop'
     const facts = { running: isFencedOff ? null : running, prepared, data, places, downMs }
-    const { awaited, extendedLimitMs } = this.#site
+    const { awaited, extendedLimitMs } = this.#context
     const waits = condition.state === 'working' && {
       ...(awaited.size > 0 && { awaited: [...awaited] }),
       ...(extendedLimitMs !== null && { healthyWithinMs: extendedLimitMs }),
@@ -206,81 +207,81 @@ export class Copy {
     }
   }
 
-  #condition(): Condition | null {
-    const { reached, failed } = this.#site.memory.now
+  #condition(): CopyCondition | null {
+    const { reached, failed } = this.#context.saved.now
     if (failed?.task === this.#task) return { state: 'failed', text: failed.text }
-    if (reached !== this.#task) return this.#setback ?? { state: 'working', text: this.#doing }
-    return (this.#setback?.state === 'working' ? null : this.#setback) ?? this.#keeper.condition
+    if (reached !== this.#task) return this.#lastFailure ?? { state: 'working', text: this.#doing }
+    return (this.#lastFailure?.state === 'working' ? null : this.#lastFailure) ?? this.#supervisor.condition
   }
 
   async #step(stopping: AbortSignal): Promise<number> {
-    const site = this.#site
-    const { memory } = site
+    const context = this.#context
+    const { saved } = context
     const task = this.#task
-    const isRepair = memory.now.reached === task
+    const isRepair = saved.now.reached === task
     this.#attempt = new AbortController()
     const signal = AbortSignal.any([stopping, this.#attempt.signal])
-    if (memory.now.isUnrecorded && isRepair) return Number.POSITIVE_INFINITY
-    if (memory.now.failed?.task === task) return Number.POSITIVE_INFINITY
+    if (saved.now.isUnrecorded && isRepair) return Number.POSITIVE_INFINITY
+    if (saved.now.failed?.task === task) return Number.POSITIVE_INFINITY
     try {
       if (!this.#isChecked) await this.#perform(task, isRepair, signal)
-      if (site.project.current !== null) await dropPlain(site, signal)
+      if (context.project.current !== null) await dropPlain(context, signal)
       return Number.POSITIVE_INFINITY
     } catch (error) {
       return signal.aborted ? 0 : await this.#failed(error, task, isRepair)
     } finally {
-      this.#keeper.wake()
+      this.#supervisor.wake()
       this.#onChange()
     }
   }
 
   async #perform(task: string, isRepair: boolean, signal: AbortSignal): Promise<void> {
-    const site = this.#site
-    const { memory } = site
-    await memory.change({
+    const context = this.#context
+    const { saved } = context
+    await saved.change({
       failed: null,
       reached: isRepair ? task : null,
-      isFenced: memory.now.isFenced || site.isGuarded,
+      isFenced: saved.now.isFenced || context.isGuarded,
     })
     this.#fencing.wake()
     const tell = (text: string): void => {
       if (signal.aborted) return
       this.#doing = text
       // The next attempt has got further than the last.
-      if (this.#setback?.state === 'working') this.#setback = null
+      if (this.#lastFailure?.state === 'working') this.#lastFailure = null
       this.#onChange()
     }
     await this.#restart?.done
-    await site.oneOffs.sweep()
-    await perform(site, { isRepair, tell, onChange: this.#onChange, signal })
+    await context.oneOffs.sweep()
+    await perform(context, { isRepair, tell, onChange: this.#onChange, signal })
     signal.throwIfAborted()
-    this.#setback = null
+    this.#lastFailure = null
     this.#failures = 0
     this.#isChecked = true
     if (isRepair) return
-    this.#keeper.condition = { state: 'ready', text: '' }
-    await memory.change({ reached: task })
+    this.#supervisor.condition = { state: 'ready', text: '' }
+    await saved.change({ reached: task })
   }
 
   async #failed(error: unknown, task: string, isRepair: boolean): Promise<number> {
     const {
       name,
-      memory,
+      saved,
       versions,
       assignment,
       with: { log },
-    } = this.#site
+    } = this.#context
     const isOurs = error instanceof ProjectError || error instanceof NoData
     const text = isOurs ? error.message : versions.redact(messageOf(error))
-    if (text !== this.#setback?.text)
-      log[isPassing(error) ? 'debug' : 'warn']({ project: name }, `the project "${name}": ${text}`)
-    if (error instanceof NoData) this.#setback = { state: 'no-data', text }
-    else if (isPassing(error) || assignment === undefined) this.#setback = { state: 'working', text }
-    else if (isRepair) this.#setback = { state: 'sick', text }
+    if (text !== this.#lastFailure?.text)
+      log[isTransient(error) ? 'debug' : 'warn']({ project: name }, `the project "${name}": ${text}`)
+    if (error instanceof NoData) this.#lastFailure = { state: 'no-data', text }
+    else if (isTransient(error) || assignment === undefined) this.#lastFailure = { state: 'working', text }
+    else if (isRepair) this.#lastFailure = { state: 'sick', text }
     // Nobody tells a leaving copy to try again, and the successor of a single one waits for it.
     else if (assignment.role === 'leaving' && assignment.version === null)
-      this.#setback = { state: 'failed', text }
-    else await memory.change({ failed: { task, text } })
+      this.#lastFailure = { state: 'failed', text }
+    else await saved.change({ failed: { task, text } })
     return backoffMs(RETRY, this.#failures++)
   }
 }

@@ -1,17 +1,17 @@
 import { backoffMs } from '../../../runtime/backoff.ts'
 import type { DataItem } from '../version.ts'
 import type { ProjectContainer } from './containers.ts'
-import type { Restart, ServicePlan } from './plan/plan.ts'
-import type { Tracked } from './saved-state.ts'
+import type { RestartPolicy, ServicePlan } from './plan/plan.ts'
+import type { TrackedContainer } from './saved-state.ts'
 
 /** What the decisions need to know about a container. */
-export type Seen = Pick<
+export type ContainerStatus = Pick<
   ProjectContainer,
   'state' | 'isUp' | 'exitCode' | 'isOutOfMemory' | 'health' | 'ports'
 >
 
 /** How a new container does. `serving`: it has no HEALTHCHECK, and has not stayed up for long enough. */
-export type Verdict =
+export type ContainerVerdict =
   | { readonly kind: 'healthy' | 'finished' }
   | { readonly kind: 'starting' | 'serving' | 'unhealthy' | 'ended'; readonly text: string }
 
@@ -25,10 +25,10 @@ const RESTART_PAUSE = { firstMs: 500, maxMs: 30_000 }
  * @param facts.replaces a container of its service was running, so the service is not one that ends
  */
 export function verdictOn(
-  container: Seen,
+  container: ContainerStatus,
   service: Pick<ServicePlan, 'isJob' | 'restart'>,
   facts: { readonly problem: string | null; readonly upMs: number; readonly replaces: boolean },
-): Verdict {
+): ContainerVerdict {
   if (!container.isUp) {
     const mayEnd = service.isJob || !(facts.replaces || restarts(container, service.restart, 0))
     return container.exitCode === 0 && mayEnd
@@ -47,7 +47,11 @@ export function verdictOn(
 }
 
 /** What is wrong with a container that has been healthy, to follow its name; null if nothing is. */
-export function troubleOf(container: Seen, isFinished: boolean, problem: string | null): string | null {
+export function troubleOf(
+  container: ContainerStatus,
+  isFinished: boolean,
+  problem: string | null,
+): string | null {
   const { isUp, exitCode, health } = container
   if (!isUp) return isFinished && exitCode === 0 ? null : endOf(container)
   if (health?.status === 'starting') return 'is starting'
@@ -60,7 +64,11 @@ export function troubleOf(container: Seen, isFinished: boolean, problem: string 
  * and any other unless it has succeeded.
  * @param attempts its restarts in a row so far
  */
-export function restarts(container: Seen, { when, attemptsMax }: Restart, attempts: number): boolean {
+export function restarts(
+  container: ContainerStatus,
+  { when, attemptsMax }: RestartPolicy,
+  attempts: number,
+): boolean {
   if (when === 'always' || when === 'no') return when === 'always'
   if (when === 'unset' && (container.ports.length > 0 || container.health !== null)) return true
   return container.exitCode !== 0 && attempts < (attemptsMax ?? Number.POSITIVE_INFINITY)
@@ -72,7 +80,7 @@ export function restartPauseMs(attempts: number): number {
 }
 
 /** Such as `has ended with exit code 1`. */
-export function endOf({ exitCode, isOutOfMemory }: Seen): string {
+export function endOf({ exitCode, isOutOfMemory }: ContainerStatus): string {
   return `has ended with exit code ${exitCode}${isOutOfMemory ? ', out of memory' : ''}`
 }
 
@@ -123,7 +131,7 @@ interface Rivals {
  * @param services those of the version that has failed
  */
 export function comingBack(
-  all: readonly (ProjectContainer & { readonly tracked: Tracked | undefined })[],
+  all: readonly (ProjectContainer & { readonly tracked: TrackedContainer | undefined })[],
   services: ReadonlySet<string>,
 ): ProjectContainer[] {
   const serving = all.filter(({ tracked }) => tracked?.isKept && tracked.share === null)

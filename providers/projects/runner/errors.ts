@@ -6,7 +6,7 @@ export class NotYet extends Error {
 }
 
 /** Whether the same step may succeed later without any change to the project. */
-export function isPassing(error: unknown): boolean {
+export function isTransient(error: unknown): boolean {
   if (error instanceof DockerError) return error.code !== 'DKR_REFUSED' && error.code !== 'DKR_FILTERED'
   return error instanceof NotYet
 }

@@ -1,5 +1,5 @@
 import { Loop } from '../../../runtime/loop.ts'
-import type { Site } from './copy-context.ts'
+import type { CopyContext } from './copy-context.ts'
 
 const RETRY_MS = 500
 
@@ -8,15 +8,17 @@ const RETRY_MS = 500
  * slow stop holds it up.
  * @param interrupt ends what may be about to start a container
  */
-export function fencingOf(site: Site, interrupt: () => void): Loop {
-  const { fence, timers, log } = site.with
+export function fencingOf(context: CopyContext, interrupt: () => void): Loop {
+  const { fence, timers, log } = context.with
   let isStopped = false
-  const mustStop = (): boolean => site.memory.now.isFenced && fence.standing(site.name) === 'must-stop'
+  const mustStop = (): boolean => context.saved.now.isFenced && fence.standing(context.name) === 'must-stop'
   const stopAll = async (signal: AbortSignal): Promise<number> => {
-    const running = (await site.containers.list(signal)).filter((each) => each.isUp && site.needsLease(each))
+    const running = (await context.containers.list(signal)).filter(
+      (each) => each.isUp && context.needsLease(each),
+    )
     if (running.length === 0 || !mustStop()) return 0
-    log.warn({ project: site.name }, `stopping the project "${site.name}": ${fence.note(site.name)}`)
-    await Promise.all(running.map((each) => site.containers.stop(each, fence.graceSeconds, signal)))
+    log.warn({ project: context.name }, `stopping the project "${context.name}": ${fence.note(context.name)}`)
+    await Promise.all(running.map((each) => context.containers.stop(each, fence.graceSeconds, signal)))
     return running.length
   }
   const step = async (signal: AbortSignal): Promise<number> => {
@@ -26,11 +28,11 @@ export function fencingOf(site: Site, interrupt: () => void): Loop {
     }
     if (!isStopped) interrupt()
     isStopped = true
-    const why = `"${site.name}" has lost its lease: ${fence.note(site.name)}`
-    await Promise.all([stopAll(signal), site.oneOffs.endAll(why, fence.graceSeconds)])
-    await site.startsEnded
+    const why = `"${context.name}" has lost its lease: ${fence.note(context.name)}`
+    await Promise.all([stopAll(signal), context.oneOffs.endAll(why, fence.graceSeconds)])
+    await context.startsEnded
     if ((await stopAll(signal)) > 0) return 0
-    if (mustStop()) fence.release(site.name)
+    if (mustStop()) fence.release(context.name)
     return Number.POSITIVE_INFINITY
   }
   const failed = (err: unknown): void =>

@@ -6,7 +6,7 @@ import { isObject } from '../../../runtime/json.ts'
 import { byKey } from '../../../runtime/text.ts'
 import { ProjectError } from '../errors.ts'
 import { pathBelow } from '../spec/mounts.ts'
-import type { Owner, ProjectFile } from '../version.ts'
+import type { FileOwner, ProjectFile } from '../version.ts'
 
 /** Where the agent keeps files for its projects. The engine must see both under the same paths. */
 export interface Roots {
@@ -16,7 +16,7 @@ export interface Roots {
 }
 
 /** A file, or a folder with its files, under a path that changes whenever the content does. */
-export interface Placed {
+export interface PlacedFiles {
   readonly path: string
   /** By their paths below `path`; "" is the file itself. */
   readonly files: readonly ProjectFile[]
@@ -25,7 +25,7 @@ export interface Placed {
   /** A service gets it through `secrets`. */
   readonly isSecret?: boolean
   /** Of a single file that is not to be the agent's and readable by all. */
-  readonly owner?: Owner
+  readonly owner?: FileOwner
 }
 
 /** In the folder of a project: the last lines of the container that has last failed, as lines of JSON. */
@@ -66,8 +66,8 @@ export class Folders {
 
   /** Writes what is not there yet, all or nothing. */
   async place(
-    { path, owner, ...content }: Placed,
-    writeAs: (owner: Owner, path: string, content: Buffer) => Promise<void>,
+    { path, owner, ...content }: PlacedFiles,
+    writeAs: (owner: FileOwner, path: string, content: Buffer) => Promise<void>,
   ): Promise<void> {
     if (await exists(path)) return
     const temporary = `${path}.tmp`
@@ -110,7 +110,7 @@ export class Folders {
 
 async function write(
   root: string,
-  { files, folders: empty = [] }: Omit<Placed, 'path'>,
+  { files, folders: empty = [] }: Omit<PlacedFiles, 'path'>,
   isDurable: boolean,
 ): Promise<void> {
   await rm(root, { recursive: true, force: true })

@@ -1,11 +1,11 @@
 import type { Recipient } from '../../docker/engine/container.ts'
 import { LABELS } from '../project.ts'
-import type { Plan } from './plan/plan.ts'
+import type { VersionPlan } from './plan/plan.ts'
 
 interface Known {
   readonly values: ReadonlySet<string>
   /** Null until Compose has read the version, and all its values are known. */
-  readonly plan: Plan | null
+  readonly plan: VersionPlan | null
 }
 
 /** The secrets of a container for which this host has no copy of a project: none, or unknown ones if a project has created it. */
@@ -31,7 +31,7 @@ export class KnownSecrets {
   }
 
   /** Adds values of the version with this id. @param plan says that no more follow */
-  add(id: string, values: readonly string[], plan: Plan | null = null): void {
+  add(id: string, values: readonly string[], plan: VersionPlan | null = null): void {
     this.#versions.set(id, { values: new Set([...(this.#versions.get(id)?.values ?? []), ...values]), plan })
     this.#all = null
   }

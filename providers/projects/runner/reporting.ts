@@ -9,7 +9,7 @@ import type { ProjectStore } from '../store.ts'
 interface ReportingCollaborators {
   /** By project; null to delete its report. */
   readonly reports: () => ReadonlyMap<string, CopyReport | null>
-  readonly store: Pick<ProjectStore, 'copies' | 'prefixes' | 'onChange'>
+  readonly store: Pick<ProjectStore, 'reports' | 'prefixes' | 'onChange'>
   readonly client: Pick<ConsensusClient, 'propose'>
   readonly timers: Timers
   readonly log: Logger
@@ -29,22 +29,22 @@ export function reportingOf(
     let nextMs = Number.POSITIVE_INFINITY
     for (const project of reports().keys()) {
       const name = `${project}/${node}`
-      const [report, stored = null] = [reports().get(project), store.copies.values.get(name)]
+      const [report, stored = null] = [reports().get(project), store.reports.values.get(name)]
       if (report === undefined || isDeepStrictEqual(JSON.parse(JSON.stringify(report)), stored)) continue
       const restMs = writtenMs + TEXT_PAUSE_MS - timers.now()
       if (restMs > 0 && isDeepStrictEqual({ ...report, text: '' }, { ...stored, text: '' })) {
         nextMs = restMs
         continue
       }
-      if (report !== null) await store.copies.at(name).write(report, { signal })
+      if (report !== null) await store.reports.at(name).write(report, { signal })
       else
         await client.propose(
-          { type: 'kv.txn', operations: [{ verb: 'delete', key: store.prefixes.copies + name }] },
+          { type: 'kv.txn', operations: [{ verb: 'delete', key: store.prefixes.reports + name }] },
           { signal },
         )
       writtenMs = timers.now()
       // Otherwise the next step could compare with the report before this one.
-      await store.copies.refresh('default', { signal })
+      await store.reports.refresh('default', { signal })
     }
     return nextMs
   }

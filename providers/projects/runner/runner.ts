@@ -10,7 +10,7 @@ import type { RunnerCollaborators } from './collaborators.ts'
 import { Copy } from './copy.ts'
 import { Folders, type Roots } from './folders.ts'
 import { withoutCopy } from './known-secrets.ts'
-import { Memory } from './saved-state.ts'
+import { SavedState } from './saved-state.ts'
 
 /** Where the runner runs. */
 export interface RunnerOptions {
@@ -21,7 +21,7 @@ export interface RunnerOptions {
 interface Held {
   readonly copy: Copy
   readonly folders: Folders
-  readonly memory: Memory
+  readonly saved: SavedState
 }
 
 /** The names of projects become names of folders. */
@@ -57,8 +57,8 @@ export class Runner {
     const { roots } = this.#options
     for (const name of await readdir(roots.durable).catch(() => [])) {
       const folders = new Folders(roots, name)
-      const memory = await Memory.load(folders.home, this.#with.log)
-      if (memory?.now.project.name === name) this.#add(folders, memory)
+      const saved = await SavedState.load(folders.home, this.#with.log)
+      if (saved?.now.project.name === name) this.#add(folders, saved)
       else if (!(await exists(folders.shipped))) this.#logsOnly.add(name)
     }
     this.#changed()
@@ -144,24 +144,24 @@ export class Runner {
     for (const [name, project] of this.#records) {
       const held = this.#copies.get(name)
       if (held !== undefined) {
-        const { project: known, isUnrecorded } = held.memory.now
+        const { project: known, isUnrecorded } = held.saved.now
         if (isUnrecorded || !isDeepStrictEqual(known, project)) held.copy.take(project)
       } else if (this.#concerns(project) && NAME.test(name)) {
         const folders = new Folders(this.#options.roots, name)
-        const copy = this.#add(folders, new Memory(folders.home, { project }, this.#with.log))
+        const copy = this.#add(folders, new SavedState(folders.home, { project }, this.#with.log))
         if (this.#isRunning) copy.start()
       }
     }
     this.#changed(false)
-    for (const [name, { copy, folders, memory }] of this.#copies) {
+    for (const [name, { copy, folders, saved }] of this.#copies) {
       if (!this.#records.has(name)) copy.loseRecord()
       if (!this.#isSpent(name, copy)) continue
       await copy.stop()
       // A write that is still under way would make the folder again.
-      await memory.change({}).catch(() => {})
+      await saved.change({}).catch(() => {})
       this.#copies.delete(name)
       this.#changed(false)
-      if (memory.now.isFenced) this.#with.fence.release(name)
+      if (saved.now.isFenced) this.#with.fence.release(name)
       this.#present = this.#present.difference(new Set([name]))
       if (await folders.remove(true)) this.#logsOnly.add(name)
     }
@@ -177,10 +177,10 @@ export class Runner {
     return this.#records !== null && (copy.isOver || (!this.#records.has(name) && copy.isIdle))
   }
 
-  #add(folders: Folders, memory: Memory): Copy {
-    const copy = new Copy({ node: this.#options.node, folders, memory }, this.#with, () => this.#changed())
-    this.#logsOnly.delete(memory.now.project.name)
-    this.#copies.set(memory.now.project.name, { copy, folders, memory })
+  #add(folders: Folders, saved: SavedState): Copy {
+    const copy = new Copy({ node: this.#options.node, folders, saved }, this.#with, () => this.#changed())
+    this.#logsOnly.delete(saved.now.project.name)
+    this.#copies.set(saved.now.project.name, { copy, folders, saved })
     return copy
   }
 

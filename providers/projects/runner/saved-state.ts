@@ -4,10 +4,10 @@ import { KeptFile } from '../../../runtime/kept-file.ts'
 import type { Project } from '../project.ts'
 import type { CopyReport } from '../report.ts'
 import type { Share } from './collaborators.ts'
-import type { Dependency, Restart } from './plan/plan.ts'
+import type { Dependency, RestartPolicy } from './plan/plan.ts'
 
 /** What the engine cannot tell about a container. */
-export interface Tracked {
+export interface TrackedContainer {
   /** It should run, so it is started again when it ends. */
   readonly isKept: boolean
   /** It has been healthy once, so it comes back if its successor fails. */
@@ -18,7 +18,7 @@ export interface Tracked {
   readonly share: Share | null
   /** The newest version that it serves for; null if that is not known. */
   readonly version: number | null
-  readonly restart: Restart
+  readonly restart: RestartPolicy
   readonly after: readonly Dependency[]
   readonly rank: number
   /** Of two containers of a service, the one with the greater number was the last to get all its requests. */
@@ -34,13 +34,13 @@ export interface Tracked {
 }
 
 /** What a host knows about its copy of a project. It holds no secret. */
-export interface Remembered extends Pick<CopyReport, 'running' | 'data' | 'places' | 'downMs'> {
+export interface CopyState extends Pick<CopyReport, 'running' | 'data' | 'places' | 'downMs'> {
   /** The last record that a leader has confirmed. */
   readonly project: Project
   /** The cluster has no record of it any more, as after a restore. */
   readonly isUnrecorded: boolean
   /** By id. */
-  readonly containers: Readonly<Record<string, Tracked>>
+  readonly containers: Readonly<Record<string, TrackedContainer>>
   /** The task that was last completed, and the one that has failed. */
   readonly reached: string | null
   readonly failed: { readonly task: string; readonly text: string } | null
@@ -55,7 +55,7 @@ export interface Remembered extends Pick<CopyReport, 'running' | 'data' | 'place
   readonly isFenced: boolean
 }
 
-const UNKNOWN: Tracked = {
+const UNKNOWN: TrackedContainer = {
   isKept: false,
   isProven: false,
   isFinished: false,
@@ -66,7 +66,7 @@ const UNKNOWN: Tracked = {
   rank: 0,
   turn: 0,
 }
-const BLANK: Omit<Remembered, 'project'> = {
+const BLANK: Omit<CopyState, 'project'> = {
   isUnrecorded: false,
   containers: {},
   reached: null,
@@ -83,39 +83,42 @@ const BLANK: Omit<Remembered, 'project'> = {
 }
 
 /** The memory of a copy, which outlasts the agent. A change counts at once, and its promise resolves when it is on the disk. */
-export class Memory {
+export class SavedState {
   readonly #file: KeptFile
-  #now: Remembered
+  #now: CopyState
 
-  constructor(folder: string, known: Pick<Remembered, 'project'>, log: Logger) {
+  constructor(folder: string, known: Pick<CopyState, 'project'>, log: Logger) {
     this.#file = fileIn(folder, log)
     this.#now = { ...BLANK, ...known }
   }
 
   /** Null if the folder has none. */
-  static async load(folder: string, log: Logger): Promise<Memory | null> {
-    let memory: Memory | null = null
+  static async load(folder: string, log: Logger): Promise<SavedState | null> {
+    let saved: SavedState | null = null
     await fileIn(folder, log).load((text) => {
-      const known: Remembered = JSON.parse(text)
+      const known: CopyState = JSON.parse(text)
       if (!Array.isArray(known.project.assignments)) throw new Error('it holds no record')
-      memory = new Memory(folder, known, log)
+      saved = new SavedState(folder, known, log)
     }, 'what this host knew about a project is damaged; it waits for a leader')
-    return memory
+    return saved
   }
 
-  get now(): Remembered {
+  get now(): CopyState {
     return this.#now
   }
 
   /** @throws the error of the file system */
-  async change(fields: Partial<Remembered>): Promise<void> {
+  async change(fields: Partial<CopyState>): Promise<void> {
     this.#now = { ...this.#now, ...fields }
     this.#file.save(() => JSON.stringify(this.#now))
     await this.#file.flush()
   }
 
   /** Changes what is known about these containers. @throws the error of the file system */
-  async track(containers: readonly { readonly id: string }[], fields: Partial<Tracked>): Promise<void> {
+  async track(
+    containers: readonly { readonly id: string }[],
+    fields: Partial<TrackedContainer>,
+  ): Promise<void> {
     if (containers.length === 0) return
     const known = this.#now.containers
     const changed = containers.map(({ id }) => [id, { ...UNKNOWN, ...known[id], ...fields }])

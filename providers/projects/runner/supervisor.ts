@@ -5,15 +5,15 @@ import { readLabels } from '../../docker/labels/labels.ts'
 import { mountedBy } from '../record.ts'
 import type { CopyReport } from '../report.ts'
 import type { ProjectContainer } from './containers.ts'
-import type { Site } from './copy-context.ts'
+import type { CopyContext } from './copy-context.ts'
 import { endOf, restartPauseMs, restarts, troubleOf } from './decisions.ts'
-import { isPassing, NoData } from './errors.ts'
-import type { Tracked } from './saved-state.ts'
+import { isTransient, NoData } from './errors.ts'
+import type { TrackedContainer } from './saved-state.ts'
 
 /** What a report says about a copy. */
-export type Condition = Pick<CopyReport, 'state' | 'text'>
+export type CopyCondition = Pick<CopyReport, 'state' | 'text'>
 
-interface KeeperListeners {
+interface SupervisorListeners {
   /** `condition` may have changed. */
   readonly onChange: () => void
   /** Containers that should run do not exist any more. */
@@ -35,7 +35,7 @@ interface History {
   /** The engine has confirmed since its own start that somebody has stopped the container. */
   isStopConfirmed: boolean
   /** Why its last start has failed. */
-  refusal: Condition | null
+  refusal: CopyCondition | null
 }
 
 const LOOK_MS = { well: 2_000, troubled: 500 }
@@ -44,18 +44,18 @@ const RECOVERED_MS = 10_000
 const CRASHES_SICK = 3
 /** Shorter trouble is not worth a write to the replicated state, such as one restart. */
 const PATIENCE_MS = 5_000
-const WELL: Condition = { state: 'ready', text: '' }
-const GRAVITY: readonly Condition['state'][] = ['no-data', 'sick', 'working', 'ready']
+const WELL: CopyCondition = { state: 'ready', text: '' }
+const GRAVITY: readonly CopyCondition['state'][] = ['no-data', 'sick', 'working', 'ready']
 
 /**
  * Does the work of a restart policy for the containers that should run: after a crash, a restart of the engine and a reboot. It
  * needs no quorum, and goes on while an update pulls images or waits.
  */
-export class Keeper {
+export class Supervisor {
   /** Of the kept containers; null until it is known. */
-  condition: Condition | null = null
-  readonly #site: Site
-  readonly #listeners: KeeperListeners
+  condition: CopyCondition | null = null
+  readonly #context: CopyContext
+  readonly #listeners: SupervisorListeners
   readonly #loop: Loop
   /** A step during a restart would take the stops for crashes. */
   readonly #turns = new SerialQueue()
@@ -65,10 +65,10 @@ export class Keeper {
   #changes = 0
   #awaySinceMs: number | null = null
 
-  constructor(site: Site, listeners: KeeperListeners) {
-    this.#site = site
+  constructor(context: CopyContext, listeners: SupervisorListeners) {
+    this.#context = context
     this.#listeners = listeners
-    const { timers } = site.with
+    const { timers } = context.with
     this.#loop = new Loop(
       { retryMs: LOOK_MS.well },
       {
@@ -105,8 +105,8 @@ export class Keeper {
     return this.#turns.run(async () => {
       signal.throwIfAborted()
       for (const { id } of containers) this.#histories.delete(id)
-      await this.#site.memory.track(containers, { isStopped: false, isFinished: false })
-      await this.#site.interrupt(containers, signal).finally(() => this.wake())
+      await this.#context.saved.track(containers, { isStopped: false, isFinished: false })
+      await this.#context.interrupt(containers, signal).finally(() => this.wake())
     })
   }
 
@@ -116,29 +116,31 @@ export class Keeper {
   }
 
   async #step(signal: AbortSignal): Promise<number> {
-    const site = this.#site
-    const kept = Object.keys(site.memory.now.containers).filter((id) => site.tracked({ id })?.isKept)
+    const context = this.#context
+    const kept = Object.keys(context.saved.now.containers).filter((id) => context.tracked({ id })?.isKept)
     for (const id of this.#histories.keys()) if (!kept.includes(id)) this.#histories.delete(id)
     if (kept.length === 0) return this.#found([], Number.POSITIVE_INFINITY)
     const changes = this.#changes
     const isKnown = kept.every((id) => this.#seen?.some((each) => each.id === id))
-    const all = (isKnown ? this.#seen : null) ?? (await site.containers.list(signal))
+    const all = (isKnown ? this.#seen : null) ?? (await context.containers.list(signal))
     if (changes === this.#changes) this.#seen = all
     this.#awaySinceMs = null
     const containers = all.filter(({ id }) => kept.includes(id))
-    const lost = kept.filter((id) => site.tracked({ id })?.isKept && !all.some((each) => each.id === id))
+    const lost = kept.filter((id) => context.tracked({ id })?.isKept && !all.some((each) => each.id === id))
     if (lost.length > 0) this.#listeners.onLoss(lost)
-    const { fence } = site.with
-    const standing = containers.some((each) => site.needsLease(each)) ? fence.standing(site.name) : 'may-run'
+    const { fence } = context.with
+    const standing = containers.some((each) => context.needsLease(each))
+      ? fence.standing(context.name)
+      : 'may-run'
     if (standing !== 'may-run') this.#histories.clear()
     if (standing === 'unknown') return LOOK_MS.well
     if (standing === 'must-stop')
-      return this.#found([{ state: 'working', text: fence.note(site.name) }], LOOK_MS.well)
-    const conditions: Condition[] = []
+      return this.#found([{ state: 'working', text: fence.note(context.name) }], LOOK_MS.well)
+    const conditions: CopyCondition[] = []
     for (const container of containers) {
       const condition = await this.#keep(container, containers, signal)
       // The first of equal conditions is reported, and a stopped database explains why the services that use it are sick.
-      if (site.tracked(container)?.isStopped) conditions.unshift(condition)
+      if (context.tracked(container)?.isStopped) conditions.unshift(condition)
       else conditions.push(condition)
     }
     const isCalm = this.#histories.values().every(({ troubledSinceMs }) => troubledSinceMs === null)
@@ -149,16 +151,16 @@ export class Keeper {
     container: ProjectContainer,
     kept: readonly ProjectContainer[],
     signal: AbortSignal,
-  ): Promise<Condition> {
-    const site = this.#site
-    const { timers, traffic } = site.with
-    const tracked = site.tracked(container)
+  ): Promise<CopyCondition> {
+    const context = this.#context
+    const { timers, traffic } = context.with
+    const tracked = context.tracked(container)
     if (!tracked?.isKept) return WELL
     const history = this.#historyOf(container.id)
     if (container.isUp) {
       history.upSinceMs ??= timers.now()
       history.isStopConfirmed = false
-      if (tracked.isStopped) await site.memory.track([container], { isStopped: false })
+      if (tracked.isStopped) await context.saved.track([container], { isStopped: false })
       history.asksForRestart =
         container.health?.status === 'unhealthy' && readLabels(container).restart !== null
       if (timers.now() - history.upSinceMs >= RECOVERED_MS) history.attempts = 0
@@ -166,12 +168,12 @@ export class Keeper {
       const isNewer = (other: ProjectContainer) =>
         Date.parse(other.startedAt) > Date.parse(container.startedAt)
       if (kept.some((other) => container.joins.includes(other.id) && other.isUp && isNewer(other))) {
-        await site.containers.stop(container, null, signal)
+        await context.containers.stop(container, null, signal)
         history.upSinceMs = null
         this.wake()
       }
     } else if (!tracked.isFinished) await this.#revive(container, tracked, kept, signal)
-    const isFinished = site.tracked(container)?.isFinished === true
+    const isFinished = context.tracked(container)?.isFinished === true
     const isLooping = history.attempts >= CRASHES_SICK && !isFinished
     const trouble = troubleOf(container, isFinished, traffic.problemOf(container.id))
     if (trouble === null && !isLooping) {
@@ -183,48 +185,48 @@ export class Keeper {
     const troubledMs = timers.now() - history.troubledSinceMs
     if (isLooping) return { state: 'sick', text: `"${container.service}" keeps ending; see its log` }
     if (troubledMs < PATIENCE_MS) return WELL
-    if (site.tracked(container)?.isStopped) {
-      const ways = `\`docker start ${container.name}\` or \`constellation projects start ${site.name}\``
+    if (context.tracked(container)?.isStopped) {
+      const ways = `\`docker start ${container.name}\` or \`constellation projects start ${context.name}\``
       return {
         state: 'sick',
         text: `"${container.service}" was stopped through Docker, and stays so until ${ways}`,
       }
     }
     const isStarting = !history.wasWell && !isFinished && container.health?.status !== 'unhealthy'
-    const state = isStarting && troubledMs < site.limitMsOf(container) ? 'working' : 'sick'
-    return { state, text: `"${container.service}" ${site.versions.redact(trouble ?? '')}` }
+    const state = isStarting && troubledMs < context.limitMsOf(container) ? 'working' : 'sick'
+    return { state, text: `"${container.service}" ${context.versions.redact(trouble ?? '')}` }
   }
 
   async #revive(
     container: ProjectContainer,
-    tracked: Tracked,
+    tracked: TrackedContainer,
     kept: readonly ProjectContainer[],
     signal: AbortSignal,
   ) {
-    const site = this.#site
-    const { timers, log } = site.with
+    const context = this.#context
+    const { timers, log } = context.with
     const history = this.#historyOf(container.id)
     const endedMs = timers.now()
-    if ((await this.#staysStopped(container, tracked, signal)) || !site.tracked(container)?.isKept) return
+    if ((await this.#staysStopped(container, tracked, signal)) || !context.tracked(container)?.isKept) return
     if (history.upSinceMs !== null) {
       history.upSinceMs = null
       if (!history.asksForRestart && !restarts(container, tracked.restart, history.attempts))
-        return site.memory.track([container], { isFinished: true })
+        return context.saved.track([container], { isFinished: true })
       history.notBeforeMs = endedMs + restartPauseMs(history.attempts++)
       const level = history.attempts <= CRASHES_SICK ? 'warn' : 'debug'
-      log[level]({ project: site.name }, `"${container.name}" ${endOf(container)}, and is started again`)
+      log[level]({ project: context.name }, `"${container.name}" ${endOf(container)}, and is started again`)
     }
     const waitedMs = timers.now() - (history.troubledSinceMs ?? timers.now())
-    const isBlocked = waitedMs < site.project.healthyWithinMs && !this.#hasDependencies(tracked, kept)
+    const isBlocked = waitedMs < context.project.healthyWithinMs && !this.#hasDependencies(tracked, kept)
     if (isBlocked || timers.now() < history.notBeforeMs) return
     try {
       await this.#prepare(tracked, signal)
-      await site.start(container, signal, () => site.tracked(container)?.isKept === true)
+      await context.start(container, signal, () => context.tracked(container)?.isKept === true)
       Object.assign(history, { upSinceMs: timers.now(), wasWell: false, refusal: null })
     } catch (error) {
       signal.throwIfAborted()
-      const text = `"${container.service}" cannot start: ${site.versions.redact(messageOf(error))}`
-      const state = isPassing(error) ? 'working' : 'sick'
+      const text = `"${container.service}" cannot start: ${context.versions.redact(messageOf(error))}`
+      const state = isTransient(error) ? 'working' : 'sick'
       history.refusal = error instanceof NoData ? { state: 'no-data', text: error.message } : { state, text }
       history.notBeforeMs = timers.now() + restartPauseMs(history.attempts++)
     }
@@ -238,45 +240,45 @@ export class Keeper {
    */
   async #staysStopped(
     container: ProjectContainer,
-    { isStopped = false, stoppedIn }: Tracked,
+    { isStopped = false, stoppedIn }: TrackedContainer,
     signal: AbortSignal,
   ): Promise<boolean> {
-    const site = this.#site
+    const context = this.#context
     const history = this.#historyOf(container.id)
     if (isStopped && history.isStopConfirmed) return true
     // The guard and the restarter of this agent stop containers too.
     const mayBeStopped =
-      isStopped || (history.upSinceMs !== null && !history.asksForRestart && !site.needsLease(container))
+      isStopped || (history.upSinceMs !== null && !history.asksForRestart && !context.needsLease(container))
     if (!mayBeStopped) return false
-    const engineRun = await site.containers.engineRun(signal)
+    const engineRun = await context.containers.engineRun(signal)
     const run = engineRun && `${engineRun} ${container.startedAt}`
     const isStored = isStopped && run !== null && run === stoppedIn
-    history.isStopConfirmed = isStored || (await site.containers.wasStoppedByOthers(container, signal))
+    history.isStopConfirmed = isStored || (await context.containers.wasStoppedByOthers(container, signal))
     const isNews = history.isStopConfirmed ? !isStored : isStopped
     if (history.isStopConfirmed) Object.assign(history, { upSinceMs: null, attempts: 0 })
     // An update may have removed the container meanwhile.
-    if (isNews && site.tracked(container)?.isKept)
-      await site.memory.track([container], { isStopped: history.isStopConfirmed, stoppedIn: run })
+    if (isNews && context.tracked(container)?.isKept)
+      await context.saved.track([container], { isStopped: history.isStopConfirmed, stoppedIn: run })
     return history.isStopConfirmed
   }
 
   /** Checks the data and the sources, and writes the secrets again, which a reboot or a restart of the agent has removed. */
-  async #prepare({ version: number }: Tracked, signal: AbortSignal): Promise<void> {
-    const site = this.#site
-    const known = site.project.versions.find((each) => each.number === number)
-    const version = known ?? site.version(site.assignment?.version ?? 0)
-    await site.openData(version, signal)
-    for (const source of mountedBy([version])) await site.with.mounts.require(source)
+  async #prepare({ version: number }: TrackedContainer, signal: AbortSignal): Promise<void> {
+    const context = this.#context
+    const known = context.project.versions.find((each) => each.number === number)
+    const version = known ?? context.version(context.assignment?.version ?? 0)
+    await context.openData(version, signal)
+    for (const source of mountedBy([version])) await context.with.mounts.require(source)
     // A container that mounts no secret starts without Compose. For any other the engine says what is missing.
-    await site.versions
+    await context.versions
       .open(version, signal)
-      .catch((err) => site.with.log.debug({ err }, 'cannot write secrets'))
+      .catch((err) => context.with.log.debug({ err }, 'cannot write secrets'))
   }
 
-  #hasDependencies({ after }: Tracked, kept: readonly ProjectContainer[]): boolean {
+  #hasDependencies({ after }: TrackedContainer, kept: readonly ProjectContainer[]): boolean {
     return after.every(({ service, mustBeReady }) =>
       kept
-        .filter((other) => other.service === service && !this.#site.tracked(other)?.isFinished)
+        .filter((other) => other.service === service && !this.#context.tracked(other)?.isFinished)
         .every(({ isUp, health }) => isUp && (!mustBeReady || (health?.status ?? 'healthy') === 'healthy')),
     )
   }
@@ -297,7 +299,7 @@ export class Keeper {
     return history
   }
 
-  #found(conditions: readonly Condition[], nextMs: number): number {
+  #found(conditions: readonly CopyCondition[], nextMs: number): number {
     const [worst = WELL] = conditions.toSorted((a, b) => GRAVITY.indexOf(a.state) - GRAVITY.indexOf(b.state))
     const isNews = worst.state !== this.condition?.state || worst.text !== this.condition.text
     this.condition = worst
@@ -306,7 +308,7 @@ export class Keeper {
   }
 
   #failed(error: unknown): void {
-    const nowMs = this.#site.with.timers.now()
+    const nowMs = this.#context.with.timers.now()
     this.#histories.clear()
     this.#seen = null
     this.#awaySinceMs ??= nowMs

@@ -2,13 +2,13 @@ import { abortable } from '../../../runtime/wait.ts'
 import type { Assignment } from '../project.ts'
 import { mountedBy } from '../record.ts'
 import type { DataItem } from '../version.ts'
-import type { Site } from './copy-context.ts'
-import { isPassing, NoData, NotYet } from './errors.ts'
+import type { CopyContext } from './copy-context.ts'
+import { isTransient, NoData, NotYet } from './errors.ts'
 import { digestOf } from './folders.ts'
-import type { Plan } from './plan/plan.ts'
+import type { VersionPlan } from './plan/plan.ts'
 import { idOf } from './plan/versions.ts'
-import { retreat, withdraw } from './update/cleanup.ts'
-import { type Opened, Update } from './update/update.ts'
+import { removeCopy, restorePrevious } from './update/cleanup.ts'
+import { type OpenedVersion, Update } from './update/update.ts'
 
 /** How long the preparation of the version that should run may go on once that of the coming version has failed. */
 const OLD_VERSION_WAIT_MS = 5_000
@@ -25,12 +25,12 @@ export interface Attempt {
 }
 
 interface Prepared {
-  readonly plan: Plan
+  readonly plan: VersionPlan
   readonly data: readonly DataItem[]
 }
 
 /** Names what the record asks of this host. When the name changes, the host drops what it does and begins anew. */
-export function taskOf({ assignment, project }: Pick<Site, 'assignment' | 'project'>): string {
+export function taskOf({ assignment, project }: Pick<CopyContext, 'assignment' | 'project'>): string {
   if (assignment === undefined) return 'none'
   const { generation, version, beside, isGuarded } = assignment
   const versions = project.versions.filter(({ number }) => numbersIn(assignment).includes(number))
@@ -45,26 +45,27 @@ export function taskOf({ assignment, project }: Pick<Site, 'assignment' | 'proje
 }
 
 /** Does what the assignment asks. @throws NoData, NotYet, ProjectError, DockerError; then what ran before runs on if it can */
-export async function perform(site: Site, attempt: Attempt): Promise<void> {
-  const { assignment, project, memory } = site
+export async function perform(context: CopyContext, attempt: Attempt): Promise<void> {
+  const { assignment, project, saved } = context
   const numbers = assignment === undefined ? [] : numbersIn(assignment)
-  const versions = numbers.map((number) => site.version(number))
+  const versions = numbers.map((number) => context.version(number))
   const stillPrepared = versions.filter(
-    (version) => memory.now.prepared.includes(version.number) && idOf(version) in memory.now.inputs,
+    (version) => saved.now.prepared.includes(version.number) && idOf(version) in saved.now.inputs,
   )
-  await memory.change({ prepared: stillPrepared.map(({ number }) => number) })
+  await saved.change({ prepared: stillPrepared.map(({ number }) => number) })
   const runs = [assignment?.version, assignment?.beside?.version]
   const newest = Math.max(...numbers)
   const needed = numbers.filter((number) => number === newest || runs.includes(number))
   // A version that is broken, or slow to pull, must not hold up another.
   const givenUp = new AbortController()
   const preparing = { ...attempt, signal: AbortSignal.any([attempt.signal, givenUp.signal]) }
-  const prepared = new Map(needed.map((number) => [number, prepare(site, number, preparing)]))
-  const running = assignment?.version == null ? rest(site, attempt) : run(site, assignment, prepared, attempt)
+  const prepared = new Map(needed.map((number) => [number, prepare(context, number, preparing)]))
+  const running =
+    assignment?.version == null ? rest(context, attempt) : run(context, assignment, prepared, attempt)
   // A rollout waits for the verdict on the coming version. The old one may wait for ever, as for a source without files.
   const coming = (runs.includes(newest) ? undefined : prepared.get(newest))?.catch(async (error) => {
     const reason = new NotYet(`version ${newest} is not prepared`)
-    const patience = site.with.timers.after(OLD_VERSION_WAIT_MS, () => givenUp.abort(reason))
+    const patience = context.with.timers.after(OLD_VERSION_WAIT_MS, () => givenUp.abort(reason))
     await Promise.allSettled(prepared.values())
     patience.cancel()
     throw error
@@ -72,14 +73,14 @@ export async function perform(site: Site, attempt: Attempt): Promise<void> {
   // The files or images of a version that is being replaced may be gone. It is opened only so that reports mask its values.
   const replaced = versions
     .filter(({ number }) => !needed.includes(number))
-    .map((version) => site.versions.open(version, attempt.signal).catch(() => {}))
+    .map((version) => context.versions.open(version, attempt.signal).catch(() => {}))
   for (const result of await Promise.allSettled([coming, running, ...prepared.values(), ...replaced]))
     if (result.status === 'rejected') throw result.reason
-  const mounts = (await site.containers.list(attempt.signal)).flatMap((each) => each.mounts)
-  await site.versions.keepOnly(versions, [...mounts.map(({ source }) => source), ...site.oneOffs.files])
+  const mounts = (await context.containers.list(attempt.signal)).flatMap((each) => each.mounts)
+  await context.versions.keepOnly(versions, [...mounts.map(({ source }) => source), ...context.oneOffs.files])
   if (project.wanted === 'removed-with-data' && !attempt.isRepair && assignment?.version == null) {
     attempt.tell('deleting the data')
-    await site.with.data.remove(project, attempt.signal)
+    await context.with.data.remove(project, attempt.signal)
   }
 }
 
@@ -88,93 +89,99 @@ export function numbersIn({ version, beside, prepare }: Assignment): number[] {
   return [...new Set([version ?? [], beside?.version ?? [], prepare].flat())]
 }
 
-async function prepare(site: Site, number: number, attempt: Attempt): Promise<Prepared> {
+async function prepare(context: CopyContext, number: number, attempt: Attempt): Promise<Prepared> {
   const { tell, onChange, signal } = attempt
-  const { memory, versions } = site
-  const version = site.version(number)
+  const { saved, versions } = context
+  const version = context.version(number)
   const plan = await versions.open(version, signal)
-  await site.with.images.fetch(version, versions.bundleOf(version).logins, tell, signal)
-  for (const source of mountedBy([version])) await site.with.mounts.open(source, attempt)
-  const data = await site.with.data.itemsOf(version, signal)
+  await context.with.images.fetch(version, versions.bundleOf(version).logins, tell, signal)
+  for (const source of mountedBy([version])) await context.with.mounts.open(source, attempt)
+  const data = await context.with.data.itemsOf(version, signal)
   signal.throwIfAborted()
-  const prepared = [...new Set([...memory.now.prepared, number])].sort((a, b) => a - b)
-  await memory.change({ prepared, ...(number === prepared.at(-1) && { data }) })
+  const prepared = [...new Set([...saved.now.prepared, number])].sort((a, b) => a - b)
+  await saved.change({ prepared, ...(number === prepared.at(-1) && { data }) })
   onChange()
   return { plan, data }
 }
 
-async function rest(site: Site, attempt: Attempt): Promise<void> {
-  if (site.memory.now.running !== null) attempt.tell('draining and stopping')
-  await withdraw(site, attempt.signal)
-  await site.memory.change({ running: null, places: {}, downMs: null })
-  await unfence(site, attempt)
+async function rest(context: CopyContext, attempt: Attempt): Promise<void> {
+  if (context.saved.now.running !== null) attempt.tell('draining and stopping')
+  await removeCopy(context, attempt.signal)
+  await context.saved.change({ running: null, places: {}, downMs: null })
+  await unfence(context, attempt)
 }
 
 async function run(
-  site: Site,
+  context: CopyContext,
   { version, beside }: Assignment,
   prepared: ReadonlyMap<number, Promise<Prepared>>,
   attempt: Attempt,
 ): Promise<void> {
-  const { memory } = site
+  const { saved } = context
   const { isRepair, tell, onChange, signal } = attempt
-  const open = async (each: Prepared): Promise<Opened> => ({
+  const open = async (each: Prepared): Promise<OpenedVersion> => ({
     ...each,
-    places: await site.openData(each.plan.version, signal),
+    places: await context.openData(each.plan.version, signal),
   })
   const [first, second] = await Promise.all([
     prepared.get(version ?? 0),
     prepared.get(beside?.version ?? 0),
-  ]).catch((error) => giveUp(site, error, false, signal))
+  ]).catch((error) => giveUp(context, error, false, signal))
   if (first === undefined) return
-  if (site.isGuarded) await awaitLease(site, attempt)
+  if (context.isGuarded) await awaitLease(context, attempt)
   const main = await open(first)
-  await memory.change({ places: localPlaces(main) })
+  await saved.change({ places: localPlaces(main) })
   onChange()
   const other = beside && second ? { ...(await open(second)), percent: beside.percent } : null
-  const update = new Update(site, { main, beside: other, isRepair, tell })
+  const update = new Update(context, { main, beside: other, isRepair, tell })
   await update.run(signal).catch((error) => {
-    const { fence } = site.with
+    const { fence } = context.with
     // The guard has killed what has just ended, which says nothing about the version.
-    if (site.isGuarded && fence.standing(site.name) !== 'may-run') throw new NotYet(fence.note(site.name))
-    return giveUp(site, error, update.hasSwitched, signal)
+    if (context.isGuarded && fence.standing(context.name) !== 'may-run')
+      throw new NotYet(fence.note(context.name))
+    return giveUp(context, error, update.hasSwitched, signal)
   })
   // Compose itself creates a volume that has a driver.
   if (main.data.some(({ key, scope }) => scope === 'local' && !(key in main.places)))
-    await memory.change({ places: localPlaces(await open(first)) })
-  const isSame = memory.now.running === version && !update.hasSwitched
-  await memory.change({ running: version, downMs: update.downMs ?? (isSame ? memory.now.downMs : null) })
-  if (!site.isGuarded) await unfence(site, attempt)
+    await saved.change({ places: localPlaces(await open(first)) })
+  const isSame = saved.now.running === version && !update.hasSwitched
+  await saved.change({ running: version, downMs: update.downMs ?? (isSame ? saved.now.downMs : null) })
+  if (!context.isGuarded) await unfence(context, attempt)
 }
 
 /** Throws the error. Unless the next attempt may get further, what ran before comes back first. */
-async function giveUp(site: Site, error: unknown, hasSwitched: boolean, signal: AbortSignal): Promise<never> {
-  if (signal.aborted || isPassing(error) || error instanceof NoData) throw error
-  await retreat(site, site.version(site.assignment?.version ?? 0), signal)
-  const serves = Object.values(site.memory.now.containers).some(({ isKept }) => isKept)
-  if (hasSwitched || !serves) await site.memory.change({ running: null })
+async function giveUp(
+  context: CopyContext,
+  error: unknown,
+  hasSwitched: boolean,
+  signal: AbortSignal,
+): Promise<never> {
+  if (signal.aborted || isTransient(error) || error instanceof NoData) throw error
+  await restorePrevious(context, context.version(context.assignment?.version ?? 0), signal)
+  const serves = Object.values(context.saved.now.containers).some(({ isKept }) => isKept)
+  if (hasSwitched || !serves) await context.saved.change({ running: null })
   throw error
 }
 
-function localPlaces({ data, places }: Opened): Opened['places'] {
+function localPlaces({ data, places }: OpenedVersion): OpenedVersion['places'] {
   const isLocal = (key: string): boolean => data.some((item) => item.key === key && item.scope === 'local')
   return Object.fromEntries(Object.entries(places).filter(([key]) => isLocal(key)))
 }
 
-async function awaitLease(site: Site, { tell, signal }: Attempt): Promise<void> {
-  const { fence } = site.with
+async function awaitLease(context: CopyContext, { tell, signal }: Attempt): Promise<void> {
+  const { fence } = context.with
   const held = Promise.withResolvers<void>()
   const look = (): void =>
-    fence.standing(site.name) === 'may-run' ? held.resolve() : tell(fence.note(site.name))
+    fence.standing(context.name) === 'may-run' ? held.resolve() : tell(fence.note(context.name))
   const unsubscribe = fence.onChange(look)
   look()
   await abortable(held.promise, signal).finally(unsubscribe)
 }
 
 /** Gives the lease back. No container with the labels of the fence is left by now. */
-async function unfence(site: Site, { onChange }: Attempt): Promise<void> {
-  if (!site.memory.now.isFenced || site.isGuarded) return
-  await site.memory.change({ isFenced: false })
+async function unfence(context: CopyContext, { onChange }: Attempt): Promise<void> {
+  if (!context.saved.now.isFenced || context.isGuarded) return
+  await context.saved.change({ isFenced: false })
   onChange()
-  if (!site.isGuarded) site.with.fence.release(site.name)
+  if (!context.isGuarded) context.with.fence.release(context.name)
 }

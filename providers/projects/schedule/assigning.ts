@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from 'node:util'
 import { modeOf } from '../mode.ts'
 import type { Assignment, Project, Rollout } from '../project.ts'
 import { copiesOf, isRemoved, liveVersions, withAssignment, without } from '../record.ts'
-import { answerTo, type Cluster, hasDone } from './cluster.ts'
+import { type Cluster, currentReport, hasDone } from './cluster.ts'
 import { whyUnreadable } from './unreadable.ts'
 
 type Runs = Pick<Assignment, 'version' | 'beside'>
@@ -20,7 +20,7 @@ export function assign(project: Project, cluster: Cluster): Project {
       const isUnguarded = orders.version !== null && !orders.isGuarded
       next = reissued(next, isUnguarded ? { ...ordered, mayRunUnguarded: true } : ordered, cluster)
     } else if (assignment.mayRunUnguarded && (orders.version === null || orders.isGuarded)) {
-      const state = answerTo(project, assignment, cluster)?.state
+      const state = currentReport(project, assignment, cluster)?.state
       if (state === 'ready' || (state === 'sick' && orders.version !== null))
         next = withAssignment(next, without(assignment, 'mayRunUnguarded'))
     }

@@ -2,7 +2,7 @@ import type { Project } from '../project.ts'
 import { copiesOf, copiesWanted, versionOf } from '../record.ts'
 
 /** Something that was decided about a project. `text` goes on from its name, as in "shop has a copy on n2". */
-export interface News {
+export interface ProjectEvent {
   readonly type: 'project-changed' | 'project-placed' | 'project-failed'
   readonly text: string
 }
@@ -15,34 +15,34 @@ const WANTED: Readonly<Record<Project['wanted'], string>> = {
 }
 
 /** What tells two records of a project apart, in words. Null stands for no record. */
-export function newsBetween(before: Project | null, after: Project | null): readonly News[] {
+export function eventsBetween(before: Project | null, after: Project | null): readonly ProjectEvent[] {
   if (after === null) return before === null ? [] : [{ type: 'project-changed', text: 'is removed' }]
-  const changed = (text: string): News => ({ type: 'project-changed', text })
+  const changed = (text: string): ProjectEvent => ({ type: 'project-changed', text })
   const { rollout, move } = after
-  const news: News[] = []
-  if (before !== null && before.wanted !== after.wanted) news.push(changed(WANTED[after.wanted]))
+  const events: ProjectEvent[] = []
+  if (before !== null && before.wanted !== after.wanted) events.push(changed(WANTED[after.wanted]))
   for (const { of, result, text } of after.outcomes) {
     if (before?.outcomes.some((each) => each.of === of)) continue
     const what = typeof of === 'number' ? 'a rollout' : 'a move'
-    news.push({
+    events.push({
       type: result === 'failed' ? 'project-failed' : 'project-changed',
       text: `has ended ${what}: ${text}`,
     })
   }
   if (rollout !== null && rollout.to !== before?.rollout?.to)
-    news.push(changed(`rolls out version ${rollout.to}: ${versionOf(after, rollout.to)?.cause}`))
+    events.push(changed(`rolls out version ${rollout.to}: ${versionOf(after, rollout.to)?.cause}`))
   if (move !== null && move.id !== before?.move?.id)
-    news.push(changed(`moves from ${move.from} to ${move.to}`))
+    events.push(changed(`moves from ${move.from} to ${move.to}`))
   if (before !== null && copiesWanted(before) !== copiesWanted(after))
-    news.push(changed(`scales from ${copiesWanted(before)} to ${copiesWanted(after)}`))
+    events.push(changed(`scales from ${copiesWanted(before)} to ${copiesWanted(after)}`))
   const had = before === null ? [] : hostsOf(before)
   const added = hostsOf(after).filter((node) => !had.includes(node))
   const dropped = had.filter((node) => !hostsOf(after).includes(node))
   if (added.length > 0 && after.wanted === 'running') {
     const instead = dropped.length > 0 ? ` instead of ${dropped.join(', ')}` : ''
-    news.push({ type: 'project-placed', text: `goes to ${added.join(', ')}${instead}` })
+    events.push({ type: 'project-placed', text: `goes to ${added.join(', ')}${instead}` })
   }
-  return news
+  return events
 }
 
 function hostsOf(project: Project): readonly string[] {

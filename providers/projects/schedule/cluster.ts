@@ -45,7 +45,7 @@ export interface Cluster {
 }
 
 /** The cluster as the scheduler sees it, which has watched it for some time. */
-export interface Watched extends Cluster {
+export interface SchedulerView extends Cluster {
   /** For how many milliseconds each step for this project has asked about `condition`; 0 if the last one has not. */
   lasted(condition: string): number
   /** The latest load of each copy in percent of one core, by node. */
@@ -68,7 +68,7 @@ export function isLost(cluster: Cluster, name: string): boolean {
 }
 
 /** What a host says about this very assignment; null while it has said nothing about it. */
-export function answerTo(project: Project, assignment: Assignment, cluster: Cluster): CopyReport | null {
+export function currentReport(project: Project, assignment: Assignment, cluster: Cluster): CopyReport | null {
   const report = cluster.reportsOf(project.name).get(assignment.node)
   return report?.generation === assignment.generation ? report : null
 }
@@ -76,7 +76,8 @@ export function answerTo(project: Project, assignment: Assignment, cluster: Clus
 /** Whether a host is up and has done all that it was assigned, even if that is to run nothing. */
 export function hasDone(project: Project, assignment: Assignment, cluster: Cluster): boolean {
   return (
-    statusOf(cluster, assignment.node) === 'up' && answerTo(project, assignment, cluster)?.state === 'ready'
+    statusOf(cluster, assignment.node) === 'up' &&
+    currentReport(project, assignment, cluster)?.state === 'ready'
   )
 }
 
@@ -87,6 +88,6 @@ export function serves(project: Project, assignment: Assignment, cluster: Cluste
 
 /** The report of a host that cannot do what it was assigned, or has become sick; else null. */
 export function troubleOf(project: Project, assignment: Assignment, cluster: Cluster): CopyReport | null {
-  const report = answerTo(project, assignment, cluster)
+  const report = currentReport(project, assignment, cluster)
   return report === null || report.state === 'ready' || report.state === 'working' ? null : report
 }

@@ -6,9 +6,9 @@ import { assign, reissued } from './assigning.ts'
 import { placed, requireNoMove, requireNotRemoved } from './checks.ts'
 import { type Cluster, troubleOf } from './cluster.ts'
 import { whyNotWithData } from './homes.ts'
-import { ended } from './moving.ts'
+import { endMove } from './moving.ts'
 import { changedPlacement, refused, requireKnownHosts } from './placement-change.ts'
-import { undone } from './rollout.ts'
+import { endAbortedRollout } from './rollout.ts'
 import { secretChanged } from './versions.ts'
 
 /* The commands that make no version of their own. Each answers the new record, and the scheduler does the rest. */
@@ -84,7 +84,8 @@ export function removed(
   if (project.wanted === wanted) return project
   const { move } = project
   const idle = interrupted(without(project, 'follows'), 'removed', cluster)
-  const base = move === null ? idle : ended(idle, move, 'given-up', 'the project was removed', cluster.nowMs)
+  const base =
+    move === null ? idle : endMove(idle, move, 'given-up', 'the project was removed', cluster.nowMs)
   const unfinished = [...cluster.reportsOf(project.name).values()].filter(
     ({ generation, state, running }) => generation > 0 || state !== 'ready' || running !== null,
   )
@@ -102,5 +103,5 @@ function interrupted(project: Project, what: string, cluster: Cluster): Project 
   const { rollout } = project
   if (rollout === null || isRemoved(project)) return project
   const reason = rollout.reason ?? GIVEN_UP
-  return undone(project, { ...rollout, reason }, `the project was ${what}`, cluster.nowMs)
+  return endAbortedRollout(project, { ...rollout, reason }, `the project was ${what}`, cluster.nowMs)
 }

@@ -16,13 +16,20 @@ import {
   requireKnownHosts,
   withPlacement,
 } from './placement-change.ts'
-import { abandoned } from './rollout.ts'
-import { type Content, contentOf, isSameContent, presentSecrets, ROLLING, withRollout } from './versions.ts'
+import { abortRollout } from './rollout.ts'
+import {
+  contentOf,
+  isSameContent,
+  presentSecrets,
+  ROLLING,
+  type VersionContent,
+  withRollout,
+} from './versions.ts'
 
 export interface Deploy {
   readonly name: string
   /** For files that have not changed, `bundle` must be that of the version that has them. */
-  readonly content: Content
+  readonly content: VersionContent
   readonly by: string
   /** For the history, in place of `deploy`. */
   readonly cause?: string
@@ -78,7 +85,7 @@ export function rolledBack(
   if (rollout !== null && (to === undefined || to === rollout.from))
     return rollout.step === 'rolling-back'
       ? project
-      : abandoned(project, rollout, `${GIVEN_UP} by ${by}`, cluster.nowMs)
+      : abortRollout(project, rollout, `${GIVEN_UP} by ${by}`, cluster.nowMs)
   const earlier = project.versions.filter(
     ({ number }) => number < (current ?? 0) && !project.failed?.includes(number),
   )
@@ -150,7 +157,7 @@ function superseded(project: Project, by: string, cluster: Cluster): Project {
   const { name, rollout } = project
   if (rollout === null) return project
   if (rollout.step === 'preparing')
-    return abandoned(project, rollout, `${GIVEN_UP} by ${by} for a newer one`, cluster.nowMs)
+    return abortRollout(project, rollout, `${GIVEN_UP} by ${by} for a newer one`, cluster.nowMs)
   const end = `\`constellation projects rollback ${name}\``
   const advice = {
     updating: `is rolling out; wait for it, or end it with ${end}`,

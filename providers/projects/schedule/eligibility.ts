@@ -1,11 +1,11 @@
 import { compareText } from '../../../runtime/text.ts'
-import type { Hosts, Project } from '../project.ts'
+import type { HostSelector, Project } from '../project.ts'
 import { liveVersions, mountedBy } from '../record.ts'
 import type { Version } from '../version.ts'
 import { type Cluster, hasDone, type Node, nodeOf, troubleOf } from './cluster.ts'
 
 /** Whether `--on` allows a node. */
-export function isAmong(on: Hosts, node: Node): boolean {
+export function isAmong(on: HostSelector, node: Node): boolean {
   if (on.kind === 'nodes') return on.nodes.includes(node.name)
   return on.kind === 'any' || Object.entries(on.meta).every(([name, value]) => node.meta?.[name] === value)
 }

@@ -1,7 +1,7 @@
 import { type Revision, short } from '../../sources/source.ts'
-import type { Following, Project, Taken } from '../project.ts'
+import type { FollowedSource, HandledRevision, Project } from '../project.ts'
 import { isRemoved, versionOf, without } from '../record.ts'
-import { type Content, isSameContent } from './versions.ts'
+import { isSameContent, type VersionContent } from './versions.ts'
 
 /* What follows from the record of a project that follows a source, and from the current revision of that. */
 
@@ -9,7 +9,7 @@ import { type Content, isSameContent } from './versions.ts'
 const RETRY_MS = [10_000, 60_000, 300_000, 1_800_000]
 
 /** How far a project is from the current revision of its source. */
-export interface Standing {
+export interface FollowStatus {
   /** `held`: a user has rolled it back. */
   readonly state: 'current' | 'deploying' | 'waiting' | 'refused' | 'failed' | 'held'
   /** One line for people. */
@@ -32,16 +32,16 @@ export function dueAtMs(project: Project, revision: Revision): number {
 /** The record after a revision has made or found `version`. */
 export function withTaken(
   project: Project,
-  follows: Omit<Following, 'taken' | 'version'>,
+  follows: Omit<FollowedSource, 'taken' | 'version'>,
   revision: string,
-  version: Following['version'],
+  version: FollowedSource['version'],
 ): Project {
   return { ...project, follows: { ...follows, version, taken: { revision, refusals: [] } } }
 }
 
 /** The record after a revision was refused. Unless that `isFinal`, it gets a few more tries. */
 export function withRefusals(
-  project: Project & { readonly follows: Following },
+  project: Project & { readonly follows: FollowedSource },
   revision: string,
   refusals: readonly string[],
   { isFinal, nowMs }: { readonly isFinal: boolean; readonly nowMs: number },
@@ -49,7 +49,7 @@ export function withRefusals(
   const before = project.follows.taken
   const tries = (before?.revision === revision ? (before.tries ?? 0) : 0) + 1
   const pauseMs = isFinal ? undefined : RETRY_MS[tries - 1]
-  const taken: Taken = { revision, refusals, tries, ...(pauseMs && { retryAtMs: nowMs + pauseMs }) }
+  const taken: HandledRevision = { revision, refusals, tries, ...(pauseMs && { retryAtMs: nowMs + pauseMs }) }
   return { ...project, follows: { ...project.follows, taken } }
 }
 
@@ -57,7 +57,7 @@ export function withRefusals(
 export function heldAt(project: Project, revision: Revision | undefined): Project {
   const { follows } = project
   if (follows === undefined || revision === undefined) return project
-  const taken: Taken =
+  const taken: HandledRevision =
     follows.taken?.revision === revision.id
       ? without(follows.taken, 'retryAtMs')
       : { revision: revision.id, refusals: [], isSkipped: true }
@@ -68,15 +68,23 @@ export function heldAt(project: Project, revision: Revision | undefined): Projec
  * Whether a revision gives the files and images that the one before it gave. It then makes no version, also if that one has failed
  * or was rolled back: a changed README must not bring it back.
  */
-export function isRepeated(project: Project, content: Content): boolean {
+export function isRepeated(project: Project, content: VersionContent): boolean {
   const last = versionOf(project, project.follows?.version ?? null)
   return last !== undefined && hasSameFiles(last, content)
 }
 
 /** @param revision the current one of its source, if it has one */
-export function standingOf(project: Project, follows: Following, revision: Revision | undefined): Standing {
+export function followStatusOf(
+  project: Project,
+  follows: FollowedSource,
+  revision: Revision | undefined,
+): FollowStatus {
   const { taken } = follows
-  const is = (state: Standing['state'], text: string, refusals: readonly string[] = []): Standing => ({
+  const is = (
+    state: FollowStatus['state'],
+    text: string,
+    refusals: readonly string[] = [],
+  ): FollowStatus => ({
     ...{ state, text, refusals },
   })
   if (revision === undefined) return is('waiting', 'the source has no revision')
@@ -115,6 +123,6 @@ function hindranceOf(project: Project): string | null {
   return move === null ? null : 'is deployed after the move'
 }
 
-function hasSameFiles(a: Content, b: Content): boolean {
+function hasSameFiles(a: VersionContent, b: VersionContent): boolean {
   return isSameContent({ ...a, secrets: {} }, { ...b, secrets: {} })
 }

@@ -2,7 +2,7 @@ import { abridged } from '../../../runtime/text.ts'
 import type { Home, Placement, Project } from '../project.ts'
 import { copiesOf, namedHosts } from '../record.ts'
 import { dataName } from '../version.ts'
-import { answerTo, type Cluster } from './cluster.ts'
+import { type Cluster, currentReport } from './cluster.ts'
 
 const KEYS_SHOWN = 3
 
@@ -10,7 +10,7 @@ const KEYS_SHOWN = 3
 export function recordPlaces(project: Project, cluster: Cluster): Project {
   const homes = project.homes.map((home) => {
     const copy = copiesOf(project).find(({ node, version }) => node === home.node && version !== null)
-    const report = copy && answerTo(project, copy, cluster)
+    const report = copy && currentReport(project, copy, cluster)
     // Until a host has opened its data for this assignment, it may still tell of places that a user has given up.
     if (!report || report.state === 'working' || report.state === 'no-data') return home
     return { ...home, places: { ...report.places, ...home.places } }

@@ -2,7 +2,7 @@ import { modeOf } from '../mode.ts'
 import type { Assignment, Project } from '../project.ts'
 import { copiesOf, without } from '../record.ts'
 import { reissued } from './assigning.ts'
-import { nodeOf, serves, statusOf, troubleOf, type Watched } from './cluster.ts'
+import { nodeOf, type SchedulerView, serves, statusOf, troubleOf } from './cluster.ts'
 import { candidates } from './eligibility.ts'
 import { withCopy, withLeaving } from './placing.ts'
 import { isOverdue } from './rollout.ts'
@@ -19,7 +19,7 @@ const SPARE_RETRY_MS = 600_000
 export const STAY_MS = 60_000
 
 /** Tries a copy that stays sick or cannot start on another host. Without one, a host that has given up tries again. */
-export function retry(project: Project, cluster: Watched): Project {
+export function retry(project: Project, cluster: SchedulerView): Project {
   const { count = 0, nodes = [] } = project.setbacks ?? {}
   const copies = copiesOf(project)
   if (
@@ -43,7 +43,7 @@ export function retry(project: Project, cluster: Watched): Project {
 }
 
 /** With failback, returns one copy to the host that it came from, or to one with a better `node.priority`. */
-export function failBack(project: Project, cluster: Watched): Project {
+export function failBack(project: Project, cluster: SchedulerView): Project {
   if (!project.placement.failsBack || !modeOf(project).isRelocatable || !isSteady(project, cluster))
     return project
   const priorityOf = (name: string): number => nodeOf(cluster, name)?.priority ?? 0
@@ -61,13 +61,13 @@ export function failBack(project: Project, cluster: Watched): Project {
 }
 
 /** Whether every copy serves, and none is on its way to another host. */
-export function isSteady(project: Project, cluster: Watched): boolean {
+export function isSteady(project: Project, cluster: SchedulerView): boolean {
   return project.assignments.every(
     (each) => each.role === 'spare' || (each.role === undefined && serves(project, each, cluster)),
   )
 }
 
-function isDue(project: Project, each: Assignment, setbacks: number, cluster: Watched): boolean {
+function isDue(project: Project, each: Assignment, setbacks: number, cluster: SchedulerView): boolean {
   if (each.role === 'leaving' || statusOf(cluster, each.node) !== 'up') return false
   // A host that answers gossip but cannot reach the leader loses its lease, and cannot report that.
   const isFenced =

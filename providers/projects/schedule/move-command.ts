@@ -4,12 +4,12 @@ import type { Assignment, DataPlace, Move, Project } from '../project.ts'
 import { copiesOf, newAssignment, withAssignment } from '../record.ts'
 import { GIVEN_UP } from '../wording.ts'
 import { requireNoMove, requireNotRemoved } from './checks.ts'
-import { answerTo, type Cluster, isLost, nodeOf, statusOf } from './cluster.ts'
+import { type Cluster, currentReport, isLost, nodeOf, statusOf } from './cluster.ts'
 import { whyDown, whyNot } from './eligibility.ts'
-import { ended, withHostReplaced } from './moving.ts'
+import { endMove, withHostReplaced } from './moving.ts'
 import { refused } from './placement-change.ts'
 import { withCopy, withLeaving } from './placing.ts'
-import { undone } from './rollout.ts'
+import { endAbortedRollout } from './rollout.ts'
 import { whyUnreadable } from './unreadable.ts'
 
 export interface MoveOrder {
@@ -33,7 +33,7 @@ export function moved(project: Project, order: MoveOrder, cluster: Cluster): Pro
   const { id, to, data } = order
   if (move?.to === to && data === undefined) return project
   if (move?.from === to && move.step !== 'starting' && data === undefined)
-    return ended(
+    return endMove(
       project,
       move,
       'given-up',
@@ -104,7 +104,7 @@ function requireFit(project: Project, { from, to }: Move, cluster: Cluster): voi
 }
 
 function lacksData(project: Project, source: Assignment | undefined, cluster: Cluster): boolean {
-  return source !== undefined && answerTo(project, source, cluster)?.state === 'no-data'
+  return source !== undefined && currentReport(project, source, cluster)?.state === 'no-data'
 }
 
 function withData(project: Project, move: Move, source: Assignment | undefined, cluster: Cluster): Project {
@@ -139,7 +139,7 @@ function withoutCopying(
   const idle =
     rollout === null
       ? project
-      : undone(project, { ...rollout, reason: GIVEN_UP }, `it moves to ${to}`, cluster.nowMs)
+      : endAbortedRollout(project, { ...rollout, reason: GIVEN_UP }, `it moves to ${to}`, cluster.nowMs)
   const home = { node: to, places, acceptedAt: new Date(cluster.nowMs).toISOString() }
   const homes = idle.homes.map((each) => (each.node === from ? home : each))
   // The user vouches for a host that is absent. One that answers is asked to stop what it may still run.

@@ -1,6 +1,6 @@
-import type { Move, Outcome, Project } from '../project.ts'
+import type { ChangeOutcome, Move, Project } from '../project.ts'
 import { copiesOf, withOutcome } from '../record.ts'
-import { answerTo, hasDone, statusOf, troubleOf, type Watched } from './cluster.ts'
+import { currentReport, hasDone, type SchedulerView, statusOf, troubleOf } from './cluster.ts'
 import { isOverdue } from './rollout.ts'
 import { whyUnreadable } from './unreadable.ts'
 
@@ -8,7 +8,7 @@ import { whyUnreadable } from './unreadable.ts'
 const ABSENCE_MS_MAX = 60_000
 
 /** Takes a move one step further, if the reports allow that. */
-export function advanceMove(project: Project, cluster: Watched): Project {
+export function advanceMove(project: Project, cluster: SchedulerView): Project {
   const { move } = project
   if (move === null) return project
   if (move.step === 'starting') return start(project, move, cluster)
@@ -34,7 +34,7 @@ export function advanceMove(project: Project, cluster: Watched): Project {
     (trouble ? `${trouble.node}: ${trouble.text}` : null) ??
     (awaited && isOverdue(project, awaited, cluster) ? `${awaited.node} does not answer` : null)
   if (failure !== null)
-    return ended(
+    return endMove(
       project,
       move,
       'failed',
@@ -46,10 +46,10 @@ export function advanceMove(project: Project, cluster: Watched): Project {
   return report?.state === 'checked' && statusOf(cluster, move.from) === 'up' ? to('stopping') : project
 }
 
-export function ended(
+export function endMove(
   project: Project,
   move: Move,
-  result: Outcome['result'],
+  result: ChangeOutcome['result'],
   text: string,
   atMs: number,
 ): Project {
@@ -69,13 +69,13 @@ export function withHostReplaced(project: Project, from: string, to: string): Pr
 }
 
 /** The target may have written by now, so nothing leads back to the old data by itself. */
-function start(project: Project, move: Move, cluster: Watched): Project {
+function start(project: Project, move: Move, cluster: SchedulerView): Project {
   const copy = copiesOf(project).find(({ node }) => node === move.to)
   const shouldRun = project.wanted === 'running' && project.current !== null
   const report = cluster.moveOf(project.name)
   const kept = report?.id === move.id ? `; ${report.text}` : ''
   if (copy !== undefined && hasDone(project, copy, cluster) && (copy.version !== null || !shouldRun))
-    return ended(
+    return endMove(
       project,
       move,
       'done',
@@ -89,14 +89,14 @@ function start(project: Project, move: Move, cluster: Watched): Project {
         whyUnreadable(project, copy.version, cluster) ??
         troubleOf(project, copy, cluster)?.text ??
         (isOverdue(project, copy, cluster) ? 'it does not answer' : null) ??
-        (answerTo(project, copy, cluster)?.state === 'ready'
+        (currentReport(project, copy, cluster)?.state === 'ready'
           ? whoIsAbsent(move, [move.from], cluster)
           : null))
   if (failure === null) return project
-  return ended(project, move, 'failed', `it does not run on ${move.to}: ${failure}${kept}`, cluster.nowMs)
+  return endMove(project, move, 'failed', `it does not run on ${move.to}: ${failure}${kept}`, cluster.nowMs)
 }
 
-function whoIsAbsent(move: Move, nodes: readonly string[], cluster: Watched): string | null {
+function whoIsAbsent(move: Move, nodes: readonly string[], cluster: SchedulerView): string | null {
   const absent = nodes.find(
     (node) =>
       statusOf(cluster, node) !== 'up' && cluster.lasted(`absent ${node} ${move.id}`) >= ABSENCE_MS_MAX,

@@ -1,7 +1,7 @@
 import { modeOf } from '../mode.ts'
 import type { Assignment, Project } from '../project.ts'
 import { copiesOf, copiesWanted, newAssignment, withAssignment, without } from '../record.ts'
-import { answerTo, type Cluster, hasDone, isLost, nodeOf, serves, statusOf } from './cluster.ts'
+import { type Cluster, currentReport, hasDone, isLost, nodeOf, serves, statusOf } from './cluster.ts'
 import { candidates, isAmong, ranked, whyNot } from './eligibility.ts'
 
 const SPARES_MAX = 2
@@ -109,7 +109,7 @@ function dismissLeaving(project: Project, cluster: Cluster): Project {
     if (needed.includes(each)) return [each]
     if (statusOf(cluster, each.node) !== 'up') return []
     if (each.version !== null) return [{ ...each, version: null, generation: 0 }]
-    return (answerTo(project, each, cluster)?.state ?? 'working') === 'working' ? [each] : []
+    return (currentReport(project, each, cluster)?.state ?? 'working') === 'working' ? [each] : []
   })
   return { ...project, assignments }
 }

@@ -1,16 +1,16 @@
 import { modeOf } from '../mode.ts'
-import type { Assignment, Outcome, Project, Rollout } from '../project.ts'
+import type { Assignment, ChangeOutcome, Project, Rollout } from '../project.ts'
 import { copiesOf, versionOf, withOutcome, without } from '../record.ts'
 import { isGivenUp, unsuccessfulText } from '../wording.ts'
 import {
-  answerTo,
   type Cluster,
+  currentReport,
   hasDone,
   isLost,
+  type SchedulerView,
   serves,
   statusOf,
   troubleOf,
-  type Watched,
 } from './cluster.ts'
 import { homedAt, withHomes } from './homes.ts'
 import { whyUnreadable } from './unreadable.ts'
@@ -22,22 +22,22 @@ const STARTING_SLACK_MS = 300_000
 const PREPARING_OLD_MS_MAX = 60_000
 
 /** Takes a rollout one step further, if the reports allow that. */
-export function advanceRollout(project: Project, cluster: Watched): Project {
+export function advanceRollout(project: Project, cluster: SchedulerView): Project {
   const { rollout } = project
   if (rollout === null || rollout.step === 'waiting') return project
   // A host that is lost gets the result when it returns. One that is away for a moment is waited for.
   const copies = copiesOf(project).filter(({ node }) => !isLost(cluster, node))
-  if (rollout.step === 'rolling-back') return rollBack(project, rollout, copies, cluster)
+  if (rollout.step === 'rolling-back') return advanceRollback(project, rollout, copies, cluster)
   const lack = whyUnreadable(project, rollout.to, cluster)
-  if (lack !== null) return abandoned(project, rollout, lack, cluster.nowMs)
+  if (lack !== null) return abortRollout(project, rollout, lack, cluster.nowMs)
   if (copies.length === 0) return project
   return (rollout.step === 'preparing' ? prepare : update)(project, rollout, copies, cluster)
 }
 
 /** Turns a rollout around. While the hosts only prepare, that ends it. */
-export function abandoned(project: Project, rollout: Rollout, reason: string, nowMs: number): Project {
+export function abortRollout(project: Project, rollout: Rollout, reason: string, nowMs: number): Project {
   if (rollout.step === 'preparing')
-    return undone(project, { ...rollout, reason }, 'nothing has changed', nowMs)
+    return endAbortedRollout(project, { ...rollout, reason }, 'nothing has changed', nowMs)
   return {
     ...project,
     rollout: { ...without(rollout, 'updated'), step: 'rolling-back', sinceMs: nowMs, reason },
@@ -45,11 +45,11 @@ export function abandoned(project: Project, rollout: Rollout, reason: string, no
 }
 
 /** Ends a rollout without its version. `rest` says what runs now. */
-export function undone(project: Project, rollout: Rollout, rest: string, nowMs: number): Project {
+export function endAbortedRollout(project: Project, rollout: Rollout, rest: string, nowMs: number): Project {
   const isFreeAgain = rollout.homes === 'added' && rollout.from !== null
   const next = isFreeAgain ? homedAt(project, []) : project
   const placement = (!modeOf(next).hasLocalData && rollout.placementBefore) || next.placement
-  const outcome: Outcome = {
+  const outcome: ChangeOutcome = {
     of: rollout.to,
     result: isGivenUp(rollout.reason) ? 'given-up' : 'failed',
     text: unsuccessfulText(rollout.to, rollout.reason, rest),
@@ -64,8 +64,8 @@ export function undone(project: Project, rollout: Rollout, rest: string, nowMs: 
 }
 
 /** Whether a host has worked on one assignment for longer than any start may take. */
-export function isOverdue(project: Project, copy: Assignment, cluster: Watched): boolean {
-  const state = answerTo(project, copy, cluster)?.state ?? 'working'
+export function isOverdue(project: Project, copy: Assignment, cluster: SchedulerView): boolean {
+  const state = currentReport(project, copy, cluster)?.state ?? 'working'
   if (state !== 'working' || statusOf(cluster, copy.node) !== 'up') return false
   const { prepared, healthyWithinMs = project.healthyWithinMs } =
     cluster.reportsOf(project.name).get(copy.node) ?? {}
@@ -79,33 +79,33 @@ function prepare(
   project: Project,
   rollout: Rollout,
   copies: readonly Assignment[],
-  cluster: Watched,
+  cluster: SchedulerView,
 ): Project {
   const hasPrepared = (copy: Assignment): boolean => {
-    const report = answerTo(project, copy, cluster)
+    const report = currentReport(project, copy, cluster)
     return report?.state === 'ready' || report?.prepared?.includes(rollout.to) === true
   }
   const pending = copies.filter((copy) => !hasPrepared(copy))
   for (const copy of pending) {
-    const report = answerTo(project, copy, cluster)
+    const report = currentReport(project, copy, cluster)
     if (report?.state === 'failed' || report?.state === 'no-data')
-      return abandoned(project, rollout, `${copy.node}: ${report.text}`, cluster.nowMs)
+      return abortRollout(project, rollout, `${copy.node}: ${report.text}`, cluster.nowMs)
     if (cluster.lasted(`preparing ${copy.node} ${rollout.to}`) >= PREPARING_MS_MAX)
-      return abandoned(project, rollout, `${copy.node} has not prepared it within an hour`, cluster.nowMs)
+      return abortRollout(project, rollout, `${copy.node} has not prepared it within an hour`, cluster.nowMs)
   }
   if (pending.length > 0 || copies.some(({ node }) => statusOf(cluster, node) !== 'up')) return project
   const items = [
     ...(versionOf(project, rollout.to)?.shape.data ?? []),
-    ...copies.flatMap((copy) => answerTo(project, copy, cluster)?.data ?? []),
+    ...copies.flatMap((copy) => currentReport(project, copy, cluster)?.data ?? []),
   ]
   const local = [...new Set(items.filter(({ scope }) => scope === 'local').map(({ key }) => key))]
   const updating: Rollout = { ...rollout, step: 'updating', sinceMs: cluster.nowMs }
   if (local.length > 0 === modeOf(project).hasLocalData) return { ...project, rollout: updating }
   if (local.length === 0) return { ...project, rollout: { ...updating, homes: 'released' } }
   const homed = withHomes({ ...project, placement: rollout.placementAfter ?? project.placement }, local)
-  if (typeof homed === 'string') return abandoned(project, rollout, homed, cluster.nowMs)
+  if (typeof homed === 'string') return abortRollout(project, rollout, homed, cluster.nowMs)
   if (rollout.placementAfter !== undefined)
-    return abandoned(
+    return abortRollout(
       project,
       rollout,
       'it adds both local data and copies; deploy it with one copy first',
@@ -118,7 +118,7 @@ function update(
   project: Project,
   rollout: Rollout,
   copies: readonly Assignment[],
-  cluster: Watched,
+  cluster: SchedulerView,
 ): Project {
   const { updated = [], phase, strategy } = rollout
   const begun = copies.filter(({ node }) => phase === 'switched' || updated.includes(node))
@@ -126,7 +126,8 @@ function update(
     const trouble = isOverdue(project, copy, cluster)
       ? 'it does not answer'
       : troubleOf(project, copy, cluster)?.text
-    if (trouble !== undefined) return abandoned(project, rollout, `${copy.node}: ${trouble}`, cluster.nowMs)
+    if (trouble !== undefined)
+      return abortRollout(project, rollout, `${copy.node}: ${trouble}`, cluster.nowMs)
   }
   if (!begun.every((copy) => serves(project, copy, cluster))) return project
   const waiting = copies.filter((copy) => !begun.includes(copy))
@@ -140,7 +141,7 @@ function update(
 }
 
 function done(project: Project, rollout: Rollout, copies: readonly Assignment[], cluster: Cluster): Project {
-  const downMs = Math.max(0, ...copies.map((copy) => answerTo(project, copy, cluster)?.downMs ?? 0))
+  const downMs = Math.max(0, ...copies.map((copy) => currentReport(project, copy, cluster)?.downMs ?? 0))
   const absent = copiesOf(project).filter((copy) => !copies.includes(copy))
   const text = [
     `version ${rollout.to} runs on ${namesOf(copies)}`,
@@ -161,16 +162,16 @@ function done(project: Project, rollout: Rollout, copies: readonly Assignment[],
   )
 }
 
-function rollBack(
+function advanceRollback(
   project: Project,
   rollout: Rollout,
   copies: readonly Assignment[],
-  cluster: Watched,
+  cluster: SchedulerView,
 ): Project {
   const others = copies.filter((copy) => !hasDone(project, copy, cluster))
   const lack = rollout.wasStopped ? null : whyUnreadable(project, rollout.from, cluster)
   if (lack !== null && others.length > 0)
-    return undone(project, rollout, `version ${rollout.from} cannot start: ${lack}`, cluster.nowMs)
+    return endAbortedRollout(project, rollout, `version ${rollout.from} cannot start: ${lack}`, cluster.nowMs)
   const cannotPrepare = ({ node, prepare, generation }: Assignment): boolean =>
     prepare.some(
       (number) => cluster.reportsOf(project.name).get(node)?.prepared?.includes(number) === false,
@@ -187,7 +188,7 @@ function rollBack(
         : stuck.length === 0
           ? `version ${rollout.from} runs again`
           : `version ${rollout.from} is back, but not healthy on ${namesOf(stuck)}`
-  return undone(project, rollout, rest, cluster.nowMs)
+  return endAbortedRollout(project, rollout, rest, cluster.nowMs)
 }
 
 function namesOf(copies: readonly Assignment[]): string {

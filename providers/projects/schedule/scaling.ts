@@ -1,6 +1,6 @@
 import type { Project } from '../project.ts'
 import { copiesOf, copiesWanted } from '../record.ts'
-import type { Watched } from './cluster.ts'
+import type { SchedulerView } from './cluster.ts'
 import { candidates } from './eligibility.ts'
 import { isSteady } from './improving.ts'
 
@@ -17,7 +17,7 @@ export function scalesByLoad({ wanted, placement: { cpu, copies } }: Project): b
 }
 
 /** Changes the number of copies once the load has asked for that long enough. Without the load of every copy it changes nothing. */
-export function scale(project: Project, cluster: Watched): Project {
+export function scale(project: Project, cluster: SchedulerView): Project {
   const { cpu: target, copies: bounds } = project.placement
   if (target === null || !scalesByLoad(project) || !isSteady(project, cluster)) return project
   const loads = copiesOf(project).map(({ node }) => cluster.cpu.get(node) ?? Number.NaN)

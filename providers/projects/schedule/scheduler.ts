@@ -9,9 +9,9 @@ import {
 import { isConsensusError } from '../../../consensus/errors.ts'
 import type { Project } from '../project.ts'
 import type { ProjectStore } from '../store.ts'
-import { newsBetween } from './changes.ts'
+import { eventsBetween } from './changes.ts'
 import { type Cluster, statusOf } from './cluster.ts'
-import { step } from './step.ts'
+import { reconcile } from './step.ts'
 import { Stopwatch } from './stopwatch.ts'
 
 interface SchedulerCollaborators {
@@ -69,12 +69,12 @@ export class Scheduler {
     const { store, lease, now, clusterOf, refresh, cpuOf, log } = this.#with
     const { name } = project
     const lasted = this.#stopwatches.get(name)?.lap(now()) ?? (() => 0)
-    const stepIn = (cluster: Cluster): Project | null =>
-      step(project, { ...cluster, lasted, cpu: cpuOf(name) })
-    if (stepIn(seen) === project) return
+    const reconcileIn = (cluster: Cluster): Project | null =>
+      reconcile(project, { ...cluster, lasted, cpu: cpuOf(name) })
+    if (reconcileIn(seen) === project) return
     // What is written rests on reports, secrets and leases that are at least as new as the record.
     await refresh(signal)
-    const next = stepIn(clusterOf())
+    const next = reconcileIn(clusterOf())
     if (next === project) return
     const operations = [lease.guard, ...(next === null ? this.#forgetting(name) : [])]
     const stored = await store.change(
@@ -83,14 +83,14 @@ export class Scheduler {
       { signal },
     )
     if (stored !== next) return
-    for (const { text } of newsBetween(project, next))
+    for (const { text } of eventsBetween(project, next))
       log.info({ project: name, decision: text }, 'a project was scheduled')
   }
 
   #forgetting(name: string): readonly KvOperation[] {
     const { prefixes } = this.#with.store
     return [
-      { verb: 'delete-tree', key: textToKey(`${prefixes.copies}${name}/`) },
+      { verb: 'delete-tree', key: textToKey(`${prefixes.reports}${name}/`) },
       { verb: 'delete', key: textToKey(prefixes.moves + name) },
     ]
   }
@@ -104,15 +104,15 @@ export class Scheduler {
       { verb: 'check-not-exists', key: textToKey(prefixes.projects + name) },
       ...this.#forgetting(name),
     ]
-    const copies = [...store.copies.values]
+    const reports = [...store.reports.values]
     const unknown = new Set(
-      [...copies.map(([, { project }]) => project), ...store.moves.values.keys()].filter(isUnknown),
+      [...reports.map(([, { project }]) => project), ...store.moves.values.keys()].filter(isUnknown),
     )
-    const ofGone = copies.filter(([, { node }]) => statusOf(cluster, node) === 'gone')
+    const ofGone = reports.filter(([, { node }]) => statusOf(cluster, node) === 'gone')
     const operations = [
       ...[...unknown].map(forget),
       ...ofGone.map(([key]): readonly KvOperation[] => [
-        { verb: 'delete', key: textToKey(prefixes.copies + key) },
+        { verb: 'delete', key: textToKey(prefixes.reports + key) },
       ]),
     ].slice(0, SWEPT_MAX)
     if (operations.length > 0 && cluster.isSettled)

@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from 'node:util'
 import type { Project } from '../project.ts'
 import { isRemoved } from '../record.ts'
 import { assign } from './assigning.ts'
-import { answerTo, type Cluster, statusOf, type Watched } from './cluster.ts'
+import { type Cluster, currentReport, type SchedulerView, statusOf } from './cluster.ts'
 import { recordPlaces } from './homes.ts'
 import { failBack, retry } from './improving.ts'
 import { advanceMove } from './moving.ts'
@@ -13,10 +13,10 @@ import { whyUnreadable } from './unreadable.ts'
 import { secretChanged } from './versions.ts'
 
 /** One decision makes room for the next, as when a finished rollout frees a spare. What is left follows in the next step. */
-const ROUNDS_MAX = 5
+const PASSES_MAX = 5
 
 /** What the scheduler makes of a project now: `project` itself if there is nothing to do, and null if its record is to go. */
-export function step(project: Project, cluster: Watched): Project | null {
+export function reconcile(project: Project, cluster: SchedulerView): Project | null {
   let next = recordPlaces(project, cluster)
   if (isRemoved(project)) {
     next = retry(assign(next, cluster), cluster)
@@ -30,14 +30,14 @@ export function awaitedByRemoval(project: Project, cluster: Cluster): readonly s
   return project.assignments
     .filter(
       (each) =>
-        answerTo(project, each, cluster)?.state !== 'ready' && statusOf(cluster, each.node) !== 'gone',
+        currentReport(project, each, cluster)?.state !== 'ready' && statusOf(cluster, each.node) !== 'gone',
     )
     .map(({ node }) => node)
 }
 
-function decide(project: Project, cluster: Watched): Project {
+function decide(project: Project, cluster: SchedulerView): Project {
   let next = project
-  for (let round = 0; round < ROUNDS_MAX; round++) {
+  for (let pass = 0; pass < PASSES_MAX; pass++) {
     const before = next
     for (const decision of [place, advanceMove, advanceRollout, secretChanged, improve])
       next = assign(decision(next, cluster), cluster)
@@ -46,7 +46,7 @@ function decide(project: Project, cluster: Watched): Project {
   return next
 }
 
-function improve(project: Project, cluster: Watched): Project {
+function improve(project: Project, cluster: SchedulerView): Project {
   const { rollout, move, current } = project
   if (!cluster.isSettled || move !== null || current === null) return project
   // No other host could start it either, and the containers that still run must stay.

@@ -4,7 +4,7 @@ import type { Assignment, Project, Rollout } from '../project.ts'
 import { copiesOf, copiesWanted, isRemoved } from '../record.ts'
 import type { CopyReport } from '../report.ts'
 import { assign, awaitedBy } from './assigning.ts'
-import { answerTo, type Cluster, hasDone, isLost, nodeOf, serves } from './cluster.ts'
+import { type Cluster, currentReport, hasDone, isLost, nodeOf, serves } from './cluster.ts'
 import { candidates, isAmong, whyDown } from './eligibility.ts'
 import { whyNoHost } from './placement-change.ts'
 import { place } from './placing.ts'
@@ -23,7 +23,7 @@ export interface CopySummary {
 }
 
 /** A project for people. */
-export interface Summary {
+export interface ProjectStatus {
   /**
    * `degraded`: some copies serve, and others have trouble or no host. `down`: none serves, and none is about to. `failed`: no version
    * has ever got healthy. `waiting`: for `promote` or `rollback`.
@@ -53,10 +53,10 @@ export interface Summary {
   readonly missing: string | null
 }
 
-type Verdict = Pick<Summary, 'state' | 'text'>
+type Headline = Pick<ProjectStatus, 'state' | 'text'>
 
 /** How a project and each of its copies are doing. */
-export function summaryOf(project: Project, cluster: Cluster): Summary {
+export function summaryOf(project: Project, cluster: Cluster): ProjectStatus {
   const copies = project.assignments.map((each) => copySummary(project, each, cluster))
   const hosts = copiesOf(project)
     .map(({ node }) => node)
@@ -74,7 +74,10 @@ export function summaryOf(project: Project, cluster: Cluster): Summary {
 }
 
 /** Where the scheduler would put the copies of a record that a command has answered. */
-export function previewOf(project: Project, cluster: Cluster): Pick<Summary, 'hosts' | 'wanted' | 'missing'> {
+export function previewOf(
+  project: Project,
+  cluster: Cluster,
+): Pick<ProjectStatus, 'hosts' | 'wanted' | 'missing'> {
   const placement = project.rollout?.placementAfter ?? project.placement
   const { hosts, wanted, missing } = summaryOf(place({ ...project, placement }, cluster), cluster)
   return { hosts, wanted, missing }
@@ -101,7 +104,7 @@ function copySummary(project: Project, assignment: Assignment, cluster: Cluster)
   const base = { node, role, assignment, report: cluster.reportsOf(project.name).get(node) ?? null } as const
   const down = whyDown(cluster, node)
   if (down !== null) return { ...base, state: 'unreachable', text: down }
-  const answer = answerTo(project, assignment, cluster)
+  const answer = currentReport(project, assignment, cluster)
   if (answer === null) return { ...base, state: 'working', text: 'has not answered yet' }
   const isWaiting = answer.state === 'working' && project.rollout === null && assignment.prepare.length > 0
   const lack = isWaiting ? whyUnreadable(project, project.current, cluster) : null
@@ -126,7 +129,11 @@ function copySummary(project: Project, assignment: Assignment, cluster: Cluster)
   return { ...base, state: answer.state, text: isIdle ? idle : answer.text || runs }
 }
 
-function activity(project: Project, facts: Omit<Summary, keyof Verdict>, cluster: Cluster): Verdict | null {
+function activity(
+  project: Project,
+  facts: Omit<ProjectStatus, keyof Headline>,
+  cluster: Cluster,
+): Headline | null {
   const { rollout, move } = project
   if (isRemoved(project)) {
     const awaited = awaitedByRemoval(project, cluster)
@@ -158,9 +165,9 @@ function activity(project: Project, facts: Omit<Summary, keyof Verdict>, cluster
 function rolling(
   project: Project,
   rollout: Rollout,
-  facts: Omit<Summary, keyof Verdict>,
+  facts: Omit<ProjectStatus, keyof Headline>,
   cluster: Cluster,
-): Verdict {
+): Headline {
   const { to, from, step, strategy } = rollout
   if (step === 'rolling-back') return { state: 'rolling-back', text: `version ${to}: ${rollout.reason}` }
   const own = facts.copies.filter(({ role }) => role === 'copy')
@@ -187,7 +194,7 @@ const RUNNING_NOTES: Readonly<Record<ModeKind, string>> = {
   'local-data': ', where its data are',
 }
 
-function health(project: Project, facts: Omit<Summary, keyof Verdict>, cluster: Cluster): Verdict {
+function health(project: Project, facts: Omit<ProjectStatus, keyof Headline>, cluster: Cluster): Headline {
   const own = facts.copies.filter(({ role }) => role === 'copy')
   const troubled = own.find(({ state }) => state !== 'ready' && state !== 'working')
   const trouble =

@@ -9,7 +9,7 @@ import { isReadable, whyUnreadable } from './unreadable.ts'
 export const ROLLING: Strategy = { kind: 'rolling' }
 
 /** What tells one version from another. */
-export type Content = Pick<Version, 'bundle' | 'shape' | 'images' | 'secrets'>
+export type VersionContent = Pick<Version, 'bundle' | 'shape' | 'images' | 'secrets'>
 
 /** Adds a version, and begins to roll it out. */
 export function withRollout(
@@ -64,9 +64,9 @@ export function presentSecrets({ secrets }: Version, cluster: Cluster): Version[
 }
 
 /** Whether hosts would run the same. It does not matter which of them had an image first. */
-export function isSameContent(a: Content, b: Content): boolean {
+export function isSameContent(a: VersionContent, b: VersionContent): boolean {
   // The same files are no new version merely because 0.2.0 stored them without `reliesOn`.
-  const essence = ({ shape, ...content }: Content): unknown => ({
+  const essence = ({ shape, ...content }: VersionContent): unknown => ({
     ...content,
     shape: { ...shape, services: shape.services.map(({ reliesOn: _, ...service }) => service) },
     images: Object.fromEntries(
@@ -77,6 +77,6 @@ export function isSameContent(a: Content, b: Content): boolean {
 }
 
 /** As the record will have it, without fields that are undefined. */
-export function contentOf({ bundle, shape, images, secrets }: Content): Content {
+export function contentOf({ bundle, shape, images, secrets }: VersionContent): VersionContent {
   return JSON.parse(JSON.stringify({ bundle, shape, images, secrets }))
 }

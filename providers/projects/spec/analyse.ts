@@ -2,7 +2,7 @@ import { decodeUtf8, EncodingError } from '../../../runtime/encoding.ts'
 import { ComposeError } from '../../compose/errors.ts'
 import type { TargetRules } from '../../traefik/targets/allowed.ts'
 import type { Shape } from '../version.ts'
-import { excessOf, flawOf, SHIP_LESS, type Sources } from './bounds.ts'
+import { type BundleFiles, excessOf, flawOf, SHIP_LESS } from './bounds.ts'
 import { dataOf } from './data.ts'
 import { type CheckTimes, checkTimesOf } from './health.ts'
 import { checkKeys } from './keys.ts'
@@ -46,7 +46,7 @@ const NOTHING: Meaning = {
  * @param name of the project
  * @param targets where the cluster lets labels send Traefik
  */
-export async function analyse(bundle: Sources, name: string, targets?: TargetRules): Promise<Analysis> {
+export async function analyse(bundle: BundleFiles, name: string, targets?: TargetRules): Promise<Analysis> {
   const remarks = new Remarks()
   let meaning = NOTHING
   const excess = excessOf(bundle)
@@ -65,7 +65,7 @@ export async function analyse(bundle: Sources, name: string, targets?: TargetRul
 }
 
 async function meaningOf(
-  bundle: Sources,
+  bundle: BundleFiles,
   name: string,
   remarks: Remarks,
   targets?: TargetRules,

@@ -3,7 +3,7 @@ import type { Bundle } from '../version.ts'
 import { isReserved } from './environment.ts'
 
 /** A bundle without what the registries want. */
-export type Sources = Omit<Bundle, 'logins'>
+export type BundleFiles = Omit<Bundle, 'logins'>
 
 /** What one version may hold, which every node keeps in memory. `entries`: of `volumes` in all services, and as many of `ports`. */
 export const BOUNDS = {
@@ -22,12 +22,12 @@ const NAME_BYTES_MAX = 255
 const VARIABLES_MAX = 1000
 
 /** A bundle as it is stored, before it is sealed. */
-export function packed(bundle: Sources): Buffer {
+export function packed(bundle: BundleFiles): Buffer {
   return brotliCompressSync(JSON.stringify(bundle), { params: { [constants.BROTLI_PARAM_QUALITY]: 5 } })
 }
 
 /** Why a bundle is too large; null if it is not. */
-export function excessOf(bundle: Sources): string | null {
+export function excessOf(bundle: BundleFiles): string | null {
   const { files, variables } = bundle
   if (files.length > BOUNDS.files) return `the project has more than ${BOUNDS.files} files`
   const bytes = files.reduce((sum, { base64 }) => sum + Buffer.byteLength(base64, 'base64'), 0)
@@ -40,7 +40,7 @@ export function excessOf(bundle: Sources): string | null {
 }
 
 /** Why a host must not write out a bundle; null if it may. The command line makes no such bundles. */
-export function flawOf({ composeFiles, files, variables }: Sources): string | null {
+export function flawOf({ composeFiles, files, variables }: BundleFiles): string | null {
   const paths = new Set<string>()
   for (const { path, base64 } of files) {
     if (!isPlainPath(path)) return `"${path}" is no plain relative path`

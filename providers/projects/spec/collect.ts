@@ -1,14 +1,14 @@
 import { basename, dirname, relative, resolve } from 'node:path'
 import { ComposeError } from '../../compose/errors.ts'
-import { excessOf, SHIP_LESS, type Sources } from './bounds.ts'
+import { type BundleFiles, excessOf, SHIP_LESS } from './bounds.ts'
 import { discover } from './discover.ts'
 import { type Disk, OWN_DISK, refusal } from './disk.ts'
 import { type Environment, offered } from './environment.ts'
-import { Gathering, holdsFiles } from './gathering.ts'
+import { FileGatherer, holdsFiles } from './gathering.ts'
 import { load, remarkOf } from './load.ts'
 import { inFolders, isOutside } from './mounts.ts'
 import { printable, type Remark, Remarks } from './remark.ts'
-import { type Sourced, secretsOf } from './secrets.ts'
+import { type SecretOrigins, secretsOf } from './secrets.ts'
 import { dataFolders, isRelative, type Volume, volumesOf } from './volumes.ts'
 
 /** What the caller says besides the path. */
@@ -37,7 +37,7 @@ export interface Collected {
   readonly name: string
   /** Absolute: that of the first Compose file. */
   readonly folder: string
-  readonly bundle: Sources
+  readonly bundle: BundleFiles
   readonly filledFolders: readonly FilledFolder[]
   /** For the plan: what only the caller's machine can tell. */
   readonly notes: readonly Remark[]
@@ -70,7 +70,7 @@ async function gather(path: string, options: CollectOptions): Promise<Collected>
     )
   const folder = dirname(found.files[0] ?? '')
   const files = found.files.map((file) => relative(folder, file))
-  const gathering = new Gathering(disk, folder)
+  const gathering = new FileGatherer(disk, folder)
   const env: Environment = {
     ...offered(found.env),
     ...(options.profiles?.length && { COMPOSE_PROFILES: options.profiles.join(',') }),
@@ -119,7 +119,7 @@ async function gather(path: string, options: CollectOptions): Promise<Collected>
 }
 
 /** ssh, PostgreSQL and MongoDB refuse a key that others can read. There is one note for each line that ships such files. */
-function notesOnModes(gathering: Gathering, granted: Sourced['files']): readonly Remark[] {
+function notesOnModes(gathering: FileGatherer, granted: SecretOrigins['files']): readonly Remark[] {
   const remarks = new Remarks()
   for (const [where, [first, ...more]] of Map.groupBy(gathering.private, (file) => file.where)) {
     const uses = granted.filter(({ name }) => name.where === where)
@@ -135,7 +135,7 @@ function notesOnModes(gathering: Gathering, granted: Sourced['files']): readonly
 }
 
 /** @param where is blamed if no line is known */
-function requireInside({ leftAt }: Gathering, where: string): void {
+function requireInside({ leftAt }: FileGatherer, where: string): void {
   if (leftAt !== null) throw refusal(leftAt || where, 'it names a file outside the source', STAY_INSIDE)
 }
 

@@ -4,7 +4,7 @@ import { compareText } from '../../../runtime/text.ts'
 import type { Tree } from '../../compose/tree.ts'
 import { entriesOf, fieldOf, itemsOf, scalarText } from '../../compose/values.ts'
 import type { DataItem } from '../version.ts'
-import type { Loaded } from './load.ts'
+import type { LoadedProject } from './load.ts'
 import { dataKey, inFolders, pathBelow, tidy } from './mounts.ts'
 import { quoted, type Remarks } from './remark.ts'
 import { isExternal, isRelative, outerName, type Volume, withHome } from './volumes.ts'
@@ -23,7 +23,7 @@ const OVER_THE_NETWORK = /^(nfs4?|cifs|smb3|ceph|glusterfs)$/
 
 /** Finds the data among volumes, and gives them the scopes of `x-constellation`. @param folders the relative ones that are data */
 export function dataOf(
-  loaded: Loaded,
+  loaded: LoadedProject,
   volumes: readonly Volume[],
   folders: readonly string[],
   remarks: Remarks,
@@ -98,7 +98,7 @@ function optionOf(volume: Tree, name: string): string {
 }
 
 function declareScopes(
-  loaded: Loaded,
+  loaded: LoadedProject,
   items: Map<string, Item>,
   itemOf: ReadonlyMap<Volume, Item>,
   remarks: Remarks,
@@ -141,7 +141,7 @@ function scopeProblem(
 /** The items that an entry of a scope names; none if only services that do not run have them; null if it names nothing. */
 function meantBy(
   text: string,
-  { project, services }: Loaded,
+  { project, services }: LoadedProject,
   items: Map<string, Item>,
   itemOf: ReadonlyMap<Volume, Item>,
 ): readonly Item[] | null {

@@ -2,7 +2,7 @@ import { basename, dirname, join, relative, resolve } from 'node:path'
 import { readEnvFile } from '../../compose/dotenv.ts'
 import { type Disk, refusal } from './disk.ts'
 import type { Environment } from './environment.ts'
-import { Gathering } from './gathering.ts'
+import { FileGatherer } from './gathering.ts'
 
 /** In the order in which Compose prefers them. */
 const NAMES = ['compose.yaml', 'compose.yml', 'docker-compose.yml', 'docker-compose.yaml']
@@ -50,7 +50,7 @@ export async function discover(
   )
   if (found.kind !== 'folder') named.unshift(start)
   if (named.length > 0) return { files: existing(named), env }
-  const text = await new Gathering(disk, folder).text('.env')
+  const text = await new FileGatherer(disk, folder).text('.env')
   const dotEnv = readEnvFile('.env', text ?? '', (name) => env[name])
   const all = { ...Object.fromEntries([...dotEnv.values].map(([name, { value }]) => [name, value])), ...env }
   if (all.COMPOSE_FILE) {

@@ -4,7 +4,7 @@ import { ProjectError } from '../errors.ts'
 import { printable, remarkLine } from './remark.ts'
 
 /** What a path leads to. */
-export interface Found {
+export interface DiskEntry {
   readonly kind: 'file' | 'folder' | 'other'
   readonly bytes: number
   readonly isExecutable: boolean
@@ -17,7 +17,7 @@ export interface Disk {
   /** The folder in which relative paths begin, and which none may leave; null on the caller's own machine. */
   readonly top: string | null
   /** Follows links. Null if nothing is there. */
-  stat(file: string, where: string): Found | null
+  stat(file: string, where: string): DiskEntry | null
   /** What lies in a folder, one by one, so that a huge one is not read to its end. A link is no folder here. */
   entries(folder: string, where: string): Iterable<{ readonly name: string; readonly isFolder: boolean }>
   /** Null unless it is a link. */

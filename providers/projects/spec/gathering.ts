@@ -4,7 +4,7 @@ import { compareText } from '../../../runtime/text.ts'
 import { ProjectError } from '../errors.ts'
 import type { ProjectFile } from '../version.ts'
 import { BOUNDS, isPlainPath, kib, SHIP_LESS } from './bounds.ts'
-import { type Disk, type Found, refusal } from './disk.ts'
+import { type Disk, type DiskEntry, refusal } from './disk.ts'
 import { isOutside, pathBelow } from './mounts.ts'
 
 /** Stands in a folder without files, since a bundle has only files. */
@@ -13,7 +13,7 @@ const PLACEHOLDERS = new Set([KEEP, '.gitkeep', '.gitignore', '.DS_Store'])
 const EMPTY_FOLDERS_MAX = 100
 
 /** Gathers files of a disk, and stops as soon as they are too many. Paths are relative to the folder of the project. */
-export class Gathering {
+export class FileGatherer {
   /** The line, or "", that first named a path outside the top of the disk. Such a path counts as missing. */
   leftAt: string | null = null
   /** The shipped files that not everybody may read here, with their modes and the lines that name them. */
@@ -61,7 +61,7 @@ export class Gathering {
     const disk = this.#disk
     const top = this.#reach(path)
     const left = new Set(data.map((each) => resolve(this.#folder, each)))
-    const walk = async (file: string, found: Found, above: readonly string[]): Promise<void> => {
+    const walk = async (file: string, found: DiskEntry, above: readonly string[]): Promise<void> => {
       const { mode = 0o644 } = found
       if (found.kind === 'file' && (mode & 0o004) === 0)
         this.private.push({ path: relative(this.#folder, file), mode, where })
@@ -134,7 +134,7 @@ export class Gathering {
     return resolve(this.#folder, path)
   }
 
-  async #take(file: string, found: Found, where: string): Promise<Buffer> {
+  async #take(file: string, found: DiskEntry, where: string): Promise<Buffer> {
     const known = this.#files.get(file)
     if (known !== undefined) return known.bytes
     if (found.kind !== 'file')

@@ -2,7 +2,7 @@ import { formatGoDuration, parseGoDuration } from '../../../runtime/duration.ts'
 import type { Tree } from '../../compose/tree.ts'
 import { durationText, fieldOf, itemsOf, scalarText } from '../../compose/values.ts'
 import { DEFAULT_CHECK, type FirstCheck, healthLimitMs } from '../health-limit.ts'
-import type { Loaded } from './load.ts'
+import type { LoadedProject } from './load.ts'
 import type { Remark } from './remark.ts'
 
 /** The times of the `healthcheck` of a service, in milliseconds. */
@@ -13,7 +13,7 @@ export interface CheckTimes extends FirstCheck {
 }
 
 /** The times of all health checks that the files define. Only the hosts see those of images. */
-export function checkTimesOf({ services }: Loaded): readonly CheckTimes[] {
+export function checkTimesOf({ services }: LoadedProject): readonly CheckTimes[] {
   return [...services.values()].flatMap(({ name, tree }) => {
     const check = fieldOf(tree, 'healthcheck')
     const [first] = itemsOf(fieldOf(check, 'test'))

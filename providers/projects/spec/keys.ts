@@ -1,7 +1,7 @@
 import { suggest } from '../../../runtime/suggest.ts'
 import type { Tree } from '../../compose/tree.ts'
 import { fieldOf } from '../../compose/values.ts'
-import type { Loaded } from './load.ts'
+import type { LoadedProject } from './load.ts'
 import type { Remarks } from './remark.ts'
 
 const words = (text: string): readonly string[] => text.trim().split(/\s+/)
@@ -23,7 +23,7 @@ const DEPLOY = words(
 const OURS = words('shared disposable jobs files')
 
 /** Refuses keys that are misspelt, unknown, or in the wrong place. */
-export function checkKeys({ project, services }: Loaded, remarks: Remarks): void {
+export function checkKeys({ project, services }: LoadedProject, remarks: Remarks): void {
   const check = (tree: Tree | null | undefined, known: readonly string[]) => {
     for (const [key, { where }] of tree?.kind === 'map' ? tree.entries : []) {
       if (known.includes(key) || (known === TOP && key === 'x-constellation')) continue

@@ -2,11 +2,15 @@ import { lintProject } from '../../compose/lint.ts'
 import type { Tree } from '../../compose/tree.ts'
 import { entriesOf } from '../../compose/values.ts'
 import type { TargetRules } from '../../traefik/targets/allowed.ts'
-import type { Loaded, Service } from './load.ts'
+import type { LoadedProject, Service } from './load.ts'
 import type { Remarks } from './remark.ts'
 
 /** Refuses labels that would not work. A container with a wrong route gets healthy all the same, so nothing would roll it back. */
-export function checkLabels({ project, services }: Loaded, remarks: Remarks, targets?: TargetRules): void {
+export function checkLabels(
+  { project, services }: LoadedProject,
+  remarks: Remarks,
+  targets?: TargetRules,
+): void {
   for (const service of services.values()) checkOwn(service, remarks)
   const networks = [...project.networks.values()].map(({ name }) => name)
   // This host allows and reaches everything, so its errors are those of every host.

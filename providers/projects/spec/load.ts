@@ -17,7 +17,7 @@ export interface Service extends ComposeService {
 }
 
 /** The Compose files and env files of a project, read. All its paths are relative to the folder of the project. */
-export interface Loaded {
+export interface LoadedProject {
   readonly project: ComposeProject
   /** Those that the chosen profiles start. */
   readonly services: ReadonlyMap<string, Service>
@@ -46,7 +46,7 @@ export async function load(
   readText: ReadText,
   env: Environment,
   { folderName = '', onEnvValue = () => {} }: Pick<ComposeReader, 'folderName' | 'onEnvValue'> = {},
-): Promise<Loaded> {
+): Promise<LoadedProject> {
   const read = bounded(readText)
   const project = await loadProject(files, { env, folderName, onEnvValue, read: async (path) => read(path) })
   checkSize(project, files[0] ?? '')

@@ -1,5 +1,5 @@
 import { entriesOf, fieldOf, itemsOf, plain, scalarText } from '../../compose/values.ts'
-import { type Loaded, pathFrom, type Service } from './load.ts'
+import { type LoadedProject, pathFrom, type Service } from './load.ts'
 import type { Shipped } from './shipped.ts'
 import { isRelative, type Volume } from './volumes.ts'
 
@@ -7,7 +7,7 @@ import { isRelative, type Volume } from './volumes.ts'
 const HOST = /(?::\/\/(?:[^\s/@]{1,256}@)?|\bserver[ \t]+)([\w.-]+)|(?<![\w.:/-])([\w.-]+):\d{2,5}\b/g
 
 interface Files {
-  readonly loaded: Loaded
+  readonly loaded: LoadedProject
   readonly volumes: readonly Volume[]
   readonly shipped: Shipped
 }

@@ -1,7 +1,7 @@
 import { isIP } from 'node:net'
 import { entriesOf, fieldOf, scalarText } from '../../compose/values.ts'
 import { isEverywhere } from '../../docker/catalog/endpoints.ts'
-import type { Loaded, Service } from './load.ts'
+import type { LoadedProject, Service } from './load.ts'
 import { quotedKey, type Remarks } from './remark.ts'
 import { isFixed } from './shape.ts'
 import { isExternal } from './volumes.ts'
@@ -9,7 +9,7 @@ import { isExternal } from './volumes.ts'
 const OF_TRAEFIK: ReadonlySet<number | null> = new Set([80, 443])
 
 /** Refuses networks that a service cannot join, and notes those that hosts must have. */
-export function checkNetworks({ tree }: Service, { project }: Loaded, remarks: Remarks): void {
+export function checkNetworks({ tree }: Service, { project }: LoadedProject, remarks: Remarks): void {
   const defined = entriesOf(project.root, 'networks')
   const own = entriesOf(tree, 'networks')
   const mode = fieldOf(tree, 'network_mode')

@@ -1,11 +1,11 @@
 import type { Tree } from '../../compose/tree.ts'
 import { entriesOf, fieldOf, itemsOf, scalarText } from '../../compose/values.ts'
-import { type Loaded, pathFrom, SET_IT, type Service } from './load.ts'
+import { type LoadedProject, pathFrom, SET_IT, type Service } from './load.ts'
 import { quoted, type Remarks } from './remark.ts'
 import { isExternal, outerName } from './volumes.ts'
 
 /** Where the secrets and configs of the services that run come from. */
-export interface Sourced {
+export interface SecretOrigins {
   /** Names of the cluster's secrets, sorted. */
   readonly secrets: readonly string[]
   /** Each with its path from the folder of the project, the value that names it, and whether its service asks for an owner or a mode. */
@@ -20,9 +20,9 @@ export function grantsWithOwner({ tree }: Service): readonly Tree[] {
 }
 
 /** Reads the `secrets` and `configs` that services use, and refuses those that no host could provide. */
-export function secretsOf({ project, services }: Loaded, remarks: Remarks): Sourced {
+export function secretsOf({ project, services }: LoadedProject, remarks: Remarks): SecretOrigins {
   const secrets = new Set<string>()
-  const files: Sourced['files'][number][] = []
+  const files: SecretOrigins['files'][number][] = []
   const owned = new Set([...services.values()].flatMap(grantsWithOwner))
   for (const use of owned) {
     for (const id of ['uid', 'gid'].flatMap((key) => fieldOf(use, key) ?? []))

@@ -2,7 +2,7 @@ import { formMistakes } from '../../compose/form-findings.ts'
 import { entriesOf, fieldOf, itemsOf, plain, scalarText } from '../../compose/values.ts'
 import { parseName } from '../images/names.ts'
 import type { ServiceShape } from '../version.ts'
-import type { Loaded, Service } from './load.ts'
+import type { LoadedProject, Service } from './load.ts'
 import { checkNetworks, checkPorts } from './networks.ts'
 import { quoted, quotedKey, type Remarks } from './remark.ts'
 import { isFixed, lenders } from './shape.ts'
@@ -32,7 +32,11 @@ const IGNORED: readonly (readonly [key: string, instead: string])[] = [
 ]
 
 /** Refuses what services ask for and cannot get, and notes what will differ from plain Compose. */
-export function checkServices(loaded: Loaded, shapes: readonly ServiceShape[], remarks: Remarks): void {
+export function checkServices(
+  loaded: LoadedProject,
+  shapes: readonly ServiceShape[],
+  remarks: Remarks,
+): void {
   const services = [...loaded.services.values()]
   const jobs = new Set(shapes.filter(({ isJob }) => isJob).map(({ name }) => name))
   for (const service of services) {
@@ -126,7 +130,7 @@ function checkWishes({ name, tree, replicas, containerName, ports, where }: Serv
   }
 }
 
-function checkOthers(service: Service, { project, services }: Loaded, remarks: Remarks): void {
+function checkOthers(service: Service, { project, services }: LoadedProject, remarks: Remarks): void {
   const { name, tree } = service
   const needed = [...entriesOf(tree, 'depends_on')].filter(
     ([, wish]) => scalarText(fieldOf(wish, 'required')) !== 'false',

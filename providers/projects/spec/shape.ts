@@ -5,7 +5,7 @@ import { isBehindTraefik } from '../../docker/labels/labels.ts'
 import { parseName } from '../images/names.ts'
 import type { MountShape, ServiceShape } from '../version.ts'
 import type { ProjectData } from './data.ts'
-import type { Loaded, Service } from './load.ts'
+import type { LoadedProject, Service } from './load.ts'
 import { pathBelow, tidy } from './mounts.ts'
 import { reliances } from './neighbours.ts'
 import { printable, quoted, type Remarks } from './remark.ts'
@@ -22,7 +22,7 @@ interface Obstacle {
 
 /** What the shape of a service depends on. */
 interface Context {
-  readonly loaded: Loaded
+  readonly loaded: LoadedProject
   readonly volumes: readonly Volume[]
   readonly data: ProjectData
   readonly shipped: Shipped
@@ -78,7 +78,7 @@ function mountsOf({ name, tree }: Service, { volumes, data }: Context): readonly
   return [...new Map(all.map((mount) => [mount.target, mount])).values()]
 }
 
-function jobsOf({ project, services }: Loaded, remarks: Remarks): ReadonlySet<string> {
+function jobsOf({ project, services }: LoadedProject, remarks: Remarks): ReadonlySet<string> {
   const jobs = new Set<string>()
   for (const { tree } of services.values()) {
     for (const [name, wish] of entriesOf(tree, 'depends_on'))

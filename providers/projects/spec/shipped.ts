@@ -1,10 +1,10 @@
 import { posix } from 'node:path'
 import { scalarText } from '../../compose/values.ts'
-import { foldersAbove, type Sources } from './bounds.ts'
+import { type BundleFiles, foldersAbove } from './bounds.ts'
 import { remedyForMissing } from './load.ts'
 import { inFolders, isOutside, pathBelow, tidy } from './mounts.ts'
 import { quoted, type Remarks } from './remark.ts'
-import type { Sourced } from './secrets.ts'
+import type { SecretOrigins } from './secrets.ts'
 import { isRelative, type Volume } from './volumes.ts'
 
 /** The files of a bundle, by their paths from the folder of the project. */
@@ -13,7 +13,7 @@ export class Shipped {
   readonly #files: ReadonlyMap<string, string>
   readonly #folders: ReadonlySet<string>
 
-  constructor({ composeFiles, files }: Sources) {
+  constructor({ composeFiles, files }: BundleFiles) {
     this.#home = posix.dirname(composeFiles[0] ?? '')
     this.#files = new Map(files.map(({ path, base64 }) => [path, base64]))
     this.#folders = new Set(['.', ...files.flatMap(({ path }) => foldersAbove(path))])
@@ -72,7 +72,7 @@ export function checkShipped(
     volumes,
     folders,
     files,
-  }: { volumes: readonly Volume[]; folders: readonly Volume[]; files: Sourced['files'] },
+  }: { volumes: readonly Volume[]; folders: readonly Volume[]; files: SecretOrigins['files'] },
   remarks: Remarks,
 ): void {
   for (const { path, name } of files) {

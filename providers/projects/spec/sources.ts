@@ -3,7 +3,7 @@ import { suggest } from '../../../runtime/suggest.ts'
 import { missesSwitch } from '../../compose/current-binds.ts'
 import { entriesOf, fieldOf, itemsOf, scalarText } from '../../compose/values.ts'
 import { SOURCE_NAME } from '../../sources/source.ts'
-import type { Loaded } from './load.ts'
+import type { LoadedProject } from './load.ts'
 import { pathBelow } from './mounts.ts'
 import { quoted, quotedKey, type Remarks } from './remark.ts'
 import type { Volume } from './volumes.ts'
@@ -18,7 +18,7 @@ export interface MountedSource {
 
 /** Reads `x-constellation.files`. Answers the entries whose volume a service mounts, and the volumes that are no sources. */
 export function mountedSources(
-  loaded: Loaded,
+  loaded: LoadedProject,
   volumes: readonly Volume[],
   remarks: Remarks,
 ): { readonly mounted: readonly MountedSource[]; readonly others: readonly Volume[] } {
@@ -33,7 +33,7 @@ export function mountedSources(
   return { mounted: declared.filter((each) => volumes.some((volume) => isOf(each, volume))), others }
 }
 
-function declaredSources({ project }: Loaded, remarks: Remarks): readonly MountedSource[] {
+function declaredSources({ project }: LoadedProject, remarks: Remarks): readonly MountedSource[] {
   const tree = fieldOf(project.root, 'x-constellation', 'files')
   if (tree === undefined || (tree.kind === 'scalar' && tree.value === null)) return []
   if (tree.kind !== 'map') {
@@ -55,7 +55,12 @@ function declaredSources({ project }: Loaded, remarks: Remarks): readonly Mounte
   })
 }
 
-function checkMount({ services }: Loaded, volume: Volume, all: readonly Volume[], remarks: Remarks): void {
+function checkMount(
+  { services }: LoadedProject,
+  volume: Volume,
+  all: readonly Volume[],
+  remarks: Remarks,
+): void {
   const { service, target, where, shown } = volume
   const entry = itemsOf(fieldOf(services.get(service)?.tree, 'volumes')).find((item) => item.where === where)
   if (fieldOf(entry, 'volume', 'subpath') !== undefined)

@@ -3,7 +3,7 @@ import { abridged } from '../../../runtime/text.ts'
 import type { Tree, UnsetVariable } from '../../compose/tree.ts'
 import { fieldOf, writtenText } from '../../compose/values.ts'
 import { isReserved, OF_THE_USER, WRITE_IN_FULL } from './environment.ts'
-import { environmentOf, type Loaded, SET_IT } from './load.ts'
+import { environmentOf, type LoadedProject, SET_IT } from './load.ts'
 import type { Remarks } from './remark.ts'
 
 /** Compose has these on a host, where they would beat `.env` and defaults. */
@@ -11,7 +11,7 @@ const OF_THE_HOST = ['PATH', 'DOCKER_HOST', 'DOCKER_CONFIG']
 const NAMES_SHOWN_MAX = 5
 
 /** Refuses variables that are not set where it matters: Compose would put nothing in their place, also in paths and passwords. */
-export function checkVariables({ project, services, unset }: Loaded, remarks: Remarks): void {
+export function checkVariables({ project, services, unset }: LoadedProject, remarks: Remarks): void {
   const idle = new Set(project.root === null ? [] : [...walk(project.root)].map(({ where }) => where))
   const tops = project.root?.kind === 'map' ? [...project.root.entries] : []
   const used = [

@@ -3,7 +3,7 @@ import type { Variables } from '../../compose/interpolate.ts'
 import type { Tree } from '../../compose/tree.ts'
 import { fieldOf, itemsOf, scalarText } from '../../compose/values.ts'
 import { WRITE_IN_FULL } from './environment.ts'
-import { type Loaded, pathFrom } from './load.ts'
+import { type LoadedProject, pathFrom } from './load.ts'
 import { type Mount, pathBelow, tidy } from './mounts.ts'
 import { quoted, type Remarks } from './remark.ts'
 
@@ -22,7 +22,7 @@ export interface Volume extends Mount {
 const TYPES = new Set(['bind', 'volume', 'tmpfs'])
 
 /** The volumes of all services that run. Refuses the entries that are none, and leaves them out. */
-export function volumesOf({ project, services }: Loaded, remarks: Remarks): readonly Volume[] {
+export function volumesOf({ project, services }: LoadedProject, remarks: Remarks): readonly Volume[] {
   return [...services.values()].flatMap(({ name, tree }) => {
     const items = itemsOf(fieldOf(tree, 'volumes'))
     const read = items.flatMap((item) => readVolume(name, item, project.variables, remarks) ?? [])

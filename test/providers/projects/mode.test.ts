@@ -1,15 +1,15 @@
 import t from 'tap'
 import { modeOf } from '../../../providers/projects/mode.ts'
-import type { Hosts, Placement, Project } from '../../../providers/projects/project.ts'
+import type { HostSelector, Placement, Project } from '../../../providers/projects/project.ts'
 import { DEFAULT_PLACEMENT } from '../../../providers/projects/schedule/placement-change.ts'
 import type { DataItem, Shape } from '../../../providers/projects/version.ts'
 import { projectOf, versionOf } from './data/records.ts'
 
 const NODE_LISTS = [[], ['n1'], ['n2', 'n1']]
-const HOSTS: readonly Hosts[] = [
+const HOSTS: readonly HostSelector[] = [
   { kind: 'any' },
   { kind: 'meta', meta: { zone: 'a' } },
-  ...NODE_LISTS.map((nodes): Hosts => ({ kind: 'nodes', nodes })),
+  ...NODE_LISTS.map((nodes): HostSelector => ({ kind: 'nodes', nodes })),
 ]
 const COPIES = [0, 1, 2].flatMap((min) => [1, 2, 3].map((max) => ({ min, max })))
 const PLACEMENTS = HOSTS.flatMap((on) =>

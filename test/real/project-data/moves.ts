@@ -2,7 +2,7 @@ import type { Socket } from 'node:net'
 import type { Test } from 'tap'
 import { Mover } from '../../../providers/projects/data/move/mover.ts'
 import { MoveSource } from '../../../providers/projects/data/move/source.ts'
-import type { Move, Outcome, Project } from '../../../providers/projects/project.ts'
+import type { ChangeOutcome, Move, Project } from '../../../providers/projects/project.ts'
 import type { MoveReport } from '../../../providers/projects/report.ts'
 import { ProjectStore } from '../../../providers/projects/store.ts'
 import { FakeConsensus } from '../../agent/http/fake-consensus.ts'
@@ -78,7 +78,7 @@ export class Moves {
     })
   }
 
-  end(id: string, result: Outcome['result'], homes = this.#project.homes): Promise<void> {
+  end(id: string, result: ChangeOutcome['result'], homes = this.#project.homes): Promise<void> {
     return this.set({
       move: null,
       homes,

@@ -1,5 +1,5 @@
 import { type Static, type TSchema, Type } from 'typebox'
-import type { Hosts, Placement, Strategy } from '../../../../providers/projects/project.ts'
+import type { HostSelector, Placement, Strategy } from '../../../../providers/projects/project.ts'
 import type { Bundle } from '../../../../providers/projects/version.ts'
 import { SOURCE_NAME } from '../../../../providers/sources/source.ts'
 import { nullable } from '../../../http/base/schemas.ts'
@@ -15,7 +15,7 @@ const Names = Type.Array(Type.String())
 const Time = text('ISO 8601')
 const VersionNumber = Type.Integer({ minimum: 1 })
 
-const HostsSchema = typed<Hosts>(
+const HostsSchema = typed<HostSelector>(
   Type.Union([
     Type.Object({ kind: Type.Literal('any') }, exactly),
     Type.Object(
@@ -150,7 +150,7 @@ export const FollowRequest = Type.Object(
 )
 export type FollowRequest = Static<typeof FollowRequest>
 
-export const Plan = Type.Object({
+export const DeployPlan = Type.Object({
   project: Type.String(),
   from: nullable(Type.Integer({ description: 'The version that runs' })),
   version: Type.Integer({ description: 'The version that will run. The same as `from` if its content is' }),
@@ -192,7 +192,7 @@ export const Plan = Type.Object({
   }),
   confirmation: nullable(Confirmation),
 })
-export type Plan = Static<typeof Plan>
+export type DeployPlan = Static<typeof DeployPlan>
 
 export const ProjectSummary = Type.Object({
   name: Type.String(),
@@ -330,12 +330,12 @@ export const RouteAnswers = Type.Object({
 export type RouteAnswers = Static<typeof RouteAnswers>
 
 /** `project` is null after a dry run. */
-export const DeployAnswer = Type.Object({ plan: Plan, project: nullable(ProjectDetail) })
+export const DeployAnswer = Type.Object({ plan: DeployPlan, project: nullable(ProjectDetail) })
 export type DeployAnswer = Static<typeof DeployAnswer>
 
 export const DeployRefusal = Type.Object({
   error: Type.Object({ code: Type.String(), message: Type.String() }),
-  plan: Plan,
+  plan: DeployPlan,
 })
 export type DeployRefusal = Static<typeof DeployRefusal>
 

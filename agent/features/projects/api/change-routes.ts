@@ -17,7 +17,7 @@ import { query } from '../../../http/base/schemas.ts'
 import type { Routes } from '../../../http/route-table.ts'
 import { commit, refresh } from '../deploy/records.ts'
 import { MoveRequest, ProjectDetail, RollbackRequest, ScaleRequest } from './answers.ts'
-import type { Context } from './context.ts'
+import type { ProjectsContext } from './context.ts'
 import { detailOf, projectAt } from './project-routes.ts'
 import { answering, refuseIf } from './requests.ts'
 
@@ -57,7 +57,7 @@ const RESPONSES = {
 }
 
 /** The routes that change a project that exists. */
-export function addChangeRoutes(routes: Routes, context: Context): void {
+export function addChangeRoutes(routes: Routes, context: ProjectsContext): void {
   const add = <Schema extends TSchema>(
     verb: string,
     summary: string,
@@ -138,7 +138,7 @@ export function addChangeRoutes(routes: Routes, context: Context): void {
 
 /** Carries out a command about the project of the request, and answers that. */
 export async function change(
-  context: Context,
+  context: ProjectsContext,
   reply: FastifyReply,
   command: Command,
 ): Promise<ProjectDetail> {
@@ -159,7 +159,7 @@ function deletesVolumes(request: FastifyRequest): boolean {
 }
 
 /** An earlier version must pass the checks of a deploy that depend on what has happened since. */
-function requireRunnable({ store, sources }: Context, old: Project, next: Project): Project {
+function requireRunnable({ store, sources }: ProjectsContext, old: Project, next: Project): Project {
   const [before, version] = [versionOf(old, old.current), next.versions.at(-1)]
   if (version === undefined || version.number === old.versions.at(-1)?.number) return next
   if (store.bundle(version.bundle) === null)
@@ -188,7 +188,7 @@ function requireRunnable({ store, sources }: Context, old: Project, next: Projec
 }
 
 async function dataFor(
-  context: Context,
+  context: ProjectsContext,
   { to, empty, existing }: MoveRequest,
   reply: FastifyReply,
 ): Promise<MoveOrder['data']> {

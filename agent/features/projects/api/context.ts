@@ -1,14 +1,14 @@
-import type { Survey } from '../../../../providers/projects/data/survey.ts'
+import type { DataSurvey } from '../../../../providers/projects/data/survey.ts'
 import type { Pinner } from '../../../../providers/projects/images/pin.ts'
 import type { Cluster } from '../../../../providers/projects/schedule/cluster.ts'
 import type { Shape } from '../../../../providers/projects/version.ts'
 import type { TargetRules } from '../../../../providers/traefik/targets/allowed.ts'
 import type { Host } from '../../../contract/host.ts'
-import type { Records } from '../deploy/records.ts'
+import type { ProjectRecords } from '../deploy/records.ts'
 import type { RouteAnswers } from './answers.ts'
 
 /** What stands behind the routes of projects. */
-export interface Context extends Records, Pick<Pinner, 'pin' | 'volumesOf'> {
+export interface ProjectsContext extends ProjectRecords, Pick<Pinner, 'pin' | 'volumesOf'> {
   /** The cluster as this node sees it now. It needs no leader. */
   clusterOf(): Cluster
   /** Asks all hosts what they have of a project. */
@@ -16,7 +16,7 @@ export interface Context extends Records, Pick<Pinner, 'pin' | 'volumesOf'> {
     name: string,
     shape: Shape,
     options: { readonly signal: AbortSignal; readonly folder?: string },
-  ): Promise<Survey>
+  ): Promise<DataSurvey>
   /** The names of the nodes that run projects, or did so when they last ran. */
   projectHosts(): readonly string[]
   /** Where labels may send Traefik; undefined if this node serves no routes. */

@@ -2,16 +2,16 @@ import { modeOf } from '../../../../providers/projects/mode.ts'
 import type { DataPlace, Project } from '../../../../providers/projects/project.ts'
 import { liveVersions } from '../../../../providers/projects/record.ts'
 import { type Cluster, statusOf } from '../../../../providers/projects/schedule/cluster.ts'
-import { standingOf } from '../../../../providers/projects/schedule/following.ts'
+import { followStatusOf } from '../../../../providers/projects/schedule/following.ts'
 import {
   type CopySummary,
   isPlaced,
-  type Summary,
+  type ProjectStatus,
   summaryOf,
 } from '../../../../providers/projects/schedule/summary.ts'
 import type { DataItem } from '../../../../providers/projects/version.ts'
 import { compareText } from '../../../../runtime/text.ts'
-import type { Sources } from '../deploy/sources.ts'
+import type { DeploySources } from '../deploy/sources.ts'
 import type { ProjectDetail, ProjectSummary } from './answers.ts'
 
 type Copy = ProjectDetail['copies'][number]
@@ -22,7 +22,7 @@ const LAST_KNOWN = 'not known without a quorum; the last report was: '
 const NO_QUORUM = 'it stops without a quorum, and this node has none; it may run on hosts that have one'
 
 /** As `summaryOf`. The last report of a copy may outlast it, because its host cannot write another without a quorum. */
-export function shownSummary(project: Project, cluster: Cluster, mayBeStale: boolean): Summary {
+export function shownSummary(project: Project, cluster: Cluster, mayBeStale: boolean): ProjectStatus {
   const summary = summaryOf(project, cluster)
   if (!mayBeStale || project.wanted !== 'running') return summary
   if (!modeOf(project).isGuarded) return { ...summary, text: `${LAST_KNOWN}${summary.text}` }
@@ -34,7 +34,10 @@ export function shownSummary(project: Project, cluster: Cluster, mayBeStale: boo
 }
 
 /** A project in one line of a list. */
-export function projectSummary(project: Project, { state, text, ready, hosts }: Summary): ProjectSummary {
+export function projectSummary(
+  project: Project,
+  { state, text, ready, hosts }: ProjectStatus,
+): ProjectSummary {
   const { name, wanted, current: version, placement } = project
   return { name, state, text, wanted, version, placement, ready, hosts: hosts.toSorted() }
 }
@@ -88,10 +91,13 @@ export function projectDetail(
 }
 
 /** The sources that a project follows and mounts. */
-export function sourcesDetail(project: Project, sources: Sources): Pick<ProjectDetail, 'follows' | 'mounts'> {
+export function sourcesDetail(
+  project: Project,
+  sources: DeploySources,
+): Pick<ProjectDetail, 'follows' | 'mounts'> {
   const { follows } = project
   const mounted = Object.entries(liveVersions(project).at(-1)?.shape.sources ?? {})
-  const standing = follows && standingOf(project, follows, sources.get(follows.source)?.revisions.at(-1))
+  const standing = follows && followStatusOf(project, follows, sources.get(follows.source)?.revisions.at(-1))
   return {
     ...(standing && {
       follows: { source: follows.source, path: follows.path, ...standing, refusals: [...standing.refusals] },

@@ -10,7 +10,7 @@ import type { Routes } from '../../../http/route-table.ts'
 import { refresh } from '../deploy/records.ts'
 import { FollowRequest, ProjectDetail } from './answers.ts'
 import { change } from './change-routes.ts'
-import type { Context } from './context.ts'
+import type { ProjectsContext } from './context.ts'
 import { DEPLOY_RESPONSES, deploy, projectName } from './project-routes.ts'
 import { answering } from './requests.ts'
 
@@ -18,7 +18,7 @@ import { answering } from './requests.ts'
 const BODY_BYTES_MAX = 128 << 10
 
 /** The routes that let a project follow a source, and end that. */
-export function addFollowRoutes(routes: Routes, context: Context): void {
+export function addFollowRoutes(routes: Routes, context: ProjectsContext): void {
   routes.add({
     method: 'PUT',
     url: '/api/v1/projects/:name/source',

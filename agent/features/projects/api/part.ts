@@ -7,7 +7,7 @@ import { REACH_SETTINGS } from '../../reach/settings.ts'
 import { guard } from '../deploy/records.ts'
 import { isLocked, namesOfHistory, sweepLoop } from '../deploy/sealed.ts'
 import { sourcesOver } from '../deploy/sources.ts'
-import type { Context } from './context.ts'
+import type { ProjectsContext } from './context.ts'
 import { addApiRoutes } from './routes.ts'
 
 const urlsModule = onFirstUse<typeof import('./urls.ts')>(import.meta, './urls.ts')
@@ -19,12 +19,12 @@ const ROUTES_REPORT = 'project-routes'
 export function setUpApi(
   host: Host,
   store: ProjectStore,
-  parts: Pick<Context, 'clusterOf' | 'pin' | 'volumesOf' | 'survey'>,
-): Context {
+  parts: Pick<ProjectsContext, 'clusterOf' | 'pin' | 'volumesOf' | 'survey'>,
+): ProjectsContext {
   const { client, secrets, keys, levels } = host
   const docker = () => optionsOf(host.config(), DOCKER_SETTINGS)
   if (docker()?.projects) host.declareProjectHost()
-  const context: Context = {
+  const context: ProjectsContext = {
     ...{ client, secrets, keys, levels, store },
     ...parts,
     sources: sourcesOver(host.views),

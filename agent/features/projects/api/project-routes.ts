@@ -23,7 +23,7 @@ import {
   ProjectList,
   RouteAnswers,
 } from './answers.ts'
-import type { Context } from './context.ts'
+import type { ProjectsContext } from './context.ts'
 import { answering, refusalText } from './requests.ts'
 
 const detailModule = onFirstUse<typeof import('./detail.ts')>(import.meta, './detail.ts')
@@ -42,7 +42,7 @@ export const DEPLOY_RESPONSES = {
 }
 
 /** The routes that show projects, and the one that deploys. */
-export function addProjectRoutes(routes: Routes, context: Context): void {
+export function addProjectRoutes(routes: Routes, context: ProjectsContext): void {
   routes.add({
     method: 'GET',
     url: '/api/v1/projects',
@@ -96,7 +96,7 @@ export function addProjectRoutes(routes: Routes, context: Context): void {
 }
 
 /** The record of a project. @throws ProjectError `PRJ_NOT_FOUND` */
-export function projectAt({ store }: Context, name: string, mayBeStale = false): Project {
+export function projectAt({ store }: ProjectsContext, name: string, mayBeStale = false): Project {
   const project = store.projects.values.get(name)
   if (project !== undefined) return project
   const meant = suggest(name, [...store.projects.values.keys()])
@@ -111,7 +111,7 @@ export function projectAt({ store }: Context, name: string, mayBeStale = false):
 
 /** The answer about one project. */
 export async function detailOf(
-  context: Context,
+  context: ProjectsContext,
   project: Project,
   mayBeStale = false,
 ): Promise<ProjectDetail> {
@@ -136,7 +136,7 @@ export function projectName(request: FastifyRequest): string {
 
 /** Answers a request to deploy files, which were sent or are those of a revision. */
 export async function deploy(
-  context: Context,
+  context: ProjectsContext,
   reply: FastifyReply,
   name: string,
   body: DeployRequest,

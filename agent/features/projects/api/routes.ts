@@ -1,12 +1,12 @@
 import type { Routes } from '../../../http/route-table.ts'
 import { addChangeRoutes } from './change-routes.ts'
-import type { Context } from './context.ts'
+import type { ProjectsContext } from './context.ts'
 import { addFollowRoutes } from './follow-routes.ts'
 import { addProjectRoutes } from './project-routes.ts'
 import { addSecretRoutes } from './secret-routes.ts'
 
 /** /api/v1/projects, without the logs, and /api/v1/secrets. */
-export function addApiRoutes(routes: Routes, context: Context): void {
+export function addApiRoutes(routes: Routes, context: ProjectsContext): void {
   addProjectRoutes(routes, context)
   addChangeRoutes(routes, context)
   addFollowRoutes(routes, context)

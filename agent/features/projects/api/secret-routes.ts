@@ -12,13 +12,13 @@ import { leaderCall, operationCall } from '../../../http/base/leader-call.ts'
 import { firstParam } from '../../../http/base/query.ts'
 import { query } from '../../../http/base/schemas.ts'
 import type { Routes } from '../../../http/route-table.ts'
-import { commit, type Decision, isCurrent, type Records } from '../deploy/records.ts'
+import { commit, isCurrent, type ProjectRecords, type WriteDecision } from '../deploy/records.ts'
 import { isLocked, keyRefusal, roomRefusal } from '../deploy/sealed.ts'
 import { SecretAnswer, SecretList } from './answers.ts'
-import type { Context } from './context.ts'
+import type { ProjectsContext } from './context.ts'
 import { answering, refuseIf } from './requests.ts'
 
-type SecretRecords = Records & Pick<Context, 'sourcesUsing'>
+type SecretRecords = ProjectRecords & Pick<ProjectsContext, 'sourcesUsing'>
 
 const VALUE_BYTES_MAX = 256 * 1024
 const SECRETS_MAX = 1000
@@ -99,11 +99,11 @@ export function addSecretRoutes(routes: Routes, records: SecretRecords, wall: ()
 
 /** The scheduler compares each project with the record of the secret, so nothing else has to survive this write. */
 function setting(
-  records: Records,
+  records: ProjectRecords,
   name: string,
   value: Buffer,
   record: SecretRecord,
-): Decision<SecretAnswer> {
+): WriteDecision<SecretAnswer> {
   const { store } = records
   const old = store.secrets.values.get(name)
   const oldValue = old && store.secretValue(old.revision)
@@ -139,7 +139,7 @@ function setting(
 
 function remove(records: SecretRecords, name: string, call: CallOptions): Promise<undefined> {
   const { store } = records
-  const decide = (): Decision<undefined> => {
+  const decide = (): WriteDecision<undefined> => {
     if (!store.secrets.values.has(name))
       throw new ProjectError(
         'PRJ_NOT_FOUND',
@@ -164,7 +164,7 @@ function remove(records: SecretRecords, name: string, call: CallOptions): Promis
 }
 
 /** The projects that run a version with this secret, or are about to. Their history does not count. */
-function usersOf({ store }: Records, secret: string): readonly Project[] {
+function usersOf({ store }: ProjectRecords, secret: string): readonly Project[] {
   const uses = ({ wanted, versions, current, rollout }: Project): boolean => {
     const live = [current ?? versions.at(-1)?.number, rollout?.from, rollout?.to]
     const isUsed = versions.some(

@@ -50,7 +50,7 @@ export async function visitHere(
 ): Promise<Visit[]> {
   if (host.views.traefik?.own.routes()?.state !== 'current') return []
   const visits = (await urlsOf(host, project)).map(async (url) => {
-    const fault = await faultOf(url, signal)
+    const fault = await visitFaultOf(url, signal)
     return fault === undefined ? [] : [{ url, node: host.node, fault }]
   })
   return (await Promise.all(visits)).flat()
@@ -60,7 +60,7 @@ export async function visitHere(
  * Why a URL does not lead to its application, such as `answers 502`. Null if it does: a login, a redirect and a 404 are answers.
  * Undefined if nothing on this host takes the connection, since Traefik may have other ports.
  */
-export async function faultOf(
+export async function visitFaultOf(
   url: string,
   signal: AbortSignal,
   ports: EntryPorts = DEFAULT_ENTRY_PORTS,

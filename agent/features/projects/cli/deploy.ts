@@ -1,5 +1,5 @@
 import { loginsFor } from '../../../../providers/projects/images/logins.ts'
-import type { Hosts, Placement, Strategy } from '../../../../providers/projects/project.ts'
+import type { HostSelector, Placement, Strategy } from '../../../../providers/projects/project.ts'
 import { analyse } from '../../../../providers/projects/spec/analyse.ts'
 import { collect } from '../../../../providers/projects/spec/collect.ts'
 import { OWN_DISK } from '../../../../providers/projects/spec/disk.ts'
@@ -9,7 +9,7 @@ import { CliError } from '../../../cli/errors.ts'
 import type { CliIo } from '../../../cli/io.ts'
 import { connectPrivately } from '../../../cli/private-line.ts'
 import { section } from '../../../cli/table.ts'
-import type { DeployAnswer, DeployRequest, FollowRequest, Plan } from '../api/answers.ts'
+import type { DeployAnswer, DeployPlan, DeployRequest, FollowRequest } from '../api/answers.ts'
 import { call, pathOf } from './calls.ts'
 import { goalAfter } from './goals.ts'
 import { planLines, refusalLines, refusedText } from './plan.ts'
@@ -21,7 +21,7 @@ export interface DeployOptions extends WatchOptions {
   readonly file?: readonly string[]
   readonly profile?: readonly string[]
   readonly name?: string
-  readonly on?: Hosts
+  readonly on?: HostSelector
   readonly copies?: Placement['copies']
   readonly cpu?: number
   readonly once?: boolean
@@ -66,7 +66,7 @@ async function requestOf(
   api: ApiClient,
   path: string,
   options: DeployOptions,
-): Promise<{ readonly name: string; readonly notes: Plan['notes']; readonly request: DeployRequest }> {
+): Promise<{ readonly name: string; readonly notes: DeployPlan['notes']; readonly request: DeployRequest }> {
   const { env } = io
   const { from } = options
   const disk =

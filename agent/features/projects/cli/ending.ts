@@ -3,12 +3,12 @@ import { lasting } from '../../../../runtime/words.ts'
 import type { ApiClient } from '../../../cli/api-client.ts'
 import type { ProjectDetail } from '../api/answers.ts'
 import type { LogLine } from '../logs/lines.ts'
-import type { Verdict } from './goals.ts'
+import type { ChangeVerdict } from './goals.ts'
 import { readLogs } from './logs.ts'
 import { plainText } from './words.ts'
 
 /** The end of watching. */
-export interface Watched extends Pick<Verdict, 'result' | 'text'> {
+export interface WatchResult extends Pick<ChangeVerdict, 'result' | 'text'> {
   /** Null once it is removed. */
   readonly project: ProjectDetail | null
   /** What the container that failed has written last. */
@@ -19,7 +19,7 @@ const LAST_LINES = 10
 const LAST_LINES_MS = 8_000
 
 /** How a change has ended, for people. @param first the project when the change began */
-export function endLines(watched: Watched, first: ProjectDetail, tookMs: number): readonly string[] {
+export function endLines(watched: WatchResult, first: ProjectDetail, tookMs: number): readonly string[] {
   const { result, text, project, lastLines } = watched
   const { name } = first.summary
   const urls = first.rollout !== null && project?.summary.wanted === 'running' ? project.urls : []
@@ -43,7 +43,7 @@ export function endLines(watched: Watched, first: ProjectDetail, tookMs: number)
 export async function lastLinesOf(
   api: ApiClient,
   name: string,
-  { suspect, text }: Verdict,
+  { suspect, text }: ChangeVerdict,
   signal: AbortSignal,
 ): Promise<readonly LogLine[]> {
   if (suspect === undefined) return []

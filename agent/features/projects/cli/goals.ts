@@ -3,7 +3,7 @@ import { isSecretCause } from '../../../../providers/projects/wording.ts'
 import type { ProjectDetail } from '../api/answers.ts'
 
 /** How a change has ended for the one who watches it. */
-export interface Verdict {
+export interface ChangeVerdict {
   /** `waiting`: for `promote`, as was asked. `open`: the cluster goes on, and may need long. */
   readonly result: 'done' | 'waiting' | 'failed' | 'open'
   /** One line for people. */
@@ -15,12 +15,12 @@ export interface Verdict {
 }
 
 /** Judges the project, which is null once it is removed. Answers null while the change is under way. */
-export type Goal = (project: ProjectDetail | null) => Verdict | null
+export type WatchGoal = (project: ProjectDetail | null) => ChangeVerdict | null
 
-const REMOVED: Verdict = { result: 'failed', text: 'somebody has removed the project' }
+const REMOVED: ChangeVerdict = { result: 'failed', text: 'somebody has removed the project' }
 
 /** The goal of the command that the agent has answered with this project. */
-export function goalAfter(project: ProjectDetail): Goal {
+export function goalAfter(project: ProjectDetail): WatchGoal {
   const { rollout, move, summary } = project
   if (summary.wanted.startsWith('removed')) return removal(summary.name)
   if (rollout?.step === 'rolling-back') return versionGoal(rollout.to, 'given-up')
@@ -29,7 +29,7 @@ export function goalAfter(project: ProjectDetail): Goal {
 }
 
 /** The end of the rollout to a version. @param wanted `given-up` for a rollback of it */
-export function versionGoal(version: number, wanted: 'done' | 'given-up'): Goal {
+export function versionGoal(version: number, wanted: 'done' | 'given-up'): WatchGoal {
   return (project) => {
     if (project === null || project.summary.wanted.startsWith('removed')) return REMOVED
     const { rollout, outcomes, history, summary } = project
@@ -53,7 +53,7 @@ export function versionGoal(version: number, wanted: 'done' | 'given-up'): Goal 
 }
 
 /** A rollout is complete without the hosts that are away, and before the copies that only the new version may have. */
-function thenPlaced(goal: Goal): Goal {
+function thenPlaced(goal: WatchGoal): WatchGoal {
   return (project) => {
     const verdict = goal(project)
     if (project === null || verdict?.result !== 'done') return verdict
@@ -67,7 +67,7 @@ function thenPlaced(goal: Goal): Goal {
 }
 
 /** The version that follows `newest` when a secret has changed, and its rollout. */
-export function secretGoal(newest: number): Goal {
+export function secretGoal(newest: number): WatchGoal {
   return (project) => {
     if (project === null) return REMOVED
     const { history, rollout, summary } = project
@@ -88,7 +88,7 @@ export function secretGoal(newest: number): Goal {
   }
 }
 
-function moveGoal(id: string): Goal {
+function moveGoal(id: string): WatchGoal {
   return (project) => {
     if (project === null) return REMOVED
     const outcome = project.outcomes.findLast(({ of }) => of === id)
@@ -97,7 +97,7 @@ function moveGoal(id: string): Goal {
   }
 }
 
-function removal(name: string): Goal {
+function removal(name: string): WatchGoal {
   return (project) => {
     if (project === null) return { result: 'done', text: `${name} is removed` }
     if (project.summary.wanted.startsWith('removed')) return hindrance(project)
@@ -106,7 +106,7 @@ function removal(name: string): Goal {
 }
 
 /** The copies that are wanted run, and no other. */
-function settled({ summary: asked }: ProjectDetail): Goal {
+function settled({ summary: asked }: ProjectDetail): WatchGoal {
   return (project) => {
     if (project === null) return REMOVED
     const { summary } = project
@@ -126,7 +126,7 @@ function isAtRest({ summary, copies, isPlaced = true }: ProjectDetail): boolean 
 }
 
 /** Null while hosts work on it. */
-function hindrance({ summary, copies, rollout, move, isPlaced }: ProjectDetail): Verdict | null {
+function hindrance({ summary, copies, rollout, move, isPlaced }: ProjectDetail): ChangeVerdict | null {
   const own = copies.filter(({ role }) => role !== 'spare')
   const troubled = own.find(({ state }) => state === 'failed' || state === 'no-data' || state === 'sick')
   if (troubled !== undefined) {

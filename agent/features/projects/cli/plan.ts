@@ -3,11 +3,11 @@ import { dataName } from '../../../../providers/projects/version.ts'
 import { formatGoDuration } from '../../../../runtime/duration.ts'
 import { lasting } from '../../../../runtime/words.ts'
 import { section } from '../../../cli/table.ts'
-import type { Plan, Refusal } from '../api/answers.ts'
+import type { DeployPlan, Refusal } from '../api/answers.ts'
 import { placementText, shortDigests } from './words.ts'
 
 /** What a deploy is going to do, for people. */
-export function planLines(plan: Plan): readonly string[] {
+export function planLines(plan: DeployPlan): readonly string[] {
   const { project, from, version } = plan
   const change = from === null || from === version ? '' : `, in the place of ${from}`
   const where = plan.hosts.length === 0 ? [] : [`${plan.hosts.join(', ')} (${placementText(plan.placement)})`]
@@ -50,7 +50,7 @@ export function refusalLines(refusals: readonly Refusal[]): readonly string[] {
 }
 
 /** The last line after refusals. */
-export function refusedText({ project, refusals }: Pick<Plan, 'project' | 'refusals'>): string {
+export function refusedText({ project, refusals }: Pick<DeployPlan, 'project' | 'refusals'>): string {
   return `"${project}" is refused for ${refusals.length === 1 ? 'this reason' : 'these reasons'}; nothing has changed`
 }
 
@@ -58,7 +58,7 @@ function placed({ where, message }: Pick<Refusal, 'where' | 'message'>): string 
   return where ? `${where}: ${message}` : message
 }
 
-function healthText({ healthyWithinMs, services }: Plan): readonly string[] {
+function healthText({ healthyWithinMs, services }: DeployPlan): readonly string[] {
   if (healthyWithinMs === undefined || services.every(({ action }) => action === 'unchanged')) return []
   return [
     `a new container has ${formatGoDuration(healthyWithinMs)} to get healthy (--healthy-within), or the deploy is rolled back`,

@@ -9,7 +9,7 @@ const PASSING = new Set(['has not answered yet', 'preparing', 'runs nothing', 'w
 const PASSING_MS = 10_000
 
 /** Turns the states of a project into lines about what has changed. */
-export class Progress {
+export class ProgressPrinter {
   /** The last line, by node; that of the step is under ''. */
   readonly #told = new Map<string, { readonly text: string; readonly atMs: number }>()
   /** Since when each node has been passing. */

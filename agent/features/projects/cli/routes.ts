@@ -3,10 +3,10 @@ import type { ApiClient } from '../../../cli/api-client.ts'
 import { CliError } from '../../../cli/errors.ts'
 import type { ProjectDetail, RouteAnswers } from '../api/answers.ts'
 import { pathOf } from './calls.ts'
-import type { Verdict } from './goals.ts'
+import type { ChangeVerdict } from './goals.ts'
 
 /** How often and how long a route that fails is tried, in milliseconds. */
-export interface RoutePatience {
+export interface RouteTimeouts {
   readonly pollMs: number
   readonly routesMs: number
 }
@@ -17,12 +17,12 @@ export interface RoutePatience {
  */
 export async function withRoutesTried(
   api: ApiClient,
-  verdict: Verdict,
+  verdict: ChangeVerdict,
   project: ProjectDetail | null,
   tell: (lines: readonly string[]) => void,
   signal: AbortSignal,
-  { pollMs, routesMs }: RoutePatience,
-): Promise<Verdict> {
+  { pollMs, routesMs }: RouteTimeouts,
+): Promise<ChangeVerdict> {
   if (verdict.result !== 'done' || project?.summary.wanted !== 'running' || project.urls.length === 0)
     return verdict
   const { name } = project.summary

@@ -8,7 +8,7 @@ import { cell, localTime, renderTable } from '../../../cli/table.ts'
 import { untilSignal } from '../../../process/signals.ts'
 import type { ProjectDetail, SecretAnswer, SecretList } from '../api/answers.ts'
 import { call, pathOf } from './calls.ts'
-import type { Watched } from './ending.ts'
+import type { WatchResult } from './ending.ts'
 import { secretGoal } from './goals.ts'
 import { readSecretValue } from './secret-value.ts'
 import { show } from './show.ts'
@@ -67,7 +67,7 @@ export async function runSet(io: CliIo, words: readonly string[], options: SetOp
     io.print(
       `${isChanged ? `Stored the secret ${name}` : `The secret ${name} has this value already`}.${updates}`,
     )
-  const projects: Watched[] = []
+  const projects: WatchResult[] = []
   await untilSignal(async ({ signal }) => {
     for (const project of options.detach === true
       ? []

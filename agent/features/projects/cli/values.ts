@@ -1,10 +1,10 @@
 import { InvalidArgumentError } from 'commander'
-import type { Hosts, Placement } from '../../../../providers/projects/project.ts'
+import type { HostSelector, Placement } from '../../../../providers/projects/project.ts'
 
 const COPIES_MAX = 100
 
 /** `any`, `n1,n2` or `meta.zone=attic,meta.disk=ssd`. @throws InvalidArgumentError, like all functions here */
-export function hosts(value: string): Hosts {
+export function hosts(value: string): HostSelector {
   if (value === 'any') return { kind: 'any' }
   const parts = value.split(',').map((part) => part.trim())
   if (parts.every((part) => /^[^=\s]+$/.test(part) && part !== 'any'))

@@ -7,9 +7,9 @@ import type { CliIo } from '../../../cli/io.ts'
 import { untilSignal } from '../../../process/signals.ts'
 import type { ProjectDetail, ProjectList } from '../api/answers.ts'
 import { call, PROJECTS_PATH, pathOf, refusalOf } from './calls.ts'
-import { endLines, lastLinesOf, type Watched } from './ending.ts'
-import type { Goal, Verdict } from './goals.ts'
-import { Progress } from './progress.ts'
+import { endLines, lastLinesOf, type WatchResult } from './ending.ts'
+import type { ChangeVerdict, WatchGoal } from './goals.ts'
+import { ProgressPrinter } from './progress.ts'
 import { withRoutesTried } from './routes.ts'
 import { WaitingLogs } from './waiting.ts'
 
@@ -18,7 +18,7 @@ export interface WatchOptions extends ClientOptions {
 }
 
 /** In milliseconds. */
-export interface Patience {
+export interface WatchTimeouts {
   readonly pollMs: number
   /** How long the agent may be away, or without a leader. */
   readonly awayMs: number
@@ -28,8 +28,13 @@ export interface Patience {
   readonly routesMs: number
 }
 
-const PATIENCE: Patience = { pollMs: 250, awayMs: 300_000, doubtMs: 20_000, routesMs: 30_000 }
-const EXIT_CODES: Readonly<Record<Verdict['result'], number>> = { done: 0, waiting: 0, failed: 1, open: 75 }
+const PATIENCE: WatchTimeouts = { pollMs: 250, awayMs: 300_000, doubtMs: 20_000, routesMs: 30_000 }
+const EXIT_CODES: Readonly<Record<ChangeVerdict['result'], number>> = {
+  done: 0,
+  waiting: 0,
+  failed: 1,
+  open: 75,
+}
 
 /**
  * Watches one change unless `--detach`, prints how it has ended, and sets the exit code.
@@ -39,7 +44,7 @@ export async function watchChange(
   io: CliIo,
   api: ApiClient,
   project: ProjectDetail,
-  goal: Goal,
+  goal: WatchGoal,
   options: WatchOptions,
   more: object = {},
 ): Promise<void> {
@@ -59,10 +64,10 @@ export async function watchAndTell(
   io: CliIo,
   api: ApiClient,
   project: ProjectDetail,
-  goal: Goal,
+  goal: WatchGoal,
   options: ClientOptions,
   signal: AbortSignal,
-): Promise<Watched> {
+): Promise<WatchResult> {
   const beganMs = performance.now()
   const tell = (lines: readonly string[]): void => (options.json === true ? io.note(lines) : io.print(lines))
   const watched = await watch(api, project, goal, tell, signal)
@@ -82,22 +87,22 @@ export async function watchAndTell(
 export async function watch(
   api: ApiClient,
   first: ProjectDetail,
-  goal: Goal,
+  goal: WatchGoal,
   tell: (lines: readonly string[]) => void,
   signal: AbortSignal,
-  patience: Patience = PATIENCE,
-): Promise<Watched> {
+  patience: WatchTimeouts = PATIENCE,
+): Promise<WatchResult> {
   const logs = new WaitingLogs(api, tell)
   using _ = { [Symbol.dispose]: () => logs.follow(null) }
   const { pollMs, awayMs, doubtMs } = patience
   const { name } = first.summary
-  const progress = new Progress(first)
+  const progress = new ProgressPrinter(first)
   let project: ProjectDetail | null = first
   let answer: ProjectDetail | null | string = first
   let heardMs = performance.now()
   let undecidedMs = heardMs
   let absence = ''
-  const open = (why: string): Watched => ({
+  const open = (why: string): WatchResult => ({
     result: 'open',
     text: `${why}; ${howFar(first)}`,
     project,

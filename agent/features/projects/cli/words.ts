@@ -1,4 +1,4 @@
-import type { Hosts, Placement } from '../../../../providers/projects/project.ts'
+import type { HostSelector, Placement } from '../../../../providers/projects/project.ts'
 import { counted } from '../../../../runtime/words.ts'
 
 // biome-ignore lint/suspicious/noControlCharactersInRegex: it finds the colours of a terminal
@@ -11,7 +11,7 @@ export function placementText({ on, copies: { min, max }, cpu, isOnce, failsBack
   return `${count}${load} on ${hostsText(on, min)}${isOnce ? ', never two at once' : ''}${failsBack ? ', with failback' : ''}`
 }
 
-function hostsText(on: Hosts, copies: number): string {
+function hostsText(on: HostSelector, copies: number): string {
   if (on.kind === 'any') return 'any host'
   if (on.kind === 'nodes') return `${on.nodes.length > copies ? 'any of ' : ''}${on.nodes.join(', ')}`
   return `hosts with ${Object.entries(on.meta)

@@ -1,5 +1,5 @@
 import { leftBehindText } from '../../../../providers/projects/data/places.ts'
-import type { Survey } from '../../../../providers/projects/data/survey.ts'
+import type { DataSurvey } from '../../../../providers/projects/data/survey.ts'
 import { modeOf } from '../../../../providers/projects/mode.ts'
 import type { Project } from '../../../../providers/projects/project.ts'
 import { copiesOf, copiesWanted } from '../../../../providers/projects/record.ts'
@@ -7,18 +7,18 @@ import { type Cluster, nodeOf } from '../../../../providers/projects/schedule/cl
 import { candidates, isAmong } from '../../../../providers/projects/schedule/eligibility.ts'
 import { withCopy } from '../../../../providers/projects/schedule/placing.ts'
 import { abridged } from '../../../../runtime/text.ts'
-import type { Plan, Refusal } from '../api/answers.ts'
+import type { DeployPlan, Refusal } from '../api/answers.ts'
 import { placeName } from '../api/detail.ts'
-import type { Inquiry } from './inquiry.ts'
+import type { DeployInquiry } from './inquiry.ts'
 
 const NAMED_MAX = 5
 const listed = (items: readonly string[]): string => abridged(items, NAMED_MAX)
 
 /** What a plan says besides its facts. */
-export type Remarks = Pick<Plan, 'refusals' | 'notes'>
+export type PlanRemarks = Pick<DeployPlan, 'refusals' | 'notes'>
 
 /** Gives a new project its first copies where plain Compose runs it now, and not where something that it mounts is missing. */
-export function withFirstHosts(project: Project, survey: Survey | null, cluster: Cluster): Project {
+export function withFirstHosts(project: Project, survey: DataSurvey | null, cluster: Cluster): Project {
   if (survey === null || project.current !== null || !modeOf(project).isRelocatable) return project
   if (survey.plain.length + survey.lacking.length === 0) return project
   const isPlain = (name: string): number => Number(survey.plain.some(({ node }) => node === name))
@@ -32,7 +32,7 @@ export function withFirstHosts(project: Project, survey: Survey | null, cluster:
 /** Has the hosts of a first deploy create the absolute folders that they lack, as Compose does, unless one has ever held data. */
 export function withNewFolders(
   project: Project,
-  { survey, analysis }: Inquiry,
+  { survey, analysis }: DeployInquiry,
   hosts: readonly string[],
 ): Project {
   const { rollout, current, homes, formerHomes = [] } = project
@@ -50,12 +50,12 @@ export function withNewFolders(
 
 /** What the hosts have, held against the record after the deploy and the hosts of its copies. */
 export function surveyRemarks(
-  { name, survey, analysis }: Inquiry,
+  { name, survey, analysis }: DeployInquiry,
   project: Project,
   hosts: readonly string[],
   cluster: Cluster,
-): Remarks {
-  const [refusals, notes]: [Refusal[], Plan['notes']] = [[], []]
+): PlanRemarks {
+  const [refusals, notes]: [Refusal[], DeployPlan['notes']] = [[], []]
   if (survey === null) return { refusals, notes }
   const refuse = (message: string, remedy: string) => refusals.push({ where: null, message, remedy })
   const note = (message: string) => notes.push({ where: null, message })
@@ -110,7 +110,10 @@ export function surveyRemarks(
 }
 
 /** Files in a writable folder stay with the caller, so the project would begin without them unless its hosts have that folder. */
-export function unshippedFolders({ request, survey }: Inquiry, project: Project | null): readonly Refusal[] {
+export function unshippedFolders(
+  { request, survey }: DeployInquiry,
+  project: Project | null,
+): readonly Refusal[] {
   const homes = project?.homes ?? survey?.homes ?? []
   return (request.filledFolders ?? [])
     .filter(({ key }) => homes.length === 0 || !homes.every(({ places }) => Object.hasOwn(places, key)))

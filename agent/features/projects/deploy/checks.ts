@@ -3,14 +3,14 @@ import { nodeOf } from '../../../../providers/projects/schedule/cluster.ts'
 import { abridged } from '../../../../runtime/text.ts'
 import { LEVEL, type Level } from '../../../cluster/levels/table.ts'
 import type { Refusal } from '../api/answers.ts'
-import type { Context } from '../api/context.ts'
-import type { Inquiry } from './inquiry.ts'
+import type { ProjectsContext } from '../api/context.ts'
+import type { DeployInquiry } from './inquiry.ts'
 import { keyRefusal } from './sealed.ts'
 
 const NAMED_MAX = 5
 
 /** What keeps a deploy from being done wherever its copies would run. */
-export function refusalsOf(context: Context, inquiry: Inquiry): readonly Refusal[] {
+export function refusalsOf(context: ProjectsContext, inquiry: DeployInquiry): readonly Refusal[] {
   return [
     ...inquiry.analysis.refusals.map((each) => ({ ...each, where: each.where || null })),
     ...unreachable(context, inquiry),
@@ -26,23 +26,27 @@ export function refusalsOf(context: Context, inquiry: Inquiry): readonly Refusal
 }
 
 /** The level that the version of a deploy needs. A host of 0.2.0 would write a secret without its owner, and under another path. */
-function levelFor({ analysis }: Pick<Inquiry, 'analysis'>): Level {
+function levelFor({ analysis }: Pick<DeployInquiry, 'analysis'>): Level {
   return analysis.shape.services.some(({ setsOwners }) => setsOwners) ? LEVEL.levels : LEVEL.features
 }
 
 /** Requires that level before the write of a deploy, unless the plan is going to refuse it. @throws as `levels.require` */
-export async function requireLevel({ levels }: Context, inquiry: Inquiry, call: CallOptions): Promise<void> {
+export async function requireLevel(
+  { levels }: ProjectsContext,
+  inquiry: DeployInquiry,
+  call: CallOptions,
+): Promise<void> {
   const level = levelFor(inquiry)
   if (level > LEVEL.features && levels.refusal(level) === null) await levels.require(level, call)
 }
 
 /** Whether any member has said that it runs projects. */
-export function hasHosts({ clusterOf }: Context): boolean {
+export function hasHosts({ clusterOf }: ProjectsContext): boolean {
   return clusterOf().nodes.some(({ platform }) => platform !== null)
 }
 
 /** A host that is set up stops saying that it runs projects while its engine is away, and setting it up again would not help. */
-function withoutHosts({ projectHosts, clusterOf }: Context): Refusal {
+function withoutHosts({ projectHosts, clusterOf }: ProjectsContext): Refusal {
   const cluster = clusterOf()
   const reasons = projectHosts().map((name) => {
     const why = nodeOf(cluster, name)?.isAlive ? 'its engine or its Compose does not answer' : 'is away'
@@ -56,7 +60,7 @@ function withoutHosts({ projectHosts, clusterOf }: Context): Refusal {
   return { where: null, message: 'no host runs projects', remedy }
 }
 
-function* ofCluster(context: Context, level: Level): Iterable<Refusal> {
+function* ofCluster(context: ProjectsContext, level: Level): Iterable<Refusal> {
   if (!hasHosts(context)) yield withoutHosts(context)
   const withoutKey = keyRefusal(context)
   if (withoutKey !== null) yield withoutKey
@@ -64,7 +68,10 @@ function* ofCluster(context: Context, level: Level): Iterable<Refusal> {
   if (older !== null) yield { where: null, message: older, remedy: '' }
 }
 
-function* missingSecrets({ store }: Context, { analysis, outlines }: Inquiry): Iterable<Refusal> {
+function* missingSecrets(
+  { store }: ProjectsContext,
+  { analysis, outlines }: DeployInquiry,
+): Iterable<Refusal> {
   for (const name of analysis.shape.secrets) {
     const record = store.secrets.values.get(name)
     if (record !== undefined && store.secretValue(record.revision) !== null) continue
@@ -76,7 +83,7 @@ function* missingSecrets({ store }: Context, { analysis, outlines }: Inquiry): I
   }
 }
 
-function* missingSources({ sources }: Context, { analysis }: Inquiry): Iterable<Refusal> {
+function* missingSources({ sources }: ProjectsContext, { analysis }: DeployInquiry): Iterable<Refusal> {
   for (const { source, where } of analysis.mounted) {
     if (sources.get(source) !== undefined) continue
     const remedy = `make it with \`constellation files add ${source} URL\` or \`constellation files push ${source} DIR\``
@@ -84,7 +91,7 @@ function* missingSources({ sources }: Context, { analysis }: Inquiry): Iterable<
   }
 }
 
-function* unreachable(context: Context, { analysis, outlines }: Inquiry): Iterable<Refusal> {
+function* unreachable(context: ProjectsContext, { analysis, outlines }: DeployInquiry): Iterable<Refusal> {
   for (const { name, isRouted } of analysis.shape.services) {
     const { where = null, reach = 'own' } = outlines.get(name) ?? {}
     if (!isRouted || reach === 'own' || (reach === 'setting' && context.reachesUnpublished())) continue

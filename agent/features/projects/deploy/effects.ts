@@ -5,15 +5,15 @@ import type { Project } from '../../../../providers/projects/project.ts'
 import { versionOf } from '../../../../providers/projects/record.ts'
 import type { Cluster } from '../../../../providers/projects/schedule/cluster.ts'
 import type { DataItem, ServiceShape, Version } from '../../../../providers/projects/version.ts'
-import type { Plan } from '../api/answers.ts'
+import type { DeployPlan } from '../api/answers.ts'
 import { placeName } from '../api/detail.ts'
 import { declaredVolumes, knownItems } from './image-volumes.ts'
-import type { Inquiry } from './inquiry.ts'
+import type { DeployInquiry } from './inquiry.ts'
 
-type Effect = Omit<Plan['services'][number], 'name'>
+type Effect = Omit<DeployPlan['services'][number], 'name'>
 
 /** A deploy, as the records before and after it. */
-export interface Change {
+export interface DeployChange {
   readonly old: Project | null
   readonly next: Project
   /** The one that will run. */
@@ -24,7 +24,11 @@ export interface Change {
 }
 
 /** What happens to each service. */
-export function serviceEffects(inquiry: Inquiry, change: Change, cluster: Cluster): Plan['services'] {
+export function serviceEffects(
+  inquiry: DeployInquiry,
+  change: DeployChange,
+  cluster: Cluster,
+): DeployPlan['services'] {
   const { old, next, version, hosts } = change
   const running = old?.wanted === 'running' ? versionOf(old, old.current) : undefined
   const isOnce = next.placement.isOnce || modeOf(next).isGuarded
@@ -71,7 +75,7 @@ function effect(action: Effect['action'], text: string): Effect {
 
 /** Why each service needs new containers. Hosts decide that by themselves, so in doubt it is among them. */
 function changedServices(
-  { outlines, before }: Inquiry,
+  { outlines, before }: DeployInquiry,
   running: Version,
   next: Version,
   isOnce: boolean,
@@ -104,7 +108,10 @@ function changedServices(
 }
 
 /** Where each data item is or will be. */
-export function dataEffects(inquiry: Inquiry, { old, next, version, hosts }: Change): Plan['data'] {
+export function dataEffects(
+  inquiry: DeployInquiry,
+  { old, next, version, hosts }: DeployChange,
+): DeployPlan['data'] {
   const data = knownItems(inquiry, version)
   const created = next.rollout?.creates ?? []
   const found = new Set(next.homes.flatMap(({ places }) => Object.keys(places)))

@@ -1,16 +1,16 @@
-import type { Following } from '../../../../providers/projects/project.ts'
+import type { FollowedSource } from '../../../../providers/projects/project.ts'
 import { collect } from '../../../../providers/projects/spec/collect.ts'
 import { offered } from '../../../../providers/projects/spec/environment.ts'
-import type { Given } from '../../../../providers/projects/version.ts'
+import type { CallerEnvironment } from '../../../../providers/projects/version.ts'
 import type { Revision, Source } from '../../../../providers/sources/source.ts'
 import type { DeployRequest } from '../api/answers.ts'
-import type { Context } from '../api/context.ts'
+import type { ProjectsContext } from '../api/context.ts'
 
 /** The revision that a deploy takes its files from, and how the project is to follow the later ones. */
-export interface FromSource extends Pick<Following, 'path' | 'files' | 'strategy'> {
+export interface FromSource extends Pick<FollowedSource, 'path' | 'files' | 'strategy'> {
   readonly source: Source
   readonly revision: Revision
-  readonly given: Given
+  readonly given: CallerEnvironment
 }
 
 /**
@@ -18,7 +18,7 @@ export interface FromSource extends Pick<Following, 'path' | 'files' | 'strategy
  * @throws ProjectError `PRJ_REFUSED` for files that cannot be parsed or shipped; SourceError if no host gives them
  */
 export async function requestFrom(
-  { sources }: Pick<Context, 'sources'>,
+  { sources }: Pick<ProjectsContext, 'sources'>,
   name: string,
   { source, revision, path, files, strategy, given }: FromSource,
   signal: AbortSignal,

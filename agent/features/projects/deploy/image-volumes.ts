@@ -5,13 +5,13 @@ import { versionOf } from '../../../../providers/projects/record.ts'
 import { whyNotWithData } from '../../../../providers/projects/schedule/homes.ts'
 import type { DataItem, Version } from '../../../../providers/projects/version.ts'
 import { abridged } from '../../../../runtime/text.ts'
-import type { Inquiry } from './inquiry.ts'
+import type { DeployInquiry } from './inquiry.ts'
 
 const NAMED_MAX = 5
 
 /** The `VOLUME`s of the image of a service. Undefined if no host has that image; none if the version lacks the service. */
 export function declaredVolumes(
-  { volumes }: Inquiry,
+  { volumes }: DeployInquiry,
   { shape, images }: Version,
   service: string,
 ): readonly string[] | undefined {
@@ -20,13 +20,13 @@ export function declaredVolumes(
 }
 
 /** The data of a version, with the `VOLUME`s of those images that some host has. */
-export function knownItems(inquiry: Inquiry, version: Version): readonly DataItem[] {
+export function knownItems(inquiry: DeployInquiry, version: Version): readonly DataItem[] {
   return withImageVolumes(version.shape, ({ name }) => declaredVolumes(inquiry, version, name) ?? [])
 }
 
 /** What a deploy does to the data of the files and of the images, and which images the plan could not look into. */
 export function dataRemarks(
-  inquiry: Inquiry,
+  inquiry: DeployInquiry,
   { old, next, version }: { readonly old: Project | null; readonly next: Project; readonly version: Version },
 ): DataChanges {
   const before = old === null ? undefined : versionOf(old, old.current)

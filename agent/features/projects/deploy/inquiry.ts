@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto'
 import { isDeepStrictEqual } from 'node:util'
-import type { Survey } from '../../../../providers/projects/data/survey.ts'
+import type { DataSurvey } from '../../../../providers/projects/data/survey.ts'
 import type { Pinned } from '../../../../providers/projects/images/pin.ts'
 import { modeOf } from '../../../../providers/projects/mode.ts'
 import type { Project } from '../../../../providers/projects/project.ts'
@@ -10,12 +10,12 @@ import { type Analysis, analyse } from '../../../../providers/projects/spec/anal
 import type { Shape } from '../../../../providers/projects/version.ts'
 import { badRequest } from '../../../http/base/errors.ts'
 import type { DeployRequest } from '../api/answers.ts'
-import type { Context } from '../api/context.ts'
+import type { ProjectsContext } from '../api/context.ts'
 import type { FromSource } from './from-source.ts'
-import { type Outline, outlinesOf } from './outline.ts'
+import { outlinesOf, type ServiceOutline } from './outline.ts'
 
 /** What files, registries and hosts say about a deploy. Asking takes long, so it is done once, however often the write is tried. */
-export interface Inquiry {
+export interface DeployInquiry {
   readonly name: string
   readonly request: DeployRequest
   /** Null for files that the caller has sent. */
@@ -23,23 +23,23 @@ export interface Inquiry {
   readonly analysis: Analysis
   /** The name for its bundle, unless a version has the same. */
   readonly bundle: string
-  readonly outlines: ReadonlyMap<string, Outline>
+  readonly outlines: ReadonlyMap<string, ServiceOutline>
   /** The same of the current version, with the name of its bundle; null if there is none. */
-  readonly before: { readonly bundle: string; readonly outlines: ReadonlyMap<string, Outline> } | null
+  readonly before: { readonly bundle: string; readonly outlines: ReadonlyMap<string, ServiceOutline> } | null
   readonly pinned: Pinned
   /** The `VOLUME`s of the pinned images and of those of the current version, by reference, as far as any host has these images. */
   readonly volumes: ReadonlyMap<string, readonly string[]>
   /** Null if the record says where the data are, or nothing is to be found. */
-  readonly survey: Survey | null
+  readonly survey: DataSurvey | null
 }
 
 /** Changes nothing. @throws HttpError 400 for a confirmation of other images; the reason of the signal */
 export async function inquire(
-  context: Context,
+  context: ProjectsContext,
   name: string,
   request: DeployRequest,
   { from, signal }: { readonly from: FromSource | null; readonly signal: AbortSignal },
-): Promise<Inquiry> {
+): Promise<DeployInquiry> {
   const old = context.store.projects.values.get(name)
   const analysis = await analyse(request.bundle, name, context.targetRules())
   const { shape } = analysis
@@ -67,7 +67,11 @@ export async function inquire(
 }
 
 /** The name of the stored bundle of a project that equals that of the request; null if there is none. */
-export function storedBundle({ store }: Context, old: Project | null, request: DeployRequest): string | null {
+export function storedBundle(
+  { store }: ProjectsContext,
+  old: Project | null,
+  request: DeployRequest,
+): string | null {
   const names = new Set(old?.versions.map(({ bundle }) => bundle).toReversed())
   return names.values().find((name) => isDeepStrictEqual(store.bundle(name), request.bundle)) ?? null
 }
@@ -78,7 +82,7 @@ function mayFindData(old: Project | undefined, shape: Shape): boolean {
 }
 
 async function pin(
-  context: Context,
+  context: ProjectsContext,
   old: Project | undefined,
   { bundle, confirmation, placement }: DeployRequest,
   shape: Shape,

@@ -1,8 +1,8 @@
 import { hash } from 'node:crypto'
 import { ComposeError } from '../../../../providers/compose/errors.ts'
 import { entriesOf, fieldOf, itemsOf, plain, scalarText } from '../../../../providers/compose/values.ts'
-import type { Sources } from '../../../../providers/projects/spec/bounds.ts'
-import { type Loaded, load, pathFrom, type Service } from '../../../../providers/projects/spec/load.ts'
+import type { BundleFiles } from '../../../../providers/projects/spec/bounds.ts'
+import { type LoadedProject, load, pathFrom, type Service } from '../../../../providers/projects/spec/load.ts'
 import { pathBelow } from '../../../../providers/projects/spec/mounts.ts'
 import { Remarks } from '../../../../providers/projects/spec/remark.ts'
 import { secretsOf } from '../../../../providers/projects/spec/secrets.ts'
@@ -12,7 +12,7 @@ import { isRelative, volumesOf } from '../../../../providers/projects/spec/volum
 import { byKey } from '../../../../runtime/text.ts'
 
 /** What a plan needs to know about a service beyond its shape. */
-export interface Outline {
+export interface ServiceOutline {
   /** `file:line`. */
   readonly where: string
   /** Of all in the files that goes into its containers. It is made of secrets, so it stays in this process. */
@@ -26,7 +26,10 @@ export interface Outline {
 }
 
 /** The outlines of the services of a bundle that `analyse` has accepted, by name. Empty if this release cannot read it. */
-export async function outlinesOf(bundle: Sources, project: string): Promise<ReadonlyMap<string, Outline>> {
+export async function outlinesOf(
+  bundle: BundleFiles,
+  project: string,
+): Promise<ReadonlyMap<string, ServiceOutline>> {
   const shipped = new Shipped(bundle)
   const files = new Map(
     bundle.files.map((file) => [shipped.pathTo(file.path), hash('sha256', JSON.stringify(file))]),
@@ -44,7 +47,11 @@ export async function outlinesOf(bundle: Sources, project: string): Promise<Read
   }
 }
 
-function outlineOf(service: Service, loaded: Loaded, files: ReadonlyMap<string, string>): Outline {
+function outlineOf(
+  service: Service,
+  loaded: LoadedProject,
+  files: ReadonlyMap<string, string>,
+): ServiceOutline {
   const { tree } = service
   const { root, variables } = loaded.project
   const alone = { ...loaded, services: new Map([[service.name, service]]) }
@@ -92,7 +99,7 @@ function outlineOf(service: Service, loaded: Loaded, files: ReadonlyMap<string, 
 }
 
 /** By the rules of docs/reference/docker.md, "Addresses and ports". In doubt it is reachable. */
-function reachOf({ labels, ports, networkMode }: Service): Outline['reach'] {
+function reachOf({ labels, ports, networkMode }: Service): ServiceOutline['reach'] {
   const label = (name: string) => labels.get(`constellation.${name}`)?.value
   const namesServer = labels.keys().some((name) => /\.server\.(url|address)$/i.test(name))
   const hasAddress = label('address') !== undefined || label('network') !== undefined || namesServer

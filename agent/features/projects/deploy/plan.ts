@@ -10,14 +10,20 @@ import { previewOf } from '../../../../providers/projects/schedule/summary.ts'
 import { packed } from '../../../../providers/projects/spec/bounds.ts'
 import { notesOnChecks } from '../../../../providers/projects/spec/health.ts'
 import { sealedNamesOf } from '../../../../providers/projects/store.ts'
-import type { Plan, Refusal } from '../api/answers.ts'
-import type { Context } from '../api/context.ts'
-import { type Remarks, surveyRemarks, unshippedFolders, withFirstHosts, withNewFolders } from './adoption.ts'
+import type { DeployPlan, Refusal } from '../api/answers.ts'
+import type { ProjectsContext } from '../api/context.ts'
+import {
+  type PlanRemarks,
+  surveyRemarks,
+  unshippedFolders,
+  withFirstHosts,
+  withNewFolders,
+} from './adoption.ts'
 import { hasHosts, refusalsOf } from './checks.ts'
-import { type Change, dataEffects, serviceEffects } from './effects.ts'
+import { type DeployChange, dataEffects, serviceEffects } from './effects.ts'
 import { dataRemarks } from './image-volumes.ts'
-import { type Inquiry, storedBundle } from './inquiry.ts'
-import type { Decision } from './records.ts'
+import { type DeployInquiry, storedBundle } from './inquiry.ts'
+import type { WriteDecision } from './records.ts'
 import { roomRefusal } from './sealed.ts'
 import { causeOf, sourceEffects, withFollowing } from './source-effects.ts'
 
@@ -25,7 +31,11 @@ import { causeOf, sourceEffects, withFollowing } from './source-effects.ts'
 const PROJECTS_MAX = 256
 
 /** The plan of a deploy by the present records, with the write that carries it out unless something is refused. */
-export function planOf(context: Context, inquiry: Inquiry, by: string): Decision<Plan> {
+export function planOf(
+  context: ProjectsContext,
+  inquiry: DeployInquiry,
+  by: string,
+): WriteDecision<DeployPlan> {
   const { name, request, analysis } = inquiry
   const cluster = context.clusterOf()
   const old = context.store.projects.values.get(name) ?? null
@@ -57,18 +67,18 @@ export function planOf(context: Context, inquiry: Inquiry, by: string): Decision
     digest: digestOf(inquiry, facts, change.next),
     images: structuredClone(inquiry.pinned.images),
   }
-  const answer = { ...facts, notes, refusals, confirmation } as Plan
+  const answer = { ...facts, notes, refusals, confirmation } as DeployPlan
   if (facts.changesNothing) return { answer }
   const operations = stored === null ? [context.store.storingBundle(bundle, request.bundle)] : []
   return { answer, project: change.next, operations: [...operations, ...change.operations] }
 }
 
 function changeOf(
-  context: Context,
-  inquiry: Inquiry,
+  context: ProjectsContext,
+  inquiry: DeployInquiry,
   { old, bundle, by }: { readonly old: Project | null; readonly bundle: string; readonly by: string },
   cluster: Cluster,
-): Change | { readonly refusals: readonly Refusal[] } {
+): DeployChange | { readonly refusals: readonly Refusal[] } {
   const {
     name,
     request,
@@ -109,7 +119,7 @@ function changeOf(
   }
 }
 
-function remarksOf(inquiry: Inquiry, change: Change, cluster: Cluster): Remarks {
+function remarksOf(inquiry: DeployInquiry, change: DeployChange, cluster: Cluster): PlanRemarks {
   const { old, next, hosts } = change
   const found = surveyRemarks(inquiry, next, hosts, cluster)
   const data = dataRemarks(inquiry, change)
@@ -144,11 +154,11 @@ function remarksOf(inquiry: Inquiry, change: Change, cluster: Cluster): Remarks 
 }
 
 function factsOf(
-  inquiry: Inquiry,
+  inquiry: DeployInquiry,
   old: Project | null,
-  change: Change | null,
+  change: DeployChange | null,
   cluster: Cluster,
-): Omit<Plan, 'notes' | 'refusals' | 'confirmation'> {
+): Omit<DeployPlan, 'notes' | 'refusals' | 'confirmation'> {
   const { name, request, analysis, pinned, survey } = inquiry
   const { next, hosts = [] } = change ?? {}
   const found = survey === null ? [] : [...survey.plain, ...survey.homes].map(({ node }) => node)
@@ -175,7 +185,7 @@ function factsOf(
 }
 
 /** Covers what a person has agreed to, and not the words or durations with which the plan has said it. */
-function digestOf({ request }: Inquiry, facts: ReturnType<typeof factsOf>, { homes }: Project): string {
+function digestOf({ request }: DeployInquiry, facts: ReturnType<typeof factsOf>, { homes }: Project): string {
   const { services, images, data: _, ...rest } = facts
   const actions = services.map(({ name, action }) => [name, action])
   const references = images.map(({ name, reference }) => `${name} ${reference}`).sort()

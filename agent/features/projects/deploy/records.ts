@@ -4,20 +4,20 @@ import { ProjectError } from '../../../../providers/projects/errors.ts'
 import type { Project } from '../../../../providers/projects/project.ts'
 import type { ProjectStore } from '../../../../providers/projects/store.ts'
 import type { Host } from '../../../contract/host.ts'
-import type { Sources } from './sources.ts'
+import type { DeploySources } from './sources.ts'
 
 const ATTEMPTS_MAX = 20
 
 /** The replicated state of projects and secrets. */
-export interface Records extends Pick<Host, 'keys'> {
+export interface ProjectRecords extends Pick<Host, 'keys'> {
   readonly store: ProjectStore
-  readonly sources: Sources
+  readonly sources: DeploySources
   readonly client: Pick<Host['client'], 'read' | 'propose' | 'status'>
   readonly secrets: Pick<Host['secrets'], 'canStore' | 'refresh' | 'removing'>
 }
 
 /** What a write has decided: its answer, and what must commit for that to be true. */
-export interface Decision<Answer> {
+export interface WriteDecision<Answer> {
   readonly answer: Answer
   /** The new record of the project that the write is about. */
   readonly project?: Project
@@ -34,9 +34,9 @@ export interface Decision<Answer> {
  * @throws ProjectError `PRJ_BUSY`; ConsensusError as `read` and `propose`; what `decide` throws
  */
 export async function commit<Answer>(
-  records: Records,
+  records: ProjectRecords,
   project: string | null,
-  decide: () => Decision<Answer>,
+  decide: () => WriteDecision<Answer>,
   call: CallOptions,
   sources: readonly string[] = [],
 ): Promise<Answer> {
@@ -68,7 +68,11 @@ export async function commit<Answer>(
 }
 
 /** As `views.projectsGuard`: it puts a write of another feature into the order of those of `commit`. */
-export async function guard(records: Records, isExclusive: boolean, call: CallOptions): Promise<KvOperation> {
+export async function guard(
+  records: ProjectRecords,
+  isExclusive: boolean,
+  call: CallOptions,
+): Promise<KvOperation> {
   const key = `${records.keys.backedUp}revision`
   const index = (await records.client.read('consistent', call)).view.kvGet(key)?.modifyIndex ?? 0
   await refresh(records, call)
@@ -77,13 +81,13 @@ export async function guard(records: Records, isExclusive: boolean, call: CallOp
 }
 
 /** Resolves when records and sealed values show every write that has ended. @throws ConsensusError as `read` */
-export async function refresh({ store, secrets, sources }: Records, call: CallOptions): Promise<void> {
+export async function refresh({ store, secrets, sources }: ProjectRecords, call: CallOptions): Promise<void> {
   await Promise.all([store.refresh(call), secrets.refresh(call)])
   await sources.refresh(call)
 }
 
 /** Waits briefly for the newest state. False if this node has to go on with what it has. */
-export async function isCurrent(records: Records, call: CallOptions): Promise<boolean> {
+export async function isCurrent(records: ProjectRecords, call: CallOptions): Promise<boolean> {
   if (records.client.status().leader === null) return false
   return records.store
     .refresh(call)

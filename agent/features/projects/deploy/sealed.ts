@@ -4,7 +4,7 @@ import { SEALED, sealedNamesOf } from '../../../../providers/projects/store.ts'
 import type { Clock } from '../../../../runtime/clock.ts'
 import { Loop } from '../../../../runtime/loop.ts'
 import type { Refusal } from '../api/answers.ts'
-import { commit, type Records } from './records.ts'
+import { commit, type ProjectRecords } from './records.ts'
 
 /** All bundles and secrets together, compressed. Each node holds them in memory. */
 export const SEALED_BYTES_MAX = 16 * 2 ** 20
@@ -13,7 +13,7 @@ const GRACE_MS = 10_000
 const SWEPT_MAX = 64
 
 /** Why this node cannot seal anything; null if it can. */
-export function keyRefusal({ secrets }: Records): Refusal | null {
+export function keyRefusal({ secrets }: ProjectRecords): Refusal | null {
   if (secrets.canStore) return null
   return {
     where: null,
@@ -23,13 +23,13 @@ export function keyRefusal({ secrets }: Records): Refusal | null {
 }
 
 /** Whether there is a secret with this name whose value this node cannot read. */
-export function isLocked({ store }: Records, name: string): boolean {
+export function isLocked({ store }: ProjectRecords, name: string): boolean {
   const record = store.secrets.values.get(name)
   return record !== undefined && !store.canRead(SEALED.secret + record.revision)
 }
 
 /** The names of the sealed values that no project needs to run, and that are not the present value of a secret. */
-export function namesOfHistory({ store }: Records): ReadonlySet<string> {
+export function namesOfHistory({ store }: ProjectRecords): ReadonlySet<string> {
   const projects = [...store.projects.values.values()]
   const needed = new Set([
     ...projects.flatMap((each) => (isRemoved(each) ? [] : sealedNamesOf(each, liveVersions(each)))),
@@ -52,7 +52,7 @@ export function roomRefusal(bytes: number): Refusal | null {
 
 /** Deletes the bundles and the values of secrets that no record has named for a while. */
 export function sweepLoop(
-  records: Records,
+  records: ProjectRecords,
   {
     log,
     clock,
@@ -91,7 +91,7 @@ export function sweepLoop(
   )
 }
 
-function unusedNames({ store }: Records): readonly string[] {
+function unusedNames({ store }: ProjectRecords): readonly string[] {
   // A record of a later release may name any of them.
   return store.projects.unreadable.size + store.secrets.unreadable.size > 0 ? [] : [...store.usage.unused]
 }

@@ -5,19 +5,19 @@ import type { Project } from '../../../../providers/projects/project.ts'
 import { without } from '../../../../providers/projects/record.ts'
 import { revisionText, withTaken } from '../../../../providers/projects/schedule/following.ts'
 import type { Source } from '../../../../providers/sources/source.ts'
-import type { Plan } from '../api/answers.ts'
-import type { Context } from '../api/context.ts'
-import type { Inquiry } from './inquiry.ts'
+import type { DeployPlan } from '../api/answers.ts'
+import type { ProjectsContext } from '../api/context.ts'
+import type { DeployInquiry } from './inquiry.ts'
 
 /** What the history says about a version. */
-export function causeOf({ from }: Inquiry): string {
+export function causeOf({ from }: DeployInquiry): string {
   return from === null ? 'deploy' : `${revisionText(from.revision)} of ${from.source.name}`
 }
 
 /** The record of a deploy with what it follows from now on, and what must commit with that. Files that are sent end the following. */
 export function withFollowing(
-  { store }: Context,
-  { from }: Inquiry,
+  { store }: ProjectsContext,
+  { from }: DeployInquiry,
   project: Project,
   version: number,
 ): { readonly next: Project; readonly operations: readonly KvOperation[] } {
@@ -32,7 +32,10 @@ export function withFollowing(
 }
 
 /** The sources that the project will follow and mount. Whoever can change their origins acts on the hosts, so those are shown. */
-export function sourceEffects({ sources }: Context, { from, analysis }: Inquiry): Pick<Plan, 'sources'> {
+export function sourceEffects(
+  { sources }: ProjectsContext,
+  { from, analysis }: DeployInquiry,
+): Pick<DeployPlan, 'sources'> {
   const followed = from === null ? [] : [from]
   const effects = [
     ...followed.map(({ source, revision }) => ({

@@ -4,7 +4,7 @@ import type { Source } from '../../../../providers/sources/source.ts'
 import type { FeatureViews } from '../../../contract/views.ts'
 
 /** The sources of the cluster, as deploys need them. */
-export interface Sources {
+export interface DeploySources {
   /** As this node has it. */
   get(name: string): Source | undefined
   /** That of its record. */
@@ -16,7 +16,7 @@ export interface Sources {
 }
 
 /** @param views are read at each call, since the feature of files is set up later */
-export function sourcesOver(views: Pick<FeatureViews, 'sources'>): Sources {
+export function sourcesOver(views: Pick<FeatureViews, 'sources'>): DeploySources {
   const view = () => {
     if (views.sources === undefined) throw new Error('this agent has no sources')
     return views.sources

@@ -2,10 +2,10 @@ import { ProjectError } from '../../../../providers/projects/errors.ts'
 import { modeOf } from '../../../../providers/projects/mode.ts'
 import type { Project } from '../../../../providers/projects/project.ts'
 import { isRemoved, liveVersions } from '../../../../providers/projects/record.ts'
-import type { Order } from './requests.ts'
+import type { ExecOrder } from './requests.ts'
 
 /** What the choice of a host goes by. */
-export interface Outlook {
+export interface HostAvailability {
   readonly self: string
   isAlive(node: string): boolean
   isReady(node: string): boolean
@@ -14,8 +14,8 @@ export interface Outlook {
 /** Chooses the host for an order. Without a wish it prefers a ready copy, and then this node. @throws ProjectError */
 export function hostFor(
   project: Project,
-  { verb, asked: { service, node } }: Order,
-  { self, isAlive, isReady }: Outlook,
+  { verb, asked: { service, node } }: ExecOrder,
+  { self, isAlive, isReady }: HostAvailability,
 ): string {
   const { name, wanted, assignments } = project
   const see = `see \`constellation projects ${name}\``

@@ -4,7 +4,7 @@ import { ProjectError } from '../../../../providers/projects/errors.ts'
 import type { Runner } from '../../../../providers/projects/runner/runner.ts'
 import { onFirstUse } from '../../../../runtime/on-first-use.ts'
 import type { Host } from '../../../contract/host.ts'
-import type { Context } from '../api/context.ts'
+import type { ProjectsContext } from '../api/context.ts'
 import { addExecRoutes } from './routes.ts'
 import type { CopyOf } from './serve.ts'
 
@@ -14,7 +14,7 @@ const PURPOSE = 'project-exec'
 const ORDERS_MAX = 16
 
 /** Any node takes `exec`, `run` and `restart` from its clients, and the host of the copy carries them out. Nothing runs at rest. */
-export function setUpExec(host: Host, context: Context, runner: Runner | null): void {
+export function setUpExec(host: Host, context: ProjectsContext, runner: Runner | null): void {
   const { node: self, mesh, membership } = host
   const connections = new Map<Duplex, PeerId>()
   const serving = new Set<Promise<void>>()

@@ -9,13 +9,13 @@ import { liftTimeLimit } from '../../../http/base/body.ts'
 import { badRequest } from '../../../http/base/errors.ts'
 import { leaderCall } from '../../../http/base/leader-call.ts'
 import { clientSignal } from '../../../http/base/replies.ts'
-import type { Context } from '../api/context.ts'
+import type { ProjectsContext } from '../api/context.ts'
 import { projectAt } from '../api/project-routes.ts'
 import { isCurrent } from '../deploy/records.ts'
 import { unlessSilent } from '../logs/lines.ts'
 import { hostFor } from './choice.ts'
 import { type Frame, fieldsIn, framesOf, KINDS, SILENT_MS_MAX, send } from './frames.ts'
-import { type Order, ProcessRequest, type RestartAnswer, RestartRequest } from './requests.ts'
+import { type ExecOrder, ProcessRequest, type RestartAnswer, RestartRequest } from './requests.ts'
 
 /** The way from this node to the hosts of copies. */
 export interface CopyHosts {
@@ -35,7 +35,7 @@ interface Placed {
 
 /** Has a host restart its copy. @throws ProjectError, HttpError */
 export async function relayRestart(
-  context: Context,
+  context: ProjectsContext,
   hosts: CopyHosts,
   reply: FastifyReply,
 ): Promise<RestartAnswer> {
@@ -52,7 +52,7 @@ export async function relayRestart(
 /** Has a host start a process, and carries the frames between it and the client. @throws ProjectError, HttpError */
 export async function relayProcess(
   verb: 'exec' | 'run',
-  context: Context,
+  context: ProjectsContext,
   hosts: CopyHosts,
   reply: FastifyReply,
 ): Promise<FastifyReply> {
@@ -104,7 +104,12 @@ async function forward(
 }
 
 /** Sends an order to the right host, and waits for its first answer. The connection ends with the reply. */
-async function place(order: Order, context: Context, hosts: CopyHosts, reply: FastifyReply): Promise<Placed> {
+async function place(
+  order: ExecOrder,
+  context: ProjectsContext,
+  hosts: CopyHosts,
+  reply: FastifyReply,
+): Promise<Placed> {
   const { server, trail } = reply.request
   const project = projectAt(context, order.project, !(await isCurrent(context, leaderCall(reply))))
   const isReady = (node: string): boolean =>

@@ -30,8 +30,8 @@ export const RestartAnswer = Type.Object({
 export type RestartAnswer = Static<typeof RestartAnswer>
 
 /** What a node asks of the host of a copy. */
-export const Order = Type.Union([
+export const ExecOrder = Type.Union([
   Type.Object({ verb: Type.Enum(['exec', 'run']), project: Type.String(), asked: ProcessRequest }),
   Type.Object({ verb: Type.Literal('restart'), project: Type.String(), asked: RestartRequest }),
 ])
-export type Order = Static<typeof Order>
+export type ExecOrder = Static<typeof ExecOrder>

@@ -1,5 +1,5 @@
 import type { Routes } from '../../../http/route-table.ts'
-import type { Context } from '../api/context.ts'
+import type { ProjectsContext } from '../api/context.ts'
 import { answering } from '../api/requests.ts'
 import type { CopyHosts } from './relay.ts'
 import { RestartAnswer, RestartRequest } from './requests.ts'
@@ -16,7 +16,7 @@ const SUMMARIES = {
 } as const
 
 /** Adds the routes that act on the containers of one copy. */
-export function addExecRoutes(routes: Routes, context: Context, hosts: CopyHosts): void {
+export function addExecRoutes(routes: Routes, context: ProjectsContext, hosts: CopyHosts): void {
   for (const verb of ['exec', 'run'] as const)
     routes.add({
       method: ['POST'],

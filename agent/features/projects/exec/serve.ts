@@ -6,7 +6,7 @@ import { ProjectError } from '../../../../providers/projects/errors.ts'
 import type { Copy } from '../../../../providers/projects/runner/copy.ts'
 import { messageOf } from '../../../../runtime/errors.ts'
 import { type Frame, fieldsIn, framesOf, HEARTBEAT_MS, KINDS, SILENT_MS_MAX, send, write } from './frames.ts'
-import { Order, Size } from './requests.ts'
+import { ExecOrder, Size } from './requests.ts'
 
 /** Finds the copy of a project on this host. @throws ProjectError if it can take no order */
 export type CopyOf = (project: string) => Pick<Copy, 'execute' | 'restart'>
@@ -38,7 +38,7 @@ export async function serve(socket: Duplex, copyOf: CopyOf): Promise<void> {
     .then(() => socket.destroy())
   try {
     const order: unknown = first?.value && fieldsIn(first.value)
-    if (!Check(Order, order))
+    if (!Check(ExecOrder, order))
       throw new ProjectError('PRJ_REFUSED', 'its agent does not understand the request; upgrade it')
     const copy = copyOf(order.project)
     if (order.verb === 'restart')

@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import type { KvOperation } from '../../../../consensus/client.ts'
 import { ProjectError } from '../../../../providers/projects/errors.ts'
-import type { Following, Project } from '../../../../providers/projects/project.ts'
+import type { FollowedSource, Project } from '../../../../providers/projects/project.ts'
 import {
   dueAtMs,
   isRepeated,
@@ -9,20 +9,20 @@ import {
   withTaken,
 } from '../../../../providers/projects/schedule/following.ts'
 import { SourceError } from '../../../../providers/sources/errors.ts'
-import type { Context } from '../api/context.ts'
+import type { ProjectsContext } from '../api/context.ts'
 import { refusalText } from '../api/requests.ts'
 import { requireLevel } from '../deploy/checks.ts'
 import { type FromSource, requestFrom } from '../deploy/from-source.ts'
-import { type Inquiry, inquire, storedBundle } from '../deploy/inquiry.ts'
+import { type DeployInquiry, inquire, storedBundle } from '../deploy/inquiry.ts'
 import { planOf } from '../deploy/plan.ts'
-import { commit, type Decision, refresh } from '../deploy/records.ts'
+import { commit, refresh, type WriteDecision } from '../deploy/records.ts'
 
 /** They lie in the record of the project. */
 const REFUSALS_KEPT = 5
 /** While no host gives the files of a revision. That says nothing about them, so it is tried until one does. */
 const UNREAD_RETRY_MS = 15_000
 
-type Followed = Project & { readonly follows: Following }
+type Followed = Project & { readonly follows: FollowedSource }
 
 /**
  * Deploys the current revision of the source that a project follows, if that is due, or records why not. Both commit together with
@@ -31,7 +31,7 @@ type Followed = Project & { readonly follows: Following }
  * @throws ProjectError `PRJ_BUSY`; ConsensusError; the reason of the signal
  */
 export async function attempt(
-  context: Context,
+  context: ProjectsContext,
   name: string,
   guard: KvOperation,
   signal: AbortSignal,
@@ -48,7 +48,7 @@ export async function attempt(
           'no key of this cluster opens the variables and logins of the project; run `constellation deploy --from` again',
         )
       : await examine(context, name, { ...project.follows, source, revision, given }, signal)
-  const decide = (): Decision<Project | null> => {
+  const decide = (): WriteDecision<Project | null> => {
     // A newer revision, a rollback or another deploy has come between.
     const now = dueOf(context, name)
     if (now?.revision.id !== revision.id || !isDeepStrictEqual(now.project.follows, project.follows))
@@ -59,7 +59,7 @@ export async function attempt(
   return commit(context, name, decide, { signal }, [source.name])
 }
 
-function dueOf({ store, sources, clusterOf }: Context, name: string) {
+function dueOf({ store, sources, clusterOf }: ProjectsContext, name: string) {
   const project = store.projects.values.get(name)
   const source = project?.follows && sources.get(project.follows.source)
   const revision = source?.revisions.at(-1)
@@ -68,11 +68,11 @@ function dueOf({ store, sources, clusterOf }: Context, name: string) {
 }
 
 async function examine(
-  context: Context,
+  context: ProjectsContext,
   name: string,
   from: FromSource,
   signal: AbortSignal,
-): Promise<Inquiry | ProjectError | SourceError> {
+): Promise<DeployInquiry | ProjectError | SourceError> {
   try {
     const inquiry = await inquire(context, name, await requestFrom(context, name, from, signal), {
       from,
@@ -88,10 +88,10 @@ async function examine(
 }
 
 function outcomeOf(
-  context: Context,
+  context: ProjectsContext,
   project: Followed,
   revision: string,
-  examined: Inquiry | ProjectError | SourceError,
+  examined: DeployInquiry | ProjectError | SourceError,
 ): { readonly project: Project; readonly operations?: readonly KvOperation[] } {
   const { nowMs } = context.clusterOf()
   const { follows } = project

@@ -1,10 +1,10 @@
 import type { HeldLease } from '../../../../consensus/client.ts'
 import { isConsensusError } from '../../../../consensus/errors.ts'
-import { dueAtMs, standingOf } from '../../../../providers/projects/schedule/following.ts'
+import { dueAtMs, followStatusOf } from '../../../../providers/projects/schedule/following.ts'
 import { Loop } from '../../../../runtime/loop.ts'
 import { pause } from '../../../../runtime/wait.ts'
 import type { Host } from '../../../contract/host.ts'
-import type { Context } from '../api/context.ts'
+import type { ProjectsContext } from '../api/context.ts'
 
 /** Registries and hosts may take long to answer about one project, which must not hold up all others. */
 const AT_ONCE_MAX = 4
@@ -15,7 +15,7 @@ const FAILED_MS = 60_000
 /** Deploys the new revisions of the sources that projects follow, until the tenure of the lease ends with `signal`. */
 export function followLoop(
   { log, views, clock: timers }: Pick<Host, 'log' | 'views' | 'clock'>,
-  context: Context,
+  context: ProjectsContext,
   lease: Pick<HeldLease, 'guard' | 'holds'>,
   signal: AbortSignal,
 ): Loop {
@@ -26,7 +26,7 @@ export function followLoop(
       const { attempt } = await import('./attempt.ts')
       const next = await attempt(context, name, lease.guard, signal)
       if (next?.follows === undefined) return
-      const { text } = standingOf(next, next.follows, sources.get(next.follows.source)?.revisions.at(-1))
+      const { text } = followStatusOf(next, next.follows, sources.get(next.follows.source)?.revisions.at(-1))
       log.info({ project: name, decision: text }, 'a project has followed its source')
     } catch (err) {
       const isPassing = signal.aborted || isConsensusError(err) || !lease.holds()

@@ -10,7 +10,7 @@ import { LABELS } from '../../../../providers/projects/project.ts'
 import { messageOf } from '../../../../runtime/errors.ts'
 import { pause } from '../../../../runtime/wait.ts'
 import { LIVE, type LogItem, type LogLine, type LogQuery, unlessSilent } from './lines.ts'
-import { merged, type Sources } from './merge.ts'
+import { type LogSources, merged } from './merge.ts'
 import type { Pace } from './pace.ts'
 import { patternTest } from './pattern.ts'
 
@@ -51,7 +51,7 @@ export async function* logsOfHost(
 }
 
 /** The containers of one request, by id. */
-class ContainerLogs implements Sources {
+class ContainerLogs implements LogSources {
   readonly #host: HostLogs
   readonly #query: LogQuery
   readonly #signal: AbortSignal

@@ -2,10 +2,10 @@ import { after, timeAt } from '../../../../providers/docker/engine/log-times.ts'
 import { messageOf } from '../../../../runtime/errors.ts'
 import { pause } from '../../../../runtime/wait.ts'
 import { isLine, LIVE, LOG_LIMITS, type LogItem, type LogQuery } from './lines.ts'
-import { merged, type Sources } from './merge.ts'
+import { type LogSources, merged } from './merge.ts'
 
 /** The hosts that have containers of a project, or may have. */
-export interface ProjectHosts extends Pick<Sources, 'names' | 'onChange'> {
+export interface ProjectHosts extends Pick<LogSources, 'names' | 'onChange'> {
   /** The logs of one, as `merged` gives them. @throws Error that says why they are missing, or have ended */
   ask(node: string, query: LogQuery, signal: AbortSignal): AsyncIterable<LogItem>
 }

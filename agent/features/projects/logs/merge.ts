@@ -2,7 +2,7 @@ import { WakeUp } from '../../../http/base/event-stream.ts'
 import { isLine, LIVE, LOG_LIMITS, type LogItem, type LogLine, type LogQuery } from './lines.ts'
 
 /** What has logs: the containers of a host, or the hosts of the cluster. */
-export interface Sources {
+export interface LogSources {
   /** Those that there are now. */
   names(): readonly string[]
   /**
@@ -25,7 +25,7 @@ const IDLE_MS = 60_000
  * @param node this one, for problems
  */
 export async function* merged(
-  sources: Sources,
+  sources: LogSources,
   { tail, follow }: Pick<LogQuery, 'tail' | 'follow'>,
   node: string,
   signal: AbortSignal,
@@ -81,7 +81,11 @@ async function* last(items: AsyncIterable<LogItem>, count: number, node: string)
   yield* kept
 }
 
-async function* asTheyCome(sources: Sources, readers: Readers, signal: AbortSignal): AsyncGenerator<LogItem> {
+async function* asTheyCome(
+  sources: LogSources,
+  readers: Readers,
+  signal: AbortSignal,
+): AsyncGenerator<LogItem> {
   const wakeUp = new WakeUp()
   const ready: (readonly [name: string, next: Promise<IteratorResult<LogItem>>])[] = []
   const ask = (name: string): void => {

@@ -85,7 +85,7 @@ export class ClusterView {
   /** The cluster as this node sees it. It needs no leader. */
   now(): Cluster {
     const { catalog, client, membership, levels, clock } = this.#with
-    const { projects, secrets, copies, moves } = this.#store
+    const { projects, secrets, moves } = this.#store
     const { cordoned } = client.status()
     const setUp = new Set(this.#with.projectHosts())
     const factsOf = ({ id, name, meta }: Member) => {
@@ -95,7 +95,7 @@ export class ClusterView {
       return { meta: record?.id === id ? record.meta : null, isCordoned, isSetUp: setUp.has(name) }
     }
     const reports = new Map<string, Map<string, CopyReport>>()
-    for (const report of copies.values.values())
+    for (const report of this.#store.reports.values.values())
       reports.set(report.project, (reports.get(report.project) ?? new Map()).set(report.node, report))
     return {
       nowMs: clock.wall(),

@@ -1,5 +1,5 @@
 import type { SurveyQuestion } from '../../../../providers/projects/data/host-survey.ts'
-import { type HostSurvey, type Survey, surveyOf } from '../../../../providers/projects/data/survey.ts'
+import { type DataSurvey, type HostSurvey, surveyOf } from '../../../../providers/projects/data/survey.ts'
 import { RUNS_PROJECTS } from '../../../../providers/projects/project.ts'
 import type { Data } from '../../../../providers/projects/runner/collaborators.ts'
 import type { ProjectStore } from '../../../../providers/projects/store.ts'
@@ -21,7 +21,7 @@ export interface ProjectsData {
    * Asks all hosts that run projects what they have of one. It changes nothing, and never rejects.
    * `folder` is where the Compose file lies for a caller on this host.
    */
-  survey(name: string, shape: Shape, options?: { signal?: AbortSignal; folder?: string }): Promise<Survey>
+  survey(name: string, shape: Shape, options?: { signal?: AbortSignal; folder?: string }): Promise<DataSurvey>
 }
 
 const REPORT = 'project-data'

@@ -1,7 +1,7 @@
 import { once } from 'node:events'
 import { type HeldLease, whileHeld } from '../../../../consensus/client.ts'
 import type { Project } from '../../../../providers/projects/project.ts'
-import { newsBetween } from '../../../../providers/projects/schedule/changes.ts'
+import { eventsBetween } from '../../../../providers/projects/schedule/changes.ts'
 import type { Cluster } from '../../../../providers/projects/schedule/cluster.ts'
 import type { ProjectStore } from '../../../../providers/projects/store.ts'
 import { Loop } from '../../../../runtime/loop.ts'
@@ -20,7 +20,7 @@ const placingModule = onFirstUse<typeof import('../../../../providers/projects/s
 )
 
 /** Its holder is the scheduler. */
-export const PROJECTS_LEASE = 'projects'
+export const SCHEDULER_LEASE = 'projects'
 
 const RETRY_MS = 500
 /** Nothing wakes the scheduler when a member is forgotten, or its `node.meta` changes. */
@@ -33,10 +33,10 @@ export interface Scheduling {
 }
 
 /** A loop that runs beside the scheduler. The signal ends with the tenure of the lease. */
-type Beside = (lease: HeldLease, signal: AbortSignal) => Loop
+type FollowLoopFactory = (lease: HeldLease, signal: AbortSignal) => Loop
 
 /** Places projects and drives their rollouts and moves, on the node that holds the lease `projects`. */
-export function setUpScheduling(host: Host, store: ProjectStore, beside: Beside): Scheduling {
+export function setUpScheduling(host: Host, store: ProjectStore, following: FollowLoopFactory): Scheduling {
   const view = new ClusterView(host, store)
   host.run('the view of projects', view)
   offerCpu(host, store)
@@ -52,13 +52,13 @@ export function setUpScheduling(host: Host, store: ProjectStore, beside: Beside)
   const stopWaiting = store.onChange(() => {
     if (store.projects.values.size === 0) return
     stopWaiting()
-    host.leases.define(PROJECTS_LEASE)
+    host.leases.define(SCHEDULER_LEASE)
   })
   const task = (lease: HeldLease, signal: AbortSignal) =>
-    schedule(host, store, view, lease, beside(lease, signal), signal)
+    schedule(host, store, view, lease, following(lease, signal), signal)
   host.run(
     'the scheduler of projects',
-    whileHeld(host.leases, PROJECTS_LEASE, task, { log: host.log, survivesLapse: true }),
+    whileHeld(host.leases, SCHEDULER_LEASE, task, { log: host.log, survivesLapse: true }),
   )
   return { clusterOf: () => view.now() }
 }
@@ -68,7 +68,7 @@ async function schedule(
   store: ProjectStore,
   view: ClusterView,
   lease: HeldLease,
-  beside: Loop,
+  following: Loop,
   signal: AbortSignal,
 ): Promise<void> {
   const { client, clock, log } = host
@@ -94,7 +94,7 @@ async function schedule(
     if (await load.measure(stopped)) rounds.wake()
     return LOAD_EVERY_MS
   }
-  const loops = [rounds, beside, new Loop({ retryMs: LOAD_EVERY_MS }, { step: measure, failed })]
+  const loops = [rounds, following, new Loop({ retryMs: LOAD_EVERY_MS }, { step: measure, failed })]
   for (const loop of loops) loop.start()
   if (!signal.aborted) await once(signal, 'abort')
   await Promise.all(loops.map((loop) => loop.stop()))
@@ -109,7 +109,7 @@ function announceChanges({ events, readiness }: Host, store: ProjectStore): void
     if (!readiness.ready()) return
     for (const project of new Set([...before.keys(), ...known.keys()])) {
       const [old = null, now = null] = [before.get(project), known.get(project)]
-      for (const { type, text } of old === now ? [] : newsBetween(old, now))
+      for (const { type, text } of old === now ? [] : eventsBetween(old, now))
         events.add(type, { project, text })
     }
   })

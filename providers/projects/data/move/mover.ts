@@ -7,7 +7,7 @@ import type { Move, Project } from '../../project.ts'
 import type { ProjectStore } from '../../store.ts'
 import type { DataHost } from '../data-host.ts'
 import { settle } from '../settle.ts'
-import { MoveTarget, type Progress, type TargetCollaborators } from './target.ts'
+import { type MoveProgress, MoveTarget, type TargetCollaborators } from './target.ts'
 import { isLasting } from './wire.ts'
 
 interface MoverCollaborators extends Pick<TargetCollaborators, 'connect'> {
@@ -135,7 +135,7 @@ export class Mover {
       report?.id === move.id && ['failed', step === 'preparing' ? 'checked' : 'equal'].includes(report.state)
     if (!isCurrent() || isAnswered()) return
     // By compare-and-set, so that a late write of progress never replaces the answer.
-    const write = (progress: Progress) =>
+    const write = (progress: MoveProgress) =>
       store.moves
         .at(project.name)
         .update(
@@ -144,7 +144,7 @@ export class Mover {
           callOf(signal),
         )
     let told = { state: '', atMs: 0 }
-    const tell = (progress: Progress) => {
+    const tell = (progress: MoveProgress) => {
       if (progress.state === told.state && performance.now() - told.atMs < PROGRESS_MS) return
       told = { state: progress.state, atMs: performance.now() }
       write(progress).catch(() => {})
@@ -158,9 +158,9 @@ export class Mover {
     project: Project,
     move: Move,
     step: 'preparing' | 'copying',
-    tell: (progress: Progress) => void,
+    tell: (progress: MoveProgress) => void,
     signal: AbortSignal,
-  ): Promise<Progress> {
+  ): Promise<MoveProgress> {
     let failedAtMs: number | undefined
     for (let attempt = 1; ; attempt++) {
       const target = new MoveTarget(this.#host, { connect: this.#with.connect, tell }, project, move, signal)

@@ -17,7 +17,7 @@ import { demandCurrent, demandMounted, demandPresent } from '../presence.ts'
 import { homeOf, settle } from '../settle.ts'
 import { TOP } from '../storage.ts'
 import { digestOf } from '../tar.ts'
-import { type Part, type Request, type Results, Wire } from './wire.ts'
+import { type MovedItem, type MoveResults, type MoveWireRequest, Wire } from './wire.ts'
 
 interface SourceCollaborators {
   readonly store: Pick<ProjectStore, 'projects' | 'refresh'>
@@ -35,7 +35,7 @@ export class MoveSource {
   readonly #host: DataHost
   readonly #with: SourceCollaborators
   /** The parts of the latest move of each project. */
-  readonly #listed = new Map<string, { readonly id: string; readonly parts: readonly Part[] }>()
+  readonly #listed = new Map<string, { readonly id: string; readonly parts: readonly MovedItem[] }>()
 
   constructor(host: DataHost, collaborators: SourceCollaborators) {
     this.#host = host
@@ -49,7 +49,7 @@ export class MoveSource {
     socket.once('close', () => closed.abort())
     let timer: NodeJS.Timeout | undefined
     try {
-      const request = fieldsOf(await wire.readJson()) as unknown as Request
+      const request = fieldsOf(await wire.readJson()) as unknown as MoveWireRequest
       // Each step of the other requests has a limit of its own.
       if (request.kind !== 'send')
         timer = setInterval(() => wire.write(FRAMES.data, Buffer.alloc(0)).catch(() => {}), SIGN_OF_LIFE_MS)
@@ -64,10 +64,10 @@ export class MoveSource {
 
   async #answer(
     from: string,
-    request: Request,
+    request: MoveWireRequest,
     wire: Wire,
     signal: AbortSignal,
-  ): Promise<Results[keyof Results]> {
+  ): Promise<MoveResults[keyof MoveResults]> {
     const { storage, marks } = this.#host
     await this.#with.store.refresh({ signal, timeoutMs: READ_MS })
     const { project, move } = this.#moveOf(from, request)
@@ -104,7 +104,7 @@ export class MoveSource {
     })
   }
 
-  #moveOf(from: string, { project: name, id, kind }: Request): { project: Project; move: Move } {
+  #moveOf(from: string, { project: name, id, kind }: MoveWireRequest): { project: Project; move: Move } {
     const project = this.#with.store.projects.values.get(name)
     const move = project?.move
     const steps = kind === 'measure' ? ['preparing', 'stopping', 'copying'] : ['copying']
@@ -115,7 +115,7 @@ export class MoveSource {
   }
 
   /** The local data, which must all be here. Those that the version no longer uses go along, since a rollback may want them. */
-  async #partsOf(project: Project, move: Move, signal: AbortSignal): Promise<readonly Part[]> {
+  async #partsOf(project: Project, move: Move, signal: AbortSignal): Promise<readonly MovedItem[]> {
     const host = this.#host
     const { name } = project
     const all = await host.marks.alone(name, () => settle(host, project, signal))
@@ -135,7 +135,7 @@ export class MoveSource {
     const recent = Object.entries(marks.used?.places ?? {}).filter(([key]) =>
       local.some((item) => item.key === key),
     )
-    const parts: Part[] = []
+    const parts: MovedItem[] = []
     for (const [key, place] of new Map([
       ...recent,
       ...Object.entries(homeOf(project, host.node)?.places ?? {}),
@@ -157,7 +157,7 @@ export class MoveSource {
   /** Nothing may write to the data. Before the project has stopped, only the containers of others count. */
   async #demandRest(
     name: string,
-    parts: readonly Part[],
+    parts: readonly MovedItem[],
     mayRun: boolean,
     signal: AbortSignal,
   ): Promise<void> {
@@ -180,7 +180,7 @@ export class MoveSource {
     }
   }
 
-  async #measured(parts: readonly Part[], signal: AbortSignal): Promise<readonly Part[]> {
+  async #measured(parts: readonly MovedItem[], signal: AbortSignal): Promise<readonly MovedItem[]> {
     const until = performance.now() + MEASURE_MS
     const count = async (tar: AsyncIterable<Buffer>): Promise<number> => {
       let bytes = 0
@@ -190,7 +190,7 @@ export class MoveSource {
       }
       return bytes
     }
-    const measured: Part[] = []
+    const measured: MovedItem[] = []
     for (const part of parts) {
       const bytes = part.within ? 0 : await this.#host.storage.read(part.place, TOP, signal, count)
       measured.push({ ...part, bytes })
@@ -200,12 +200,12 @@ export class MoveSource {
 }
 
 /** The name of the top entry in the tar of a part. A file is unpacked beside others, so it needs its own. */
-export function topOf({ key, isFile }: Part): string {
+export function topOf({ key, isFile }: MovedItem): string {
   return isFile ? posix.basename(splitKey(key).rest) : TOP
 }
 
 /** The outermost other part of the same kind that holds this one. A volume that has had several keys travels under the first. */
-function outerOf({ key, place }: Part, parts: readonly Part[]): Part['within'] {
+function outerOf({ key, place }: MovedItem, parts: readonly MovedItem[]): MovedItem['within'] {
   const first = 'volume' in place ? parts.find((each) => holds(each.place, place)) : undefined
   if (first !== undefined && first.key !== key) return { key: first.key, subpath: '' }
   const ways = parts.flatMap((outer) => {

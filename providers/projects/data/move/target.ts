@@ -16,21 +16,21 @@ import { deleteCopy, settle } from '../settle.ts'
 import { digestOf } from '../tar.ts'
 import { demandRoom } from './room.ts'
 import { demandDocker, refusal, topOf } from './source.ts'
-import { type Part, type Request, type Results, Wire } from './wire.ts'
+import { type MovedItem, type MoveResults, type MoveWireRequest, Wire } from './wire.ts'
 
 /** What the target says; the id of the move is added to it. */
-export type Progress = Omit<MoveReport, 'id'>
+export type MoveProgress = Omit<MoveReport, 'id'>
 
 export interface TargetCollaborators {
   /** Opens a socket to a host, by its name. */
   readonly connect: (node: string, signal: AbortSignal) => Promise<Socket>
   /** Hears of progress very often. */
-  readonly tell: (progress: Progress) => void
+  readonly tell: (progress: MoveProgress) => void
 }
 
 /** A part, and where its copy lies. */
 interface Copy {
-  readonly part: Part
+  readonly part: MovedItem
   readonly place: DataPlace
 }
 
@@ -63,7 +63,7 @@ export class MoveTarget {
   }
 
   /** Whether this host could take the data. It changes nothing. */
-  async check(): Promise<Progress> {
+  async check(): Promise<MoveProgress> {
     await demandDocker(this.#host, this.#project.name, this.#move, this.#signal)
     const copies = this.#copiesOf(await this.#ask('measure'))
     const marks = await this.#settle()
@@ -78,7 +78,7 @@ export class MoveTarget {
   }
 
   /** Copies, compares, and has the source mark its data as outdated. */
-  async copy(): Promise<Progress> {
+  async copy(): Promise<MoveProgress> {
     const host = this.#host
     const signal = this.#signal
     const { name } = this.#project
@@ -111,7 +111,7 @@ export class MoveTarget {
     return { state: 'equal', text: leftBehindText(from, old), bytes: this.#bytes, places }
   }
 
-  #copiesOf(parts: readonly Part[]): readonly Copy[] {
+  #copiesOf(parts: readonly MovedItem[]): readonly Copy[] {
     const fresh = (key: string) =>
       usualPlace(this.#project.name, { key }, this.#host.dataDir(), this.#move.id)
     return parts.map((part) => {
@@ -186,15 +186,18 @@ export class MoveTarget {
     return this.#host.marks.alone(this.#project.name, () => settle(this.#host, this.#project, this.#signal))
   }
 
-  #tell(state: Progress['state'], text: string): void {
+  #tell(state: MoveProgress['state'], text: string): void {
     this.#with.tell({ state, text, bytes: this.#bytes, places: {} })
   }
 
-  #ask<Kind extends keyof Results>(kind: Kind, key = ''): Promise<Results[Kind]> {
-    return this.#request({ kind, key }, (wire) => wire.readJson() as Promise<Results[Kind]>)
+  #ask<Kind extends keyof MoveResults>(kind: Kind, key = ''): Promise<MoveResults[Kind]> {
+    return this.#request({ kind, key }, (wire) => wire.readJson() as Promise<MoveResults[Kind]>)
   }
 
-  async #request<T>(request: Pick<Request, 'kind' | 'key'>, read: (wire: Wire) => Promise<T>): Promise<T> {
+  async #request<T>(
+    request: Pick<MoveWireRequest, 'kind' | 'key'>,
+    read: (wire: Wire) => Promise<T>,
+  ): Promise<T> {
     const socket = await this.#with.connect(this.#move.from, this.#signal)
     try {
       const wire = new Wire(addAbortSignal(this.#signal, socket))

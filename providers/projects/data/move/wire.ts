@@ -11,7 +11,7 @@ import { STALL_MS } from '../storage.ts'
 export const PURPOSE = 'project-data/1'
 
 /** A data item as the source has it. */
-export interface Part {
+export interface MovedItem {
   readonly key: string
   readonly place: DataPlace
   readonly isFile: boolean
@@ -22,10 +22,10 @@ export interface Part {
 }
 
 /** What the source answers to each kind of request. */
-export interface Results {
+export interface MoveResults {
   /** While the project still runs. */
-  readonly measure: readonly Part[]
-  readonly list: readonly Part[]
+  readonly measure: readonly MovedItem[]
+  readonly list: readonly MovedItem[]
   /** After the data frames, which hold a tar. */
   readonly send: null
   readonly digest: string
@@ -33,7 +33,7 @@ export interface Results {
   readonly leave: null
 }
 
-export interface Request<Kind extends keyof Results = keyof Results> {
+export interface MoveWireRequest<Kind extends keyof MoveResults = keyof MoveResults> {
   readonly kind: Kind
   readonly project: string
   /** Of the move. */

@@ -2,9 +2,9 @@ import type Docker from 'dockerode'
 import { ATTACHED, consoleSize, type Invocation } from '../../../docker/engine/process.ts'
 import { COMPOSE_LABELS } from '../../../docker/labels/compose-labels.ts'
 import { LABELS } from '../../project.ts'
-import { creationOf, type Surroundings } from '../plan/creation.ts'
+import { creationOf, type HostBindings } from '../plan/creation.ts'
 import type { Model } from '../plan/model.ts'
-import type { Plan, ServicePlan } from '../plan/plan.ts'
+import type { ServicePlan, VersionPlan } from '../plan/plan.ts'
 
 /** By these, requests for the service would reach the container. Docker 25 and later also resolve a `hostname`. */
 const IDENTITY: readonly string[] = ['ports', 'expose', 'hostname', 'mac_address']
@@ -18,12 +18,12 @@ const UNLISTED = { 'constellation.enable': 'false', 'traefik.enable': 'false' } 
  */
 export function templateOf(
   name: string,
-  plan: Plan,
+  plan: VersionPlan,
   service: ServicePlan,
-  surroundings: Surroundings,
+  bindings: HostBindings,
   networks: ReadonlySet<string>,
 ): Model {
-  const model = creationOf(plan, service, surroundings, { scale: 1, networks })
+  const model = creationOf(plan, service, bindings, { scale: 1, networks })
   const whole = model.services[service.name] ?? {}
   const template = {
     ...Object.fromEntries(Object.entries(whole).filter(([field]) => !IDENTITY.includes(field))),
@@ -40,7 +40,7 @@ export function templateOf(
 export function oneOffOf(
   name: string,
   { Config, HostConfig }: Docker.ContainerInspectInfo,
-  { project, labels }: Surroundings,
+  { project, labels }: HostBindings,
   { command, entrypoint, env = [], user, workdir, terminal }: Invocation,
 ): object {
   const variables = new Map([...(Config.Env ?? []), ...env].map((each) => [each.split('=', 1)[0], each]))

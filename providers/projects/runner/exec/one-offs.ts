@@ -6,7 +6,7 @@ import { isRemoved } from '../../record.ts'
 import type { RunnerCollaborators } from '../collaborators.ts'
 import { NotYet } from '../errors.ts'
 
-/** What one-off containers need to know of their `Site`. */
+/** What one-off containers need to know of their `CopyContext`. */
 interface Owner {
   readonly name: string
   readonly project: Project
@@ -28,12 +28,12 @@ const REMOVAL_MS = 120_000
 
 /** Decides when the containers of `projects run` may exist on this host, and removes them. */
 export class OneOffs {
-  readonly #site: Owner
+  readonly #context: Owner
   /** By the value of `LABELS.oneOff`. */
   readonly #active = new Map<string, Active>()
 
-  constructor(site: Owner) {
-    this.#site = site
+  constructor(context: Owner) {
+    this.#context = context
   }
 
   /** The files that an update must leave in place. */
@@ -46,7 +46,7 @@ export class OneOffs {
    * @throws ProjectError if none may run now; what `work` throws
    */
   async during<T>(name: string, work: (signal: AbortSignal, files: string[]) => Promise<T>): Promise<T> {
-    const active: Active = { ending: new AbortController(), isGuarded: this.#site.isGuarded, files: [] }
+    const active: Active = { ending: new AbortController(), isGuarded: this.#context.isGuarded, files: [] }
     const obstacle = this.#obstacle(active)
     if (obstacle !== null) throw new ProjectError('PRJ_REFUSED', obstacle)
     this.#active.set(name, active)
@@ -55,7 +55,7 @@ export class OneOffs {
     } finally {
       active.ending.abort()
       await this.sweep().catch((err) =>
-        this.#site.with.log.warn({ err }, 'cannot remove a one-off container'),
+        this.#context.with.log.warn({ err }, 'cannot remove a one-off container'),
       )
       this.#active.delete(name)
     }
@@ -82,16 +82,16 @@ export class OneOffs {
 
   /** Removes the containers that nobody attends, also those of an agent that has died. @throws DockerError, NotYet */
   async sweep(graceSeconds = GRACE_SECONDS): Promise<void> {
-    const site = this.#site
-    const { engine } = site.with
+    const context = this.#context
+    const { engine } = context.with
     // An agent that shuts down removes them too, so only the time limits of the engine end these calls.
     const { signal } = new AbortController()
-    const filters = { label: [`${COMPOSE_LABELS.project}=${site.name}`, LABELS.oneOff] }
+    const filters = { label: [`${COMPOSE_LABELS.project}=${context.name}`, LABELS.oneOff] }
     const all = await engine.use(signal, (client, abortSignal) =>
       client.listContainers({ all: true, filters, abortSignal }),
     )
     const remove = async (id: string): Promise<void> => {
-      await site.startsEnded
+      await context.startsEnded
       await engine.stop(id, graceSeconds, signal).catch(unlessStatus(404))
       // `v` takes only the unnamed volumes that were created for it. With 409 the engine is removing it already.
       await engine
@@ -103,7 +103,7 @@ export class OneOffs {
         )
         .catch(unlessStatus(404, 409))
         // One that is stopped does no harm, and must not hold up the project.
-        .catch((err) => site.with.log.warn({ err }, 'cannot remove a one-off container'))
+        .catch((err) => context.with.log.warn({ err }, 'cannot remove a one-off container'))
     }
     const left = all.filter(
       ({ Labels }) => this.#active.get(Labels[LABELS.oneOff] ?? '')?.ending.signal.aborted ?? true,
@@ -119,7 +119,7 @@ export class OneOffs {
       project,
       assignment,
       with: { fence },
-    } = this.#site
+    } = this.#context
     const see = `; see \`constellation projects ${name}\``
     if (isRemoved(project)) return `"${name}" is being removed`
     if (project.move !== null) return `"${name}" is moving to ${project.move.to}${see}`

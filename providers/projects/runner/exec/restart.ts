@@ -1,10 +1,10 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { ProjectError } from '../../errors.ts'
 import type { ProjectContainer } from '../containers.ts'
-import type { Site } from '../copy-context.ts'
+import type { CopyContext } from '../copy-context.ts'
 import { STEADY_MS } from '../decisions.ts'
-import type { Plan } from '../plan/plan.ts'
-import type { Keeper } from '../supervisor.ts'
+import type { VersionPlan } from '../plan/plan.ts'
+import type { Supervisor } from '../supervisor.ts'
 import { awaitKept } from '../update/trial.ts'
 import { openAssigned, serviceIn } from './processes.ts'
 
@@ -13,42 +13,45 @@ import { openAssigned, serviceIn } from './processes.ts'
  * @throws ProjectError, DockerError, NoData, NotYet
  */
 export async function restart(
-  site: Site,
-  keeper: Keeper,
+  context: CopyContext,
+  supervisor: Supervisor,
   service: string | undefined,
   signal: AbortSignal,
 ): Promise<string[]> {
   // Nothing is stopped that could not start again.
-  const { plan } = await openAssigned(site, signal)
-  const { fence, isServedElsewhere } = site.with
-  if (site.isGuarded && fence.standing(site.name) !== 'may-run')
-    throw new ProjectError('PRJ_BUSY', `"${site.name}" runs only under its lease: ${fence.note(site.name)}`)
+  const { plan } = await openAssigned(context, signal)
+  const { fence, isServedElsewhere } = context.with
+  if (context.isGuarded && fence.standing(context.name) !== 'may-run')
+    throw new ProjectError(
+      'PRJ_BUSY',
+      `"${context.name}" runs only under its lease: ${fence.note(context.name)}`,
+    )
   if (service !== undefined && serviceIn(plan, service).isJob)
     throw new ProjectError(
       'PRJ_REFUSED',
-      `"${service}" is a job; run it again with \`constellation projects run ${site.name} ${service}\``,
+      `"${service}" is a job; run it again with \`constellation projects run ${context.name} ${service}\``,
     )
   const kept = async (): Promise<ProjectContainer[]> =>
-    (await site.containers.list(signal)).filter(
+    (await context.containers.list(signal)).filter(
       (each) =>
-        site.tracked(each)?.isKept &&
+        context.tracked(each)?.isKept &&
         !plan.services.some(({ name, isJob }) => isJob && name === each.service),
     )
   let all = await kept()
   let due = all.filter((each) =>
-    service === undefined ? !hasDoneItsWork(site, each) : each.service === service,
+    service === undefined ? !hasDoneItsWork(context, each) : each.service === service,
   )
   if (due.length === 0)
     throw new ProjectError(
       'PRJ_REFUSED',
-      `there is no container to restart; see \`constellation projects ${site.name}\``,
+      `there is no container to restart; see \`constellation projects ${context.name}\``,
     )
   const restarted = new Set<string>()
   try {
-    if (isServedElsewhere(site.project)) {
-      site.isDrained = true
-      await site.steer([], null)
-      await site.applied(
+    if (isServedElsewhere(context.project)) {
+      context.isDrained = true
+      await context.steer([], null)
+      await context.applied(
         all.filter(({ isUp }) => isUp),
         signal,
       )
@@ -59,12 +62,12 @@ export async function restart(
       const wave = all.filter(
         ({ id, isUp, joins }) => ids.includes(id) || (isUp && joins.some((each) => ids.includes(each))),
       )
-      await keeper.restart(wave, signal)
-      await awaitSteady(site, keeper, wave, signal).catch((error) => {
+      await supervisor.restart(wave, signal)
+      await awaitSteady(context, supervisor, wave, signal).catch((error) => {
         if (!(error instanceof ProjectError)) throw error
         throw new ProjectError(
           error.code,
-          `${error.message}; see \`constellation projects logs ${site.name}\``,
+          `${error.message}; see \`constellation projects logs ${context.name}\``,
         )
       })
       for (const each of wave) restarted.add(each.service)
@@ -72,43 +75,43 @@ export async function restart(
       due = withStaleAddresses(plan, wave, all)
     }
   } finally {
-    site.isDrained = false
-    await site.steer([], null)
+    context.isDrained = false
+    await context.steer([], null)
   }
-  await site.applied(
+  await context.applied(
     all.filter(({ isUp }) => isUp),
     signal,
   )
   return [...restarted].sort()
 }
 
-function hasDoneItsWork(site: Site, container: ProjectContainer): boolean {
-  return site.tracked(container)?.isFinished === true && container.exitCode === 0
+function hasDoneItsWork(context: CopyContext, container: ProjectContainer): boolean {
+  return context.tracked(container)?.isFinished === true && container.exitCode === 0
 }
 
 /** Waits for health by the rule of an update: a container without a HEALTHCHECK must stay up for some seconds. */
 async function awaitSteady(
-  site: Site,
-  keeper: Keeper,
+  context: CopyContext,
+  supervisor: Supervisor,
   containers: readonly ProjectContainer[],
   signal: AbortSignal,
 ): Promise<void> {
   const ids = containers.map(({ id }) => id)
-  await awaitKept(site, ids, signal, (id) => keeper.crashesOf(id))
-  const unchecked = (await site.containers.list(signal)).filter(
+  await awaitKept(context, ids, signal, (id) => supervisor.crashesOf(id))
+  const unchecked = (await context.containers.list(signal)).filter(
     ({ id, health }) => ids.includes(id) && health === null,
   )
   if (unchecked.length > 0) await sleep(STEADY_MS, null, { signal })
   for (const { id, service, startedAt } of unchecked) {
-    const now = await site.containers.inspect(id, signal)
-    if (now?.startedAt !== startedAt || !(now.isUp || hasDoneItsWork(site, now)))
+    const now = await context.containers.inspect(id, signal)
+    if (now?.startedAt !== startedAt || !(now.isUp || hasDoneItsWork(context, now)))
       throw new ProjectError('PRJ_FAILED', `"${service}" has ended again after its start`)
   }
 }
 
 /** Finds the neighbours that may remember an address which a restarted container has not got back. */
 function withStaleAddresses(
-  plan: Plan,
+  plan: VersionPlan,
   before: readonly ProjectContainer[],
   now: readonly ProjectContainer[],
 ): ProjectContainer[] {

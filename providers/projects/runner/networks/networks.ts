@@ -1,8 +1,8 @@
 import { ProjectError } from '../../errors.ts'
-import type { Site } from '../copy-context.ts'
+import type { CopyContext } from '../copy-context.ts'
 import { digestOf } from '../folders.ts'
-import type { Plan } from '../plan/plan.ts'
-import type { Progress } from '../update/replacement.ts'
+import type { VersionPlan } from '../plan/plan.ts'
+import type { UpdateProgress } from '../update/replacement.ts'
 
 /**
  * Removes the project's networks whose definition has changed, with the containers in them, since the engine cannot change a
@@ -11,19 +11,19 @@ import type { Progress } from '../update/replacement.ts'
  * @throws ProjectError if containers of others are in such a network; DockerError
  */
 export async function renewNetworks(
-  site: Site,
-  plan: Plan,
-  { tell, drainCopy }: Pick<Progress, 'tell' | 'drainCopy'>,
+  context: CopyContext,
+  plan: VersionPlan,
+  { tell, drainCopy }: Pick<UpdateProgress, 'tell' | 'drainCopy'>,
   signal: AbortSignal,
 ): Promise<number | null> {
-  const { containers, memory } = site
+  const { containers, saved } = context
   const existing = await containers.networks(signal)
   let stoppedMs: number | null = null
   for (const { name = '', external, ...definition } of Object.values(plan.networks)) {
-    const [was, is] = [memory.now.networks[name], digestOf(definition)]
+    const [was, is] = [saved.now.networks[name], digestOf(definition)]
     if (external || was === is) continue
     if (was !== undefined && existing.some((each) => each.name === name && each.isOwn)) {
-      await site.oneOffs.endAll(`an update changes the network "${name}"`)
+      await context.oneOffs.endAll(`an update changes the network "${name}"`)
       const all = await containers.list(signal)
       const members = await containers.membersOf(name, signal)
       if (members.some((id) => !all.some((each) => each.id === id))) {
@@ -34,26 +34,30 @@ export async function renewNetworks(
       const joining = all.filter(({ joins }) => inside.some(({ id }) => joins.includes(id)))
       tell(`stopping all in the network "${name}", which has changed`)
       await drainCopy(signal)
-      if (members.length > 0) stoppedMs ??= site.with.timers.now()
-      await site.remove([...new Set([...inside, ...joining])], signal)
+      if (members.length > 0) stoppedMs ??= context.with.timers.now()
+      await context.remove([...new Set([...inside, ...joining])], signal)
       await containers.removeNetwork(name, signal)
     }
-    await memory.change({ networks: { ...memory.now.networks, [name]: is } })
+    await saved.change({ networks: { ...saved.now.networks, [name]: is } })
   }
   return stoppedMs
 }
 
 /** Removes the networks of the project that none of these versions and no container of the project has, unless others use them. */
-export async function removeNetworks(site: Site, plans: readonly Plan[], signal: AbortSignal): Promise<void> {
-  const { containers, memory } = site
+export async function removeNetworks(
+  context: CopyContext,
+  plans: readonly VersionPlan[],
+  signal: AbortSignal,
+): Promise<void> {
+  const { containers, saved } = context
   const planned = plans.flatMap(({ networks }) => Object.values(networks))
   const used = (await containers.list(signal)).flatMap(({ networks }) => networks)
   const needed = new Set([...planned, ...used].map(({ name }) => name))
   for (const { name, isOwn } of await containers.networks(signal)) {
-    if (!isOwn || needed.has(name) || !(name in memory.now.networks)) continue
+    if (!isOwn || needed.has(name) || !(name in saved.now.networks)) continue
     if ((await containers.membersOf(name, signal)).length > 0) continue
     await containers.removeNetwork(name, signal)
-    const { [name]: _, ...networks } = memory.now.networks
-    await memory.change({ networks })
+    const { [name]: _, ...networks } = saved.now.networks
+    await saved.change({ networks })
   }
 }

@@ -7,7 +7,7 @@ import { ipv4Routes } from '../../../reach/host-bridges.ts'
 import { ProjectError } from '../../errors.ts'
 import { MORE_ADDRESSES } from '../../project.ts'
 import type { ModelNetwork } from '../plan/model.ts'
-import type { Plan } from '../plan/plan.ts'
+import type { VersionPlan } from '../plan/plan.ts'
 import {
   type AddressPool,
   type AddressUse,
@@ -56,7 +56,12 @@ export class Subnets {
    * @param keys as in the Compose file
    * @throws ProjectError if the engine has no addresses left; DockerError
    */
-  async create(project: string, plan: Plan, keys: readonly string[], signal: AbortSignal): Promise<void> {
+  async create(
+    project: string,
+    plan: VersionPlan,
+    keys: readonly string[],
+    signal: AbortSignal,
+  ): Promise<void> {
     for (const key of keys) {
       const network = plan.networks[key]
       if (network === undefined || !isOrdinary(network) || !fitsSubnet(plan, key)) continue
@@ -156,7 +161,7 @@ function isOrdinary(network: ModelNetwork): boolean {
 }
 
 /** During an update the containers of two versions run side by side. */
-function fitsSubnet({ services }: Plan, key: string): boolean {
+function fitsSubnet({ services }: VersionPlan, key: string): boolean {
   const members = services.filter(({ definition }) => key in (definition.networks ?? {}))
   return 2 * members.reduce((sum, { replicas }) => sum + replicas, 0) <= SUBNET_ADDRESSES
 }

@@ -3,11 +3,11 @@ import { ProjectError } from '../../errors.ts'
 import { type DataPlace, LABELS } from '../../project.ts'
 import { digestOf } from '../folders.ts'
 import type { Model, ModelMount, ModelResource, ModelService } from './model.ts'
-import type { Plan, ServicePlan } from './plan.ts'
+import type { ServicePlan, VersionPlan } from './plan.ts'
 import type { DataMount } from './plan-mounts.ts'
 
 /** What a container depends on besides its version. */
-export interface Surroundings {
+export interface HostBindings {
   readonly project: string
   readonly places: Readonly<Record<string, DataPlace>>
   /** Those of the fence; none if the copy is not guarded. */
@@ -17,7 +17,7 @@ export interface Surroundings {
 }
 
 /** The value of the label that tells whether a container is the one that this service needs here. */
-export function inputsOf(service: ServicePlan, { places, labels, joined }: Surroundings): string {
+export function inputsOf(service: ServicePlan, { places, labels, joined }: HostBindings): string {
   const data = [...service.data, ...imageVolumes(service, places)]
   return digestOf(
     service.inputs,
@@ -35,12 +35,12 @@ export function inputsOf(service: ServicePlan, { places, labels, joined }: Surro
  * @param networks the names of those that the engine has
  */
 export function creationOf(
-  plan: Plan,
+  plan: VersionPlan,
   service: ServicePlan,
-  surroundings: Surroundings,
+  bindings: HostBindings,
   { scale, networks }: { readonly scale: number; readonly networks: ReadonlySet<string> },
 ): Model {
-  const { project, places, labels, joined } = surroundings
+  const { project, places, labels, joined } = bindings
   const { definition } = service
   const volumes: Record<string, ModelResource> = {}
   const data = [...service.data, ...imageVolumes(service, places)].map(
@@ -75,7 +75,7 @@ export function creationOf(
   const ours = {
     [LABELS.project]: project,
     [LABELS.version]: String(plan.version.number),
-    [LABELS.inputs]: inputsOf(service, surroundings),
+    [LABELS.inputs]: inputsOf(service, bindings),
   }
   const whole = {
     ...withContainers(definition, joined),
@@ -99,7 +99,7 @@ function withUsualNames(project: string, { name, replicas, definition }: Service
 }
 
 /** The `VOLUME`s of its image that have a place, and that the file does not mount. */
-function imageVolumes({ name, data, definition }: ServicePlan, places: Surroundings['places']): DataMount[] {
+function imageVolumes({ name, data, definition }: ServicePlan, places: HostBindings['places']): DataMount[] {
   const prefix = `anonymous:${name}:`
   const mounts = [...data.map(({ mount }) => mount), ...(definition.volumes ?? [])]
   const taken = new Set(mounts.map(({ target }) => posix.resolve(target)))
@@ -114,7 +114,7 @@ function imageVolumes({ name, data, definition }: ServicePlan, places: Surroundi
 }
 
 /** Compose would take any container of a service that is joined, which may be the old one. */
-function withContainers(definition: ModelService, joined: Surroundings['joined']): ModelService {
+function withContainers(definition: ModelService, joined: HostBindings['joined']): ModelService {
   const { links, external_links = [], volumes_from, ...rest } = definition
   const spaces = (['network_mode', 'pid', 'ipc'] as const).flatMap((field) => {
     const id = joined.get(/^service:(.+)/.exec(definition[field] ?? '')?.[1] ?? '')

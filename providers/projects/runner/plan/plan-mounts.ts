@@ -1,8 +1,8 @@
 import { join, posix } from 'node:path'
 import { ProjectError } from '../../errors.ts'
 import { pathBelow, tidy, useOf } from '../../spec/mounts.ts'
-import type { Bundle, Owner, ProjectFile, Version } from '../../version.ts'
-import { digestOf, type Folders, type Placed } from '../folders.ts'
+import type { Bundle, FileOwner, ProjectFile, Version } from '../../version.ts'
+import { digestOf, type Folders, type PlacedFiles } from '../folders.ts'
 import type { Model, ModelGrant, ModelMount, ModelResource } from './model.ts'
 
 /** A mount whose source is known only when the data are opened. */
@@ -30,14 +30,14 @@ export interface MountSources {
 interface Mounts {
   readonly mounts: ModelMount[]
   readonly data: DataMount[]
-  readonly placed: Placed[]
+  readonly placed: PlacedFiles[]
 }
 
 /** Sorts the volumes, secrets and configs of a service into data, and mounts of files that are yet to be placed. */
 export function mountsOf(service: string, model: Model, version: Version, sources: MountSources): Mounts {
   const { bundle, folders } = sources
   const result: Mounts = { mounts: [], data: [], placed: [] }
-  const add = (placed: Placed, mount: ModelMount): void => {
+  const add = (placed: PlacedFiles, mount: ModelMount): void => {
     result.placed.push(placed)
     // Otherwise the engine would put an empty folder in the place of a secret that is not written yet.
     result.mounts.push({ ...mount, source: placed.path, bind: { ...mount.bind, create_host_path: false } })
@@ -73,7 +73,7 @@ export function mountsOf(service: string, model: Model, version: Version, source
     // The engine does not sync a file that it writes for another owner, so that one is written anew after each boot.
     const folder =
       kind === 'secrets' || file === undefined || owner !== null ? folders.secrets : folders.shipped
-    const give = (placed: Placed): void =>
+    const give = (placed: PlacedFiles): void =>
       add({ ...withOwner(placed, owner), isSecret: kind === 'secrets' }, mount)
     if (file !== undefined) {
       const use = useOfMount({ ...mount, source: file })
@@ -100,7 +100,7 @@ function placedIn(
   name: string,
   files: readonly ProjectFile[],
   folders: readonly string[] = [],
-): Placed {
+): PlacedFiles {
   return { path: join(folder, digestOf(name, files, folders)), files, folders }
 }
 
@@ -126,7 +126,7 @@ function modeOf({ mode = 0 }: ModelGrant): Pick<ProjectFile, 'isExecutable'> {
 }
 
 /** Null if an entry asks for nothing. What it leaves out is taken from the numbers in the `user` of its service, or else is root's. */
-function ownerOf({ uid, gid, mode }: ModelGrant, user = ''): Owner | null {
+function ownerOf({ uid, gid, mode }: ModelGrant, user = ''): FileOwner | null {
   if ((uid ?? gid ?? mode) === undefined) return null
   const [userId, groupId] = user.split(':')
   return {
@@ -137,7 +137,7 @@ function ownerOf({ uid, gid, mode }: ModelGrant, user = ''): Owner | null {
 }
 
 /** A folder stays as it is. */
-function withOwner(placed: Placed, owner: Owner | null): Placed {
+function withOwner(placed: PlacedFiles, owner: FileOwner | null): PlacedFiles {
   if (owner === null || placed.files[0]?.path !== '') return placed
   return { ...placed, path: `${placed.path}-${digestOf(owner).slice(0, 8)}`, owner }
 }

@@ -2,12 +2,12 @@ import { isDeepStrictEqual } from 'node:util'
 import { byKey } from '../../../../runtime/text.ts'
 import { ProjectError } from '../../errors.ts'
 import type { Version } from '../../version.ts'
-import { digestOf, type Placed } from '../folders.ts'
+import { digestOf, type PlacedFiles } from '../folders.ts'
 import type { Model, ModelNetwork, ModelService } from './model.ts'
 import { type DataMount, type MountSources, mountsOf } from './plan-mounts.ts'
 
 /** What follows the end of a container. `unset`: the file does not say. */
-export interface Restart {
+export interface RestartPolicy {
   readonly when: 'always' | 'on-failure' | 'no' | 'unset'
   /** Restarts in a row; null without a limit. */
   readonly attemptsMax: number | null
@@ -26,12 +26,12 @@ export interface ServicePlan {
   /** For Compose. It lacks the data, and still names the services whose containers it joins. It holds secrets. */
   readonly definition: ModelService
   readonly data: readonly DataMount[]
-  readonly placed: readonly Placed[]
+  readonly placed: readonly PlacedFiles[]
   /** The same in two versions if a container of one serves for the other. */
   readonly inputs: string
   readonly replicas: number
   readonly containerName: string | null
-  readonly restart: Restart
+  readonly restart: RestartPolicy
   readonly after: readonly Dependency[]
   /** The services whose addresses it may keep, so that it is replaced when one of them has another. */
   readonly reliesOn: readonly string[]
@@ -48,7 +48,7 @@ export interface ServicePlan {
 }
 
 /** A version as this host runs it. */
-export interface Plan {
+export interface VersionPlan {
   readonly version: Version
   /** Each comes after those that it depends on. */
   readonly services: readonly ServicePlan[]
@@ -64,7 +64,7 @@ const CONSUMED = new Set([
 const UNSUPPORTED = ['pre_start', 'post_start', 'pre_stop', 'provider', 'models']
 
 /** Turns the model of Compose into what this host runs. Pure. @throws ProjectError for what it cannot run */
-export function planOf(model: Model, version: Version, sources: MountSources): Plan {
+export function planOf(model: Model, version: Version, sources: MountSources): VersionPlan {
   const planned = new Map<string, ServicePlan>()
   const visit = (name: string, path: readonly string[]): void => {
     const service = model.services[name]
@@ -79,14 +79,14 @@ export function planOf(model: Model, version: Version, sources: MountSources): P
   return { version, services, networks: model.networks ?? {} }
 }
 
-interface Context {
+interface PlanContext {
   readonly model: Model
   readonly version: Version
   readonly sources: MountSources
   readonly planned: ReadonlyMap<string, ServicePlan>
 }
 
-function servicePlan(name: string, service: ModelService, context: Context): ServicePlan {
+function servicePlan(name: string, service: ModelService, context: PlanContext): ServicePlan {
   const { model, version, sources, planned } = context
   const shape = version.shape.services.find((each) => each.name === name)
   const image = shape && version.images[shape.image]?.reference
@@ -177,7 +177,7 @@ function linked(name: string, { networks, links }: ModelService, model: Model): 
 }
 
 /** As in Compose, `deploy.restart_policy` beats `restart`. */
-function restartOf({ restart, deploy }: ModelService): Restart {
+function restartOf({ restart, deploy }: ModelService): RestartPolicy {
   const policy = deploy?.restart_policy
   const [word, attempts] = policy
     ? [policy.condition ?? 'any', policy.max_attempts]

@@ -12,7 +12,7 @@ import { load } from '../../spec/load.ts'
 import { Shipped } from '../../spec/shipped.ts'
 import type { Bundle, ProjectFile } from '../../version.ts'
 import type { Model } from './model.ts'
-import type { Plan } from './plan.ts'
+import type { VersionPlan } from './plan.ts'
 
 const TEXT_CHARS_MAX = 400
 
@@ -46,7 +46,7 @@ export function secretsInModel({ services }: Model): string[] {
 }
 
 /** The values that must be hidden of the secrets that the services mount, whether of the cluster, of a file or of a variable. */
-export function secretsInPlan({ services }: Plan): string[] {
+export function secretsInPlan({ services }: VersionPlan): string[] {
   const secrets = services.flatMap(({ placed }) => placed).filter(({ isSecret }) => isSecret)
   return [...new Set(secrets.flatMap(({ files }) => files.map(contentOf)))].flatMap(secretsInSecret)
 }

@@ -11,10 +11,10 @@ import { NotYet } from '../errors.ts'
 import { digestOf, type Folders } from '../folders.ts'
 import { KnownSecrets } from '../known-secrets.ts'
 import { isOutOfAddresses, outOfAddresses } from '../networks/subnets.ts'
-import type { Memory } from '../saved-state.ts'
+import type { SavedState } from '../saved-state.ts'
 import type { Compose, ComposeCall } from './compose-program.ts'
 import { type Model, modelText, parseModel } from './model.ts'
-import { type Plan, planOf } from './plan.ts'
+import { planOf, type VersionPlan } from './plan.ts'
 import {
   reasonIn,
   redact,
@@ -26,7 +26,7 @@ import {
 
 interface VersionsCollaborators extends Pick<RunnerCollaborators, 'onSecretsKnown' | 'data'> {
   readonly folders: Folders
-  readonly memory: Memory
+  readonly saved: SavedState
   readonly mounts: Pick<Mounts, 'folderOf'>
   readonly store: Pick<ProjectStore, 'bundle' | 'secretValue'>
   /** Null while this host has none. */
@@ -37,7 +37,7 @@ interface VersionsCollaborators extends Pick<RunnerCollaborators, 'onSecretsKnow
 export class Versions {
   readonly #project: string
   readonly #with: VersionsCollaborators
-  readonly #plans = new Map<string, Plan>()
+  readonly #plans = new Map<string, VersionPlan>()
   readonly #secrets: KnownSecrets
   /** All versions use one folder, and two runs of Compose would both create the network. */
   readonly #queue = new SerialQueue()
@@ -49,7 +49,7 @@ export class Versions {
   }
 
   /** The plan of a version, with all its files in place. @throws NotYet, ProjectError, errors of the file system */
-  open(version: Version, signal: AbortSignal): Promise<Plan> {
+  open(version: Version, signal: AbortSignal): Promise<VersionPlan> {
     return this.#queue.run(async () => {
       const { folders, data } = this.#with
       await folders.make()
@@ -87,26 +87,26 @@ export class Versions {
 
   /** The secrets that a container may have from this project; null unless its version is open. */
   secretsOf(container: Recipient): readonly string[] | null {
-    return this.#secrets.of(container, this.#with.memory.now.containers[container.id]?.version ?? null)
+    return this.#secrets.of(container, this.#with.saved.now.containers[container.id]?.version ?? null)
   }
 
   /** Forgets all other versions, and removes their files unless a container mounts them. */
   keepOnly(versions: readonly Version[], mounted: readonly string[]): Promise<void> {
     return this.#queue.run(async () => {
-      const { folders, memory } = this.#with
+      const { folders, saved } = this.#with
       const ids = new Set(versions.map(idOf))
       for (const id of this.#plans.keys()) if (!ids.has(id)) this.#plans.delete(id)
       this.#secrets.keepOnly(ids)
       const services = [...this.#plans.values()].flatMap((plan) => plan.services)
       const planned = services.flatMap(({ placed }) => placed.map(({ path }) => path))
       await folders.sweep(new Set([...planned, ...mounted]))
-      const inputs = Object.entries(memory.now.inputs).filter(([id]) => ids.has(id))
-      await memory.change({ inputs: Object.fromEntries(inputs) })
+      const inputs = Object.entries(saved.now.inputs).filter(([id]) => ids.has(id))
+      await saved.change({ inputs: Object.fromEntries(inputs) })
     })
   }
 
-  async #read(version: Version, signal: AbortSignal): Promise<Plan> {
-    const { folders, memory, store } = this.#with
+  async #read(version: Version, signal: AbortSignal): Promise<VersionPlan> {
+    const { folders, saved, store } = this.#with
     const id = idOf(version)
     const bundle = this.bundleOf(version)
     const secrets = new Map(
@@ -123,8 +123,8 @@ export class Versions {
     this.#secrets.add(id, [...secretsInModel(model), ...secretsInPlan(plan)], plan)
     this.#with.onSecretsKnown(this.#project)
     const first =
-      memory.now.inputs[id] ?? Object.fromEntries(plan.services.map((each) => [each.name, each.inputs]))
-    await memory.change({ inputs: { ...memory.now.inputs, [id]: first } })
+      saved.now.inputs[id] ?? Object.fromEntries(plan.services.map((each) => [each.name, each.inputs]))
+    await saved.change({ inputs: { ...saved.now.inputs, [id]: first } })
     return {
       ...plan,
       services: plan.services.map((each) => ({ ...each, inputs: first[each.name] ?? each.inputs })),

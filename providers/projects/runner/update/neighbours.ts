@@ -1,23 +1,27 @@
 import type { ProjectContainer } from '../containers.ts'
-import type { Site } from '../copy-context.ts'
-import type { Plan } from '../plan/plan.ts'
+import type { CopyContext } from '../copy-context.ts'
+import type { VersionPlan } from '../plan/plan.ts'
 import { awaitKept } from './trial.ts'
 
 /* Programs such as nginx look up a name once. An update that gives a service another address therefore replaces those that rely on it. */
 
 /** Before an update stops anything: notes which addresses each running container may know. An earlier attempt's note stays. */
-export async function noteAddresses(site: Site, plan: Plan, all: readonly ProjectContainer[]): Promise<void> {
+export async function noteAddresses(
+  context: CopyContext,
+  plan: VersionPlan,
+  all: readonly ProjectContainer[],
+): Promise<void> {
   // A canary that was never promoted came after its neighbours had started.
   const hasServed = (container: ProjectContainer): boolean => {
-    const { share = null, turn = 0 } = site.tracked(container) ?? {}
+    const { share = null, turn = 0 } = context.tracked(container) ?? {}
     return share === null || turn > 0
   }
   for (const { name, reliesOn } of plan.services.filter(({ reliesOn }) => reliesOn.length > 0)) {
     const unnoted = all.filter(
-      (each) => each.service === name && each.isUp && !site.tracked(each)?.knownAddresses,
+      (each) => each.service === name && each.isUp && !context.tracked(each)?.knownAddresses,
     )
     const known = reliesOn.map((other) => [other, addressesOf(other, all.filter(hasServed))])
-    await site.memory.track(unnoted, { knownAddresses: Object.fromEntries(known) })
+    await context.saved.track(unnoted, { knownAddresses: Object.fromEntries(known) })
   }
 }
 
@@ -25,21 +29,27 @@ export async function noteAddresses(site: Site, plan: Plan, all: readonly Projec
  * The ids of the containers of a service that may know an address which is gone. Call it when the services that it relies on have
  * their new containers. @throws ProjectError, DockerError, NotYet
  */
-export async function outdatedOf(site: Site, service: string, signal: AbortSignal): Promise<Set<string>> {
-  let all = await site.containers.list(signal)
+export async function outdatedOf(
+  context: CopyContext,
+  service: string,
+  signal: AbortSignal,
+): Promise<Set<string>> {
+  let all = await context.containers.list(signal)
   const knownTo = (container: ProjectContainer) =>
-    Object.entries(site.tracked(container)?.knownAddresses ?? {})
+    Object.entries(context.tracked(container)?.knownAddresses ?? {})
   const own = all.filter((each) => each.service === service)
   const others = new Set(own.flatMap(knownTo).map(([other]) => other))
   // One that comes back after a failed update has no address until it runs.
-  const returning = all.filter((each) => others.has(each.service) && !each.isUp && site.tracked(each)?.isKept)
+  const returning = all.filter(
+    (each) => others.has(each.service) && !each.isUp && context.tracked(each)?.isKept,
+  )
   if (returning.length > 0) {
     await awaitKept(
-      site,
+      context,
       returning.map(({ id }) => id),
       signal,
     )
-    all = await site.containers.list(signal)
+    all = await context.containers.list(signal)
   }
   const isOutdated = (container: ProjectContainer): boolean =>
     knownTo(container).some(([other, known]) => known.some((each) => !addressesOf(other, all).includes(each)))
@@ -47,11 +57,11 @@ export async function outdatedOf(site: Site, service: string, signal: AbortSigna
 }
 
 /** After an update. The notes would be wrong after the next reboot. */
-export async function forgetAddresses(site: Site): Promise<void> {
-  const noted = Object.entries(site.memory.now.containers).flatMap(([id, each]) =>
+export async function forgetAddresses(context: CopyContext): Promise<void> {
+  const noted = Object.entries(context.saved.now.containers).flatMap(([id, each]) =>
     each.knownAddresses ? { id } : [],
   )
-  await site.memory.track(noted, { knownAddresses: undefined })
+  await context.saved.track(noted, { knownAddresses: undefined })
 }
 
 function addressesOf(service: string, all: readonly ProjectContainer[]): string[] {

@@ -2,23 +2,23 @@ import { isDeepStrictEqual } from 'node:util'
 import { ProjectError } from '../../errors.ts'
 import type { Share } from '../collaborators.ts'
 import type { ProjectContainer } from '../containers.ts'
-import type { Site } from '../copy-context.ts'
+import type { CopyContext } from '../copy-context.ts'
 import { inTheWay } from '../decisions.ts'
-import { creationOf, inputsOf, type Surroundings } from '../plan/creation.ts'
-import type { Plan, ServicePlan } from '../plan/plan.ts'
+import { creationOf, type HostBindings, inputsOf } from '../plan/creation.ts'
+import type { ServicePlan, VersionPlan } from '../plan/plan.ts'
 import { awaitKept, prove } from './trial.ts'
 
 /** The containers that one service of one version is to have. */
-export interface Goal {
-  readonly plan: Plan
+export interface ServiceGoal {
+  readonly plan: VersionPlan
   readonly service: ServicePlan
-  readonly surroundings: Surroundings
+  readonly bindings: HostBindings
   readonly stopsFirst: boolean
   readonly share: Share | null
 }
 
 /** What the replacements of one update have in common. */
-export interface Progress {
+export interface UpdateProgress {
   /** The labels `inputs` that are wanted, as far as they are known yet. */
   readonly wanted: Set<string>
   /** The ids of the containers that must be replaced although their inputs are the wanted ones. */
@@ -38,30 +38,30 @@ export class Replacement {
   /** Those of the goal; known after `start`. */
   containers: readonly ProjectContainer[] = []
   readonly inputs: string
-  readonly #site: Site
-  readonly #goal: Goal
-  readonly #progress: Progress
+  readonly #context: CopyContext
+  readonly #goal: ServiceGoal
+  readonly #progress: UpdateProgress
   #onTrial: readonly ProjectContainer[] = []
   #replaces = false
   #downSinceMs: number | null = null
 
-  constructor(site: Site, goal: Goal, progress: Progress) {
-    this.#site = site
+  constructor(context: CopyContext, goal: ServiceGoal, progress: UpdateProgress) {
+    this.#context = context
     this.#goal = goal
     this.#progress = progress
-    this.inputs = inputsOf(goal.service, goal.surroundings)
+    this.inputs = inputsOf(goal.service, goal.bindings)
     progress.wanted.add(this.inputs)
   }
 
   /** Creates and starts what is missing. @throws ProjectError, DockerError, NotYet */
   async start(signal: AbortSignal): Promise<void> {
-    const site = this.#site
+    const context = this.#context
     const { service, plan, stopsFirst } = this.#goal
     const { started, isRepair, tell } = this.#progress
-    let all = await site.containers.list(signal)
+    let all = await context.containers.list(signal)
     this.containers = this.#among(all)
     const isJoined = plan.services.some(({ joins }) => joins.includes(service.name))
-    if (site.memory.now.done.includes(this.inputs) && (this.containers.length > 0 || !isJoined)) return
+    if (context.saved.now.done.includes(this.inputs) && (this.containers.length > 0 || !isJoined)) return
     if (this.containers.length < service.replicas) {
       all = await this.#create(all, signal)
       this.containers = this.#among(all)
@@ -69,39 +69,39 @@ export class Replacement {
         throw new ProjectError('PRJ_FAILED', `Compose has not created the containers of "${service.name}"`)
     }
     this.#onTrial = this.containers.filter((container) => {
-      const { isKept = false, isFinished = false } = site.tracked(container) ?? {}
+      const { isKept = false, isFinished = false } = context.tracked(container) ?? {}
       return !isKept || (isFinished && container.exitCode !== 0 && !isRepair)
     })
     if (this.#onTrial.length === 0) return
     const old = this.#othersIn(all)
     const running = old.filter(({ isUp }) => isUp)
-    this.#replaces = old.some((each) => site.tracked(each)?.isProven && !site.tracked(each)?.isFinished)
-    await site.memory.track(this.#onTrial, { ...this.#description, isKept: false, isFinished: false })
+    this.#replaces = old.some((each) => context.tracked(each)?.isProven && !context.tracked(each)?.isFinished)
+    await context.saved.track(this.#onTrial, { ...this.#description, isKept: false, isFinished: false })
     // Requests wait for the verdict, unless nothing else could answer them.
     const isHeld = this.#goal.share !== null || (running.length > 0 && !stopsFirst)
-    await site.steer(this.#onTrial, isHeld ? 'none' : null)
+    await context.steer(this.#onTrial, isHeld ? 'none' : null)
     if (stopsFirst) await this.#makeRoom(old, all, signal)
     tell(`starting "${service.name}" of version ${plan.version.number}`)
     started.add(service.name)
     for (const container of this.#onTrial) {
       // Only one that never runs beside another can keep its name from version to version.
-      const usual = stopsFirst && service.replicas === 1 ? `${site.name}-${service.name}-1` : null
+      const usual = stopsFirst && service.replicas === 1 ? `${context.name}-${service.name}-1` : null
       const name = service.containerName ?? usual
-      if (name !== null) await site.giveName(container, name, signal)
-      await site.start(container, signal)
+      if (name !== null) await context.giveName(container, name, signal)
+      await context.start(container, signal)
     }
   }
 
   /** Waits until what was started is healthy. @throws ProjectError if it is not; DockerError, NotYet */
   async prove(signal: AbortSignal): Promise<void> {
-    const { memory } = this.#site
+    const { saved } = this.#context
     const { service, plan } = this.#goal
     const { started, wasDown, isRepair, tell } = this.#progress
     const trial = { service, replaces: this.#replaces, tell, hasCompany: () => started.size > 1 }
     let upMs = Number.POSITIVE_INFINITY
     for (const container of this.#onTrial) {
-      const { isFinished, sinceMs } = await prove(this.#site, container, trial, signal)
-      await memory.track([container], { isFinished })
+      const { isFinished, sinceMs } = await prove(this.#context, container, trial, signal)
+      await saved.track([container], { isFinished })
       upMs = Math.min(upMs, sinceMs)
     }
     // Dependents count on those too that were there before, which may be starting after a reboot.
@@ -109,26 +109,31 @@ export class Replacement {
       after.some((each) => each.service === service.name && each.mustBeReady),
     )
     const kept = this.containers.filter((each) => !this.#onTrial.includes(each)).map(({ id }) => id)
-    if (isNeeded && !isRepair) await awaitKept(this.#site, kept, signal)
+    if (isNeeded && !isRepair) await awaitKept(this.#context, kept, signal)
     if (this.#downSinceMs !== null) wasDown(upMs - this.#downSinceMs)
     if (service.isJob && this.#onTrial.length > 0)
-      await memory.change({ done: [...new Set([...memory.now.done, this.inputs])] })
+      await saved.change({ done: [...new Set([...saved.now.done, this.inputs])] })
   }
 
   /** Gives the containers their requests, and resolves when every Traefik follows. */
   async serve(signal: AbortSignal): Promise<void> {
-    const site = this.#site
+    const context = this.#context
     const { share } = this.#goal
     const isNew = (container: ProjectContainer): boolean =>
-      this.#onTrial.includes(container) || !isDeepStrictEqual(site.tracked(container)?.share, share)
+      this.#onTrial.includes(container) || !isDeepStrictEqual(context.tracked(container)?.share, share)
     const changed = this.containers.filter(isNew)
-    const turns = Object.values(site.memory.now.containers).map(({ turn }) => turn)
+    const turns = Object.values(context.saved.now.containers).map(({ turn }) => turn)
     const turn = share === null && { turn: Math.max(0, ...turns) + 1 }
-    await site.memory.track(this.containers, { ...this.#description, ...turn, isKept: true, isProven: true })
-    await site.steer(this.containers, share)
+    await context.saved.track(this.containers, {
+      ...this.#description,
+      ...turn,
+      isKept: true,
+      isProven: true,
+    })
+    await context.steer(this.containers, share)
     // After a crash the share may be set and not yet applied, while the old containers are about to go.
-    const hasRivals = this.#othersIn(await site.containers.list(signal)).length > 0
-    if (!site.isDrained) await site.applied(hasRivals ? this.containers : changed, signal)
+    const hasRivals = this.#othersIn(await context.containers.list(signal)).length > 0
+    if (!context.isDrained) await context.applied(hasRivals ? this.containers : changed, signal)
   }
 
   get #description() {
@@ -153,13 +158,18 @@ export class Replacement {
   }
 
   async #create(all: readonly ProjectContainer[], signal: AbortSignal): Promise<ProjectContainer[]> {
-    const { name, containers, versions } = this.#site
-    const { plan, service, surroundings } = this.#goal
+    const { name, containers, versions } = this.#context
+    const { plan, service, bindings } = this.#goal
     const scale = this.#othersIn(all).length + service.replicas
     await versions.create(async () => {
-      await this.#site.with.subnets.create(name, plan, Object.keys(service.definition.networks ?? {}), signal)
+      await this.#context.with.subnets.create(
+        name,
+        plan,
+        Object.keys(service.definition.networks ?? {}),
+        signal,
+      )
       const networks = new Set((await containers.networks(signal)).map(({ name }) => name))
-      return creationOf(plan, service, surroundings, { scale, networks })
+      return creationOf(plan, service, bindings, { scale, networks })
     }, signal)
     return containers.list(signal)
   }
@@ -169,7 +179,7 @@ export class Replacement {
     all: readonly ProjectContainer[],
     signal: AbortSignal,
   ): Promise<void> {
-    const site = this.#site
+    const context = this.#context
     const { service, plan } = this.#goal
     const { wanted, tell, drainCopy } = this.#progress
     const others = inTheWay(service, {
@@ -182,8 +192,8 @@ export class Replacement {
     if (!service.isJob && leaving.some(({ isUp }) => isUp)) {
       tell(`stopping "${service.name}" first`)
       await drainCopy(signal)
-      this.#downSinceMs = site.with.timers.now()
+      this.#downSinceMs = context.with.timers.now()
     }
-    await site.stop(leaving, signal)
+    await context.stop(leaving, signal)
   }
 }

@@ -5,7 +5,7 @@ import { formatGoDuration } from '../../../../runtime/duration.ts'
 import { ProjectError } from '../../errors.ts'
 import { LABELS } from '../../project.ts'
 import type { ProjectContainer } from '../containers.ts'
-import type { Site } from '../copy-context.ts'
+import type { CopyContext } from '../copy-context.ts'
 import { restartPauseMs, troubleOf, verdictOn } from '../decisions.ts'
 import { NotYet } from '../errors.ts'
 import { FAILED_LOG } from '../folders.ts'
@@ -38,33 +38,33 @@ const RESTARTS_MAX = 5
  * timers. @throws ProjectError if it ends, is unhealthy or is too late; DockerError
  */
 export async function prove(
-  site: Site,
+  context: CopyContext,
   container: ProjectContainer,
   trial: Trial,
   signal: AbortSignal,
 ): Promise<Proof> {
   const { name } = trial.service
   try {
-    const proof = await awaitVerdict(site, container, trial, signal)
-    if (site.awaited.delete(name)) trial.tell(`"${name}" is ready`)
+    const proof = await awaitVerdict(context, container, trial, signal)
+    if (context.awaited.delete(name)) trial.tell(`"${name}" is ready`)
     return proof
   } finally {
-    site.awaited.delete(name)
+    context.awaited.delete(name)
   }
 }
 
 async function awaitVerdict(
-  site: Site,
+  context: CopyContext,
   { id }: ProjectContainer,
   { service, replaces, hasCompany, tell }: Trial,
   signal: AbortSignal,
 ): Promise<Proof> {
-  const { timers, traffic } = site.with
+  const { timers, traffic } = context.with
   const beganMs = timers.now()
   let startedMs = beganMs
   let servingMs: number | null = null
   for (let attempts = 0; ; await sleep(LOOK_MS, null, { signal })) {
-    const container = await site.containers.inspect(id, signal)
+    const container = await context.containers.inspect(id, signal)
     if (container === null)
       throw new ProjectError('PRJ_FAILED', `"${service.name}" was removed while it started`)
     const nowMs = timers.now()
@@ -75,28 +75,28 @@ async function awaitVerdict(
     })
     if (!('text' in verdict)) return { isFinished: verdict.kind === 'finished', sinceMs: servingMs ?? nowMs }
     servingMs = verdict.kind === 'serving' ? (servingMs ?? nowMs) : null
-    const limitMs = site.limitMsOf(container)
+    const limitMs = context.limitMsOf(container)
     const isLate = nowMs - beganMs > limitMs
-    if (nowMs - beganMs >= QUIET_MS && verdict.kind !== 'serving' && !site.awaited.has(service.name)) {
-      site.awaited.add(service.name)
+    if (nowMs - beganMs >= QUIET_MS && verdict.kind !== 'serving' && !context.awaited.has(service.name)) {
+      context.awaited.add(service.name)
       tell(
-        `waiting up to ${formatGoDuration(limitMs)} for "${service.name}": ${site.versions.redact(verdict.text)}`,
+        `waiting up to ${formatGoDuration(limitMs)} for "${service.name}": ${context.versions.redact(verdict.text)}`,
       )
     }
     if (verdict.kind === 'ended') {
       const mayRetry = service.restart.when === 'always' || service.restart.when === 'on-failure'
       const attemptsMax = Math.min(RESTARTS_MAX, service.restart.attemptsMax ?? RESTARTS_MAX)
       if (isLate || !mayRetry || !hasCompany() || attempts >= attemptsMax)
-        throw await failure(site, container, verdict.text, signal)
+        throw await failure(context, container, verdict.text, signal)
       await sleep(restartPauseMs(attempts++), null, { signal })
-      await site.start(container, signal)
+      await context.start(container, signal)
       startedMs = timers.now()
     } else if (verdict.kind === 'unhealthy') {
       // With nothing to go back to, a slow first start has all its time.
-      if (replaces || isLate) throw await failure(site, container, verdict.text, signal)
+      if (replaces || isLate) throw await failure(context, container, verdict.text, signal)
     } else if (verdict.kind === 'starting' && isLate) {
       const text = `is not ready within ${formatGoDuration(limitMs)} (--healthy-within): ${verdict.text}`
-      throw await failure(site, container, text, signal)
+      throw await failure(context, container, text, signal)
     }
   }
 }
@@ -107,29 +107,29 @@ async function awaitVerdict(
  * @throws ProjectError if one is not in time; DockerError
  */
 export async function awaitKept(
-  site: Site,
+  context: CopyContext,
   ids: readonly string[],
   signal: AbortSignal,
   crashesOf = (_id: string): number => 0,
 ): Promise<void> {
-  const { timers, traffic } = site.with
+  const { timers, traffic } = context.with
   const beganMs = timers.now()
   for (const id of ids) {
     for (; ; await sleep(LOOK_MS, null, { signal })) {
-      const container = await site.containers.inspect(id, signal)
+      const container = await context.containers.inspect(id, signal)
       if (container === null) throw new NotYet('a container was removed by hand')
-      const isFinished = site.tracked(container)?.isFinished === true
+      const isFinished = context.tracked(container)?.isFinished === true
       const trouble = troubleOf(container, isFinished, traffic.problemOf(id))
       if (trouble === null) break
-      if (isFinished || crashesOf(id) > RESTARTS_MAX || timers.now() - beganMs > site.limitMsOf(container))
-        throw new ProjectError('PRJ_FAILED', `"${container.service}" ${site.versions.redact(trouble)}`)
+      if (isFinished || crashesOf(id) > RESTARTS_MAX || timers.now() - beganMs > context.limitMsOf(container))
+        throw new ProjectError('PRJ_FAILED', `"${container.service}" ${context.versions.redact(trouble)}`)
     }
   }
 }
 
 /** The container is about to be removed, so what it has printed is kept for the user. */
 async function failure(
-  site: Site,
+  context: CopyContext,
   container: ProjectContainer,
   text: string,
   signal: AbortSignal,
@@ -137,12 +137,12 @@ async function failure(
   const { id, service, labels, mask } = container
   try {
     const about = { service, container: id, version: Number(labels[LABELS.version]) }
-    const lines = await site.containers.lastLines(container, signal)
+    const lines = await context.containers.lastLines(container, signal)
     // The secrets of the container are known only as long as it exists.
     const json = lines.map((line) => `${JSON.stringify({ ...about, ...line, masked: mask(line.text) })}\n`)
-    await replaceFile(join(site.folders.home, FAILED_LOG), json.join(''))
+    await replaceFile(join(context.folders.home, FAILED_LOG), json.join(''))
   } catch (err) {
-    site.with.log.debug({ err }, 'cannot keep the log of a container that has failed')
+    context.with.log.debug({ err }, 'cannot keep the log of a container that has failed')
   }
-  return new ProjectError('PRJ_FAILED', `"${service}" ${site.versions.redact(text)}`)
+  return new ProjectError('PRJ_FAILED', `"${service}" ${context.versions.redact(text)}`)
 }

@@ -3,25 +3,25 @@ import type { DataPlace } from '../../project.ts'
 import type { DataItem } from '../../version.ts'
 import type { Share } from '../collaborators.ts'
 import type { ProjectContainer } from '../containers.ts'
-import type { Site } from '../copy-context.ts'
+import type { CopyContext } from '../copy-context.ts'
 import { stopsFirst } from '../decisions.ts'
 import { removeNetworks, renewNetworks } from '../networks/networks.ts'
-import type { Plan, ServicePlan } from '../plan/plan.ts'
+import type { ServicePlan, VersionPlan } from '../plan/plan.ts'
 import { forgetAddresses, noteAddresses, outdatedOf } from './neighbours.ts'
-import { type Progress, Replacement } from './replacement.ts'
+import { Replacement, type UpdateProgress } from './replacement.ts'
 import { awaitKept } from './trial.ts'
 
 /** A version that is ready to run here. */
-export interface Opened {
-  readonly plan: Plan
+export interface OpenedVersion {
+  readonly plan: VersionPlan
   readonly data: readonly DataItem[]
   readonly places: Readonly<Record<string, DataPlace>>
 }
 
 /** What a copy is to run. */
-export interface Target {
-  readonly main: Opened
-  readonly beside: (Opened & { readonly percent: number }) | null
+export interface UpdateTarget {
+  readonly main: OpenedVersion
+  readonly beside: (OpenedVersion & { readonly percent: number }) | null
   readonly isRepair: boolean
   readonly tell: (text: string) => void
 }
@@ -37,9 +37,9 @@ export class Update {
   downMs: number | null = null
   /** Whether a service has got new containers for good. */
   hasSwitched = false
-  readonly #site: Site
-  readonly #target: Target
-  readonly #progress: Progress
+  readonly #context: CopyContext
+  readonly #target: UpdateTarget
+  readonly #progress: UpdateProgress
   readonly #milestones: ReadonlyMap<string, Milestones>
   /** The ids of the containers of the target. */
   readonly #needed = new Set<string>()
@@ -47,8 +47,8 @@ export class Update {
   readonly #outdated = new Set<string>()
   #draining: Promise<void> | null = null
 
-  constructor(site: Site, target: Target) {
-    this.#site = site
+  constructor(context: CopyContext, target: UpdateTarget) {
+    this.#context = context
     this.#target = target
     this.#milestones = new Map(
       target.main.plan.services.map(({ name }) => [
@@ -68,15 +68,15 @@ export class Update {
     }
   }
 
-  /** After an error the containers are as it has left them: see `retreat`. @throws ProjectError, DockerError, NotYet */
+  /** After an error the containers are as it has left them: see `restorePrevious`. @throws ProjectError, DockerError, NotYet */
   async run(signal: AbortSignal): Promise<void> {
-    const site = this.#site
+    const context = this.#context
     const { main, beside, isRepair, tell } = this.#target
-    site.isDrained = false
+    context.isDrained = false
     await this.#takeStock(signal)
-    const stoppedMs = await renewNetworks(site, main.plan, this.#progress, signal)
-    const before = await site.containers.list(signal)
-    if (!isRepair) await noteAddresses(site, main.plan, before)
+    const stoppedMs = await renewNetworks(context, main.plan, this.#progress, signal)
+    const before = await context.containers.list(signal)
+    if (!isRepair) await noteAddresses(context, main.plan, before)
     const failure = new AbortController()
     const trials = AbortSignal.any([signal, failure.signal])
     const names = new Set([main, beside].flatMap((each) => each?.plan.services.map(({ name }) => name) ?? []))
@@ -84,38 +84,38 @@ export class Update {
       this.#service(name, before, trials, signal).catch((error) => failure.abort(error))
     await Promise.all([...names].map(update))
     trials.throwIfAborted()
-    if (stoppedMs !== null) this.#progress.wasDown(site.with.timers.now() - stoppedMs)
-    if (!isRepair) await awaitKept(site, [...this.#needed], signal)
-    if (site.isDrained) {
-      site.isDrained = false
-      await site.steer([], null)
-      await site.applied(await site.containers.list(signal), signal)
+    if (stoppedMs !== null) this.#progress.wasDown(context.with.timers.now() - stoppedMs)
+    if (!isRepair) await awaitKept(context, [...this.#needed], signal)
+    if (context.isDrained) {
+      context.isDrained = false
+      await context.steer([], null)
+      await context.applied(await context.containers.list(signal), signal)
     }
-    const rest = (await site.containers.list(signal)).filter(({ id }) => !this.#needed.has(id))
+    const rest = (await context.containers.list(signal)).filter(({ id }) => !this.#needed.has(id))
     if (rest.some(({ isUp }) => isUp)) tell('stopping the services that were removed')
     await this.#retire(rest, signal)
-    await forgetAddresses(site)
-    await removeNetworks(site, [main.plan, ...(beside ? [beside.plan] : [])], signal)
-    await site.memory.change({ done: site.memory.now.done.filter((each) => this.#progress.wanted.has(each)) })
+    await forgetAddresses(context)
+    await removeNetworks(context, [main.plan, ...(beside ? [beside.plan] : [])], signal)
+    await context.saved.change({
+      done: context.saved.now.done.filter((each) => this.#progress.wanted.has(each)),
+    })
   }
 
   /** Gets to know the containers that others have made, or that were made before this host lost its memory. */
   async #takeStock(signal: AbortSignal): Promise<void> {
-    const { containers, memory } = this.#site
+    const { containers, saved } = this.#context
     const all = await containers.list(signal)
-    await memory.forget(
-      Object.keys(memory.now.containers).filter((id) => !all.some((each) => each.id === id)),
-    )
-    const stopped = all.filter((each) => this.#site.tracked(each)?.isStopped)
-    if (!this.#target.isRepair) await memory.track(stopped, { isStopped: false })
-    for (const container of all.filter((each) => this.#site.tracked(each) === undefined)) {
+    await saved.forget(Object.keys(saved.now.containers).filter((id) => !all.some((each) => each.id === id)))
+    const stopped = all.filter((each) => this.#context.tracked(each)?.isStopped)
+    if (!this.#target.isRepair) await saved.track(stopped, { isStopped: false })
+    for (const container of all.filter((each) => this.#context.tracked(each) === undefined)) {
       // Compose may have been ended before it had connected all the networks.
       if (container.inputs !== null && container.state === 'created') {
         await containers.remove(container, signal)
         continue
       }
       const plain = container.inputs === null && { plainPolicy: container.policy }
-      await memory.track([container], { isProven: container.isUp, ...plain })
+      await saved.track([container], { isProven: container.isUp, ...plain })
     }
   }
 
@@ -126,7 +126,7 @@ export class Update {
     trials: AbortSignal,
     signal: AbortSignal,
   ) {
-    const site = this.#site
+    const context = this.#context
     const { main, beside, tell } = this.#target
     const [service, other] = [main, beside].map((each) =>
       each?.plan.services.find((one) => one.name === name),
@@ -145,7 +145,7 @@ export class Update {
       }
     }
     if (service === undefined) return
-    const old = (await site.containers.list(signal)).filter(
+    const old = (await context.containers.list(signal)).filter(
       (each) => each.service === name && !this.#needed.has(each.id),
     )
     if (old.some(({ isUp }) => isUp)) tell(`draining the old "${name}"`)
@@ -183,7 +183,7 @@ export class Update {
     for (const other of reliesOn)
       await abortable(this.#milestones.get(other)?.serving.promise ?? Promise.resolve(), trials)
     if (this.#target.isRepair || reliesOn.length === 0) return
-    for (const id of await outdatedOf(this.#site, name, trials)) this.#outdated.add(id)
+    for (const id of await outdatedOf(this.#context, name, trials)) this.#outdated.add(id)
   }
 
   async #serve(replacement: Replacement, signal: AbortSignal): Promise<void> {
@@ -191,42 +191,47 @@ export class Update {
     await replacement.serve(signal)
   }
 
-  #replacement(service: ServicePlan, opened: Opened, share: Share | null, joined: Map<string, string>) {
-    const site = this.#site
-    const labels = site.isGuarded ? site.with.fence.labels(site.name) : {}
-    const surroundings = { project: site.name, places: opened.places, labels, joined }
+  #replacement(
+    service: ServicePlan,
+    opened: OpenedVersion,
+    share: Share | null,
+    joined: Map<string, string>,
+  ) {
+    const context = this.#context
+    const labels = context.isGuarded ? context.with.fence.labels(context.name) : {}
+    const bindings = { project: context.name, places: opened.places, labels, joined }
     const goal = {
       plan: opened.plan,
       service,
-      surroundings,
+      bindings,
       share,
       stopsFirst: this.#stopsFirst(service, opened),
     }
-    return new Replacement(site, goal, this.#progress)
+    return new Replacement(context, goal, this.#progress)
   }
 
-  #stopsFirst(service: ServicePlan, { data }: Opened): boolean {
-    const { isGuarded, project, memory } = this.#site
-    return stopsFirst(service, data, isGuarded || project.placement.isOnce || memory.now.isFenced)
+  #stopsFirst(service: ServicePlan, { data }: OpenedVersion): boolean {
+    const { isGuarded, project, saved } = this.#context
+    return stopsFirst(service, data, isGuarded || project.placement.isOnce || saved.now.isFenced)
   }
 
   /** Those of plain Compose only stop: they come back if the first version fails, on this host or another. */
   async #retire(containers: readonly ProjectContainer[], signal: AbortSignal): Promise<void> {
     if (containers.length === 0) return
-    await this.#site.drain(containers, signal)
-    await this.#site.stop(containers, signal)
-    await this.#site.remove(
+    await this.#context.drain(containers, signal)
+    await this.#context.stop(containers, signal)
+    await this.#context.remove(
       containers.filter(({ inputs }) => inputs !== null),
       signal,
     )
   }
 
   async #drainCopy(signal: AbortSignal): Promise<void> {
-    const site = this.#site
-    if (!site.with.isServedElsewhere(site.project)) return
-    const running = (await site.containers.list(signal)).filter(({ isUp }) => isUp)
-    site.isDrained = true
-    await site.steer([], null)
-    await site.applied(running, signal)
+    const context = this.#context
+    if (!context.with.isServedElsewhere(context.project)) return
+    const running = (await context.containers.list(signal)).filter(({ isUp }) => isUp)
+    context.isDrained = true
+    await context.steer([], null)
+    await context.applied(running, signal)
   }
 }

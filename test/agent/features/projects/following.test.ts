@@ -2,7 +2,7 @@ import t, { type Test } from 'tap'
 import type { FollowRequest, ProjectDetail } from '../../../../agent/features/projects/api/answers.ts'
 import { projectFindings } from '../../../../agent/features/projects/findings/project-findings.ts'
 import { attempt } from '../../../../agent/features/projects/following/attempt.ts'
-import { undone } from '../../../../providers/projects/schedule/rollout.ts'
+import { endAbortedRollout } from '../../../../providers/projects/schedule/rollout.ts'
 import type { Source } from '../../../../providers/sources/source.ts'
 import type { Tree } from '../../../providers/projects/spec/sources.ts'
 import { safety } from '../../../safety.ts'
@@ -153,7 +153,8 @@ t.test('a version that has failed comes back only by a change, or by the command
   await begin()
   await take(release(2))
   const { rollout } = record()
-  if (rollout) await change(undone(record(), { ...rollout, reason: 'it ends' }, 'version 1 runs', Date.now()))
+  if (rollout)
+    await change(endAbortedRollout(record(), { ...rollout, reason: 'it ends' }, 'version 1 runs', Date.now()))
   t.equal(await look(), null)
   await take({ ...release(2), 'README.md': 'new' })
   t.same(causes(), ['c1', 'c2'])
@@ -167,7 +168,8 @@ t.test('a commit that reverts a failed one ends the findings, and makes no versi
   await begin()
   await take(release(2))
   const { rollout } = record()
-  if (rollout) await change(undone(record(), { ...rollout, reason: 'it ends' }, 'version 1 runs', Date.now()))
+  if (rollout)
+    await change(endAbortedRollout(record(), { ...rollout, reason: 'it ends' }, 'version 1 runs', Date.now()))
   t.not(findings().length, 0)
   await take(release(1))
   t.same([causes(), findings()], [['c1', 'c2'], []])

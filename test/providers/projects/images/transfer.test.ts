@@ -4,7 +4,7 @@ import { PassThrough, Readable } from 'node:stream'
 import { text } from 'node:stream/consumers'
 import t, { type Test } from 'tap'
 import { downloads, meter } from '../../../../providers/projects/images/progress.ts'
-import { type Packed, receive, STALL_MS, send } from '../../../../providers/projects/images/transfer.ts'
+import { type PackedImage, receive, STALL_MS, send } from '../../../../providers/projects/images/transfer.ts'
 import { abortable } from '../../../../runtime/wait.ts'
 import { FakeTimers } from '../../../fake-timers.ts'
 import { until } from '../../../until.ts'
@@ -33,7 +33,7 @@ async function asking(t: Test) {
 
 t.test('an engine may take minutes to pack an image', async (t) => {
   const { far, timers, seen, received } = await asking(t)
-  const packed = Promise.withResolvers<Packed>()
+  const packed = Promise.withResolvers<PackedImage>()
   const sent = send(far, () => packed.promise, timers)
   await until(() => timers.pending().length === 3)
   for (let seconds = 0; seconds < 120; seconds += 5) {
@@ -74,7 +74,7 @@ t.test('the sender stops its engine when the receiver leaves or takes nothing', 
     received.catch(() => {})
     const timers = new FakeTimers()
     const signals: AbortSignal[] = []
-    const pack = async (_tag: string, signal: AbortSignal): Promise<Packed> => {
+    const pack = async (_tag: string, signal: AbortSignal): Promise<PackedImage> => {
       signals.push(signal)
       const file = new PassThrough({ signal }).on('error', () => {})
       file.write('abc')

@@ -7,8 +7,8 @@ import {
   stopsFirst,
   verdictOn,
 } from '../../../../providers/projects/runner/decisions.ts'
-import type { Restart } from '../../../../providers/projects/runner/plan/plan.ts'
-import type { Tracked } from '../../../../providers/projects/runner/saved-state.ts'
+import type { RestartPolicy } from '../../../../providers/projects/runner/plan/plan.ts'
+import type { TrackedContainer } from '../../../../providers/projects/runner/saved-state.ts'
 import { safety } from '../../../safety.ts'
 
 const BLANK = { isUp: true, exitCode: 0, health: null, ports: [], bindings: [], mounts: [], joins: [] }
@@ -22,7 +22,10 @@ const container = (id: string, fields: object = {}): ProjectContainer =>
     ...fields,
   }) as unknown as ProjectContainer
 const ended = (exitCode: number, fields: object = {}) => container('a', { isUp: false, exitCode, ...fields })
-const policy = (when: Restart['when'], attemptsMax: number | null = null): Restart => ({ when, attemptsMax })
+const policy = (when: RestartPolicy['when'], attemptsMax: number | null = null): RestartPolicy => ({
+  when,
+  attemptsMax,
+})
 const PORT = { ports: [{ port: 80, protocol: 'tcp' }] }
 const DATA = { mounts: [{ source: '/volumes/store', isWritable: true }] }
 const ids = (containers: readonly ProjectContainer[]) => containers.map(({ id }) => id)
@@ -50,7 +53,7 @@ t.test('a new container is judged by its end, its checks and its time', async (t
 })
 
 t.test('restarts follow the policy', async (t) => {
-  const after = (restart: Restart, fields = {}) =>
+  const after = (restart: RestartPolicy, fields = {}) =>
     [0, 1].map((code) => restarts(ended(code, fields), restart, 2))
   t.same(after(policy('always')), [true, true])
   t.same(after(policy('no'), PORT), [false, false])
@@ -92,9 +95,9 @@ t.test('containers of other services make way', async (t) => {
 })
 
 t.test('after a failure one version of each service comes back', async (t) => {
-  const known = (id: string, tracked: Partial<Tracked>, fields = {}) => ({
+  const known = (id: string, tracked: Partial<TrackedContainer>, fields = {}) => ({
     ...container(id, fields),
-    tracked: { isProven: true, share: null, turn: 0, ...tracked } as Tracked,
+    tracked: { isProven: true, share: null, turn: 0, ...tracked } as TrackedContainer,
   })
   const back = (...all: ReturnType<typeof known>[]) => ids(comingBack(all, new Set(['db', 'web'])))
   t.same(back(known('db1', {}), known('web1', {}), known('web2', { isKept: true })), ['db1'])

@@ -4,10 +4,10 @@ import type { CopyReport, MoveReport } from '../../../../providers/projects/repo
 import type { Cluster } from '../../../../providers/projects/schedule/cluster.ts'
 import { type Deploy, deployed } from '../../../../providers/projects/schedule/deploy.ts'
 import { Presence } from '../../../../providers/projects/schedule/presence.ts'
-import { step } from '../../../../providers/projects/schedule/step.ts'
+import { reconcile } from '../../../../providers/projects/schedule/step.ts'
 import { Stopwatch } from '../../../../providers/projects/schedule/stopwatch.ts'
-import { type Summary, summaryOf } from '../../../../providers/projects/schedule/summary.ts'
-import type { Content } from '../../../../providers/projects/schedule/versions.ts'
+import { type ProjectStatus, summaryOf } from '../../../../providers/projects/schedule/summary.ts'
+import type { VersionContent } from '../../../../providers/projects/schedule/versions.ts'
 import type { SecretRecord } from '../../../../providers/projects/store.ts'
 import type { DataItem, ServiceShape } from '../../../../providers/projects/version.ts'
 import { type Condition, ModelHost } from './model-host.ts'
@@ -31,7 +31,7 @@ interface Traits extends Partial<ServiceShape> {
 export function content(
   bundle: string,
   { data = [], secrets = {}, platforms = [], ...service }: Traits = {},
-): Content {
+): VersionContent {
   const web = {
     name: 'web',
     image: 'web',
@@ -90,7 +90,7 @@ export class Model {
     return this.project
   }
 
-  get summary(): Summary {
+  get summary(): ProjectStatus {
     return summaryOf(this.record, this.cluster)
   }
 
@@ -120,7 +120,7 @@ export class Model {
     }
   }
 
-  deploy(version: Content, flags: Partial<Deploy> = {}): this {
+  deploy(version: VersionContent, flags: Partial<Deploy> = {}): this {
     return this.#store(
       deployed(this.project, { name: 'shop', content: version, by: 'ann', ...flags }, this.cluster),
     )
@@ -188,7 +188,7 @@ export class Model {
       const cpu = new Map(
         this.load === null ? [] : running.map(({ name }) => [name, (this.load ?? 0) / running.length]),
       )
-      const next = step(this.project, { ...this.cluster, lasted: this.#stopwatch.lap(this.nowMs), cpu })
+      const next = reconcile(this.project, { ...this.cluster, lasted: this.#stopwatch.lap(this.nowMs), cpu })
       if (next !== this.project) this.#store(next).writes++
     }
     this.observe()

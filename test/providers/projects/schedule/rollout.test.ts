@@ -1,7 +1,7 @@
 import t from 'tap'
 import type { Project } from '../../../../providers/projects/project.ts'
 import { copiesOf } from '../../../../providers/projects/record.ts'
-import { newsBetween } from '../../../../providers/projects/schedule/changes.ts'
+import { eventsBetween } from '../../../../providers/projects/schedule/changes.ts'
 import type { Cluster } from '../../../../providers/projects/schedule/cluster.ts'
 import { promoted, started, stopped } from '../../../../providers/projects/schedule/commands.ts'
 import { rolledBack } from '../../../../providers/projects/schedule/deploy.ts'
@@ -32,7 +32,7 @@ t.test('hosts are updated one after the other, once all have prepared', async (t
   const model = site()
   const before = model.record
   t.same(orders(model.deploy(content('b'))), ['1 1', '2 1', '2 2'])
-  t.same(newsBetween(before, model.record), [
+  t.same(eventsBetween(before, model.record), [
     { type: 'project-changed', text: 'has ended a rollout: version 2 runs on n1, n2' },
   ])
   t.same(model.record.assignments.at(-1)?.prepare, [2], 'the spare follows')

@@ -72,7 +72,7 @@ async function setUp(t: Test) {
       places: {},
       downMs: null,
     }
-    return store.copies.at(`${project}/${node}`).write(value, {})
+    return store.reports.at(`${project}/${node}`).write(value, {})
   }
   const round = async (): Promise<Project | undefined> => {
     await store.refresh({})
@@ -108,10 +108,10 @@ t.test('reports go with their project or their host, and a damaged record holds 
   await put({ ...model.record, name: 'damaged', placement: {} } as Project)
   await Promise.all([report('shop', 'n1', 1), report('shop', 'gone', 1), report('shop2', 'n1', 1)])
   const project = (await round()) as Project
-  t.same([...store.copies.values.keys()], ['shop/n1'])
+  t.same([...store.reports.values.keys()], ['shop/n1'])
   const leaving = removed(project, { withData: false }, model.cluster)
   await put(leaving)
   t.ok(await round(), 'an earlier report does not answer the removal')
   await report('shop', 'n1', leaving.generation ?? 0)
-  t.same([await round(), store.copies.values.size], [undefined, 0])
+  t.same([await round(), store.reports.values.size], [undefined, 0])
 })

@@ -1,7 +1,7 @@
 import { chmodSync, mkdirSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { type Analysis, analyse } from '../../../../providers/projects/spec/analyse.ts'
-import type { Sources } from '../../../../providers/projects/spec/bounds.ts'
+import type { BundleFiles } from '../../../../providers/projects/spec/bounds.ts'
 import type { Disk } from '../../../../providers/projects/spec/disk.ts'
 import { remarkLine } from '../../../../providers/projects/spec/remark.ts'
 import { revisionDisk } from '../../../../providers/projects/spec/revision-disk.ts'
@@ -12,7 +12,11 @@ import { buildManifest, hashOf } from '../../../../providers/sources/manifest.ts
 export type Files = Readonly<Record<string, string | Buffer>>
 
 /** A bundle of a `compose.yaml` and further files. */
-export function bundleOf(yaml: string, files: Files = {}, variables: Sources['variables'] = {}): Sources {
+export function bundleOf(
+  yaml: string,
+  files: Files = {},
+  variables: BundleFiles['variables'] = {},
+): BundleFiles {
   const all = Object.entries({ 'compose.yaml': yaml, ...files })
   return {
     composeFiles: ['compose.yaml'],
@@ -23,7 +27,7 @@ export function bundleOf(yaml: string, files: Files = {}, variables: Sources['va
 
 /** The analysis of a bundle, with each remark as a line. */
 export async function read(
-  bundle: Sources,
+  bundle: BundleFiles,
 ): Promise<{ shape: Analysis['shape']; refusals: string[]; notes: string[] }> {
   const { shape, refusals, notes } = await analyse(bundle, 'shop')
   return { shape, refusals: refusals.map(remarkLine), notes: notes.map(remarkLine) }

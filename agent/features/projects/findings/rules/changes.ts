@@ -7,14 +7,14 @@ import { failureIn } from '../../../../../providers/projects/wording.ts'
 import { argument, lasting } from '../../../../../runtime/words.ts'
 import { explained, type Finding } from '../../../../findings/finding.ts'
 import { finding, PROJECT_CODES } from '../codes.ts'
-import type { Facts } from './facts.ts'
+import type { ProjectFacts } from './facts.ts'
 
 const DAY_MS = 86_400_000
 /** For a step that waits for nothing but hosts and registries. */
 const STEP_MS = 15 * 60_000
 
 /** The newest version, if it did not get healthy. Nobody may deploy again for long, so time ends this too. */
-export function failedVersion({ project, cluster }: Facts): readonly Finding[] {
+export function failedVersion({ project, cluster }: ProjectFacts): readonly Finding[] {
   const { name, current, rollout, outcomes, versions } = project
   const newest = versions.at(-1)?.number
   const outcome = outcomes.findLast(({ of }) => of === newest)
@@ -44,7 +44,7 @@ export function failedVersion({ project, cluster }: Facts): readonly Finding[] {
 }
 
 /** A removal that waits for a host which is away. */
-export function stuckRemoval({ project, cluster }: Facts): readonly Finding[] {
+export function stuckRemoval({ project, cluster }: ProjectFacts): readonly Finding[] {
   const node = isRemoved(project) && awaitedByRemoval(project, cluster).find((each) => isLost(cluster, each))
   if (!node) return []
   const seen = `the removal of the project "${project.name}" waits: ${whyDown(cluster, node)}`
@@ -53,7 +53,7 @@ export function stuckRemoval({ project, cluster }: Facts): readonly Finding[] {
 }
 
 /** A step of a move that takes too long. */
-export function stuckMove(facts: Facts): readonly Finding[] {
+export function stuckMove(facts: ProjectFacts): readonly Finding[] {
   const { project, cluster } = facts
   const { name, move } = project
   if (move === null) return []
@@ -68,7 +68,7 @@ export function stuckMove(facts: Facts): readonly Finding[] {
 }
 
 /** A step of a rollout that takes too long, or a version that seems forgotten. */
-export function stuckRollout(facts: Facts): readonly Finding[] {
+export function stuckRollout(facts: ProjectFacts): readonly Finding[] {
   const { project, summary, cluster } = facts
   const { name, rollout } = project
   if (rollout === null) return []
@@ -82,7 +82,7 @@ export function stuckRollout(facts: Facts): readonly Finding[] {
   return [stuck(facts, what, step === 'rolling-back' ? null : 'rollback NAME')]
 }
 
-function stuck({ project, summary }: Facts, what: string, givingUp: string | null): Finding {
+function stuck({ project, summary }: ProjectFacts, what: string, givingUp: string | null): Finding {
   const end = givingUp === null ? '' : ` \`sudo constellation projects ${givingUp}\` gives it up.`
   const remedy = `\`constellation projects NAME\` shows which host it waits for; run \`sudo constellation doctor\` there.${end}`
   return finding('project-stuck', {

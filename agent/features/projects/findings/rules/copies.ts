@@ -6,11 +6,11 @@ import {
   isEveryHostEligible,
   whyNoHost,
 } from '../../../../../providers/projects/schedule/placement-change.ts'
-import type { CopySummary, Summary } from '../../../../../providers/projects/schedule/summary.ts'
+import type { CopySummary, ProjectStatus } from '../../../../../providers/projects/schedule/summary.ts'
 import { argument, listed } from '../../../../../runtime/words.ts'
 import { explained, type Finding } from '../../../../findings/finding.ts'
 import { finding } from '../codes.ts'
-import type { Facts } from './facts.ts'
+import type { ProjectFacts } from './facts.ts'
 
 const AGENT_ALONE = 'If only its agent is down, the containers still run, and a published port still serves. '
 
@@ -23,7 +23,7 @@ const TIES: Readonly<Record<ModeKind, string | null>> = {
 }
 
 /** The hosts that a project is tied to, and that the cluster has stopped waiting for. */
-export function awayHosts({ project, summary, cluster }: Facts): readonly Finding[] {
+export function awayHosts({ project, summary, cluster }: ProjectFacts): readonly Finding[] {
   const { name } = project
   const { kind, pinnedHosts, hasLocalData } = modeOf(project)
   const tie = TIES[kind]
@@ -57,7 +57,7 @@ export function awayHosts({ project, summary, cluster }: Facts): readonly Findin
 }
 
 /** The copies that no host takes. */
-export function missingCopies({ project, summary, cluster }: Facts): readonly Finding[] {
+export function missingCopies({ project, summary, cluster }: ProjectFacts): readonly Finding[] {
   if (!modeOf(project).isRelocatable || !cluster.isSettled) return []
   const { name, placement } = project
   const [other] = candidates(project, cluster)
@@ -86,7 +86,7 @@ export function missingCopies({ project, summary, cluster }: Facts): readonly Fi
 }
 
 /** The hosts that report trouble with their copy. */
-export function troubledCopies({ project, summary }: Facts): readonly Finding[] {
+export function troubledCopies({ project, summary }: ProjectFacts): readonly Finding[] {
   const { name, rollout, move } = project
   // A rollout or a move turns back by itself at such a report, and its outcome tells.
   const isChanging = move !== null || (rollout !== null && rollout.step !== 'waiting')
@@ -117,6 +117,6 @@ function ailmentOf({ node, role, state }: CopySummary): string {
   return state === 'sick' ? `is not healthy on ${node}` : `could not start on ${node}`
 }
 
-function howItIs(name: string, { ready, wanted }: Summary): string {
+function howItIs(name: string, { ready, wanted }: ProjectStatus): string {
   return `the project "${name}" ${ready === 0 ? 'is down' : `has ${ready} of ${wanted} copies`}`
 }

@@ -1,6 +1,6 @@
 import type { CatalogInstance } from '../../../../../discovery/catalog/types.ts'
 import { LABELS } from '../../../../../providers/projects/project.ts'
-import { answerTo, type Cluster, statusOf } from '../../../../../providers/projects/schedule/cluster.ts'
+import { type Cluster, currentReport, statusOf } from '../../../../../providers/projects/schedule/cluster.ts'
 import type { Finding } from '../../../../findings/finding.ts'
 
 /** What the core and the Traefik feature say about a container that is not yet, or no longer, there for requests. */
@@ -28,5 +28,5 @@ function isAtWork(name: string, node: string, cluster: Cluster): boolean {
   if (project === undefined || statusOf(cluster, node) !== 'up') return false
   const assignment = project.assignments.find((each) => each.node === node)
   if (assignment === undefined || assignment.version === null) return true
-  return (answerTo(project, assignment, cluster)?.state ?? 'working') === 'working'
+  return (currentReport(project, assignment, cluster)?.state ?? 'working') === 'working'
 }

@@ -1,13 +1,13 @@
 import type { Project } from '../../../../../providers/projects/project.ts'
 import type { Cluster } from '../../../../../providers/projects/schedule/cluster.ts'
-import type { Summary } from '../../../../../providers/projects/schedule/summary.ts'
+import type { ProjectStatus } from '../../../../../providers/projects/schedule/summary.ts'
 
 /**
  * What the rules about one project get. Only the detail of a finding may quote a host's report or a project's files:
  * `findings/readers.ts` keeps it from those who may not read projects.
  */
-export interface Facts {
+export interface ProjectFacts {
   readonly project: Project
-  readonly summary: Summary
+  readonly summary: ProjectStatus
   readonly cluster: Cluster
 }

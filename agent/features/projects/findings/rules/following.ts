@@ -1,5 +1,5 @@
 import type { Project } from '../../../../../providers/projects/project.ts'
-import { revisionText, standingOf } from '../../../../../providers/projects/schedule/following.ts'
+import { followStatusOf, revisionText } from '../../../../../providers/projects/schedule/following.ts'
 import type { Revision } from '../../../../../providers/sources/source.ts'
 import { explained, type Finding } from '../../../../findings/finding.ts'
 import { finding } from '../codes.ts'
@@ -8,7 +8,7 @@ import { finding } from '../codes.ts'
 export function undeployedRevision(project: Project, revision: Revision | undefined): readonly Finding[] {
   const { name, follows } = project
   if (follows === undefined || revision === undefined || project.wanted !== 'running') return []
-  const { state, text, refusals } = standingOf(project, follows, revision)
+  const { state, text, refusals } = followStatusOf(project, follows, revision)
   if (state !== 'refused' && state !== 'failed') return []
   const what = state === 'refused' ? 'was refused' : 'has failed'
   return [

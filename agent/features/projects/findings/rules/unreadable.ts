@@ -3,10 +3,10 @@ import { whyUnreadable } from '../../../../../providers/projects/schedule/unread
 import { SEALED } from '../../../../../providers/projects/store.ts'
 import { explained, type Finding } from '../../../../findings/finding.ts'
 import { finding } from '../codes.ts'
-import type { Facts } from './facts.ts'
+import type { ProjectFacts } from './facts.ts'
 
 /** The sealed values that a project needs to start or to follow its source, if they are gone or locked. */
-export function missingFiles({ project, summary, cluster }: Facts): readonly Finding[] {
+export function missingFiles({ project, summary, cluster }: ProjectFacts): readonly Finding[] {
   const { name, current, follows, wanted } = project
   if (isRemoved(project)) return []
   const about = { node: null, subject: name }

@@ -1,6 +1,6 @@
-import type { Context } from '../../../../../agent/features/projects/api/context.ts'
+import type { ProjectsContext } from '../../../../../agent/features/projects/api/context.ts'
 import type { ConsensusClient } from '../../../../../consensus/client.ts'
-import { type Survey, surveyOf } from '../../../../../providers/projects/data/survey.ts'
+import { type DataSurvey, surveyOf } from '../../../../../providers/projects/data/survey.ts'
 import type { Node } from '../../../../../providers/projects/schedule/cluster.ts'
 import { ProjectStore } from '../../../../../providers/projects/store.ts'
 import { SourceError } from '../../../../../providers/sources/errors.ts'
@@ -38,7 +38,7 @@ export function host(name: string, more: Partial<Node> = {}): Node {
 export function projectsOver(client: ConsensusClient) {
   const world = {
     nodes: ['n1', 'n2', 'n3'].map((name) => host(name)),
-    survey: {} as Partial<Survey>,
+    survey: {} as Partial<DataSurvey>,
     /** What each name of an image means now; null for one that does not exist. */
     tags: {} as Record<string, string | null>,
     /** The `VOLUME`s of an image by its name; null if no host has it. By default it has none. */
@@ -90,7 +90,7 @@ export function projectsOver(client: ConsensusClient) {
   }
   const store = new ProjectStore({ client, keys: KEYS, secrets, log: silent })
   const records = new SourceRecords({ client, keys: FILES_KEYS, log: silent })
-  const context: Context = {
+  const context: ProjectsContext = {
     ...{ client, keys: KEYS, secrets, store },
     clusterOf: () => ({
       nowMs: Date.now() + world.aheadMs,

@@ -2,9 +2,9 @@ import type { Test } from 'tap'
 import { Check, Errors } from 'typebox/value'
 import {
   DeployAnswer,
+  type DeployPlan,
   DeployRefusal,
   type DeployRequest,
-  type Plan,
 } from '../../../../../agent/features/projects/api/answers.ts'
 import type { Project } from '../../../../../providers/projects/project.ts'
 import type { CopyReport } from '../../../../../providers/projects/report.ts'
@@ -64,7 +64,7 @@ export async function projectServer(t: Test, more: Parameters<typeof openServer>
   const record = (name = 'shop') => store.projects.values.get(name) as Project
   return {
     ...{ ...server, consensus, context, world, root, put, record },
-    plan: async (...args: Parameters<typeof requestOf>): Promise<Plan> =>
+    plan: async (...args: Parameters<typeof requestOf>): Promise<DeployPlan> =>
       (await put({ ...requestOf(...args), dryRun: true })).json().plan,
     /** Deploys, and ends the rollout as if all had gone well. */
     async run(request: DeployRequest, more: Partial<Project> = {}, name = 'shop'): Promise<void> {
@@ -90,7 +90,7 @@ export async function projectServer(t: Test, more: Parameters<typeof openServer>
         places: {},
         downMs: null,
       }
-      return write(`${store.prefixes.copies}shop/${node}`, {
+      return write(`${store.prefixes.reports}shop/${node}`, {
         project: 'shop',
         node,
         generation,

@@ -2,7 +2,7 @@ import { once } from 'node:events'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import t from 'tap'
-import { faultOf } from '../../../../../agent/features/projects/api/visits.ts'
+import { visitFaultOf } from '../../../../../agent/features/projects/api/visits.ts'
 
 t.test('only the errors of a gateway, and silence, are faults of a route', async (t) => {
   const server = createServer(({ url = '', headers }, response) => {
@@ -13,7 +13,7 @@ t.test('only the errors of a gateway, and silence, are faults of a route', async
   await once(server.listen(0, '127.0.0.1'), 'listening')
   const { port } = server.address() as AddressInfo
   const ask = (path: string | number, timeoutMs = 30_000) =>
-    faultOf(
+    visitFaultOf(
       `http://shop.example.com/${path}`,
       new AbortController().signal,
       { http: port, https: port },

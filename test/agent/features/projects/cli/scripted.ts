@@ -2,7 +2,7 @@ import { once } from 'node:events'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { buffer } from 'node:stream/consumers'
-import type { Plan, ProjectDetail } from '../../../../../agent/features/projects/api/answers.ts'
+import type { DeployPlan, ProjectDetail } from '../../../../../agent/features/projects/api/answers.ts'
 
 type Copy = ProjectDetail['copies'][number]
 
@@ -124,7 +124,7 @@ export function ended(
   return shop({ history: [version(1), version(2)], outcomes: [{ of, result, text, at: AT }] })
 }
 
-export const PLAN: Plan = {
+export const PLAN: DeployPlan = {
   project: 'shop',
   from: 1,
   version: 2,

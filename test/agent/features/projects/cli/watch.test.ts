@@ -2,7 +2,7 @@ import t from 'tap'
 import { ApiClient } from '../../../../../agent/cli/api-client.ts'
 import type { ProjectDetail } from '../../../../../agent/features/projects/api/answers.ts'
 import { goalAfter, secretGoal } from '../../../../../agent/features/projects/cli/goals.ts'
-import { Progress } from '../../../../../agent/features/projects/cli/progress.ts'
+import { ProgressPrinter } from '../../../../../agent/features/projects/cli/progress.ts'
 import { watch } from '../../../../../agent/features/projects/cli/watch.ts'
 import { until } from '../../../../until.ts'
 import { copy, ended, Reply, refusal, rolling, scriptedAgent, shop, version } from './scripted.ts'
@@ -204,7 +204,7 @@ t.test('a secret is done with the version that it has caused', async (t) => {
 
 t.test('a line that only counts comes every five seconds', async (t) => {
   const pulling = (text: string) => shop({ copies: [copy('n1', 'working', text)] })
-  const progress = new Progress(shop())
+  const progress = new ProgressPrinter(shop())
   const lines = [
     ['pulls 1 MB', 0],
     ['pulls 20 MB', 1000],
@@ -219,7 +219,7 @@ t.test('a line that only counts comes every five seconds', async (t) => {
 
 t.test('what every host says in passing is told only when it lasts', async (t) => {
   const silent = shop({ copies: [copy('n1', 'working', 'has not answered yet')] })
-  const progress = new Progress(shop())
+  const progress = new ProgressPrinter(shop())
   t.same(
     [0, 9000, 10_000, 20_000].map((ms) => progress.news(silent, ms)),
     [[], [], ['  n1  has not answered yet'], []],

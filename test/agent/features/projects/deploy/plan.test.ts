@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto'
 import t from 'tap'
-import type { Plan } from '../../../../../agent/features/projects/api/answers.ts'
+import type { DeployPlan } from '../../../../../agent/features/projects/api/answers.ts'
 import { safety } from '../../../../safety.ts'
 import { host } from '../api/fixtures.ts'
 import { projectServer, requestOf, WEB, WITH_DB, WITH_SECRET } from '../api/server.ts'
@@ -8,8 +8,9 @@ import { projectServer, requestOf, WEB, WITH_DB, WITH_SECRET } from '../api/serv
 const TWO = { copies: { min: 2, max: 2 } }
 const DB = { 'volume:db': { volume: 'shop_db' } }
 const on = (...nodes: string[]) => ({ placement: { on: { kind: 'nodes', nodes } as const } })
-const actions = ({ services }: Plan) => services.map(({ name, action }) => `${name} ${action}`).join(', ')
-const refused = ({ refusals }: Plan) =>
+const actions = ({ services }: DeployPlan) =>
+  services.map(({ name, action }) => `${name} ${action}`).join(', ')
+const refused = ({ refusals }: DeployPlan) =>
   refusals.map(({ where, message, remedy }) => `${where}: ${message}; ${remedy}`)
 
 t.test('a dry run tells what would happen, and changes nothing', async (t) => {

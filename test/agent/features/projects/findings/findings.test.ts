@@ -11,11 +11,11 @@ import { shownTo } from '../../../../../agent/findings/readers.ts'
 import type { CatalogInstance } from '../../../../../discovery/catalog/types.ts'
 import type { Project } from '../../../../../providers/projects/project.ts'
 import type { CopyReport, MoveReport } from '../../../../../providers/projects/report.ts'
-import type { Node, Watched } from '../../../../../providers/projects/schedule/cluster.ts'
+import type { Node, SchedulerView } from '../../../../../providers/projects/schedule/cluster.ts'
 import { promoted, removed, stopped } from '../../../../../providers/projects/schedule/commands.ts'
 import { type Deploy, deployed, rolledBack } from '../../../../../providers/projects/schedule/deploy.ts'
 import { moved } from '../../../../../providers/projects/schedule/move-command.ts'
-import { step } from '../../../../../providers/projects/schedule/step.ts'
+import { reconcile } from '../../../../../providers/projects/schedule/step.ts'
 import { summaryOf } from '../../../../../providers/projects/schedule/summary.ts'
 import type { DataItem } from '../../../../../providers/projects/version.ts'
 import { systemClock } from '../../../../../runtime/clock.ts'
@@ -45,7 +45,7 @@ class World {
   readonly ever = new Set<string>()
   readonly #reports = new Map<string, CopyReport>()
 
-  get cluster(): Watched {
+  get cluster(): SchedulerView {
     const { project, nowMs, nodes } = this
     const move = project?.move
     return {
@@ -90,7 +90,7 @@ class World {
     return this.settle()
   }
 
-  do(command: (project: Project, cluster: Watched) => Project): this {
+  do(command: (project: Project, cluster: SchedulerView) => Project): this {
     this.project = command(this.project as Project, this.cluster)
     return this.settle()
   }
@@ -127,7 +127,7 @@ class World {
     const look = () => this.findings.map(({ code }) => this.ever.add(code))
     for (let round = 0; round < 12 && this.project !== null; round++) {
       look()
-      this.project = step(this.project, this.cluster)
+      this.project = reconcile(this.project, this.cluster)
       look()
       for (const { node, generation, version, prepare } of this.project?.assignments ?? []) {
         if (this.nodes.find(({ name }) => name === node)?.status !== 'up') continue

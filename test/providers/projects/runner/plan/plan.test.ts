@@ -2,7 +2,11 @@ import t from 'tap'
 import { parse } from 'yaml'
 import { creationOf, inputsOf } from '../../../../../providers/projects/runner/plan/creation.ts'
 import { type Model, modelText, parseModel } from '../../../../../providers/projects/runner/plan/model.ts'
-import { type Plan, planOf, type ServicePlan } from '../../../../../providers/projects/runner/plan/plan.ts'
+import {
+  planOf,
+  type ServicePlan,
+  type VersionPlan,
+} from '../../../../../providers/projects/runner/plan/plan.ts'
 import type { Version } from '../../../../../providers/projects/version.ts'
 import { safety } from '../../../../safety.ts'
 
@@ -16,7 +20,7 @@ const bundleOf = (files: Record<string, string>) => ({
   logins: [],
 })
 
-function plan(model: Model, { files = {}, revision = 'r1', number = 1 } = {}): Plan {
+function plan(model: Model, { files = {}, revision = 'r1', number = 1 } = {}): VersionPlan {
   const services = Object.keys(model.services).map((name) => ({
     ...{ name, image: 'app', stopsFirst: null, isRouted: false, ports: [] },
     isJob: name === 'job',
@@ -35,7 +39,7 @@ function plan(model: Model, { files = {}, revision = 'r1', number = 1 } = {}): P
 }
 
 const AROUND = { project: 'shop', places: {}, labels: {}, joined: new Map<string, string>() }
-const first = ({ services }: Plan): ServicePlan => services[0] as ServicePlan
+const first = ({ services }: VersionPlan): ServicePlan => services[0] as ServicePlan
 const bind = (source: string, target: string) => ({ type: 'bind', source, target })
 
 t.test('a version changes the inputs of only those services that it concerns', async (t) => {
@@ -48,7 +52,7 @@ t.test('a version changes the inputs of only those services that it concerns', a
   }
   const model = { services, secrets: { word: { external: true } } }
   const before = plan(model, { files: { a: '1', b: '1' } }).services
-  const changed = (next: Plan) =>
+  const changed = (next: VersionPlan) =>
     next.services.flatMap(({ name, inputs }, at) => (inputs === before[at]?.inputs ? [] : name))
   t.same(changed(plan(model, { files: { a: '1', b: '2' }, number: 2 })), ['job'])
   t.same(changed(plan(model, { files: { a: '2' } })), ['conf', 'follower'])

@@ -3,7 +3,7 @@ import t from 'tap'
 import { maskOf } from '../../../../../providers/docker/masking/mask.ts'
 import { LABELS } from '../../../../../providers/projects/project.ts'
 import { KnownSecrets, withoutCopy } from '../../../../../providers/projects/runner/known-secrets.ts'
-import type { Plan } from '../../../../../providers/projects/runner/plan/plan.ts'
+import type { VersionPlan } from '../../../../../providers/projects/runner/plan/plan.ts'
 import {
   reasonIn,
   redact,
@@ -73,7 +73,7 @@ t.test('a report has the reason of Compose, and no line of an env file that it q
 
 t.test('the secrets of a container are known only while its version is', async (t) => {
   const planOf = (number: number, path: string) =>
-    ({ version: { number }, services: [{ placed: [{ path }] }] }) as unknown as Plan
+    ({ version: { number }, services: [{ placed: [{ path }] }] }) as unknown as VersionPlan
   const made = (version: number, ...mounts: string[]) => ({
     id: 'c1',
     labels: { [LABELS.inputs]: 'x', [LABELS.version]: String(version) },
