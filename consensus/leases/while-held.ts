@@ -28,7 +28,7 @@ export interface Leases {
 export interface HeldLease {
   /** Larger for each later holder. An outside system that stores it can refuse a former holder. */
   readonly fencingToken: number
-  /** As the first operation of a `kv.txn`, it makes the transaction fail once the lease has passed on. */
+  /** At any position in a `kv.txn`, this operation makes the whole transaction fail once the lease has passed on. */
   readonly guard: KvOperation
   /** Whether this node may still act under this token. Ask right before each effect: a paused process hears of nothing. */
   holds(): boolean

@@ -1,13 +1,57 @@
+/*
+ * Projects: Compose applications that the cluster places on hosts, updates and keeps running.
+ *
+ * The model
+ * - The record (`Project`) holds everything that was decided about a project, in one replicated key.
+ * - A version (`version.ts`) is an immutable set of files, pinned images and secrets. A rollout changes from one version to another.
+ * - A copy is all services of a project on one host. The record has an assignment for each host, which says what to prepare and
+ *   run. The host answers with a report (`report.ts`) in a replicated key of its own.
+ * - The mode (`mode.ts`) says whether a lost copy is replaced, and whether the project is single, that is, limited to one running copy.
+ * - The scheduler runs on one node and edits records. A runner on each host manages containers. They never call each other.
+ *
+ * Invariants
+ * - A record changes only by compare-and-set.
+ * - A report confirms an assignment only if both have the same generation.
+ * - A single project starts on another host only after the old copy has stopped or lost its lease, or its host was given up for good.
+ * - A host never starts a project without the local data that the record lists for it.
+ *
+ * A deploy
+ * 1. The command collects the files (`spec/`), and sends them to an agent twice: for the plan, and to confirm it.
+ * 2. The agent pins the images (`images/`), looks for existing data (`data/`), and commits a record with the new version and a
+ *    rollout (`agent/features/projects/deploy/`, `schedule/deploy.ts`).
+ * 3. Step `preparing`: the scheduler chooses hosts, which fetch the files and images while the old version runs.
+ * 4. Step `updating`: the scheduler assigns the new version to one host at a time, and waits for that host to report `ready`.
+ *    With `--canary` or `--keep-old`, the rollout then stays in the step `waiting` until a user promotes it or rolls it back.
+ * 5. The version becomes `current`. If a host reports a failure instead, the step `rolling-back` assigns the old version again.
+ *
+ * When a node dies during a rollout
+ * - The Raft leader: nothing commits until a new leader is elected. The scheduler is a separate role; it pauses and then continues.
+ * - The scheduler's node: another node takes its lease, and continues from `Project.rollout` and the reports. Only timers and load
+ *   measurements are lost. `schedule/scheduler.ts` explains the takeover, and why the old scheduler cannot write.
+ * - In both cases the hosts finish their assignments, keep their containers running and retry their reports, but no further host
+ *   begins to update. Only a guarded copy stops, if the outage outlasts its lease (`providers/guard/timing.ts`).
+ * - A host with a copy, even the host that is updating: the rollout waits while the host is `away`, and continues without it once
+ *   it is `lost` (`schedule/presence.ts`). The death alone causes no rollback. A floating copy is then replaced, and a guarded copy
+ *   once its lease is free; the replacement runs the old version until its turn. A copy that is pinned or has local data catches up
+ *   when its host returns. If it is the only copy, the rollout waits for it.
+ *
+ * Files
+ * - `record.ts` reads and edits a record, and `store.ts` keeps records, reports and encrypted values in the replicated state.
+ * - `schedule/` decides what runs where (start at `scheduler.ts`), and `runner/` carries that out on a host (start at `runner.ts`).
+ * - `spec/` reads and checks Compose files, `images/` pins and transfers images, and `data/` finds, checks and moves local data.
+ * - `agent/features/projects` has the routes, commands and findings, and connects these parts to the agent.
+ */
+
 import type { Version } from './version.ts'
 
 /** The hosts that may run a project. */
 export type HostSelector =
   | { readonly kind: 'any' }
   | { readonly kind: 'nodes'; readonly nodes: readonly string[] }
-  /** Those that have all these pairs in `node.meta`. */
+  /** The hosts that have all these pairs in `node.meta`. */
   | { readonly kind: 'meta'; readonly meta: Readonly<Record<string, string>> }
 
-/** Where and how often the user wants a project to run. A deploy keeps what it does not name. */
+/** Where a project runs, and with how many copies. A deploy keeps the fields that it does not specify. */
 export interface Placement {
   readonly on: HostSelector
   readonly copies: { readonly min: number; readonly max: number }
@@ -27,7 +71,7 @@ export interface Home {
   readonly node: string
   /** By the key of the data item. An item that is not listed is new, and may begin empty. */
   readonly places: Readonly<Record<string, DataPlace>>
-  /** When a user last chose to go on with what this host has, or with nothing. ISO 8601. */
+  /** When a user last accepted this host's data with `move --existing` or `--empty`. ISO 8601. */
   readonly acceptedAt?: string
 }
 
@@ -40,13 +84,16 @@ export interface Assignment {
   readonly prepare: readonly number[]
   /** A version whose routed services run beside those of `version`, and get this share of the requests. */
   readonly beside: { readonly version: number; readonly percent: number } | null
-  /** It runs only under the lease of the project, and under the guard. */
+  /**
+   * The copy may run only while its host holds the lease `project/NAME`. If the agent cannot stop the copy in time, a watchdog
+   * container called the guard does (`providers/guard`). This is unrelated to `HeldLease.guard`, which protects a transaction.
+   */
   readonly isGuarded: boolean
-  /** Grows with each change of the fields above, and to make a host try again. Its report names the one it is about. */
+  /** Increases when the fields above change, and to make a host try again. A report with another generation is stale. */
   readonly generation: number
   /** When the host got its copy, in milliseconds since 1970. */
   readonly sinceMs: number
-  /** Without one it is a copy. A `spare` only prepares. A `leaving` copy goes once another can take its place. */
+  /** Absent for a regular copy. A `spare` only prepares files and images. A `leaving` copy stops once another can take its place. */
   readonly role?: 'spare' | 'leaving'
   /** The host whose copy it replaces, for failback. */
   readonly replaces?: string
@@ -70,13 +117,13 @@ export interface Rollout {
   readonly strategy: Strategy
   /** `waiting`: for `promote` or `rollback`. */
   readonly step: 'preparing' | 'updating' | 'waiting' | 'rolling-back'
-  /** When the step began, in milliseconds since 1970. */
+  /** When the step began, in milliseconds since 1970. It is only displayed: timeouts use the scheduler's `Stopwatch`. */
   readonly sinceMs: number
   /** Why it rolls back. */
   readonly reason: string | null
-  /** The hosts that have had their turn in this step. */
+  /** The hosts that were told to update in this step, including the host that is still updating. */
   readonly updated?: readonly string[]
-  /** `switched`: the new version has the requests, and the old one is kept. `promoted`: the old one goes. */
+  /** `switched`: the new version receives the requests, and the old version is kept. `promoted`: the old version is being removed. */
   readonly phase?: 'switched' | 'promoted'
   /** The project was stopped, so the old version does not start, and a failure leaves it stopped. */
   readonly wasStopped?: true
@@ -84,15 +131,15 @@ export interface Rollout {
   readonly homes?: 'added' | 'released'
   /** Of a first deploy: the absolute paths that its plan has found missing and never used, which these hosts create. */
   readonly creates?: readonly { readonly node: string; readonly key: string }[]
-  /** What a failure restores. */
+  /** The placement to restore if the rollout fails. */
   readonly placementBefore?: Placement
-  /** A placement that allows several copies of a single project. It waits until the old version is gone. */
+  /** The placement to apply when the rollout has succeeded. It allows several copies, while the old version may have only one. */
   readonly placementAfter?: Placement
 }
 
-/** The way of a project with its data to another host. */
+/** The move of a copy to another host, with its local data if it has any. */
 export interface Move {
-  /** Tells its volumes from those of earlier attempts. */
+  /** Distinguishes the volumes of this move from those of earlier attempts. */
   readonly id: string
   readonly from: string
   readonly to: string
@@ -116,7 +163,7 @@ export interface ChangeOutcome {
 export interface HandledRevision {
   /** Its id. */
   readonly revision: string
-  /** Why it has made no version, each as a line for people. */
+  /** Why the revision was refused, one line for each reason. */
   readonly refusals: readonly string[]
   /** How often it was refused. */
   readonly tries?: number
@@ -142,13 +189,13 @@ export interface FollowedSource {
   readonly taken: HandledRevision | null
 }
 
-/** Everything that the cluster has decided about a project. It lies in one key, so each change of it is atomic. */
+/** The record of a project: everything that the cluster has decided about it. It is stored in one key, so each change is atomic. */
 export interface Project {
   readonly name: string
   /** A removed project keeps its record until its hosts have removed their containers. */
   readonly wanted: 'running' | 'stopped' | 'removed' | 'removed-with-data'
   readonly placement: Placement
-  /** The latest ones, oldest first. */
+  /** The latest versions, oldest first. */
   readonly versions: readonly Version[]
   /** The last version that got healthy on all its hosts; null before that. */
   readonly current: number | null
@@ -158,17 +205,17 @@ export interface Project {
   readonly homes: readonly Home[]
   readonly rollout: Rollout | null
   readonly move: Move | null
-  /** The latest ones, oldest first. */
+  /** The results of the latest rollouts and moves, oldest first. */
   readonly outcomes: readonly ChangeOutcome[]
   /** Those of `versions` whose rollout has failed or was given up. */
   readonly failed?: readonly number[]
-  /** The last one that an assignment got, so that none is used twice. */
+  /** The highest generation given to any assignment so far. It ensures that no generation is used twice. */
   readonly generation?: number
   /** Local data that no copy uses now. A copy that needs them again does not begin empty. */
   readonly formerHomes?: readonly Home[]
   /** The number of copies that the load has asked for. */
   readonly scaledTo?: number
-  /** How often copies were tried again or elsewhere since all were last well, and the hosts that failed, the latest last. */
+  /** How often failed copies were retried or relocated since the project last recovered, and the hosts that failed, the latest last. */
   readonly setbacks?: { readonly count: number; readonly nodes: readonly string[] }
   readonly follows?: FollowedSource
 }
@@ -182,7 +229,7 @@ export const MOUNTS_SOURCES = 'mounts'
 /** The field of a node's meta that says that its engine has no addresses left for another network. */
 export const LACKS_ADDRESSES = 'pools-full'
 
-/** What to do about that. */
+/** The remedy for an engine that has no addresses left. */
 export const MORE_ADDRESSES =
   'remove unused networks on that host with `docker network prune`, or add a range to "default-address-pools" in its /etc/docker/daemon.json and restart Docker'
 

@@ -1,7 +1,7 @@
 import type { Assignment, ChangeOutcome, Placement, Project } from './project.ts'
 import type { Version } from './version.ts'
 
-/* What follows from the record of a project alone. */
+/* Pure functions that read the record of a project or return a changed record. They need no knowledge of the cluster. */
 
 const VERSIONS_KEPT = 10
 const OUTCOMES_KEPT = 10
@@ -10,7 +10,10 @@ export function versionOf(project: Project, number: number | null): Version | un
   return project.versions.find((version) => version.number === number)
 }
 
-/** The current version and the one that rolls out. After a failed first deploy that is the failed one. */
+/**
+ * Returns the current version and the version that is rolling out. If there is neither, as after a failed first deploy, it returns the
+ * newest version.
+ */
 export function liveVersions(project: Project): readonly Version[] {
   const live = project.versions.filter(
     ({ number }) => number === project.current || number === project.rollout?.to,
@@ -18,22 +21,22 @@ export function liveVersions(project: Project): readonly Version[] {
   return live.length > 0 ? live : project.versions.slice(-1)
 }
 
-/** The sources that these versions mount, each once. */
+/** Returns the names of the sources that these versions mount, sorted and without duplicates. */
 export function mountedBy(versions: readonly Pick<Version, 'shape'>[]): readonly string[] {
   return [...new Set(versions.flatMap(({ shape }) => Object.values(shape.sources ?? {})))].sort()
 }
 
-/** The sources whose changes reach the hosts of a project: the one that it follows, and those that its containers mount. */
+/** Returns the names of the sources that a project uses: the source that it follows, and the sources that its containers mount. */
 export function sourcesOf(project: Project): readonly string[] {
   return [...new Set([project.follows?.source ?? [], mountedBy(liveVersions(project))].flat())]
 }
 
-/** The assignments that are neither spares nor on their way out. */
+/** Returns the assignments of the regular copies, without spares and leaving copies. */
 export function copiesOf(project: Project): readonly Assignment[] {
   return project.assignments.filter(({ role }) => role === undefined)
 }
 
-/** The named hosts, if each of them is to run a copy; else null. */
+/** Returns the hosts that `--on` names if each of them must run a copy; otherwise null. */
 export function namedHosts({ on, copies }: Placement): readonly string[] | null {
   return on.kind === 'nodes' && copies.min === on.nodes.length ? on.nodes : null
 }
@@ -42,17 +45,17 @@ export function isRemoved({ wanted }: Project): boolean {
   return wanted === 'removed' || wanted === 'removed-with-data'
 }
 
-/** How many copies should run now. */
+/** Returns how many copies should run: the number that autoscaling has chosen, within the bounds of the placement. */
 export function copiesWanted({ placement: { copies }, scaledTo = 0 }: Project): number {
   return Math.min(copies.max, Math.max(copies.min, scaledTo))
 }
 
-/** An assignment that says nothing yet. `assign` fills it in. */
+/** Creates an empty assignment for a host. `assign` fills in its versions and its generation. */
 export function newAssignment(node: string, nowMs: number): Assignment {
   return { node, version: null, prepare: [], beside: null, isGuarded: false, generation: 0, sinceMs: nowMs }
 }
 
-/** The record with the assignment of one host changed or added. */
+/** Returns the record with the assignment of one host changed or added. */
 export function withAssignment(project: Project, assignment: Assignment): Project {
   const { assignments } = project
   return {
@@ -63,7 +66,7 @@ export function withAssignment(project: Project, assignment: Assignment): Projec
   }
 }
 
-/** Adds a version, and forgets the oldest ones that nothing uses. */
+/** Adds a version to the record, and drops the oldest unused versions beyond `VERSIONS_KEPT`. */
 export function withVersion(project: Project, version: Version): Project {
   const used = new Set([
     project.current,
@@ -78,7 +81,7 @@ export function withOutcome(project: Project, outcome: ChangeOutcome): Project {
   return { ...project, outcomes: [...project.outcomes, outcome].slice(-OUTCOMES_KEPT) }
 }
 
-/** A copy of an object that lacks some of its optional fields. */
+/** Returns a shallow copy of an object without the given optional fields. */
 export function without<T extends object>(value: T, ...fields: readonly (keyof T)[]): T {
   const copy = { ...value }
   for (const field of fields) delete copy[field]

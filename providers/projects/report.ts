@@ -5,7 +5,7 @@ import type { DataItem } from './version.ts'
 export interface CopyReport {
   readonly project: string
   readonly node: string
-  /** The assignment that `state` is about; 0 without one. */
+  /** The generation of the assignment that `state` is about; 0 without an assignment. */
   readonly generation: number
   /**
    * - `working`: it is on its way to the assignment.

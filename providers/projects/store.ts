@@ -82,11 +82,14 @@ export class ProjectStore {
   readonly projects: RecordMap<Project>
   /** By name. */
   readonly secrets: RecordMap<SecretRecord>
-  /** By `PROJECT/NODE`. */
+  /** The hosts' reports about their copies, by `PROJECT/NODE`. */
   readonly reports: RecordMap<CopyReport>
   /** By the name of the project. */
   readonly moves: RecordMap<MoveReport>
-  /** Where the records of each kind lie. */
+  /**
+   * The key prefix of each kind of record. All are replicated and survive a failover; `keys.transient` only means that a restore does
+   * not replace the keys.
+   */
   readonly prefixes: Readonly<Record<'projects' | 'secrets' | 'reports' | 'moves', string>>
   /** Which sealed values the records of projects and secrets refer to. */
   readonly usage = new SealedUsage()
@@ -138,7 +141,7 @@ export class ProjectStore {
     await Promise.all(this.#maps.map((map) => map.stop()))
   }
 
-  /** Resolves when the records show every write that has ended. @throws ConsensusError as `read` */
+  /** Resolves when the records reflect every write that was committed before this call. @throws ConsensusError as `read` */
   async refresh(call: CallOptions): Promise<void> {
     await this.#with.client.read('consistent', call)
     await Promise.all(this.#maps.map((map) => map.refresh('stale', call)))
@@ -149,19 +152,19 @@ export class ProjectStore {
     return this.#listeners.add(listener)
   }
 
-  /** The reports about one project, by node. */
+  /** Returns the reports about one project, by node. */
   reportsOf(project: string): ReadonlyMap<string, CopyReport> {
     const reports = this.reports.values.values().filter((report) => report.project === project)
     return new Map(reports.map((report) => [report.node, report]))
   }
 
-  /** Whether this node can decrypt the sealed value with this name. True while it does not know the sealed values yet. */
+  /** Tells whether this node can decrypt the sealed value with this name. True while it does not know the sealed values yet. */
   canRead(sealedName: string): boolean {
     const { isKnown, values } = this.#with.secrets
     return !isKnown || values.has(sealedName)
   }
 
-  /** Null while this node cannot read it. */
+  /** Returns a decrypted bundle; null while this node cannot read it. */
   bundle(id: string): Bundle | null {
     const text = this.#with.secrets.values.get(SEALED.bundle + id)?.text
     return text === undefined
@@ -177,7 +180,7 @@ export class ProjectStore {
     })
   }
 
-  /** Null while this node cannot read it. */
+  /** Returns decrypted variables and logins; null while this node cannot read them. */
   given(id: string): CallerEnvironment | null {
     const text = this.#with.secrets.values.get(SEALED.given + id)?.text
     return text === undefined ? null : JSON.parse(Buffer.from(text, 'base64').toString())
@@ -189,7 +192,7 @@ export class ProjectStore {
     return this.#with.secrets.storing(SEALED.given + id, { label: id, text })
   }
 
-  /** Null while this node cannot read it. */
+  /** Returns the decrypted value of a secret; null while this node cannot read it. */
   secretValue(revision: string): Buffer | null {
     const text = this.#with.secrets.values.get(SEALED.secret + revision)?.text
     return text === undefined ? null : Buffer.from(text, 'base64')
@@ -204,8 +207,8 @@ export class ProjectStore {
   }
 
   /**
-   * Commits what `change` makes of the current record, by compare-and-set; nothing if it answers undefined. `change` is called
-   * again after each lost race. Answers the record as it is afterwards.
+   * Commits what `change` makes of the current record, by compare-and-set; nothing if it returns undefined. `change` is called again
+   * after each lost race. Returns the record as it is afterwards.
    * @throws ProjectError `PRJ_BUSY` after ten lost races; ConsensusError as `read` and `propose`; what `change` throws
    */
   async change(

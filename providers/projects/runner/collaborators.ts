@@ -11,7 +11,7 @@ import type { Compose } from './plan/compose-program.ts'
 
 /** The images of this host. */
 export interface Images {
-  /** Gets those of a version that are missing, from a registry or from another host. @throws ProjectError, DockerError */
+  /** Fetches the missing images of a version from a registry or from another host. @throws ProjectError, DockerError */
   fetch(
     version: Version,
     logins: readonly Login[],
@@ -22,15 +22,18 @@ export interface Images {
 
 /** The data of projects on this host. */
 export interface Data {
-  /** The items of a version, with the `VOLUME`s of its images, which must be here. @throws DockerError */
+  /** Returns the data items of a version, including the `VOLUME`s of its images. The images must be on this host. @throws DockerError */
   itemsOf(version: Version, signal: AbortSignal): Promise<readonly DataItem[]>
   /**
-   * Where each item is on this host, by its key. It creates the new ones. Call it before each start. An item without a place is
-   * mounted as its file says.
-   * @throws ProjectError `PRJ_NO_DATA` if one that should be here is missing, or was left behind by a move
+   * Creates the new data items of a version, and returns the location of each item by its key. Call it before each start. An item
+   * without a location is mounted as the Compose file says.
+   * @throws ProjectError `PRJ_NO_DATA` if an item that should be here is missing, or is a stale leftover of a move
    */
   open(project: Project, version: Version, signal: AbortSignal): Promise<Readonly<Record<string, DataPlace>>>
-  /** Has the engine write a file into a folder that exists, since the agent may not give one to another user. @throws DockerError */
+  /**
+   * Writes a file into an existing folder through the engine, because the agent lacks the privilege to change a file's owner.
+   * @throws DockerError
+   */
   writeAs(owner: FileOwner, path: string, content: Buffer, signal: AbortSignal): Promise<void>
   /** Deletes the data of a project that is `removed-with-data`. Its containers must be gone. @throws DockerError */
   remove(project: Project, signal: AbortSignal): Promise<void>
@@ -40,18 +43,21 @@ export interface Data {
 export interface MountWait {
   /** The copy has run before, so any revision will do. */
   readonly isRepair: boolean
-  /** Hears what it waits for, in words. */
+  /** Receives a line for the report that says what the copy waits for. */
   readonly tell: (text: string) => void
   readonly signal: AbortSignal
 }
 
 /** The sources that containers of this host mount. */
 export interface Mounts {
-  /** The parent of `current`. */
+  /** Returns the folder that contains the releases of a source and the link `current`. */
   folderOf(source: string): string
-  /** Resolves when that folder has a release. From then on it gets each revision. @throws NotYet; the reason of the signal */
+  /**
+   * Starts to keep the folder of a source up to date, and resolves when the folder has a release.
+   * @throws NotYet; the reason of the signal
+   */
   open(source: string, wait: MountWait): Promise<void>
-  /** Call it before each start. @throws NotYet if the folder has no release */
+  /** Checks that a source can be mounted. Call it before each start. @throws NotYet if the folder has no release */
   require(source: string): Promise<void>
 }
 
@@ -59,21 +65,27 @@ export type { Share }
 
 /** The requests that Traefik sends to the containers of this host. Containers are named by their full ids. */
 export interface Traffic {
-  /** Replaces the shares of a project's containers. The others get what their labels say. The shares outlast the agent. */
+  /**
+   * Sets the share of requests that each container of a project receives. Unlisted containers follow their labels. The shares survive
+   * a restart of the agent.
+   */
   steer(project: string, shares: ReadonlyMap<string, Share>): Promise<void>
   /**
-   * Resolves when every Traefik routes by what this host now says about these containers: their health and their shares. It gives
-   * up on a Traefik that does not poll, so it ends in bounded time. It waits for nothing if none of them is a service.
+   * Resolves when every Traefik has applied the current health and shares of these containers. The wait is bounded, because it skips a
+   * Traefik that does not poll. It resolves at once if none of the containers is a registered service.
    */
   applied(containers: readonly string[], signal: AbortSignal): Promise<void>
-  /** Why the checks of a container keep requests from it, whatever its share; null if they pass, or if it runs and is no service. */
+  /**
+   * Returns why a container's checks keep requests away from it; null if they pass, or if the container runs and is not a registered
+   * service.
+   */
   problemOf(container: string): string | null
 }
 
 /** What all copies of a host work with. */
 export interface RunnerCollaborators {
   readonly engine: Pick<DockerEngine, 'use' | 'start' | 'stop'>
-  /** Null while this host has none. */
+  /** Returns null until Compose has been found on this host. */
   readonly compose: () => Compose | null
   readonly store: Pick<ProjectStore, 'bundle' | 'secretValue'>
   readonly subnets: Pick<Subnets, 'create'>
@@ -84,7 +96,7 @@ export interface RunnerCollaborators {
   readonly fence: Fence
   /** Whether a copy on another host can take all requests now. */
   readonly isServedElsewhere: (project: Project) => boolean
-  /** Hears that `Runner.secretsOf` knows more about the containers of a project. */
+  /** Called when `Runner.secretsOf` has learned more secrets of a project's containers. */
   readonly onSecretsKnown: (project: string) => void
   readonly timers: Timers
   readonly log: Logger

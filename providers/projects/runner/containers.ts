@@ -15,10 +15,10 @@ import { LABELS } from '../project.ts'
 /** A container of a Compose project. */
 export interface ProjectContainer extends Container {
   readonly service: string
-  /** Null if plain Compose has made it. */
+  /** The digest of everything that the container was created from (`inputsOf`); null if plain Compose created the container. */
   readonly inputs: string | null
   readonly createdAt: string
-  /** It has processes, or the engine is about to give it some. */
+  /** The container is running, paused or restarting. */
   readonly isUp: boolean
   readonly isOutOfMemory: boolean
   /** The paths of the host that it mounts, also those of volumes. */
@@ -27,14 +27,14 @@ export interface ProjectContainer extends Container {
   readonly joins: readonly string[]
   /** The times of its HEALTHCHECK; null without one. */
   readonly check: FirstCheck | null
-  /** As the engine takes it. */
+  /** The restart policy, in the format of the engine's API. */
   readonly policy: object
 }
 
 /** A network of the engine. */
 export interface Network {
   readonly name: string
-  /** Compose has made it for this project. */
+  /** The network has the Compose label of this project. */
   readonly isOwn: boolean
 }
 
@@ -57,7 +57,7 @@ export class Containers {
     this.#engine = engine
   }
 
-  /** Oldest first, and without one-off containers and their templates. */
+  /** Lists the containers of the project, oldest first, without one-off containers and their templates. */
   async list(signal: AbortSignal): Promise<ProjectContainer[]> {
     const filters = {
       label: [`${COMPOSE_LABELS.project}=${this.#project}`, `${COMPOSE_LABELS.oneOff}=False`],
@@ -70,7 +70,7 @@ export class Containers {
     return found.filter((each) => each !== null).sort((a, b) => compareText(a.createdAt, b.createdAt))
   }
 
-  /** Null if it is gone. */
+  /** Returns the current state of a container; null if it no longer exists. */
   inspect(id: string, signal: AbortSignal): Promise<ProjectContainer | null> {
     return this.#engine.use(signal, (client, abortSignal) =>
       client
@@ -86,7 +86,7 @@ export class Containers {
     return this.#engine.start(id, signal)
   }
 
-  /** @param graceSeconds null for its own */
+  /** Stops a container. @param graceSeconds null for the container's own grace period */
   async stop(container: Container, graceSeconds: number | null, signal: AbortSignal): Promise<void> {
     this.#stopped.add(container.id)
     await this.#engine.stop(container.id, graceSeconds, signal, stopMs(container)).catch(async (error) => {
@@ -95,7 +95,7 @@ export class Containers {
   }
 
   /**
-   * Whether the last run of a container has ended because another client of the engine asked for a stop. Only the events of the
+   * Tells whether the last run of a container has ended because another client of the engine asked for a stop. Only the events of the
    * engine tell that, and Docker keeps the last 256 since its own start. The answer takes half a second.
    */
   async wasStoppedByOthers({ id, startedAt }: Container, signal: AbortSignal): Promise<boolean> {
@@ -111,8 +111,8 @@ export class Containers {
   }
 
   /**
-   * Names the present run of the engine; null if it has no default network. Docker does not tell when it has started, but it creates
-   * that network anew at each start, unless `live-restore` has kept the containers running.
+   * Returns an id that changes when the engine restarts; null if the engine has no default network. Docker does not report its start
+   * time, but it recreates that network at each start, unless `live-restore` has kept the containers running.
    */
   async engineRun(signal: AbortSignal): Promise<string | null> {
     const all = await this.#engine.use(signal, (client, abortSignal) => client.listNetworks({ abortSignal }))
@@ -120,7 +120,7 @@ export class Containers {
     return bridge === undefined ? null : `${bridge.Id} ${bridge.Created}`
   }
 
-  /** Removes one that is stopped, and leaves all its volumes. */
+  /** Removes a stopped container, and keeps all its volumes. */
   async remove({ id }: Container, signal: AbortSignal): Promise<void> {
     const call = (client: Docker, abortSignal: AbortSignal) =>
       client
@@ -143,7 +143,7 @@ export class Containers {
     )
   }
 
-  /** The end of what it has printed. */
+  /** Returns the last lines of a container's log. */
   async lastLines({ id }: Container, signal: AbortSignal): Promise<Stamped[]> {
     const options = { stdout: true, stderr: true, timestamps: true, tail: LOG_LINES, follow: false } as const
     const body = await this.#engine.use(signal, (client, abortSignal) =>
@@ -160,7 +160,7 @@ export class Containers {
     }))
   }
 
-  /** The ids of the running containers in a network, of any project. */
+  /** Returns the ids of the running containers in a network, of any project. */
   async membersOf(network: string, signal: AbortSignal): Promise<string[]> {
     const listed = await this.#engine.use(signal, (client, abortSignal) =>
       client.listContainers({ filters: { network: [network] }, abortSignal }),

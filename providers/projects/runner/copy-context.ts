@@ -12,7 +12,7 @@ import type { Folders } from './folders.ts'
 import { Versions } from './plan/versions.ts'
 import type { SavedState, TrackedContainer } from './saved-state.ts'
 
-/** Where a copy lives. */
+/** The host, the folders and the saved state of one copy. */
 export interface CopyOptions {
   readonly node: string
   readonly folders: Folders
@@ -21,7 +21,7 @@ export interface CopyOptions {
   readonly lifetime: AbortSignal
 }
 
-/** One project on this host: its parts, and the steps on containers that updates, restarts and removals share. */
+/** The state of one copy on this host, and the container operations that updates, restarts and removals share. */
 export class CopyContext {
   readonly name: string
   readonly folders: Folders
@@ -30,14 +30,17 @@ export class CopyContext {
   readonly versions: Versions
   readonly oneOffs: OneOffs = new OneOffs(this)
   readonly with: RunnerCollaborators
-  /** While it is set, no container of the copy gets requests. It counts from the next `steer`. */
+  /** While this is true, no container of the copy receives requests. A change takes effect at the next `steer`. */
   isDrained = false
   /** The services whose new containers are slow to get healthy. */
   readonly awaited = new Set<string>()
   /** The longest time limit that a HEALTHCHECK has asked for beyond that of the project, in this task; null if none has. */
   extendedLimitMs: number | null = null
   readonly #node: string
-  /** The engine goes on with a start or a stop that its client gives up, so only the end of the agent gives one up. */
+  /**
+   * The engine completes a start or a stop even if its client cancels the request, so only the agent's shutdown cancels these
+   * requests.
+   */
   readonly #lifetime: AbortSignal
   readonly #starts = new SerialQueue()
 
@@ -70,7 +73,7 @@ export class CopyContext {
     return this.#starts.idle
   }
 
-  /** @throws ProjectError if the record lacks it */
+  /** Returns the version with this number. @throws ProjectError if the record lacks it */
   version(number: number): Version {
     const version = this.project.versions.find((each) => each.number === number)
     if (version === undefined)
@@ -82,7 +85,10 @@ export class CopyContext {
     return this.saved.now.containers[id]
   }
 
-  /** How long a container may take to get healthy, in milliseconds. The report tells the scheduler of a longer limit than the project's. */
+  /**
+   * Returns how long a container may take to become healthy, in milliseconds. A limit above the project's is noted for the report, so
+   * that the scheduler waits longer too.
+   */
   limitMsOf({ check }: ProjectContainer): number {
     const limitMs = healthLimitMs(this.project.healthyWithinMs, check)
     if (limitMs > this.project.healthyWithinMs)
@@ -90,7 +96,10 @@ export class CopyContext {
     return limitMs
   }
 
-  /** Whether a container may run only under the lease. One of plain Compose is the user's until it is replaced. */
+  /**
+   * Tells whether a container may run only under the project's lease. A container of plain Compose belongs to the user, and needs no
+   * lease.
+   */
   needsLease(container: ProjectContainer): boolean {
     const isOurs = container.inputs !== null || LABELS.oneOff in container.labels
     return isOurs && (this.isGuarded || this.hasFenceLabels(container))
@@ -100,7 +109,10 @@ export class CopyContext {
     return Object.keys(this.with.fence.labels(this.name)).some((label) => label in labels)
   }
 
-  /** Where the data are. @throws NoData; DockerError while the engine is away, which says nothing about them */
+  /**
+   * Checks the data of a version, and returns their locations.
+   * @throws NoData; DockerError while the engine is unreachable, which does not mean that data are missing
+   */
   async openData(version: Version, signal: AbortSignal): Promise<Readonly<Record<string, DataPlace>>> {
     try {
       return await this.with.data.open(this.project, version, signal)
@@ -121,7 +133,10 @@ export class CopyContext {
     })
   }
 
-  /** Gives containers a share, and tells Traffic all shares of the project. */
+  /**
+   * Sets the share of requests for these containers, and publishes the shares of all containers of the copy. With an empty list it
+   * only publishes.
+   */
   async steer(containers: readonly { readonly id: string }[], share: Share | null): Promise<void> {
     await this.saved.track(containers, { share })
     const shares = Object.entries(this.saved.now.containers).flatMap(([id, tracked]) => {
@@ -138,7 +153,7 @@ export class CopyContext {
     signal.throwIfAborted()
   }
 
-  /** Takes the requests from containers. */
+  /** Stops routing requests to these containers, and waits until every Traefik has applied that. */
   async drain(containers: readonly ProjectContainer[], signal: AbortSignal): Promise<void> {
     await this.steer(containers, 'none')
     await this.applied(
@@ -147,7 +162,7 @@ export class CopyContext {
     )
   }
 
-  /** Stops containers with their own grace, dependents first. Neither the agent nor the engine starts them again. */
+  /** Stops containers with their own grace period, dependents first. Neither the supervisor nor the engine starts them again. */
   async stop(containers: readonly ProjectContainer[], signal: AbortSignal): Promise<void> {
     signal.throwIfAborted()
     await this.saved.track(containers, { isKept: false })
@@ -155,7 +170,7 @@ export class CopyContext {
     await this.interrupt(containers, signal)
   }
 
-  /** Stops containers as `stop` does, but leaves it to the keeper whether they start again. */
+  /** Stops containers as `stop` does, but lets the supervisor start them again. */
   async interrupt(containers: readonly ProjectContainer[], signal: AbortSignal): Promise<void> {
     const stop = async (container: ProjectContainer): Promise<void> => {
       if (container.restartPolicy !== 'no') await this.containers.setPolicy(container, { Name: 'no' }, signal)
@@ -174,7 +189,10 @@ export class CopyContext {
     await this.steer([], null)
   }
 
-  /** Gives a container a name. One of the project that has it gets its id in front, as Compose does it. */
+  /**
+   * Renames a container. If another container of the project has the name, that container is first prefixed with its id, as in
+   * Compose.
+   */
   async giveName(container: ProjectContainer, name: string, signal: AbortSignal): Promise<void> {
     const holder = (await this.containers.list(signal)).find((other) => other.name === name)
     if (holder?.id === container.id) return
@@ -183,7 +201,7 @@ export class CopyContext {
     await this.containers.rename(container, name, signal)
   }
 
-  /** Undoes what `giveName` has done to a container that had the name before. */
+  /** Gives a container back the name that `giveName` took from it. */
   async restoreName(container: ProjectContainer, signal: AbortSignal): Promise<void> {
     const prefix = `${container.id.slice(0, 12)}_`
     if (container.name.startsWith(prefix))

@@ -17,7 +17,7 @@ import { dropPlain } from './update/cleanup.ts'
 
 const RETRY = { firstMs: 500, maxMs: 15_000 }
 
-/** The copy of one project on this host: it performs each task that the record gives it, and says how it does. */
+/** The copy of one project on this host. It carries out the host's assignment and provides the report. */
 export class Copy {
   readonly #context: CopyContext
   readonly #node: string
@@ -32,12 +32,12 @@ export class Copy {
   #isChecked = false
   #failures = 0
   #doing = 'preparing'
-  /** Why the last attempt has come to nothing, if another follows. */
+  /** Why the last attempt failed, if it will be retried. */
   #lastFailure: CopyCondition | null = null
-  /** The restart that is under way. A new task ends it, and waits for that. */
+  /** The `projects restart` in progress. A new task aborts the restart and waits for its end. */
   #restart: { readonly ending: AbortController; readonly done: Promise<unknown> } | null = null
 
-  /** @param onChange hears that `report`, `claims` or `isOver` may have changed */
+  /** @param onChange called when `report`, `claims` or `isOver` may have changed */
   constructor(
     options: Omit<CopyOptions, 'lifetime'>,
     collaborators: RunnerCollaborators,
@@ -71,7 +71,7 @@ export class Copy {
     this.#fencing.start()
   }
 
-  /** Leaves all containers as they are, except one-off containers. */
+  /** Stops the loops of the copy and removes its one-off containers. All other containers keep running. */
   async stop(): Promise<void> {
     const stopped = Promise.all([this.#loop.stop(), this.#supervisor.stop(), this.#fencing.stop()])
     this.#lifetime.abort()
@@ -79,7 +79,7 @@ export class Copy {
     await Promise.all([stopped, this.#restart?.done, this.#context.oneOffs.close()])
   }
 
-  /** Takes a record that a leader has confirmed. */
+  /** Accepts a record that a leader has confirmed. If the task has changed, the current attempt is aborted and a new attempt begins. */
   take(project: Project): void {
     const { saved } = this.#context
     const hadCurrent = saved.now.project.current !== null
@@ -87,7 +87,7 @@ export class Copy {
       this.#isChecked = false
       this.#loop.wake()
     }
-    // The file logs its errors, and the next step meets them again.
+    // A failed write is logged by `KeptFile`, and the next step writes the file again.
     saved.change({ project, isUnrecorded: false }).catch(() => {})
     this.#context.oneOffs.review()
     const task = taskOf(this.#context)
@@ -104,7 +104,10 @@ export class Copy {
     } else if (this.#isChecked && !hadCurrent) this.#loop.wake()
   }
 
-  /** The cluster has no record of it. What runs is kept running, and what the user removes stays away. */
+  /**
+   * Notes that the cluster no longer has a record of the project. Its containers are kept running, but are not recreated if the user
+   * removes them.
+   */
   loseRecord(): void {
     if (!this.#context.saved.now.isUnrecorded)
       this.#context.saved.change({ isUnrecorded: true }).catch(() => {})
@@ -120,13 +123,17 @@ export class Copy {
     if (hasEngineChanged && this.#lastFailure !== null) this.#loop.wake()
   }
 
-  /** Runs a command of a user, and answers its exit code. @throws ProjectError */
+  /** Runs a command of a user, and returns its exit code. @throws ProjectError */
   async execute(verb: 'exec' | 'run', asked: ServiceInvocation, client: ProcessClient): Promise<number> {
     const processes = await import('./exec/processes.ts')
     return processes[verb](this.#context, asked, client).catch((error) => this.#explain(error))
   }
 
-  /** Restarts one service or all, and answers which once they are healthy. It goes on if its client leaves. @throws ProjectError */
+  /**
+   * Restarts one service or all services, and returns their names once they are healthy. The restart continues if the client
+   * disconnects.
+   * @throws ProjectError
+   */
   async restart(service: string | undefined): Promise<string[]> {
     const { restart } = await import('./exec/restart.ts')
     const { name, saved } = this.#context
@@ -155,12 +162,12 @@ export class Copy {
     )
   }
 
-  /** The secrets that a container may have from this project; null while they are not known. */
+  /** Returns the secrets that a container may have from this project; null while they are not known. */
   secretsOf(container: Recipient): readonly string[] | null {
     return this.#context.versions.secretsOf(container)
   }
 
-  /** Whether this host wants the lease. One that it holds is kept while its containers drain. */
+  /** Whether this host claims the project's lease. A lease that the host already holds is kept while the containers drain. */
   get claims(): boolean {
     const { isGuarded, saved, name } = this.#context
     return isGuarded || (saved.now.isFenced && this.#context.with.fence.standing(name) === 'may-run')
@@ -173,18 +180,18 @@ export class Copy {
     return mountedBy(project.versions.filter(({ number }) => numbers.includes(number)))
   }
 
-  /** It has no assignment, and nothing is left of it but its files. */
+  /** Whether the copy has no assignment, and only its files remain to be removed. */
   get isOver(): boolean {
     return this.#context.assignment === undefined && this.#isChecked
   }
 
-  /** It has done its task, and has no containers. */
+  /** Whether the task has succeeded or failed, and the copy has no containers. */
   get isIdle(): boolean {
     const { reached, failed, containers } = this.#context.saved.now
     return [reached, failed?.task].includes(this.#task) && Object.keys(containers).length === 0
   }
 
-  /** Null while there is nothing to say: without an assignment, and until a restarted agent has looked. */
+  /** The report for the scheduler; null without an assignment, and until a restarted agent has inspected the containers. */
   get report(): CopyReport | null {
     const { assignment, name, saved } = this.#context
     const condition = this.#condition()
@@ -247,7 +254,7 @@ export class Copy {
     const tell = (text: string): void => {
       if (signal.aborted) return
       this.#doing = text
-      // The next attempt has got further than the last.
+      // This attempt is making progress, so the reason why the previous attempt had to wait is stale.
       if (this.#lastFailure?.state === 'working') this.#lastFailure = null
       this.#onChange()
     }
@@ -278,7 +285,7 @@ export class Copy {
     if (error instanceof NoData) this.#lastFailure = { state: 'no-data', text }
     else if (isTransient(error) || assignment === undefined) this.#lastFailure = { state: 'working', text }
     else if (isRepair) this.#lastFailure = { state: 'sick', text }
-    // Nobody tells a leaving copy to try again, and the successor of a single one waits for it.
+    // The scheduler never retries a leaving copy, and in a single project the successor waits for it, so the host retries by itself.
     else if (assignment.role === 'leaving' && assignment.version === null)
       this.#lastFailure = { state: 'failed', text }
     else await saved.change({ failed: { task, text } })

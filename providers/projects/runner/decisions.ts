@@ -10,7 +10,7 @@ export type ContainerStatus = Pick<
   'state' | 'isUp' | 'exitCode' | 'isOutOfMemory' | 'health' | 'ports'
 >
 
-/** How a new container does. `serving`: it has no HEALTHCHECK, and has not stayed up for long enough. */
+/** The health of a new container. `serving`: the container has no HEALTHCHECK, and has been up for less than `STEADY_MS`. */
 export type ContainerVerdict =
   | { readonly kind: 'healthy' | 'finished' }
   | { readonly kind: 'starting' | 'serving' | 'unhealthy' | 'ended'; readonly text: string }
@@ -46,7 +46,7 @@ export function verdictOn(
   return { kind: 'healthy' }
 }
 
-/** What is wrong with a container that has been healthy, to follow its name; null if nothing is. */
+/** Describes what is wrong with a container that was healthy before, such as `is unhealthy`; null if nothing is wrong. */
 export function troubleOf(
   container: ContainerStatus,
   isFinished: boolean,
@@ -60,8 +60,8 @@ export function troubleOf(
 }
 
 /**
- * Whether a container that has ended is started again. Where the file does not say, one with a port or a HEALTHCHECK always is,
- * and any other unless it has succeeded.
+ * Decides whether an exited container is restarted. Without a restart policy, a container with a port or a HEALTHCHECK is always
+ * restarted, and any other container only after a failure.
  * @param attempts its restarts in a row so far
  */
 export function restarts(
@@ -74,17 +74,17 @@ export function restarts(
   return container.exitCode !== 0 && attempts < (attemptsMax ?? Number.POSITIVE_INFINITY)
 }
 
-/** The pause before a restart that follows `attempts` others in a row, in milliseconds. */
+/** Returns the pause before a restart that follows `attempts` others in a row, in milliseconds. */
 export function restartPauseMs(attempts: number): number {
   return backoffMs(RESTART_PAUSE, attempts)
 }
 
-/** Such as `has ended with exit code 1`. */
+/** Describes how a container exited, such as `has ended with exit code 1`. */
 export function endOf({ exitCode, isOutOfMemory }: ContainerStatus): string {
   return `has ended with exit code ${exitCode}${isOutOfMemory ? ', out of memory' : ''}`
 }
 
-/** Whether the old containers of a service must end before a new one starts. `data` has the `VOLUME`s of the images. */
+/** Tells whether the old containers of a service must end before a new one starts. `data` has the `VOLUME`s of the images. */
 export function stopsFirst(
   service: Pick<ServicePlan, 'name' | 'stopsFirst'>,
   data: readonly DataItem[],
@@ -96,8 +96,9 @@ export function stopsFirst(
 }
 
 /**
- * The containers of other services that must end with the old ones of a service: those that have its port or its name,
- * those that live in the namespaces of the old ones, and those of removed services, which may be the same under its former name.
+ * Returns the containers of other services that must stop before a service is replaced. These are containers that use its port or
+ * name, that share a namespace with its old containers, or that belong to a removed service and write to its data, since the service
+ * may only have been renamed.
  * @param fresh its new containers
  */
 export function inTheWay(
@@ -119,16 +120,17 @@ export function inTheWay(
 interface Rivals {
   readonly fresh: readonly ProjectContainer[]
   readonly all: readonly ProjectContainer[]
-  /** Those of the new version. */
+  /** The names of the services of the new version. */
   readonly services: ReadonlySet<string>
   /** Whether the new version needs a container as it is. */
   readonly isCurrent: (container: ProjectContainer) => boolean
 }
 
 /**
- * The containers that come back after an update has failed: for each service that has none serving, those that were healthy last.
- * One of a removed service stays down while another has its data, since that may be the same service under a new name.
- * @param services those of the version that has failed
+ * Chooses the containers to restore after a failed update: for each service that has no serving container, the containers that served
+ * last. A container of a removed service stays stopped while another container uses its data, since the service may only have been
+ * renamed.
+ * @param services the names of the services of the failed version
  */
 export function comingBack(
   all: readonly (ProjectContainer & { readonly tracked: TrackedContainer | undefined })[],

@@ -4,9 +4,9 @@ import type { CopyContext } from './copy-context.ts'
 const RETRY_MS = 500
 
 /**
- * Stops a copy that has lost its lease, and only then gives the lease back. It is a loop of its own, so that no update and no
- * slow stop holds it up.
- * @param interrupt ends what may be about to start a container
+ * Creates the loop that stops a copy when it loses its lease, and only then releases the lease. The loop is separate so that an update
+ * or a slow stop cannot delay it.
+ * @param interrupt aborts any work that may be about to start a container
  */
 export function fencingOf(context: CopyContext, interrupt: () => void): Loop {
   const { fence, timers, log } = context.with

@@ -22,16 +22,16 @@ export interface PlacedFiles {
   readonly files: readonly ProjectFile[]
   /** Empty folders below `path`. */
   readonly folders?: readonly string[]
-  /** A service gets it through `secrets`. */
+  /** A service mounts this file through `secrets`. */
   readonly isSecret?: boolean
-  /** Of a single file that is not to be the agent's and readable by all. */
+  /** The owner and mode of a single file. By default the file belongs to the agent and is readable by all. */
   readonly owner?: FileOwner
 }
 
 /** In the folder of a project: the last lines of the container that has last failed, as lines of JSON. */
 export const FAILED_LOG = 'failed.log'
 
-/** A short name for anything that JSON can hold. The order of fields does not count. */
+/** Returns a short hash of JSON values. The order of an object's fields does not affect it. */
 export function digestOf(...parts: readonly unknown[]): string {
   const sorted = (_key: string, value: unknown): unknown =>
     isObject(value) ? Object.fromEntries(Object.entries(value).sort(byKey)) : value
@@ -39,12 +39,15 @@ export function digestOf(...parts: readonly unknown[]): string {
 }
 
 /**
- * The files of one project on this host. What containers mount is readable by all unless it has an `owner`, so that a container of any user can read it.
- * The folders above it admit only the agent, so no other user of the host can.
+ * The files of one project on this host. Mounted files are readable by all unless they have an `owner`, so that a container can run as
+ * any user. Only the agent may enter their parent folders, which keeps other users of the host out.
  */
 export class Folders {
   readonly home: string
-  /** Where the files of a version lie while Compose reads them. It is the same for all versions, and so are the paths in the model. */
+  /**
+   * The folder that holds a version's files while Compose reads them. All versions use the same folder, so that their models have the
+   * same paths.
+   */
   readonly source: string
   readonly shipped: string
   readonly secrets: string
@@ -60,11 +63,11 @@ export class Folders {
 
   async make(): Promise<void> {
     for (const path of [this.shipped, this.secrets]) await mkdir(path, { recursive: true, mode: 0o700 })
-    // The memory of the copy may have made it first, with the mode that the umask gives.
+    // `SavedState` may have created the folder already, with the mode that the umask gives.
     await chmod(this.home, 0o700)
   }
 
-  /** Writes what is not there yet, all or nothing. */
+  /** Writes a file or folder atomically, unless its path exists already. */
   async place(
     { path, owner, ...content }: PlacedFiles,
     writeAs: (owner: FileOwner, path: string, content: Buffer) => Promise<void>,
@@ -77,7 +80,7 @@ export class Folders {
     await syncPath(dirname(path))
   }
 
-  /** Has the files lie below `source` during `use`. */
+  /** Writes the files below `source`, calls `use`, and removes them again. */
   async withSource<T>(files: readonly ProjectFile[], use: () => Promise<T>): Promise<T> {
     try {
       await write(this.source, { files }, false)
@@ -87,7 +90,7 @@ export class Folders {
     }
   }
 
-  /** Removes what was placed, except for these paths. */
+  /** Removes all shipped files and secrets except those at the `needed` paths. */
   async sweep(needed: ReadonlySet<string>): Promise<void> {
     for (const folder of [this.shipped, this.secrets]) {
       for (const name of await readdir(folder).catch(() => [])) {
@@ -98,7 +101,7 @@ export class Folders {
     }
   }
 
-  /** @param keepsLog leaves the log of the last failure, if there is one. Answers whether it has */
+  /** Removes the project's files from this host, and returns whether a log was kept. @param keepsLog keeps `FAILED_LOG` if it exists */
   async remove(keepsLog: boolean): Promise<boolean> {
     const isKept = keepsLog && (await exists(join(this.home, FAILED_LOG)))
     const others = isKept ? (await readdir(this.home)).filter((name) => name !== FAILED_LOG) : ['']
@@ -122,7 +125,7 @@ async function write(
       folders.add(above)
   }
   for (const path of empty) folders.add(join(root, path))
-  // The umask of the unit would leave everything to the agent alone.
+  // The modes are set explicitly, because the unit's umask would make the files readable only by the agent.
   for (const folder of folders) await mkdir(folder, { recursive: true })
   for (const folder of folders) await chmod(folder, 0o755)
   for (const { path, base64, isExecutable } of files) {

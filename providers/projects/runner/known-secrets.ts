@@ -8,12 +8,15 @@ interface Known {
   readonly plan: VersionPlan | null
 }
 
-/** The secrets of a container for which this host has no copy of a project: none, or unknown ones if a project has created it. */
+/** Returns the secrets of a container that belongs to no copy on this host: null (unknown) if a project created it, otherwise none. */
 export function withoutCopy({ labels }: Recipient): readonly string[] | null {
   return LABELS.inputs in labels ? null : []
 }
 
-/** The values that must be hidden of the versions of one project that this run of the agent has read. They are only in memory. */
+/**
+ * The secret values to mask in one project's output, from the versions that the agent has read since it started. They are kept only in
+ * memory.
+ */
 export class KnownSecrets {
   readonly #folder: string
   readonly #versions = new Map<string, Known>()
@@ -24,13 +27,13 @@ export class KnownSecrets {
     this.#folder = folder
   }
 
-  /** Those of all versions. It is the same list until they change, so that masks can share their work. */
+  /** The values of all known versions. The same array is returned until they change, so that masks can be cached. */
   get all(): readonly string[] {
     this.#all ??= [...new Set(this.#versions.values().flatMap(({ values }) => values))]
     return this.#all
   }
 
-  /** Adds values of the version with this id. @param plan says that no more follow */
+  /** Adds secret values of the version with this id. @param plan marks the values of the version as complete */
   add(id: string, values: readonly string[], plan: VersionPlan | null = null): void {
     this.#versions.set(id, { values: new Set([...(this.#versions.get(id)?.values ?? []), ...values]), plan })
     this.#all = null
@@ -43,8 +46,8 @@ export class KnownSecrets {
   }
 
   /**
-   * The values to hide in what a container prints; null if the agent has created it from a version that is not known.
-   * @param servesFor a later version for which the container has stayed as it was
+   * Returns the values to mask in a container's output; null if the container was created from a version whose values are unknown.
+   * @param servesFor a later version that has reused the container unchanged
    */
   of({ labels, mounts }: Recipient, servesFor: number | null): readonly string[] | null {
     if (!(LABELS.inputs in labels)) return this.all

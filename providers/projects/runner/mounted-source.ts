@@ -10,7 +10,7 @@ import type { TargetReport } from '../../sources/source.ts'
 
 export interface MountedSourceCollaborators {
   readonly copies: Pick<Copies, 'current' | 'manifest' | 'blobs' | 'onChange'>
-  /** Throws unless so many bytes can be written, and the state of the cluster still has room. */
+  /** Throws unless the disk can take this many bytes and still has room for the state of the cluster. */
   readonly demandRoom: (bytes: number) => Promise<void>
   readonly timers: Timers
   readonly log: Logger
@@ -19,9 +19,9 @@ export interface MountedSourceCollaborators {
 const RETRY = { firstMs: 1_000, maxMs: 30_000 }
 const BLOCK_BYTES = 4096
 
-/** Keeps the folder that containers mount at the revision that this host has of a source. It needs no quorum. */
+/** Keeps the mounted folder of one source at the revision that this host has stored. It needs no quorum. */
 export class MountedSource {
-  /** Null until it has looked at the folder. */
+  /** Null until the folder has been inspected. */
   report: TargetReport | null = null
   readonly #name: string
   readonly #folder: string
@@ -33,7 +33,7 @@ export class MountedSource {
   /** The revision that the last step was about. */
   #wanted: string | undefined
 
-  /** @param onChange hears that `report` has changed */
+  /** @param onChange called when `report` has changed */
   constructor(name: string, folder: string, collaborators: MountedSourceCollaborators, onChange: () => void) {
     this.#name = name
     this.#folder = folder
@@ -52,12 +52,12 @@ export class MountedSource {
     this.#loop.start()
   }
 
-  /** Has it look at the folder again. */
+  /** Schedules another inspection of the folder. */
   check(): void {
     this.#loop.wake()
   }
 
-  /** Leaves the folder as it is. */
+  /** Stops updating the folder, and keeps its files. */
   async stop(): Promise<void> {
     await this.#loop.stop()
     this.#releases?.close()

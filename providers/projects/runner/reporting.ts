@@ -16,10 +16,16 @@ interface ReportingCollaborators {
 }
 
 const RETRY_MS = 500
-/** A pull tells its progress often, and each report goes through the log to every node. */
+/**
+ * The shortest interval between reports that differ only in their text. A pull reports progress often, and each report is replicated
+ * to every node.
+ */
 const TEXT_PAUSE_MS = 1_000
 
-/** Writes the reports of this host where the replicated state has others. Wake it when one may have changed. */
+/**
+ * Creates the loop that writes each report of this host whenever it differs from the report in the replicated state. A failed write,
+ * as during an election, is retried until it commits. Wake the loop when a report may have changed.
+ */
 export function reportingOf(
   node: string,
   { reports, store, client, timers, log }: ReportingCollaborators,

@@ -1,3 +1,22 @@
+/*
+ * The runner makes the containers of this host match its assignments. `../project.ts` describes the model.
+ *
+ * `Runner` has one `Copy` (`copy.ts`) for each project on this host. A copy runs three loops, which share a `CopyContext`:
+ * - The task loop carries out the assignment (`task.ts`). It prepares files and images (`plan/`), waits for the lease if the copy is
+ *   guarded, checks the data, and replaces the containers whose configuration has changed (`update/`).
+ * - The supervisor restarts containers that exit, and watches their health (`supervisor.ts`).
+ * - The fencing loop stops a guarded copy that has lost its lease (`fencing.ts`).
+ * `reporting.ts` writes the state of each copy to the replicated state, `networks/` manages the projects' networks,
+ * `source-mounts.ts` provides mounted sources, and `exec/` serves `projects exec`, `run` and `restart`.
+ *
+ * Compose only reads the files and creates containers. The agent starts and stops them, and Docker's restart policy is off, so
+ * that data and lease are checked before a start. "Plain Compose" means containers that a user created with `docker compose up`.
+ *
+ * The loops need neither the scheduler nor a leader, except for the lease of a guarded copy. Each copy saves the last record that
+ * a leader confirmed (`saved-state.ts`), and follows it until a newer record arrives. A restarted agent waits briefly for a leader,
+ * and then continues from the saved record. A task begins by inspecting the existing containers, so it can be repeated after a crash.
+ */
+
 import { readdir } from 'node:fs/promises'
 import { isDeepStrictEqual } from 'node:util'
 import { exists } from '../../../runtime/atomic-file.ts'
@@ -27,32 +46,32 @@ interface Held {
 /** The names of projects become names of folders. */
 const NAME = /^[a-z0-9][a-z0-9_-]*$/
 
-/** The copies of projects on this host. */
+/** Creates and removes the `Copy` of each project on this host, as the records require. */
 export class Runner {
   readonly #options: RunnerOptions
   readonly #with: RunnerCollaborators
   readonly #onChange: () => void
   readonly #copies = new Map<string, Held>()
-  /** A copy begins only when the files of an earlier one are gone. */
+  /** Ensures that a new copy is created only after the files of the project's previous copy are removed. */
   readonly #queue = new SerialQueue()
-  /** Null until a leader has confirmed them. */
+  /** The records of all projects; null until a leader has confirmed them. */
   #records: ReadonlyMap<string, Project> | null = null
-  /** The projects of which the engine has containers that an agent has made. */
+  /** The projects that have containers on this host which an agent created. */
   #present: ReadonlySet<string> = new Set()
-  /** The projects without a copy here whose folders stay for their `FAILED_LOG`, as long as they have a record. */
+  /** The projects that have no copy here, and whose folder is kept for its `FAILED_LOG` until their record is deleted. */
   readonly #logsOnly = new Set<string>()
   #claimed: ReadonlySet<string> | null = null
   #isRunning = false
   #unsubscribe = (): void => {}
 
-  /** @param onChange hears that `reports` may have changed */
+  /** @param onChange called when `reports` may have changed */
   constructor(options: RunnerOptions, collaborators: RunnerCollaborators, onChange: () => void) {
     this.#options = options
     this.#with = collaborators
     this.#onChange = onChange
   }
 
-  /** Reads what the last run of the agent has left, and claims its leases. Nothing is started or stopped before `start`. */
+  /** Loads the saved state of each copy and claims the leases of guarded copies. No container is started or stopped before `start`. */
   async load(): Promise<void> {
     const { roots } = this.#options
     for (const name of await readdir(roots.durable).catch(() => [])) {
@@ -73,7 +92,7 @@ export class Runner {
     for (const { copy } of this.#copies.values()) copy.start()
   }
 
-  /** Leaves all containers as they are. */
+  /** Stops managing the copies. The containers of their services keep running. */
   async stop(): Promise<void> {
     this.#isRunning = false
     this.#unsubscribe()
@@ -81,7 +100,7 @@ export class Runner {
     await Promise.all([...this.#copies.values()].map(({ copy }) => copy.stop()))
   }
 
-  /** Takes all records. A leader must have confirmed them: a node that replays its log shows old ones. */
+  /** Accepts the records of all projects. A leader must have confirmed them, because a node that replays its log sees stale records. */
   async take(records: ReadonlyMap<string, Project>): Promise<void> {
     this.#records = records
     this.#consider()
@@ -101,7 +120,7 @@ export class Runner {
     if (hasNews) this.#consider()
   }
 
-  /** By project, what this host has to say: null if it has no copy, and nothing while its last report should stand. */
+  /** This host's reports by project. Null deletes the stored report, and a missing entry leaves it unchanged. */
   get reports(): ReadonlyMap<string, CopyReport | null> {
     const reports = new Map<string, CopyReport | null>()
     for (const [name, project] of this.#records ?? []) {
@@ -117,13 +136,13 @@ export class Runner {
     return new Set(this.#copies.values().flatMap(({ copy }) => copy.sources))
   }
 
-  /** The secrets that a container of this host may have from its project; null while they are not known. */
+  /** Returns the secrets that a container of this host may have from its project; null while they are not known. */
   secretsOf(container: Recipient): readonly string[] | null {
     const held = this.#copies.get(container.labels[COMPOSE_LABELS.project] ?? '')
     return held === undefined ? withoutCopy(container) : held.copy.secretsOf(container)
   }
 
-  /** The copy of a project, once the runner has started. */
+  /** Returns the copy of a project, once the runner has started. */
   copyOf(name: string): Copy | undefined {
     return this.#isRunning ? this.#copies.get(name)?.copy : undefined
   }
@@ -157,7 +176,7 @@ export class Runner {
       if (!this.#records.has(name)) copy.loseRecord()
       if (!this.#isSpent(name, copy)) continue
       await copy.stop()
-      // A write that is still under way would make the folder again.
+      // Wait for pending writes, which would otherwise recreate the folder.
       await saved.change({}).catch(() => {})
       this.#copies.delete(name)
       this.#changed(false)
@@ -172,7 +191,7 @@ export class Runner {
     }
   }
 
-  /** A copy whose record is missing, as after a restore, runs on by the last one. */
+  /** Tells whether a copy can be discarded. A copy whose record is missing, as after a restore, is kept while it has containers. */
   #isSpent(name: string, copy: Copy): boolean {
     return this.#records !== null && (copy.isOver || (!this.#records.has(name) && copy.isIdle))
   }

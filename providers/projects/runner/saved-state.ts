@@ -6,17 +6,17 @@ import type { CopyReport } from '../report.ts'
 import type { Share } from './collaborators.ts'
 import type { Dependency, RestartPolicy } from './plan/plan.ts'
 
-/** What the engine cannot tell about a container. */
+/** The facts about a container that the engine does not store. */
 export interface TrackedContainer {
-  /** It should run, so it is started again when it ends. */
+  /** The container should run, so the supervisor restarts it when it exits. */
   readonly isKept: boolean
-  /** It has been healthy once, so it comes back if its successor fails. */
+  /** The container has been healthy, so it is restored if its replacement fails. */
   readonly isProven: boolean
-  /** It has ended, and its restart policy leaves it at that. */
+  /** The container has exited, and its restart policy does not restart it. */
   readonly isFinished: boolean
-  /** Null: what its labels say. */
+  /** The container's share of the requests; null to follow its labels. */
   readonly share: Share | null
-  /** The newest version that it serves for; null if that is not known. */
+  /** The newest version that uses the container; null if unknown. */
   readonly version: number | null
   readonly restart: RestartPolicy
   readonly after: readonly Dependency[]
@@ -25,11 +25,11 @@ export interface TrackedContainer {
   readonly turn: number
   /** Until an update is complete: the addresses that the services it relies on had before, by service. */
   readonly knownAddresses?: Readonly<Record<string, readonly string[]>> | undefined
-  /** Somebody has stopped it through the engine, so it is not started again. */
+  /** Another client of the engine has stopped the container, so the supervisor does not restart it. */
   readonly isStopped?: boolean
-  /** Names the runs of the engine and of the container in which that stop happened; null if the engine's has no name. */
+  /** Identifies the runs of the engine and the container during which that stop happened; null if `engineRun` is unknown. */
   readonly stoppedIn?: string | null
-  /** For one that plain Compose has started: the restart policy that it had in the engine. */
+  /** For a container of plain Compose: its original restart policy. */
   readonly plainPolicy?: object
 }
 
@@ -37,11 +37,11 @@ export interface TrackedContainer {
 export interface CopyState extends Pick<CopyReport, 'running' | 'data' | 'places' | 'downMs'> {
   /** The last record that a leader has confirmed. */
   readonly project: Project
-  /** The cluster has no record of it any more, as after a restore. */
+  /** The cluster no longer has a record of the project, as after a restore. */
   readonly isUnrecorded: boolean
   /** By id. */
   readonly containers: Readonly<Record<string, TrackedContainer>>
-  /** The task that was last completed, and the one that has failed. */
+  /** The id (`taskOf`) of the task that was last completed. */
   readonly reached: string | null
   readonly failed: { readonly task: string; readonly text: string } | null
   readonly prepared: readonly number[]
@@ -51,7 +51,7 @@ export interface CopyState extends Pick<CopyReport, 'running' | 'data' | 'places
   readonly done: readonly string[]
   /** The digest of the definition that each network was made from, by its name. */
   readonly networks: Readonly<Record<string, string>>
-  /** Containers with the labels of the fence may exist. */
+  /** Containers that need the project's lease may exist on this host. */
   readonly isFenced: boolean
 }
 
@@ -82,7 +82,10 @@ const BLANK: Omit<CopyState, 'project'> = {
   downMs: null,
 }
 
-/** The memory of a copy, which outlasts the agent. A change counts at once, and its promise resolves when it is on the disk. */
+/**
+ * The state of a copy, stored in `copy.json` so that it survives the agent. A change is visible in `now` at once, and its promise
+ * resolves when it is on disk.
+ */
 export class SavedState {
   readonly #file: KeptFile
   #now: CopyState
@@ -92,7 +95,7 @@ export class SavedState {
     this.#now = { ...BLANK, ...known }
   }
 
-  /** Null if the folder has none. */
+  /** Reads the saved state from a folder; null if the file is missing or damaged. */
   static async load(folder: string, log: Logger): Promise<SavedState | null> {
     let saved: SavedState | null = null
     await fileIn(folder, log).load((text) => {
@@ -107,7 +110,7 @@ export class SavedState {
     return this.#now
   }
 
-  /** @throws the error of the file system */
+  /** Changes some fields and saves the state. @throws the error of the file system */
   async change(fields: Partial<CopyState>): Promise<void> {
     this.#now = { ...this.#now, ...fields }
     this.#file.save(() => JSON.stringify(this.#now))
@@ -125,7 +128,7 @@ export class SavedState {
     await this.change({ containers: { ...known, ...Object.fromEntries(changed) } })
   }
 
-  /** @throws the error of the file system */
+  /** Removes these containers from the state. @throws the error of the file system */
   async forget(ids: readonly string[]): Promise<void> {
     if (ids.length === 0) return
     const others = Object.entries(this.#now.containers).filter(([id]) => !ids.includes(id))

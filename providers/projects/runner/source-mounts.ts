@@ -26,22 +26,22 @@ export interface SourceMountsCollaborators extends MountedSourceCollaborators {
   readonly wanted: () => ReadonlySet<string>
 }
 
-/** How long a new copy waits for the newest revision if the folder has an older one, which is better than no copy. */
+/** How long a new copy waits for the newest revision of a source before it starts with an older revision. */
 const CATCH_UP_MS = 30_000
 const RETRY_MS = 5_000
 
-/** The folders of the sources that containers of this host mount, one for each source and for all projects. */
+/** Manages the folders of the sources that containers of this host mount. Each source has one folder, which all projects share. */
 export class SourceMounts implements Mounts {
   readonly #root: string
   readonly #with: SourceMountsCollaborators
   readonly #mounted = new Map<string, MountedSource>()
-  /** A folder is made again only when the old one is out of the way. */
+  /** Ensures that a source's folder is recreated only after the old folder has been moved away. */
   readonly #queue = new SerialQueue()
   readonly #listeners = new Listeners()
   readonly #sweeping: Loop
   #hasLitter = true
 
-  /** @param root admits only the agent, so that the files within can be readable by every user of a container */
+  /** @param root a folder that only the agent may enter, so that the files within can be readable by every user of a container */
   constructor(root: string, collaborators: SourceMountsCollaborators) {
     this.#root = root
     this.#with = collaborators
@@ -53,7 +53,7 @@ export class SourceMounts implements Mounts {
     )
   }
 
-  /** Goes on with the folders of an earlier run. `wanted` must answer for that run by now. */
+  /** Resumes updating the folders from before the agent's restart. `wanted` must already reflect the saved copies. */
   async start(): Promise<void> {
     for (const name of await this.#names()) if (SOURCE_NAME.test(name)) this.#keep(name)
     this.#sweeping.start()
@@ -137,7 +137,7 @@ export class SourceMounts implements Mounts {
     return Infinity
   }
 
-  /** It is renamed first, so that a crash leaves no half tree that a container could get. */
+  /** Renames a source's folder for later removal, so that a crash cannot leave a half-deleted tree for a container to mount. */
   #discard(source: string): Promise<void> {
     return this.#queue.run(async () => {
       if (this.#with.wanted().has(source)) return

@@ -20,17 +20,23 @@ interface SupervisorListeners {
   readonly onLoss: (ids: readonly string[]) => void
 }
 
-/** The recent past of one container, on the clock of the timers. */
+/** The recent history of one container. Times are monotonic milliseconds. */
 interface History {
-  /** Since when it runs; null if the keeper has not watched it run, so that its end may be the engine's or the host's. */
+  /**
+   * Since when the container runs. Null if the supervisor has not seen it run, in which case a restart of the engine or host may have
+   * stopped it.
+   */
   upSinceMs: number | null
   /** Restarts in a row. */
   attempts: number
   notBeforeMs: number
-  /** Since when it is not well; null while it is. */
+  /** Since when the container has had a problem; null while it has none. */
   troubledSinceMs: number | null
   wasWell: boolean
-  /** It was last seen unhealthy, and its labels ask for a restart then. The restarter only stops it. */
+  /**
+   * The container was last seen unhealthy, and its labels ask for a restart in that case. The Docker provider's restarter only stops
+   * it.
+   */
   asksForRestart: boolean
   /** The engine has confirmed since its own start that somebody has stopped the container. */
   isStopConfirmed: boolean
@@ -42,25 +48,25 @@ const LOOK_MS = { well: 2_000, troubled: 500 }
 /** A container that stays up for this long starts again with the shortest pause, as in Docker. */
 const RECOVERED_MS = 10_000
 const CRASHES_SICK = 3
-/** Shorter trouble is not worth a write to the replicated state, such as one restart. */
+/** How long a problem must last to be reported. A single restart is not worth a write to the replicated state. */
 const PATIENCE_MS = 5_000
 const WELL: CopyCondition = { state: 'ready', text: '' }
 const GRAVITY: readonly CopyCondition['state'][] = ['no-data', 'sick', 'working', 'ready']
 
 /**
- * Does the work of a restart policy for the containers that should run: after a crash, a restart of the engine and a reboot. It
- * needs no quorum, and goes on while an update pulls images or waits.
+ * Restarts the containers of a copy after a crash, a restart of the engine or a reboot, in place of Docker's restart policy. It needs
+ * no quorum, except for the lease of a guarded copy, and keeps working while an update pulls images or waits.
  */
 export class Supervisor {
-  /** Of the kept containers; null until it is known. */
+  /** The worst condition among the supervised containers; null until they have been inspected. */
   condition: CopyCondition | null = null
   readonly #context: CopyContext
   readonly #listeners: SupervisorListeners
   readonly #loop: Loop
-  /** A step during a restart would take the stops for crashes. */
+  /** Keeps the loop from running during `restart`, where it would mistake the stops for crashes. */
   readonly #turns = new SerialQueue()
   readonly #histories = new Map<string, History>()
-  /** Null when the engine must be asked again. */
+  /** The cached list of containers; null when the engine must be asked again. */
   #seen: readonly ProjectContainer[] | null = null
   #changes = 0
   #awaySinceMs: number | null = null
@@ -94,7 +100,10 @@ export class Supervisor {
     this.#loop.wake()
   }
 
-  /** Call it when containers may have been stopped from outside. Whatever has ended is then started again. */
+  /**
+   * Forgets the containers' histories, so that stopped containers are started as after a reboot. Call it when the engine has restarted
+   * or the lease was lost.
+   */
   forgetRuns(): void {
     this.#histories.clear()
     this.wake()
@@ -110,7 +119,7 @@ export class Supervisor {
     })
   }
 
-  /** How often in a row a container has ended or failed to start. */
+  /** Returns how often in a row a container has ended or failed to start. */
   crashesOf(id: string): number {
     return this.#histories.get(id)?.attempts ?? 0
   }
@@ -164,7 +173,7 @@ export class Supervisor {
       history.asksForRestart =
         container.health?.status === 'unhealthy' && readLabels(container).restart !== null
       if (timers.now() - history.upSinceMs >= RECOVERED_MS) history.attempts = 0
-      // The namespace that it has joined has ended with the earlier run of its owner.
+      // If the owner of a shared namespace has restarted, this container is left in the old namespace and must restart too.
       const isNewer = (other: ProjectContainer) =>
         Date.parse(other.startedAt) > Date.parse(container.startedAt)
       if (kept.some((other) => container.joins.includes(other.id) && other.isUp && isNewer(other))) {
@@ -234,9 +243,9 @@ export class Supervisor {
   }
 
   /**
-   * Whether somebody has stopped a container on purpose, as backup programs do. An engine that shuts down stops its containers in the
-   * same way. So a stop counts only during that run of the engine. It is stored with the name of the run, because
-   * health checks push its event out of the engine's short memory within seconds.
+   * Tells whether another client has stopped a container on purpose, as backup programs do. An engine that shuts down stops containers
+   * in the same way, so a stop counts only until the engine restarts. The stop is saved with the id of the engine's run, because
+   * health checks push its event out of the engine's event buffer within seconds.
    */
   async #staysStopped(
     container: ProjectContainer,
@@ -269,7 +278,8 @@ export class Supervisor {
     const version = known ?? context.version(context.assignment?.version ?? 0)
     await context.openData(version, signal)
     for (const source of mountedBy([version])) await context.with.mounts.require(source)
-    // A container that mounts no secret starts without Compose. For any other the engine says what is missing.
+    // A failure can be ignored: a container without secrets starts anyway, and for other containers the engine reports the missing
+    // file.
     await context.versions
       .open(version, signal)
       .catch((err) => context.with.log.debug({ err }, 'cannot write secrets'))

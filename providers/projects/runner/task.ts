@@ -10,16 +10,16 @@ import { idOf } from './plan/versions.ts'
 import { removeCopy, restorePrevious } from './update/cleanup.ts'
 import { type OpenedVersion, Update } from './update/update.ts'
 
-/** How long the preparation of the version that should run may go on once that of the coming version has failed. */
+/** How long the old version may continue to prepare after the preparation of the new version has failed. */
 const OLD_VERSION_WAIT_MS = 5_000
 
 /** One attempt at a task. */
 export interface Attempt {
   /** The task was completed before, perhaps by an earlier run of the agent. */
   readonly isRepair: boolean
-  /** Hears what it does, in words. */
+  /** Receives a line of progress for the report. */
   readonly tell: (text: string) => void
-  /** The memory has changed in a way that shows in the report or in the claims. */
+  /** Called when the saved state has changed in a way that affects the report or the claim to the lease. */
   readonly onChange: () => void
   readonly signal: AbortSignal
 }
@@ -29,7 +29,10 @@ interface Prepared {
   readonly data: readonly DataItem[]
 }
 
-/** Names what the record asks of this host. When the name changes, the host drops what it does and begins anew. */
+/**
+ * Returns the id of the task, a digest of what the record asks of this host. When the id changes, the host aborts its work and starts
+ * again.
+ */
 export function taskOf({ assignment, project }: Pick<CopyContext, 'assignment' | 'project'>): string {
   if (assignment === undefined) return 'none'
   const { generation, version, beside, isGuarded } = assignment
@@ -44,7 +47,11 @@ export function taskOf({ assignment, project }: Pick<CopyContext, 'assignment' |
   )
 }
 
-/** Does what the assignment asks. @throws NoData, NotYet, ProjectError, DockerError; then what ran before runs on if it can */
+/**
+ * Carries out the assignment: prepares its versions, updates or removes the containers, and deletes unused files. After a failure the
+ * previous containers keep running where possible.
+ * @throws NoData, NotYet, ProjectError, DockerError
+ */
 export async function perform(context: CopyContext, attempt: Attempt): Promise<void> {
   const { assignment, project, saved } = context
   const numbers = assignment === undefined ? [] : numbersIn(assignment)
@@ -62,7 +69,8 @@ export async function perform(context: CopyContext, attempt: Attempt): Promise<v
   const prepared = new Map(needed.map((number) => [number, prepare(context, number, preparing)]))
   const running =
     assignment?.version == null ? rest(context, attempt) : run(context, assignment, prepared, attempt)
-  // A rollout waits for the verdict on the coming version. The old one may wait for ever, as for a source without files.
+  // The rollout must learn that the new version has failed, even if the old version is blocked indefinitely, as by a source without
+  // files.
   const coming = (runs.includes(newest) ? undefined : prepared.get(newest))?.catch(async (error) => {
     const reason = new NotYet(`version ${newest} is not prepared`)
     const patience = context.with.timers.after(OLD_VERSION_WAIT_MS, () => givenUp.abort(reason))
@@ -84,7 +92,7 @@ export async function perform(context: CopyContext, attempt: Attempt): Promise<v
   }
 }
 
-/** The versions that a host is to run or to prepare. */
+/** Returns the versions that a host is to run or to prepare. */
 export function numbersIn({ version, beside, prepare }: Assignment): number[] {
   return [...new Set([version ?? [], beside?.version ?? [], prepare].flat())]
 }
@@ -136,7 +144,7 @@ async function run(
   const update = new Update(context, { main, beside: other, isRepair, tell })
   await update.run(signal).catch((error) => {
     const { fence } = context.with
-    // The guard has killed what has just ended, which says nothing about the version.
+    // Without the lease, the guard may have killed the container, so the error does not count against the version.
     if (context.isGuarded && fence.standing(context.name) !== 'may-run')
       throw new NotYet(fence.note(context.name))
     return giveUp(context, error, update.hasSwitched, signal)
@@ -149,7 +157,7 @@ async function run(
   if (!context.isGuarded) await unfence(context, attempt)
 }
 
-/** Throws the error. Unless the next attempt may get further, what ran before comes back first. */
+/** Rethrows the error of an attempt. If the error is permanent, it first restores the previous containers. */
 async function giveUp(
   context: CopyContext,
   error: unknown,
@@ -178,7 +186,7 @@ async function awaitLease(context: CopyContext, { tell, signal }: Attempt): Prom
   await abortable(held.promise, signal).finally(unsubscribe)
 }
 
-/** Gives the lease back. No container with the labels of the fence is left by now. */
+/** Releases the lease of a copy that is no longer guarded. The containers that needed the lease must have been removed. */
 async function unfence(context: CopyContext, { onChange }: Attempt): Promise<void> {
   if (!context.saved.now.isFenced || context.isGuarded) return
   await context.saved.change({ isFenced: false })

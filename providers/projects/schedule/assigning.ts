@@ -28,16 +28,16 @@ export function assign(project: Project, cluster: Cluster): Project {
   return next
 }
 
-/** Stores an assignment under a new generation, so that its host acts and answers anew. */
+/** Gives an assignment a new generation, so that its host carries it out and reports again. */
 export function reissued(project: Project, assignment: Assignment, cluster: Cluster): Project {
-  // Reports outlast a restore, so they may be ahead of the record.
+  // A restore does not reset the reports, so their generations may be higher than the record's.
   const reported = [...cluster.reportsOf(project.name).values()]
   const used = [...project.assignments, ...reported].map(({ generation }) => generation)
   const generation = Math.max(project.generation ?? 0, ...used) + 1
   return withAssignment({ ...project, generation }, { ...assignment, generation })
 }
 
-/** The other host that may still run a single project, so that this one must not start it; else null. */
+/** Returns the host that must stop its copy of a single project before the host `name` may start one; null if there is no such host. */
 export function awaitedBy(project: Project, name: string, cluster: Cluster): string | null {
   if (!modeOf(project).isSingle) return null
   const other = project.assignments.find(
@@ -54,10 +54,11 @@ function ordersFor(project: Project, assignment: Assignment, cluster: Cluster): 
   if (assignment.role === 'leaving') return leavingOrders(project, assignment, cluster) ?? idle
   const { current, rollout, move } = project
   const live = liveVersions(project).map(({ number }) => number)
-  // A version that has failed must not keep a host from answering that it is back at the old one.
+  // During a rollback hosts no longer prepare the failed version, which could keep them from reporting that the old version runs
+  // again.
   const isPlain = rollout?.step === 'rolling-back' || (rollout === null && move === null)
   const all = isPlain ? live.filter((number) => number === current) : live
-  // A host that waits for files which are gone would never answer that it has stopped.
+  // A host that waits for unreadable files would never report that it has stopped.
   const prepare =
     project.wanted === 'stopped'
       ? all.filter((number) => whyUnreadable(project, number, cluster) === null)
@@ -89,7 +90,10 @@ function inRollout(rollout: Rollout, node: string): Runs {
   return hadTurn || phase === 'promoted' ? { version: from, beside: { version: to, percent } } : old
 }
 
-/** A leaving copy runs on as it is. Null once it must stop: a single one does when the next host has prepared. */
+/**
+ * Returns what a leaving copy continues to run; null once it must stop. The copy of a single project stops as soon as its successor
+ * has prepared.
+ */
 function leavingOrders(project: Project, assignment: Assignment, cluster: Cluster): Orders | null {
   const { version, beside, prepare, isGuarded } = assignment
   const hasSuccessor = copiesOf(project).some(

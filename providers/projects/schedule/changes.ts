@@ -1,7 +1,7 @@
 import type { Project } from '../project.ts'
 import { copiesOf, copiesWanted, versionOf } from '../record.ts'
 
-/** Something that was decided about a project. `text` goes on from its name, as in "shop has a copy on n2". */
+/** A change of a project, for the log and the event stream. `text` follows the project's name, as in "shop goes to n2". */
 export interface ProjectEvent {
   readonly type: 'project-changed' | 'project-placed' | 'project-failed'
   readonly text: string
@@ -14,7 +14,7 @@ const WANTED: Readonly<Record<Project['wanted'], string>> = {
   'removed-with-data': 'is being removed with its data',
 }
 
-/** What tells two records of a project apart, in words. Null stands for no record. */
+/** Describes the changes between two records of a project as events. Null stands for no record. */
 export function eventsBetween(before: Project | null, after: Project | null): readonly ProjectEvent[] {
   if (after === null) return before === null ? [] : [{ type: 'project-changed', text: 'is removed' }]
   const changed = (text: string): ProjectEvent => ({ type: 'project-changed', text })

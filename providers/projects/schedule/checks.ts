@@ -7,14 +7,14 @@ import { isKeptOffByCordon, whyDown, whyNot, whyUnfit } from './eligibility.ts'
 import { refused, whyNoHost, withPlacement } from './placement-change.ts'
 import { place } from './placing.ts'
 
-/* What several commands refuse. */
+/* The preconditions that several commands share. */
 
-/** @throws ProjectError `PRJ_REFUSED` */
+/** Refuses a command for a project that is being removed. @throws ProjectError `PRJ_REFUSED` */
 export function requireNotRemoved(project: Project): void {
   if (isRemoved(project)) throw refused(`"${project.name}" is being removed; deploy it to have it again`)
 }
 
-/** @throws ProjectError `PRJ_BUSY` */
+/** Refuses a command while the project is moving. @throws ProjectError `PRJ_BUSY` */
 export function requireNoMove({ name, move }: Project): void {
   if (move === null) return
   const way =
@@ -25,8 +25,9 @@ export function requireNoMove({ name, move }: Project): void {
 }
 
 /**
- * A copy that was replaced while its host was away has no guard, and the record no longer waits for it.
- * @throws ProjectError `PRJ_REFUSED` if there may be one
+ * Refuses `--once` while an unreachable host may still run a copy that has since been replaced. That copy has no guard, and the record
+ * no longer waits for it to stop.
+ * @throws ProjectError `PRJ_REFUSED`
  */
 export function requireNoStrayCopy({ name, assignments }: Project, cluster: Cluster): void {
   for (const { node, running } of cluster.reportsOf(name).values()) {
@@ -40,7 +41,10 @@ export function requireNoStrayCopy({ name, assignments }: Project, cluster: Clus
   }
 }
 
-/** Changes the placement at once and for good, whatever becomes of a rollout. @throws ProjectError `PRJ_REFUSED`, `PRJ_BUSY` */
+/**
+ * Applies a placement immediately. The placement stays even if a rollout in progress fails.
+ * @throws ProjectError `PRJ_REFUSED`, `PRJ_BUSY`
+ */
 export function placed(project: Project, placement: Placement, cluster: Cluster): Project {
   const { rollout } = project
   if (rollout?.placementAfter !== undefined || rollout?.homes !== undefined)
@@ -52,7 +56,10 @@ export function placed(project: Project, placement: Placement, cluster: Cluster)
   return checked(withPlacement(next, placement, cluster), cluster)
 }
 
-/** Answers the record if a host can run it, and its strategy fits its services. @throws ProjectError `PRJ_REFUSED` */
+/**
+ * Checks that some host can run the project and that the rollout's strategy suits its services. Returns the record unchanged.
+ * @throws ProjectError `PRJ_REFUSED`
+ */
 export function checked(project: Project, cluster: Cluster): Project {
   requireFitStrategy(project)
   const { name } = project

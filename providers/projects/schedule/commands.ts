@@ -11,9 +11,15 @@ import { changedPlacement, refused, requireKnownHosts } from './placement-change
 import { endAbortedRollout } from './rollout.ts'
 import { secretChanged } from './versions.ts'
 
-/* The commands that make no version of their own. Each answers the new record, and the scheduler does the rest. */
+/*
+ * The commands promote, scale, stop, start and remove. Each is a pure function that returns the new record, on which the scheduler
+ * then acts.
+ */
 
-/** Gives all requests to the version that waits, and lets the old one go. @throws ProjectError `PRJ_REFUSED`, `PRJ_BUSY` */
+/**
+ * Promotes the waiting version: it receives all requests, and the old version is removed.
+ * @throws ProjectError `PRJ_REFUSED`, `PRJ_BUSY`
+ */
 export function promoted(project: Project, cluster: Cluster): Project {
   const { name, rollout } = project
   if (rollout?.phase === 'promoted' && rollout.step === 'updating') return project
@@ -27,7 +33,10 @@ export function promoted(project: Project, cluster: Cluster): Project {
   return { ...project, rollout: { ...rollout, step: 'updating', phase: 'promoted', sinceMs: cluster.nowMs } }
 }
 
-/** Changes where and how often a project runs. It never adds or drops a host with data. @throws ProjectError `PRJ_REFUSED`, `PRJ_BUSY` */
+/**
+ * Changes the hosts or the number of copies of a project. It refuses to add or drop a host with data.
+ * @throws ProjectError `PRJ_REFUSED`, `PRJ_BUSY`
+ */
 export function scaled(project: Project, change: Partial<Placement>, cluster: Cluster): Project {
   requireNotRemoved(project)
   requireNoMove(project)
@@ -55,13 +64,16 @@ export function scaled(project: Project, change: Partial<Placement>, cluster: Cl
 export function stopped(project: Project, cluster: Cluster): Project {
   requireNotRemoved(project)
   const { follows, rollout } = project
-  // The revision has not had its chance, so it gets one after `start`.
+  // If the stop interrupts the rollout of a followed revision, that revision is deployed again after `start`.
   const isCut = follows !== undefined && rollout?.to === follows.version && rollout.step !== 'rolling-back'
   const next = isCut ? { ...project, follows: { ...follows, version: null, taken: null } } : project
   return assign({ ...interrupted(next, 'stopped', cluster), wanted: 'stopped' }, cluster)
 }
 
-/** Starts a stopped project with the present secrets, and has copies that have failed try again. @throws ProjectError `PRJ_REFUSED` */
+/**
+ * Starts a stopped project with the current secrets. For a running project, it retries the copies that have failed.
+ * @throws ProjectError `PRJ_REFUSED`
+ */
 export function started(project: Project, cluster: Cluster): Project {
   requireNotRemoved(project)
   if (project.current === null && project.rollout === null)
@@ -74,7 +86,7 @@ export function started(project: Project, cluster: Cluster): Project {
   return failed.reduce((next, copy) => reissued(next, copy, cluster), project)
 }
 
-/** Removes the containers from all hosts, and the data only `withData`. The record goes once the hosts have answered. */
+/** Marks a project for removal, and its data too if `withData` is set. The scheduler deletes the record once all hosts have confirmed. */
 export function removed(
   project: Project,
   { withData }: { readonly withData: boolean },
@@ -93,7 +105,7 @@ export function removed(
   const nodes = new Set([...base.assignments, ...unfinished, ...homes].map(({ node }) => node))
   const assignments = [...nodes].map((name): Assignment => {
     const had = base.assignments.find(({ node }) => node === name)
-    // Generation 0 asks for a new one: a stopped copy would otherwise seem to have answered already.
+    // Generation 0 makes `assign` issue a new generation. Otherwise the old report of a stopped copy would count as confirmation.
     return { ...without(had ?? newAssignment(name, cluster.nowMs), 'role'), generation: 0 }
   })
   return assign({ ...base, wanted, assignments }, cluster)

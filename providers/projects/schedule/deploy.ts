@@ -33,7 +33,7 @@ export interface Deploy {
   readonly by: string
   /** For the history, in place of `deploy`. */
   readonly cause?: string
-  /** What is left out stays as it is. */
+  /** Omitted fields keep their current values. */
   readonly placement?: Partial<Placement> | undefined
   readonly strategy?: Strategy | undefined
   readonly healthyWithinMs?: number | undefined
@@ -42,8 +42,8 @@ export interface Deploy {
 }
 
 /**
- * The record after a deploy, which also starts a stopped project. Content that runs or rolls out already makes no version. A canary
- * or a kept old version needs one that runs, so without that the strategy is `rolling`.
+ * Returns the record after a deploy, which also starts a stopped project. No version is created if the same content already runs or is
+ * rolling out. The strategies `canary` and `keep-old` need a running version, and fall back to `rolling` without one.
  * @throws ProjectError `PRJ_REFUSED`; `PRJ_BUSY` during a move, or a rollout that has changed a host
  */
 export function deployed(old: Project | null, deploy: Deploy, cluster: Cluster): Project {
@@ -70,8 +70,8 @@ export function deployed(old: Project | null, deploy: Deploy, cluster: Cluster):
 }
 
 /**
- * Without `to` it ends a rollout, or else goes to the last version before the current one that has not failed. That makes a new
- * version with the old files and images and the present secrets.
+ * Returns the record after a rollback. Without `to`, it aborts the rollout in progress, or else goes back to the latest earlier
+ * version that has not failed. Going back creates a new version with the old files and images and the current secrets.
  * @throws ProjectError `PRJ_NOT_FOUND`, `PRJ_REFUSED`, `PRJ_BUSY`
  */
 export function rolledBack(
@@ -111,7 +111,10 @@ export function rolledBack(
   )
 }
 
-/** Going back to the files that run makes no version, so nothing else would tell that the failed one is no longer wanted. */
+/**
+ * Marks the failure of the newest version as dealt with. Redeploying the running files creates no version, so nothing else would
+ * record that.
+ */
 function withFailureWithdrawn(project: Project): Project {
   const newest = project.versions.at(-1)?.number
   const outcomes = project.outcomes.map((each) =>
@@ -120,7 +123,10 @@ function withFailureWithdrawn(project: Project): Project {
   return { ...project, outcomes }
 }
 
-/** Shared data that have had one writer get a second only by `--copies`, and not by a list of hosts. */
+/**
+ * Returns the placement flags of a deploy. A single project without local data keeps its one copy unless `--copies` is given, so that
+ * a list of hosts never adds a second writer to shared data.
+ */
 function flagsOf(project: Project, { placement = {} }: Deploy): Partial<Placement> {
   const { isSingle, hasLocalData } = modeOf(project)
   const hasOneWriter = project.current !== null && !hasLocalData && isSingle
@@ -135,7 +141,7 @@ function begun(name: string, removed: Project | null): Project {
     )
   const empty = { name, versions: [], assignments: [], homes: [], outcomes: [], rollout: null, move: null }
   const kept = removed === null ? empty : without(removed, 'setbacks', 'scaledTo')
-  // Copies on hosts that have not heard of the removal must stop before a single one starts elsewhere.
+  // The assignments are kept, because a host that missed the removal must stop its copy before a single project starts elsewhere.
   const assignments = kept.assignments.map((each) => ({
     ...each,
     version: null,
@@ -167,7 +173,10 @@ function superseded(project: Project, by: string, cluster: Cluster): Project {
   throw new ProjectError('PRJ_BUSY', `version ${rollout.to} of "${name}" ${advice[rollout.step]}`)
 }
 
-/** Only the new version is known to bear several copies, so an old single one keeps its placement to its end. */
+/**
+ * Records in the rollout which placement to restore on failure, or to apply on success. If the old version is single, additional
+ * copies wait for success, because only the new version is known to tolerate them.
+ */
 function withPlacementsOfRollout(project: Project, before: Project): Project {
   const { rollout, placement } = project
   if (rollout === null || rollout.from === null || isDeepStrictEqual(placement, before.placement))

@@ -4,13 +4,13 @@ import { liveVersions, mountedBy } from '../record.ts'
 import type { Version } from '../version.ts'
 import { type Cluster, hasDone, type Node, nodeOf, troubleOf } from './cluster.ts'
 
-/** Whether `--on` allows a node. */
+/** Tells whether `--on` allows a node. */
 export function isAmong(on: HostSelector, node: Node): boolean {
   if (on.kind === 'nodes') return on.nodes.includes(node.name)
   return on.kind === 'any' || Object.entries(on.meta).every(([name, value]) => node.meta?.[name] === value)
 }
 
-/** Why a node is not up, as a sentence; null if it is. */
+/** Returns why a node is not up, as a sentence; null if it is. */
 export function whyDown(cluster: Cluster, name: string): string | null {
   const node = nodeOf(cluster, name)
   // After a power cut of all hosts, gossip does not know a member that is still switched off.
@@ -24,7 +24,7 @@ export function whyDown(cluster: Cluster, name: string): string | null {
     : `${name} has no working Docker or Compose`
 }
 
-/** Why a node cannot take a new copy of a project, as a sentence; null if it can. */
+/** Returns why a node cannot take a new copy of a project, as a sentence; null if it can. */
 export function whyNot(project: Project, name: string, cluster: Cluster): string | null {
   const node = nodeOf(cluster, name)
   if (node?.status !== 'up') return whyDown(cluster, name)
@@ -39,7 +39,7 @@ export function isKeptOffByCordon(project: Project, name: string, cluster: Clust
   return node?.status === 'up' && isAmong(project.placement.on, node) && node.isCordoned
 }
 
-/** Why the images, the sources or the fixed ports of some versions do not fit a node; null if they do. */
+/** Returns why the images, the sources or the fixed ports of some versions do not fit a node; null if they do. */
 export function whyUnfit(
   project: string,
   versions: readonly Version[],
@@ -63,8 +63,8 @@ export function whyUnfit(
 }
 
 /**
- * Orders nodes for a project, the best first: those where it has not failed lately, those that run it or have its images, then by
- * `node.priority`, by the copies of other projects, and by their order in `--on`.
+ * Sorts nodes for a project, the best first. The criteria, in order: no recent failure of the project there, already running or
+ * prepared, `node.priority`, fewest copies of other projects, position in `--on`, and name.
  */
 export function ranked(project: Project, names: readonly string[], cluster: Cluster): readonly string[] {
   const { on } = project.placement
@@ -81,7 +81,7 @@ export function ranked(project: Project, names: readonly string[], cluster: Clus
     .map(({ name }) => name)
 }
 
-/** The nodes that could take one more copy, the best first. */
+/** Returns the nodes that could take one more copy, the best first. */
 export function candidates(project: Project, cluster: Cluster): readonly string[] {
   const names = cluster.nodes
     .map(({ name }) => name)
@@ -90,7 +90,7 @@ export function candidates(project: Project, cluster: Cluster): readonly string[
   return ranked(project, names, cluster)
 }
 
-/** How far a host is from serving: 0 if it does, 1 if it has prepared, 2 if it has yet to, 3 if it could not. */
+/** Rates how far a host is from serving: 0 if it serves, 1 if it has prepared, 2 if it has not prepared yet, 3 if it has failed. */
 function distance(project: Project, name: string, cluster: Cluster): number {
   const assignment = project.assignments.find(({ node }) => node === name)
   if (assignment === undefined) return 2
@@ -109,7 +109,10 @@ function portsOf(versions: readonly Version[]): readonly string[] {
   return versions.flatMap(({ shape }) => shape.services.flatMap(({ ports }) => ports))
 }
 
-/** Variants, as in `linux/arm64/v8`, are left to the engine. An image that names no platform runs anywhere. */
+/**
+ * Tells whether an image runs on a host's platform. Variants, as in `linux/arm64/v8`, are left to the engine. An image that names no
+ * platform runs anywhere.
+ */
 function runsOn(platforms: readonly string[], platform: string | null): boolean {
   const base = (text: string): string => text.split('/', 2).join('/')
   return (

@@ -3,33 +3,36 @@ import type { FollowedSource, HandledRevision, Project } from '../project.ts'
 import { isRemoved, versionOf, without } from '../record.ts'
 import { isSameContent, type VersionContent } from './versions.ts'
 
-/* What follows from the record of a project that follows a source, and from the current revision of that. */
+/* Pure functions for a project that follows a source: when to deploy the source's current revision, and how to record the result. */
 
-/** The pauses before the further tries of a revision whose refusal does not lie in its files, as when a registry is down. */
+/** The delays between retries of a revision that was refused for a reason outside its files, such as an unreachable registry. */
 const RETRY_MS = [10_000, 60_000, 300_000, 1_800_000]
 
 /** How far a project is from the current revision of its source. */
 export interface FollowStatus {
-  /** `held`: a user has rolled it back. */
+  /** `held`: a user's rollback keeps the revision from being deployed. */
   readonly state: 'current' | 'deploying' | 'waiting' | 'refused' | 'failed' | 'held'
   /** One line for people. */
   readonly text: string
   readonly refusals: readonly string[]
 }
 
-/** Such as `commit 1a2b3c4`. */
+/** Names a revision for users, such as `commit 1a2b3c4`. */
 export function revisionText({ id, commit }: Pick<Revision, 'id' | 'commit'>): string {
   return commit === null ? `revision ${short(id)}` : `commit ${short(commit)}`
 }
 
-/** When the revision is to be tried, in milliseconds since 1970; Infinity for never, or not while the project is as it is. */
+/**
+ * Returns when a revision should be deployed, in milliseconds since 1970; Infinity if it has been handled, or if the project is busy
+ * or stopped.
+ */
 export function dueAtMs(project: Project, revision: Revision): number {
   const { follows } = project
   if (follows === undefined || hindranceOf(project) !== null) return Infinity
   return follows.taken?.revision === revision.id ? (follows.taken.retryAtMs ?? Infinity) : 0
 }
 
-/** The record after a revision has made or found `version`. */
+/** Records that a revision was accepted, and which new or existing version corresponds to it. */
 export function withTaken(
   project: Project,
   follows: Omit<FollowedSource, 'taken' | 'version'>,
@@ -39,7 +42,7 @@ export function withTaken(
   return { ...project, follows: { ...follows, version, taken: { revision, refusals: [] } } }
 }
 
-/** The record after a revision was refused. Unless that `isFinal`, it gets a few more tries. */
+/** Records that a revision was refused, and schedules a retry unless the refusal is final or the retries are used up. */
 export function withRefusals(
   project: Project & { readonly follows: FollowedSource },
   revision: string,
@@ -53,7 +56,7 @@ export function withRefusals(
   return { ...project, follows: { ...project.follows, taken } }
 }
 
-/** After a user's rollback only a later revision is deployed, and not one that was waiting or is to be tried again. */
+/** Keeps the source's current revision from being deployed or retried after a user's rollback. Only a later revision is deployed. */
 export function heldAt(project: Project, revision: Revision | undefined): Project {
   const { follows } = project
   if (follows === undefined || revision === undefined) return project
@@ -65,15 +68,15 @@ export function heldAt(project: Project, revision: Revision | undefined): Projec
 }
 
 /**
- * Whether a revision gives the files and images that the one before it gave. It then makes no version, also if that one has failed
- * or was rolled back: a changed README must not bring it back.
+ * Tells whether a revision has the same files and images as the last accepted revision. It then creates no version, so that a changed
+ * README does not bring back a version that failed or was rolled back.
  */
 export function isRepeated(project: Project, content: VersionContent): boolean {
   const last = versionOf(project, project.follows?.version ?? null)
   return last !== undefined && hasSameFiles(last, content)
 }
 
-/** @param revision the current one of its source, if it has one */
+/** Describes for users what has become of the source's current revision. @param revision undefined if the source has no revision */
 export function followStatusOf(
   project: Project,
   follows: FollowedSource,
@@ -103,7 +106,7 @@ export function followStatusOf(
     return is('deploying', `${what} is version ${rollout.to}, which ${ROLLOUT[rollout.step]}`)
   const coming = rollout === null || rollout.step === 'rolling-back' ? current : rollout.to
   const [made, running] = [versionOf(project, follows.version), versionOf(project, coming)]
-  // Only changes of secrets can have pushed it out of the history without a trace.
+  // If the revision's version has left the history, changes of secrets have pushed it out, and its files still run.
   if (made === undefined || (running !== undefined && hasSameFiles(made, running)))
     return is('current', `${what} is deployed`)
   const outcome = outcomes.findLast(({ of }) => of === follows.version)
@@ -114,7 +117,7 @@ export function followStatusOf(
 
 const ROLLOUT = { preparing: 'is being prepared', updating: 'rolls out', waiting: 'waits to be promoted' }
 
-/** Why no revision is deployed now, as the end of a sentence about one; null if one may be. */
+/** Returns why a revision must wait, as a phrase that follows the revision's name; null if it can be deployed now. */
 function hindranceOf(project: Project): string | null {
   const { wanted, rollout, move } = project
   if (wanted === 'stopped' || isRemoved(project)) return 'is deployed when the project is started'

@@ -6,19 +6,22 @@ import { type Cluster, currentReport } from './cluster.ts'
 
 const KEYS_SHOWN = 3
 
-/** Notes where the hosts have put new data. A place that is known never changes by a report. */
+/**
+ * Copies the locations of new data from the hosts' reports into the record. A report never changes a location that is already
+ * recorded.
+ */
 export function recordPlaces(project: Project, cluster: Cluster): Project {
   const homes = project.homes.map((home) => {
     const copy = copiesOf(project).find(({ node, version }) => node === home.node && version !== null)
     const report = copy && currentReport(project, copy, cluster)
-    // Until a host has opened its data for this assignment, it may still tell of places that a user has given up.
+    // Until a host has opened its data for this assignment, its report may still list locations that a user has abandoned.
     if (!report || report.state === 'working' || report.state === 'no-data') return home
     return { ...home, places: { ...report.places, ...home.places } }
   })
   return { ...project, homes }
 }
 
-/** Why a project with these local data cannot have this placement, with the remedy; null if it can. */
+/** Returns why a project with these local data cannot have this placement, with the remedy; null if it can. */
 export function whyNotWithData(placement: Placement, keys: readonly string[]): string | null {
   if (keys.length === 0 || placement.copies.max === 1 || namedHosts(placement) !== null) return null
   return (
@@ -28,9 +31,9 @@ export function whyNotWithData(placement: Placement, keys: readonly string[]): s
 }
 
 /**
- * Ties a project without homes to the hosts of its copies, before anything starts there.
- * @param keys its local data
- * @returns the record, or why that cannot be
+ * Makes the hosts of a project's copies its first homes, before any container writes data there.
+ * @param keys the keys of the project's local data items
+ * @returns the new record, or the reason for a refusal
  */
 export function withHomes(project: Project, keys: readonly string[]): Project | string {
   const refusal = whyNotWithData(project.placement, keys)
@@ -42,7 +45,10 @@ export function withHomes(project: Project, keys: readonly string[]): Project | 
   return `an earlier version has left ${listed(keys, 'the ')} on ${names}. Deploy with --on ${names}, or give the data another name`
 }
 
-/** Makes exactly these nodes the homes. Each finds the data that it had before, and the others keep theirs for later. */
+/**
+ * Makes exactly these nodes the homes. A former home gets its data locations back, and a dropped home with data is kept in
+ * `formerHomes`.
+ */
 export function homedAt(project: Project, nodes: readonly string[]): Project {
   const known = [...project.homes, ...(project.formerHomes ?? [])]
   const homeOf = (node: string): Home => known.find((home) => home.node === node) ?? { node, places: {} }

@@ -7,18 +7,21 @@ import { candidates } from './eligibility.ts'
 import { withCopy, withLeaving } from './placing.ts'
 import { isOverdue } from './rollout.ts'
 
-/* Changes that no death and no command asks for. Each waits until its reason has lasted, so that nothing flaps. */
+/*
+ * Retries and failback: changes that neither a lost host nor a command requires. Each waits until its cause has lasted for some time,
+ * to avoid flapping.
+ */
 
-/** How long a host may try by itself. It doubles with each setback. */
+/** How long a copy may be sick or failed before the scheduler intervenes. The time doubles with each retry (`Project.setbacks`). */
 const PATIENCE_MS = { sick: 60_000, failed: 10_000 }
 const PATIENCE_MS_MAX = 3_600_000
-/** After all copies were well for this long, the setbacks are forgotten. */
+/** After all copies have been healthy for this long, `Project.setbacks` is cleared. */
 const RECOVERY_MS = 600_000
 const SPARE_RETRY_MS = 600_000
-/** A copy stays for at least this long, and a preferred host is up for this long before it gets one. */
+/** Before a failback, all copies must have served and the preferred host must have been eligible for this long. */
 export const STAY_MS = 60_000
 
-/** Tries a copy that stays sick or cannot start on another host. Without one, a host that has given up tries again. */
+/** Relocates a copy that stays sick or cannot start. If no other host can take it, a copy that has failed is retried on the same host. */
 export function retry(project: Project, cluster: SchedulerView): Project {
   const { count = 0, nodes = [] } = project.setbacks ?? {}
   const copies = copiesOf(project)
@@ -60,7 +63,7 @@ export function failBack(project: Project, cluster: SchedulerView): Project {
   return project
 }
 
-/** Whether every copy serves, and none is on its way to another host. */
+/** Tells whether every copy serves, and none is on its way to another host. */
 export function isSteady(project: Project, cluster: SchedulerView): boolean {
   return project.assignments.every(
     (each) => each.role === 'spare' || (each.role === undefined && serves(project, each, cluster)),

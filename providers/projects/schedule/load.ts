@@ -30,14 +30,14 @@ export async function measureCpu(
   return { containers: (await Promise.all(measured)).flat(), atMs: now() }
 }
 
-/** An engine without the control group for processor time says 0 for every container. */
+/** Tells whether the engine does not measure CPU time. Without the control group for that, it reports 0 for every container. */
 export function isUncounted({ containers }: CpuReport): boolean {
   return containers.length > 0 && containers.every(({ usedMs }) => usedMs === 0)
 }
 
 /**
- * The load of a project between two reports of one host, in percent of one core. Null if they do not tell, as when a container has
- * come, gone or restarted between them.
+ * Returns the load of a project between two reports of one host, in percent of one core. Returns null if the reports are not
+ * comparable, as when a container was added, removed or restarted between them.
  */
 export function loadBetween(project: string, before: CpuReport, after: CpuReport): number | null {
   if (isUncounted(after)) return null

@@ -13,18 +13,21 @@ import { endAbortedRollout } from './rollout.ts'
 import { whyUnreadable } from './unreadable.ts'
 
 export interface MoveOrder {
-  /** Random, and fit for the name of a volume. */
+  /** A random id that is valid in the name of a volume. */
   readonly id: string
   readonly to: string
   /** Needed if there are several copies. */
   readonly from?: string | undefined
-  /** Copy nothing, and go on with nothing or with what `to` has. Only for data that are missing, or whose host is lost. */
+  /**
+   * Skips the transfer, and starts with empty data or with the data that `to` already has. Allowed only if the data are missing or
+   * their host is lost.
+   */
   readonly data?: 'empty' | { readonly places: Readonly<Record<string, DataPlace>> } | undefined
 }
 
 /**
- * Moves a copy to another host, with its local data if it has any. A move to the host that an unfinished one comes from gives that
- * one up. The outcome has the id of the move.
+ * Returns the record that starts to move a copy to another host, with its local data if it has any. A move back to the source of an
+ * unfinished move cancels that move. The outcome is recorded under the id of the move.
  * @throws ProjectError `PRJ_REFUSED`, `PRJ_BUSY`; `PRJ_NO_DATA` if the data cannot be fetched
  */
 export function moved(project: Project, order: MoveOrder, cluster: Cluster): Project {
@@ -142,7 +145,7 @@ function withoutCopying(
       : endAbortedRollout(project, { ...rollout, reason: GIVEN_UP }, `it moves to ${to}`, cluster.nowMs)
   const home = { node: to, places, acceptedAt: new Date(cluster.nowMs).toISOString() }
   const homes = idle.homes.map((each) => (each.node === from ? home : each))
-  // The user vouches for a host that is absent. One that answers is asked to stop what it may still run.
+  // The user vouches that a lost host runs nothing. A reachable host keeps its assignment, so that it is told to stop.
   const assignments = idle.assignments.filter(({ node }) => node !== from || !isAbsent)
   const next = withHostReplaced({ ...idle, homes, assignments, move }, from, to)
   return withCopy(next, to, cluster.nowMs, { generation: 0, isChosen: true })

@@ -4,7 +4,7 @@ import { currentReport, hasDone, type SchedulerView, statusOf, troubleOf } from 
 import { isOverdue } from './rollout.ts'
 import { whyUnreadable } from './unreadable.ts'
 
-/** A move sits out the restart of an agent or a quick reboot. After that the source should serve again. */
+/** How long a move waits for an absent host. This covers an agent's restart or a quick reboot; after that the move fails. */
 const ABSENCE_MS_MAX = 60_000
 
 /** Takes a move one step further, if the reports allow that. */
@@ -46,6 +46,7 @@ export function advanceMove(project: Project, cluster: SchedulerView): Project {
   return report?.state === 'checked' && statusOf(cluster, move.from) === 'up' ? to('stopping') : project
 }
 
+/** Removes a move from the record and adds its outcome. */
 export function endMove(
   project: Project,
   move: Move,
@@ -56,7 +57,7 @@ export function endMove(
   return withOutcome({ ...project, move: null }, { of: move.id, result, text, atMs })
 }
 
-/** Puts `to` among the hosts that `--on` names, in the place of `from`. What `to` had in earlier times is outdated from now on. */
+/** Replaces `from` with `to` among the hosts that `--on` names, and forgets any former home on `to`, whose data are now stale. */
 export function withHostReplaced(project: Project, from: string, to: string): Project {
   const { placement } = project
   const { on } = placement
@@ -68,7 +69,10 @@ export function withHostReplaced(project: Project, from: string, to: string): Pr
   return { ...next, placement: { ...placement, on: { kind: 'nodes', nodes } } }
 }
 
-/** The target may have written by now, so nothing leads back to the old data by itself. */
+/**
+ * Ends a move once the copy runs on the target or has failed there. A failure does not go back to the source, because the target may
+ * already have written data.
+ */
 function start(project: Project, move: Move, cluster: SchedulerView): Project {
   const copy = copiesOf(project).find(({ node }) => node === move.to)
   const shouldRun = project.wanted === 'running' && project.current !== null

@@ -18,16 +18,16 @@ export const DEFAULT_PLACEMENT: Placement = {
   failsBack: false,
 }
 
-/** The error for a request that cannot be honoured. */
+/** Returns the error for a request that cannot be honoured. */
 export function refused(message: string): ProjectError {
   return new ProjectError('PRJ_REFUSED', message)
 }
 
-/** A placement with some of its fields changed. @throws ProjectError `PRJ_REFUSED` if they contradict each other */
+/** Applies the flags of a command to a placement. @throws ProjectError `PRJ_REFUSED` if the resulting fields contradict each other */
 export function changedPlacement(old: Placement, change: Partial<Placement>): Placement {
   const { on = old.on, isOnce = old.isOnce, failsBack = old.failsBack } = change
   const isNewList = on.kind === 'nodes' && !isDeepStrictEqual(on, old.on)
-  // Fewer copies than named hosts were asked for with --copies, which holds for other hosts too.
+  // If the user chose fewer copies than named hosts with --copies, that number also applies to a new list of hosts.
   const isChosen = old.on.kind === 'nodes' && namedHosts(old) === null
   const isOnEach = isNewList && !(isChosen && old.copies.max <= on.nodes.length)
   const count = change.isOnce || (isOnce && isNewList) ? 1 : isOnEach ? on.nodes.length : null
@@ -49,8 +49,9 @@ export function changedPlacement(old: Placement, change: Partial<Placement>): Pl
 }
 
 /**
- * Gives a project a placement that keeps it with its data. If all hosts are named, each of them is a home.
- * @throws ProjectError `PRJ_REFUSED` if it would leave its data, or have copies that lack them
+ * Applies a placement to a project. If the project has local data and `--on` names a host for every copy, each named host becomes a
+ * home.
+ * @throws ProjectError `PRJ_REFUSED` if the placement would separate the project from its data, or add copies that lack them
  */
 export function withPlacement(project: Project, placement: Placement, cluster: Cluster): Project {
   switch (modeOf(project).kind) {
@@ -87,7 +88,7 @@ function withPlacementAtHomes(project: Project, placement: Placement, cluster: C
   )
 }
 
-/** @throws ProjectError `PRJ_REFUSED` if `--on` newly names a node that runs no projects */
+/** Checks the hosts that a command adds to `--on`. @throws ProjectError `PRJ_REFUSED` if a host is unknown or runs no projects */
 export function requireKnownHosts(placement: Placement, old: Placement, cluster: Cluster): void {
   const before = old.on.kind === 'nodes' ? old.on.nodes : []
   for (const name of placement.on.kind === 'nodes' ? placement.on.nodes : []) {
@@ -101,7 +102,7 @@ export function requireKnownHosts(placement: Placement, old: Placement, cluster:
   }
 }
 
-/** Why each node that has no copy of a project cannot take one, in one line. */
+/** Explains in one line why no host can take another copy of a project. */
 export function whyNoHost(project: Project, cluster: Cluster): string {
   const { on } = project.placement
   const allowed = allowedNodes(project, cluster)

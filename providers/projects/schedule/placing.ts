@@ -26,12 +26,12 @@ export function withCopy(
   })
 }
 
-/** Lets a copy leave. */
+/** Marks a copy as leaving. It keeps running until another copy can take its place. */
 export function withLeaving(project: Project, copy: Assignment): Project {
   return withAssignment(project, { ...copy, role: 'leaving' })
 }
 
-/** Whether a copy should go to another host if there is one. */
+/** Tells whether a copy should go to another host if there is one. */
 export function isMisplaced(project: Project, copy: Assignment, cluster: Cluster): boolean {
   const node = nodeOf(cluster, copy.node)
   if (node?.status !== 'up') return isReplaceable(project, copy, cluster)
@@ -39,11 +39,12 @@ export function isMisplaced(project: Project, copy: Assignment, cluster: Cluster
   return node.isCordoned || (node.meta !== null && !isAmong(project.placement.on, node))
 }
 
-/** Whether the copy of a host that is not up may be started elsewhere. */
+/** Tells whether the copy of a host that is not up may be started elsewhere. */
 function isReplaceable(project: Project, copy: Assignment, cluster: Cluster): boolean {
   if (!modeOf(project).isSingle) return isLost(cluster, copy.node)
   if (copy.mayRunUnguarded) return statusOf(cluster, copy.node) === 'gone'
-  // The lease has waited for the host already, and is kept through a restart of its agent.
+  // A guarded copy needs no further delay. Its host keeps the lease `project/NAME` through a restart of the agent, and the lease
+  // expires only after the guard's deadline for stopping the copy.
   return cluster.isSettled && cluster.holderOf(project.name) !== copy.node
 }
 
@@ -77,7 +78,7 @@ function placeFreely(project: Project, cluster: Cluster): Project {
   if (!isActive) return next
   for (const name of candidates(next, cluster).slice(0, wanted - copiesOf(next).length))
     next = withCopy(next, name, cluster.nowMs)
-  // If hosts are scarce, a copy that is lost needs one more than a copy that only should not be where it is.
+  // Worst first: if hosts are scarce, replacing a lost copy matters more than relocating a copy that still runs.
   for (const copy of bestFirst(next, copiesOf(next), cluster).toReversed()) {
     const [name] = isMisplaced(next, copy, cluster) ? candidates(next, cluster) : []
     if (name === undefined) continue
@@ -98,7 +99,7 @@ function bestFirst(project: Project, some: readonly Assignment[], cluster: Clust
   return some.toSorted((a, b) => flaw(a) - flaw(b) || order.indexOf(a.node) - order.indexOf(b.node))
 }
 
-/** Ends the leaving copies that others have replaced. Their assignments stay while their hosts drain and stop them. */
+/** Stops the leaving copies that have been replaced. Their assignments stay until their hosts have drained and stopped them. */
 function dismissLeaving(project: Project, cluster: Cluster): Project {
   const running = project.assignments.filter(({ role, version }) => role === 'leaving' && version !== null)
   const lacking = copiesOf(project).filter((copy) => !serves(project, copy, cluster)).length
@@ -114,11 +115,11 @@ function dismissLeaving(project: Project, cluster: Cluster): Project {
   return { ...project, assignments }
 }
 
-/** Whether the leaving copy of a single project can no longer run beside its successor. */
+/** Tells whether the leaving copy of a single project can no longer run beside its successor. */
 function hasStopped(project: Project, copy: Assignment, cluster: Cluster): boolean {
   if (statusOf(cluster, copy.node) === 'gone') return true
   if (copy.mayRunUnguarded || cluster.holderOf(project.name) === copy.node) return false
-  // Between two guarded copies the lease decides. An unguarded successor has only the word of this host.
+  // A guarded successor waits for the lease anyway. An unguarded successor must wait until this host reports the stop or is lost.
   if (modeOf(project).isGuarded) return copy.version === null || statusOf(cluster, copy.node) !== 'up'
   return isLost(cluster, copy.node) || (copy.version === null && hasDone(project, copy, cluster))
 }
@@ -140,7 +141,10 @@ function withSpares(project: Project, cluster: Cluster): Project {
   return { ...project, assignments: [...kept, ...added] }
 }
 
-/** Whether a host still serves a project that is about to leave it. One that is pinned, or has no other host, stays. */
+/**
+ * Tells `drain` whether a host still serves a copy that is about to leave it. A copy that is pinned, or has no other host, does not
+ * leave.
+ */
 export function isLeaving(project: Project, name: string, cluster: Cluster): boolean {
   const report = cluster.reportsOf(project.name).get(name)
   const isWell = report?.state === 'ready' || report?.state === 'working'

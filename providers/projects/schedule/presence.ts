@@ -2,20 +2,23 @@ import type { Member } from '../../../discovery/membership/types.ts'
 import { LACKS_ADDRESSES, MOUNTS_SOURCES, RUNS_PROJECTS } from '../project.ts'
 import type { Node } from './cluster.ts'
 
-/** How long a host may be silent, from the first suspicion on. */
+/** How long after the first suspicion a silent host counts as lost. */
 const SILENT_MS = 6000
-/** A silent member is suspected for 4 s. One that fails sooner than this has refused a connection: its host and its containers live. */
+/**
+ * Gossip suspects a silent member for 4 s. A member that fails sooner than this limit has refused a connection, so its host and
+ * containers are still running.
+ */
 const REFUSAL_MS = 1500
-/** How long an agent that has said goodbye or crashed, or an engine, may take to come back, as in an upgrade. */
+/** How long the scheduler waits if only the agent or the engine of a host has stopped, as during an upgrade. */
 const RESTART_MS = 20_000
-/** An election is over by then. After a longer time without a leader, this node may itself have been cut off. */
+/** An election takes less than this. After a longer time without a leader, this node may itself have been partitioned. */
 const LEADERLESS_MS = 10_000
-/** Members that were parted dial each other again within 10 s. */
+/** How long no host counts as lost after such a time, or after the agent's start. Partitioned members reconnect within 10 s. */
 const SETTLING_MS = 12_000
 
 type Seen = Pick<Member, 'name' | 'status' | 'meta'>
 
-/** Tells a host that is lost from one that is away for a moment, by what this node has seen. Times are monotonic milliseconds. */
+/** Decides whether a host is lost or only briefly away, from the gossip that this node has seen. Times are monotonic milliseconds. */
 export class Presence {
   /** When each member that is not up was first seen so, and whether only its agent has ended. */
   #down = new Map<string, { readonly since: number; readonly hasCrashed: boolean }>()
@@ -40,12 +43,12 @@ export class Presence {
     this.#leaderlessSince = null
   }
 
-  /** Whether the membership has had the time to find all living members. */
+  /** Tells whether the membership has had the time to find all living members. */
   isSettled(now: number): boolean {
     return this.#leaderlessSince === null && now >= this.#settledAt
   }
 
-  /** The members as placement sees them. Of two with one name, the living one counts. */
+  /** Converts the members into nodes for placement. If two members have the same name, the living member is used. */
   nodes<M extends Seen>(
     members: readonly M[],
     factsOf: (member: M) => Pick<Node, 'meta' | 'isCordoned' | 'isSetUp'>,

@@ -15,17 +15,25 @@ import {
 import { homedAt, withHomes } from './homes.ts'
 import { whyUnreadable } from './unreadable.ts'
 
-/** A host says when it has failed. These limits are for one that is alive and says nothing. */
+/**
+ * Hosts report their own failures, so these timeouts only catch a host that never finishes. All timeouts in this file use
+ * `SchedulerView.lasted`, and start again from zero under a new scheduler.
+ */
 const PREPARING_MS_MAX = 3_600_000
 const STARTING_SLACK_MS = 300_000
-/** A host that ran the old version has it prepared. Any other may wait for ever, as for a source without files, and no deploy is possible meanwhile. */
+/**
+ * How long a rollback waits for a host to prepare the old version. A host that never ran that version may be blocked indefinitely, as
+ * by a source without files, and no deploy is possible during a rollback.
+ */
 const PREPARING_OLD_MS_MAX = 60_000
 
 /** Takes a rollout one step further, if the reports allow that. */
 export function advanceRollout(project: Project, cluster: SchedulerView): Project {
   const { rollout } = project
   if (rollout === null || rollout.step === 'waiting') return project
-  // A host that is lost gets the result when it returns. One that is away for a moment is waited for.
+  // The rollout waits for a host that is `away` and skips a host that is lost; absence alone never causes a rollback. `place` has
+  // already replaced a lost copy where it could. A copy that remains, as in a pinned project, runs the version assigned at the time
+  // its host returns. If all copies are lost, the rollout cannot advance, and waits without a time limit.
   const copies = copiesOf(project).filter(({ node }) => !isLost(cluster, node))
   if (rollout.step === 'rolling-back') return advanceRollback(project, rollout, copies, cluster)
   const lack = whyUnreadable(project, rollout.to, cluster)
@@ -34,7 +42,10 @@ export function advanceRollout(project: Project, cluster: SchedulerView): Projec
   return (rollout.step === 'preparing' ? prepare : update)(project, rollout, copies, cluster)
 }
 
-/** Turns a rollout around. While the hosts only prepare, that ends it. */
+/**
+ * Aborts a rollout after a failure or at a user's request, by entering the step `rolling-back`. A rollout that is still preparing has
+ * changed no container, so it ends at once.
+ */
 export function abortRollout(project: Project, rollout: Rollout, reason: string, nowMs: number): Project {
   if (rollout.step === 'preparing')
     return endAbortedRollout(project, { ...rollout, reason }, 'nothing has changed', nowMs)
@@ -44,7 +55,10 @@ export function abortRollout(project: Project, rollout: Rollout, reason: string,
   }
 }
 
-/** Ends a rollout without its version. `rest` says what runs now. */
+/**
+ * Removes an aborted rollout from the record and adds its outcome: `given-up` if a user aborted it, otherwise `failed`.
+ * @param rest ends the text of the outcome, and says what runs now
+ */
 export function endAbortedRollout(project: Project, rollout: Rollout, rest: string, nowMs: number): Project {
   const isFreeAgain = rollout.homes === 'added' && rollout.from !== null
   const next = isFreeAgain ? homedAt(project, []) : project
@@ -55,7 +69,7 @@ export function endAbortedRollout(project: Project, rollout: Rollout, rest: stri
     text: unsuccessfulText(rollout.to, rollout.reason, rest),
     atMs: nowMs,
   }
-  // What was stopped before the deploy, and has not started since, stays stopped.
+  // A project that was stopped before the deploy goes back to being stopped.
   const wanted = rollout.wasStopped && next.wanted === 'running' ? 'stopped' : next.wanted
   const failed = [...(next.failed ?? []), rollout.to].filter(
     (number) => versionOf(next, number) !== undefined,
@@ -63,7 +77,7 @@ export function endAbortedRollout(project: Project, rollout: Rollout, rest: stri
   return withOutcome({ ...next, wanted, placement, failed, rollout: null }, outcome)
 }
 
-/** Whether a host has worked on one assignment for longer than any start may take. */
+/** Tells whether a host has exceeded the time limit for its assignment. Time counts only while the host is up. */
 export function isOverdue(project: Project, copy: Assignment, cluster: SchedulerView): boolean {
   const state = currentReport(project, copy, cluster)?.state ?? 'working'
   if (state !== 'working' || statusOf(cluster, copy.node) !== 'up') return false
@@ -131,7 +145,7 @@ function update(
   }
   if (!begun.every((copy) => serves(project, copy, cluster))) return project
   const waiting = copies.filter((copy) => !begun.includes(copy))
-  // A copy that serves nobody costs nothing to update, and the others carry the load meanwhile.
+  // Copies that are not serving go first, because updating them takes no capacity away.
   const next = waiting.find((copy) => !serves(project, copy, cluster)) ?? waiting[0]
   if (next !== undefined) return { ...project, rollout: { ...rollout, updated: [...updated, next.node] } }
   if (strategy.kind === 'rolling' || phase === 'promoted') return done(project, rollout, copies, cluster)
@@ -162,6 +176,7 @@ function done(project: Project, rollout: Rollout, copies: readonly Assignment[],
   )
 }
 
+/** Ends an aborted rollout once every host that is not lost has gone back to the old version, or has failed to. */
 function advanceRollback(
   project: Project,
   rollout: Rollout,

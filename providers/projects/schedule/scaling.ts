@@ -5,13 +5,13 @@ import { candidates } from './eligibility.ts'
 import { isSteady } from './improving.ts'
 
 /**
- * Copies are added above 110 % of the target, and one goes if the rest would stay below 80 %. The gap between the two keeps a steady
- * load from doing both in turn.
+ * Copies are added above 110 % of the target load, and a copy is removed if the others would stay below 80 %. The gap prevents
+ * flapping under a steady load.
  */
 const UP = { share: 1.1, afterMs: 30_000 }
 const DOWN = { share: 0.8, afterMs: 180_000 }
 
-/** Whether the number of copies follows their load. */
+/** Tells whether the number of copies follows their load. */
 export function scalesByLoad({ wanted, placement: { cpu, copies } }: Project): boolean {
   return wanted === 'running' && cpu !== null && copies.min < copies.max
 }

@@ -1,3 +1,28 @@
+/*
+ * The scheduler turns records and reports into assignments. `../project.ts` describes the model.
+ *
+ * In each round it calls `reconcile` for every project, and commits the record if it has changed. `reconcile` does no I/O. It
+ * chooses hosts (`placing.ts`), advances a move (`moving.ts`) or a rollout (`rollout.ts`), rolls out changed secrets
+ * (`versions.ts`), and then retries, scales and fails back (`improving.ts`, `scaling.ts`). After each decision, `assigning.ts` derives
+ * what each host must run. Users' commands (`deploy.ts`, `commands.ts`, `move-command.ts`) are pure functions on the record too,
+ * but the node that receives the request commits their result.
+ *
+ * The scheduler runs on the node that holds the lease `projects`. That node need not be the Raft leader, but it needs a leader to
+ * commit and to renew the lease.
+ * - If only the leader dies, the scheduler pauses and keeps its timers. The new leader gives every lease its full time again.
+ * - If the scheduler's node dies, its lease expires (`consensus/leases`, 3 s by default) and another node takes it. Preferred nodes
+ *   have a head start (`agent/cluster/lease-eligibility`).
+ * - If one node had both roles, the election comes first, then the full time of the lease, and then the takeover.
+ *
+ * A successor needs no handover, because all progress is in the records and reports. Its timers (`stopwatch.ts`) start from zero,
+ * which extends the timeouts of rollouts and moves and delays retries, scaling and failback. It also measures the load again.
+ * It already knows how long each host has been away, because every node tracks that (`presence.ts`).
+ *
+ * A former scheduler cannot write, even if it was paused and has not noticed the takeover: each transaction contains
+ * `lease.guard`, which fails once the lease has passed on. A record is also written only if it still equals the record on which
+ * the decision was based, so the scheduler never overwrites a user's concurrent command.
+ */
+
 import { isDeepStrictEqual } from 'node:util'
 import type { Logger } from 'pino'
 import {
@@ -22,16 +47,16 @@ interface SchedulerCollaborators {
   /** Monotonic milliseconds. */
   readonly now: () => number
   readonly clusterOf: () => Cluster
-  /** Resolves when `clusterOf` shows every write that has ended. */
+  /** Resolves when `clusterOf` reflects every write that was committed before this call. */
   readonly refresh: (signal: AbortSignal) => Promise<void>
   readonly cpuOf: (project: string) => ReadonlyMap<string, number>
 }
 
-/** How often it looks while it waits for some time to pass. */
+/** The interval between rounds while a decision depends on the passing of time. */
 const TICK_MS = 500
 const SWEPT_MAX = 32
 
-/** Applies `step` to the records, during one tenure of the lease. */
+/** Applies `reconcile` to the records and commits the results. Each acquisition of the scheduler's lease creates a new instance. */
 export class Scheduler {
   readonly #with: SchedulerCollaborators
   #stopwatches = new Map<string, Stopwatch>()
@@ -40,7 +65,7 @@ export class Scheduler {
     this.#with = collaborators
   }
 
-  /** Takes a step for each project. Answers after how many milliseconds the next is due if nothing changes. @throws ConsensusError */
+  /** Reconciles each project once. Returns the milliseconds until the next round is due if nothing changes. @throws ConsensusError */
   async round(signal: AbortSignal): Promise<number> {
     const { clusterOf, log } = this.#with
     const cluster = clusterOf()
@@ -72,7 +97,7 @@ export class Scheduler {
     const reconcileIn = (cluster: Cluster): Project | null =>
       reconcile(project, { ...cluster, lasted, cpu: cpuOf(name) })
     if (reconcileIn(seen) === project) return
-    // What is written rests on reports, secrets and leases that are at least as new as the record.
+    // The first result may rest on stale state. Decide again with reports, secrets and leases that are at least as new as the record.
     await refresh(signal)
     const next = reconcileIn(clusterOf())
     if (next === project) return
@@ -95,7 +120,7 @@ export class Scheduler {
     ]
   }
 
-  /** Deletes the reports of hosts that are gone, and those about projects without a record, as a restore leaves them. */
+  /** Deletes the reports of former members, and the reports about projects that have no record, which a restore can leave behind. */
   async #sweep(cluster: Cluster, signal: AbortSignal): Promise<void> {
     const { store, client, lease } = this.#with
     const { prefixes, projects } = store

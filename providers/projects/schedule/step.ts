@@ -12,10 +12,16 @@ import { scale } from './scaling.ts'
 import { whyUnreadable } from './unreadable.ts'
 import { secretChanged } from './versions.ts'
 
-/** One decision makes room for the next, as when a finished rollout frees a spare. What is left follows in the next step. */
+/**
+ * How often `decide` repeats its list of decisions. One decision can enable another, as when a finished rollout frees a spare. Any
+ * remaining work is done in the scheduler's next round.
+ */
 const PASSES_MAX = 5
 
-/** What the scheduler makes of a project now: `project` itself if there is nothing to do, and null if its record is to go. */
+/**
+ * Computes the next record of a project. Returns `project` itself if nothing needs to change, and null if the record should be
+ * deleted.
+ */
 export function reconcile(project: Project, cluster: SchedulerView): Project | null {
   let next = recordPlaces(project, cluster)
   if (isRemoved(project)) {
@@ -25,7 +31,7 @@ export function reconcile(project: Project, cluster: SchedulerView): Project | n
   return isDeepStrictEqual(next, project) ? project : next
 }
 
-/** The hosts that may still have containers of a removed project, or data that are to go. */
+/** Returns the hosts that have not yet confirmed the removal of a project's containers, and of its data if that was requested. */
 export function awaitedByRemoval(project: Project, cluster: Cluster): readonly string[] {
   return project.assignments
     .filter(
@@ -49,7 +55,7 @@ function decide(project: Project, cluster: SchedulerView): Project {
 function improve(project: Project, cluster: SchedulerView): Project {
   const { rollout, move, current } = project
   if (!cluster.isSettled || move !== null || current === null) return project
-  // No other host could start it either, and the containers that still run must stay.
+  // No other host could start an unreadable version, so the containers that still run must stay.
   if (whyUnreadable(project, current, cluster) !== null) return project
   if (rollout !== null) return rollout.step === 'waiting' ? retry(project, cluster) : project
   return failBack(scale(retry(project, cluster), cluster), cluster)

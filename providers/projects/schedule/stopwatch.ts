@@ -1,16 +1,16 @@
 /**
- * Tells how long conditions have held, by the monotonic clock of one node. It lives only in memory: the next scheduler begins to
- * count anew, which may delay a decision but never hastens one.
+ * Measures how long conditions have held, on the monotonic clock of one node. The timers exist only in memory: a new scheduler starts
+ * them from zero, which can delay a decision but never brings it forward.
  */
 export class Stopwatch {
   #since = new Map<string, number>()
 
-  /** Whether the last step has asked about anything, so that the mere passing of time may change its decision. */
+  /** Whether any timer is running, so that the passing of time alone may change a decision. */
   get isRunning(): boolean {
     return this.#since.size > 0
   }
 
-  /** Begins a step at `now`. A condition that the step does not ask about is forgotten. */
+  /** Begins a round at `now`, and returns its `SchedulerView.lasted`. The timers that the round does not ask for are discarded. */
   lap(now: number): (condition: string) => number {
     const before = this.#since
     const asked = new Map<string, number>()

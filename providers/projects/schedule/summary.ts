@@ -11,18 +11,18 @@ import { place } from './placing.ts'
 import { awaitedByRemoval } from './step.ts'
 import { whyUnreadable } from './unreadable.ts'
 
-/** One host of a project, for people. */
+/** The status of a project on one host, as shown to users. */
 export interface CopySummary {
   readonly node: string
   readonly role: 'copy' | 'spare' | 'leaving'
   readonly state: CopyReport['state'] | 'unreachable'
   readonly text: string
   readonly assignment: Assignment
-  /** Its latest, which may be about an earlier assignment. */
+  /** The host's latest report, which may be about an earlier assignment. */
   readonly report: CopyReport | null
 }
 
-/** A project for people. */
+/** The status of a project, as shown to users. */
 export interface ProjectStatus {
   /**
    * `degraded`: some copies serve, and others have trouble or no host. `down`: none serves, and none is about to. `failed`: no version
@@ -46,7 +46,7 @@ export interface ProjectStatus {
   /** How many copies serve, and how many should. */
   readonly ready: number
   readonly wanted: number
-  /** Those that should run a copy. */
+  /** The hosts that should run a copy. */
   readonly hosts: readonly string[]
   readonly copies: readonly CopySummary[]
   /** Why fewer copies have a host than should; else null. */
@@ -55,7 +55,7 @@ export interface ProjectStatus {
 
 type Headline = Pick<ProjectStatus, 'state' | 'text'>
 
-/** How a project and each of its copies are doing. */
+/** Summarises the status of a project and of each copy for users. */
 export function summaryOf(project: Project, cluster: Cluster): ProjectStatus {
   const copies = project.assignments.map((each) => copySummary(project, each, cluster))
   const hosts = copiesOf(project)
@@ -73,7 +73,7 @@ export function summaryOf(project: Project, cluster: Cluster): ProjectStatus {
   return { ...(activity(project, facts, cluster) ?? health(project, facts, cluster)), ...facts }
 }
 
-/** Where the scheduler would put the copies of a record that a command has answered. */
+/** Predicts where the scheduler would place the copies of a record that is not yet committed. */
 export function previewOf(
   project: Project,
   cluster: Cluster,
@@ -83,7 +83,7 @@ export function previewOf(
   return { hosts, wanted, missing }
 }
 
-/** Whether the copies are on hosts that the placement allows, and the scheduler has no other orders for them. */
+/** Tells whether the copies are on hosts that the placement allows, and the scheduler has no other orders for them. */
 export function isPlaced(project: Project, cluster: Cluster): boolean {
   const isAllowed = ({ node: name }: Assignment): boolean => {
     const node = nodeOf(cluster, name)
@@ -171,7 +171,7 @@ function rolling(
   const { to, from, step, strategy } = rollout
   if (step === 'rolling-back') return { state: 'rolling-back', text: `version ${to}: ${rollout.reason}` }
   const own = facts.copies.filter(({ role }) => role === 'copy')
-  // A pinned project would otherwise seem to be in good hands for as long as its host is away.
+  // Otherwise a pinned project would show as `deploying` for as long as its host is away.
   if (own.length > 0 && own.every(({ state }) => state === 'unreachable'))
     return health(project, facts, cluster)
   const busy = own.find(({ state }) => state !== 'ready')

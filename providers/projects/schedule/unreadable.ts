@@ -6,7 +6,7 @@ import type { Cluster } from './cluster.ts'
 
 /* A restore can leave a version without its sealed files or secrets, and a lost cluster key can lock them. No host can start such a version. */
 
-/** Whether hosts can read the files of a version and the values of its secrets. */
+/** Tells whether hosts can read the files of a version and the values of its secrets. */
 export function isReadable(
   { bundle, secrets }: Pick<Version, 'bundle' | 'secrets'>,
   cluster: Cluster,

@@ -8,7 +8,7 @@ import { isReadable, whyUnreadable } from './unreadable.ts'
 
 export const ROLLING: Strategy = { kind: 'rolling' }
 
-/** What tells one version from another. */
+/** The fields of a version that determine what hosts run. */
 export type VersionContent = Pick<Version, 'bundle' | 'shape' | 'images' | 'secrets'>
 
 /** Adds a version, and begins to roll it out. */
@@ -36,9 +36,9 @@ export function withRollout(
 }
 
 /**
- * Rolls out the present values of the secrets, if the current version has others. It does nothing while the project is busy or
- * stopped, so the scheduler asks at each step. Values that were tried with these files and have failed are not tried again.
- * @param isStarting a rollout that was only given up, as by a stop, is tried again
+ * Starts a rollout if a secret has changed since the current version. It does nothing while the project is busy or stopped, so the
+ * scheduler calls it in every round. Values that have already failed with these files are not tried again.
+ * @param isStarting also retries values whose rollout was given up, as by a stop
  */
 export function secretChanged(project: Project, cluster: Cluster, isStarting = false): Project {
   const current = versionOf(project, project.current)
@@ -56,16 +56,16 @@ export function secretChanged(project: Project, cluster: Cluster, isStarting = f
   return withRollout(project, { ...content, by, cause }, ROLLING, cluster)
 }
 
-/** The revisions that the secrets of a version have now. One that is gone keeps its old one. */
+/** Returns the current revision of each secret that a version uses. A deleted secret keeps the version's revision. */
 export function presentSecrets({ secrets }: Version, cluster: Cluster): Version['secrets'] {
   return Object.fromEntries(
     Object.entries(secrets).map(([name, old]) => [name, cluster.secrets.get(name)?.revision ?? old]),
   )
 }
 
-/** Whether hosts would run the same. It does not matter which of them had an image first. */
+/** Tells whether two versions would run the same containers. The host from which an image originates is ignored. */
 export function isSameContent(a: VersionContent, b: VersionContent): boolean {
-  // The same files are no new version merely because 0.2.0 stored them without `reliesOn`.
+  // `reliesOn` is ignored: 0.2.0 did not store it, and its absence alone must not create a new version.
   const essence = ({ shape, ...content }: VersionContent): unknown => ({
     ...content,
     shape: { ...shape, services: shape.services.map(({ reliesOn: _, ...service }) => service) },
@@ -76,7 +76,7 @@ export function isSameContent(a: VersionContent, b: VersionContent): boolean {
   return isDeepStrictEqual(essence(contentOf(a)), essence(contentOf(b)))
 }
 
-/** As the record will have it, without fields that are undefined. */
+/** Extracts the content of a version in its stored form, without undefined fields. */
 export function contentOf({ bundle, shape, images, secrets }: VersionContent): VersionContent {
   return JSON.parse(JSON.stringify({ bundle, shape, images, secrets }))
 }

@@ -14,7 +14,10 @@ type ViewCollaborators = Pick<
   'catalog' | 'client' | 'clock' | 'membership' | 'levels' | 'secrets' | 'log' | 'projectHosts'
 >
 
-/** Gathers what decisions about projects rest on. It runs on every node, so that a new scheduler knows how long a host has been away. */
+/**
+ * Gathers the members, records, reports and leases that the scheduler decides on. It runs on every node, so that a new scheduler
+ * already knows how long a host has been away.
+ */
 export class ClusterView {
   readonly #with: ViewCollaborators
   readonly #store: ProjectStore
@@ -74,7 +77,7 @@ export class ClusterView {
     return this.#listeners.add(listener)
   }
 
-  /** Resolves when `now` shows every write that has ended. @throws ConsensusError as `read` */
+  /** Resolves when `now` reflects every write that was committed before this call. @throws ConsensusError as `read` */
   async refresh(signal: AbortSignal): Promise<void> {
     await this.#store.refresh({ signal })
     // A record commits together with its sealed values, so these must be read last, or a new version would seem to lack its files.
@@ -90,7 +93,7 @@ export class ClusterView {
     const setUp = new Set(this.#with.projectHosts())
     const factsOf = ({ id, name, meta }: Member) => {
       const record = catalog.store.node(name)?.record
-      // A host that is kept out would never hear of its copies.
+      // A host whose release is too old for the cluster would never receive its assignments.
       const isCordoned = cordoned.includes(id) || levels.keepsOut({ meta })
       return { meta: record?.id === id ? record.meta : null, isCordoned, isSetUp: setUp.has(name) }
     }

@@ -19,7 +19,10 @@ const placingModule = onFirstUse<typeof import('../../../../providers/projects/s
   '../../../../providers/projects/schedule/placing.ts',
 )
 
-/** Its holder is the scheduler. */
+/**
+ * The node that holds this lease runs the scheduler. It need not be the Raft leader: `agent/cluster/lease-eligibility` decides which
+ * node takes a free lease. Each guarded project has a separate lease, `project/NAME`, which the host of its copy holds.
+ */
 export const SCHEDULER_LEASE = 'projects'
 
 const RETRY_MS = 500
@@ -32,7 +35,7 @@ export interface Scheduling {
   clusterOf(): Cluster
 }
 
-/** A loop that runs beside the scheduler. The signal ends with the tenure of the lease. */
+/** Creates the loop that deploys new revisions of the sources that projects follow. The signal aborts when the lease is lost. */
 type FollowLoopFactory = (lease: HeldLease, signal: AbortSignal) => Loop
 
 /** Places projects and drives their rollouts and moves, on the node that holds the lease `projects`. */
@@ -58,6 +61,7 @@ export function setUpScheduling(host: Host, store: ProjectStore, following: Foll
     schedule(host, store, view, lease, following(lease, signal), signal)
   host.run(
     'the scheduler of projects',
+    // The lease cannot be renewed during an election. With `survivesLapse` the scheduler only pauses then, and keeps its timers.
     whileHeld(host.leases, SCHEDULER_LEASE, task, { log: host.log, survivesLapse: true }),
   )
   return { clusterOf: () => view.now() }
@@ -100,7 +104,7 @@ async function schedule(
   await Promise.all(loops.map((loop) => loop.stop()))
 }
 
-/** Every node tells what it sees change in the records. What it reads as it starts is no news. */
+/** Publishes an event on this node for each change of a record, except for the records that the agent reads while it starts. */
 function announceChanges({ events, readiness }: Host, store: ProjectStore): void {
   let known: ReadonlyMap<string, Project> = new Map()
   store.onChange(() => {

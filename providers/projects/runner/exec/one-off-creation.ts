@@ -6,15 +6,15 @@ import { creationOf, type HostBindings } from '../plan/creation.ts'
 import type { Model } from '../plan/model.ts'
 import type { ServicePlan, VersionPlan } from '../plan/plan.ts'
 
-/** By these, requests for the service would reach the container. Docker 25 and later also resolve a `hostname`. */
+/** The fields through which requests for the service would reach a one-off container. Docker 25 and later also resolve a `hostname`. */
 const IDENTITY: readonly string[] = ['ports', 'expose', 'hostname', 'mac_address']
-/** They overrule the labels of the image, and the setting that lists every container. */
+/** These labels keep a container out of the catalog, even if its image has other labels or the agent lists every container. */
 const UNLISTED = { 'constellation.enable': 'false', 'traefik.enable': 'false' } as const
 
 /**
- * The model from which Compose creates the template of a one-off container: the service under another name, without its ports,
+ * Returns the model from which Compose creates the template of a one-off container: the service under another name, without its ports,
  * labels, aliases and fixed addresses.
- * @param networks the names of those that the engine has
+ * @param networks the names of the networks that exist in the engine
  */
 export function templateOf(
   name: string,
@@ -36,7 +36,10 @@ export function templateOf(
   return { ...model, services: { [name]: template } }
 }
 
-/** The engine's definition of a one-off container. Compose cannot create one that removes itself, or whose input can end. */
+/**
+ * Builds the engine's definition of a one-off container from its template. Compose itself cannot create a container that is removed on
+ * exit, or whose input can be closed.
+ */
 export function oneOffOf(
   name: string,
   { Config, HostConfig }: Docker.ContainerInspectInfo,

@@ -61,7 +61,7 @@ export class OneOffs {
     }
   }
 
-  /** Ends those that the record no longer allows. */
+  /** Aborts the one-off containers that the record no longer allows. */
   review(): void {
     for (const active of this.#active.values()) {
       const obstacle = this.#obstacle(active)
@@ -69,22 +69,22 @@ export class OneOffs {
     }
   }
 
-  /** Ends all, and resolves when none runs. @throws as `sweep` */
+  /** Aborts all one-off containers, and resolves when none is running. @throws as `sweep` */
   async endAll(why: string, graceSeconds = GRACE_SECONDS): Promise<void> {
     for (const active of this.#active.values()) end(active, why)
     await this.sweep(graceSeconds)
   }
 
-  /** Ends all because the agent shuts down. Its next run removes what is left. */
+  /** Aborts all one-off containers when the agent shuts down. The agent removes any leftovers after its next start. */
   async close(): Promise<void> {
     if (this.#active.size > 0) await this.endAll('its agent is shutting down').catch(() => {})
   }
 
-  /** Removes the containers that nobody attends, also those of an agent that has died. @throws DockerError, NotYet */
+  /** Removes the one-off containers that have no client, including those left by a crashed agent. @throws DockerError, NotYet */
   async sweep(graceSeconds = GRACE_SECONDS): Promise<void> {
     const context = this.#context
     const { engine } = context.with
-    // An agent that shuts down removes them too, so only the time limits of the engine end these calls.
+    // This also runs during shutdown, so the signal never aborts. The timeouts of the engine's client bound the calls.
     const { signal } = new AbortController()
     const filters = { label: [`${COMPOSE_LABELS.project}=${context.name}`, LABELS.oneOff] }
     const all = await engine.use(signal, (client, abortSignal) =>
@@ -93,7 +93,7 @@ export class OneOffs {
     const remove = async (id: string): Promise<void> => {
       await context.startsEnded
       await engine.stop(id, graceSeconds, signal).catch(unlessStatus(404))
-      // `v` takes only the unnamed volumes that were created for it. With 409 the engine is removing it already.
+      // `v` removes only the unnamed volumes that were created for this container. 409 means that its removal is already in progress.
       await engine
         .use(
           signal,
@@ -102,7 +102,7 @@ export class OneOffs {
           REMOVAL_MS,
         )
         .catch(unlessStatus(404, 409))
-        // One that is stopped does no harm, and must not hold up the project.
+        // A stopped container does no harm, so a failed removal must not block the project.
         .catch((err) => context.with.log.warn({ err }, 'cannot remove a one-off container'))
     }
     const left = all.filter(

@@ -19,15 +19,15 @@ export interface ServiceInvocation extends Invocation {
 export interface ProcessClient {
   /** Aborts when the client has gone. */
   readonly signal: AbortSignal
-  /** Hears that all checks have passed, just before the process starts. */
+  /** Called when all checks have passed, just before the process starts. */
   accept(): Promise<void>
-  /** Carries the streams of the process, and answers its exit code. */
+  /** Carries the streams of the process, and returns its exit code. */
   attend(process: ContainerProcess): Promise<number>
 }
 
 const CREATION_MS = 120_000
 
-/** Runs a command in the container of a service, and answers its exit code. @throws ProjectError, DockerError */
+/** Runs a command in the container of a service, and returns its exit code. @throws ProjectError, DockerError */
 export async function exec(
   context: CopyContext,
   asked: ServiceInvocation,
@@ -46,7 +46,7 @@ export async function exec(
   return abortable(attend(process), signal).finally(() => process.socket.destroy())
 }
 
-/** Runs a command in a one-off container of a service, and answers its exit code. @throws ProjectError, DockerError, NoData, NotYet */
+/** Runs a command in a one-off container of a service, and returns its exit code. @throws ProjectError, DockerError, NoData, NotYet */
 export async function run(
   context: CopyContext,
   asked: ServiceInvocation,
@@ -77,7 +77,7 @@ export async function run(
     await context.start(container, signal)
     return abortable(client.attend(process), signal)
   }
-  // The input stays open until the container is gone, so that it cannot take a part of its input for the whole.
+  // The input stays open until the container is removed. Otherwise the command could mistake truncated input for complete input.
   return context.oneOffs.during(name, work).finally(() => process?.socket.destroy())
 }
 
@@ -92,7 +92,7 @@ export async function openAssigned(
   return { plan, places: await context.openData(version, signal) }
 }
 
-/** @throws ProjectError if the plan has no such service */
+/** Returns the plan of one service. @throws ProjectError if the plan has no such service */
 export function serviceIn({ services, version }: VersionPlan, name: string): ServicePlan {
   const service = services.find((each) => each.name === name)
   if (service !== undefined) return service
@@ -102,7 +102,10 @@ export function serviceIn({ services, version }: VersionPlan, name: string): Ser
   )
 }
 
-/** Finds a running container of a service. One that gets the requests comes before a canary or one on trial. */
+/**
+ * Finds a running container of a service. It prefers a container that receives all requests to a canary or a container that is still
+ * starting.
+ */
 function servingOf(
   context: CopyContext,
   all: readonly ProjectContainer[],
@@ -129,7 +132,10 @@ async function joinedBy(
   return new Map(joins.map((other) => [other, idOf(other)]))
 }
 
-/** The engine goes on with a creation that its client gives up, and nobody would remove the result. So nothing aborts one. */
+/**
+ * The engine completes a creation even if its client cancels the request, and nothing would remove that container. Creations are
+ * therefore never aborted.
+ */
 const UNABORTED: AbortSignal = new AbortController().signal
 
 function createTemplate(
@@ -142,7 +148,7 @@ function createTemplate(
   const { saved, containers } = context
   return context.versions.create(async () => {
     const keys = Object.keys(service.definition.networks ?? {})
-    // A stopped project has no networks. Only those that the copy remembers are removed with it.
+    // A stopped project has no networks, so they may be created here. They must be in the saved state to be removed with the copy.
     for (const { name = '', external, ...definition } of keys.map((key) => plan.networks[key] ?? {}))
       if (!external) await saved.change({ networks: { [name]: digestOf(definition), ...saved.now.networks } })
     await context.with.subnets.create(context.name, plan, keys, UNABORTED)
@@ -151,7 +157,7 @@ function createTemplate(
   }, UNABORTED)
 }
 
-/** Creates the one-off container from its template, and answers its id. */
+/** Creates the one-off container from its template, and returns its id. */
 function replaceTemplate(
   context: CopyContext,
   name: string,

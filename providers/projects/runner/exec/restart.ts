@@ -9,7 +9,7 @@ import { awaitKept } from '../update/trial.ts'
 import { openAssigned, serviceIn } from './processes.ts'
 
 /**
- * Restarts one service of a copy, or all, and waits until they are healthy. Answers the services that it has restarted.
+ * Restarts one service of a copy, or all, and waits until they are healthy. Returns the services that it has restarted.
  * @throws ProjectError, DockerError, NoData, NotYet
  */
 export async function restart(
@@ -18,7 +18,7 @@ export async function restart(
   service: string | undefined,
   signal: AbortSignal,
 ): Promise<string[]> {
-  // Nothing is stopped that could not start again.
+  // Check files, secrets and data first, so that no container is stopped that could not start again.
   const { plan } = await openAssigned(context, signal)
   const { fence, isServedElsewhere } = context.with
   if (context.isGuarded && fence.standing(context.name) !== 'may-run')
@@ -58,7 +58,7 @@ export async function restart(
     }
     for (let round = 0; due.length > 0 && round < plan.services.length; round++) {
       const ids = due.map(({ id }) => id)
-      // The namespaces that others have joined end with their owner.
+      // A container's namespaces end when it stops, so the containers that share them must restart too.
       const wave = all.filter(
         ({ id, isUp, joins }) => ids.includes(id) || (isUp && joins.some((each) => ids.includes(each))),
       )
@@ -109,7 +109,7 @@ async function awaitSteady(
   }
 }
 
-/** Finds the neighbours that may remember an address which a restarted container has not got back. */
+/** Finds the containers that may have cached the old address of a restarted container. */
 function withStaleAddresses(
   plan: VersionPlan,
   before: readonly ProjectContainer[],

@@ -17,16 +17,19 @@ export interface AddressUse {
 
 /** The length of the prefix of a project's network. */
 export const SUBNET_BITS = 24
-/** Without the addresses of the network, the gateway and the broadcast. */
+/** The number of addresses for containers in a subnet: all except the network, gateway and broadcast addresses. */
 export const SUBNET_ADDRESSES = 2 ** (32 - SUBNET_BITS) - 3
 
-/** What Docker uses unless it is told otherwise: 31 blocks, of which `docker0` takes one. */
+/** Docker's default address pools: 31 blocks, of which `docker0` uses one. */
 export const DEFAULT_POOLS: readonly AddressPool[] = [
   ...['172.17.0.0/16', '172.18.0.0/15', '172.20.0.0/14', '172.24.0.0/13'].map((Base) => ({ Base, Size: 16 })),
   { Base: '192.168.0.0/16', Size: 20 },
 ]
 
-/** The free subnets in the blocks of projects, lowest first within a block. A block that has left the engine's pools has none. */
+/**
+ * Yields the free subnets in the blocks of projects, lowest first within a block. Blocks that are no longer in the engine's pools are
+ * skipped.
+ */
 export function* freeSubnets({
   pools,
   blocks,
@@ -34,21 +37,21 @@ export function* freeSubnets({
   routed,
 }: AddressUse): Iterable<[subnet: string, block: string]> {
   for (const block of blocks.filter((each) => pools.some(({ Base }) => overlap(Base, each)))) {
-    // A wider route, such as that of a VPN for all addresses, has not kept the engine from choosing the block either.
+    // Routes wider than the block, such as a VPN's default route, are ignored: the engine chose the block despite them.
     const avoided = [...taken, ...routed.filter((route) => bitsOf(route) >= bitsOf(block))]
     for (const subnet of partsOf(block, SUBNET_BITS))
       if (!avoided.some((other) => overlap(other, subnet))) yield [subnet, block]
   }
 }
 
-/** Whether one more network of a project would get addresses. */
+/** Tells whether one more network of a project would get addresses. */
 export function hasRoom(use: AddressUse): boolean {
   const isFree = (block: string): boolean => !use.taken.some((other) => overlap(other, block))
   const [subnet] = freeSubnets(use)
   return subnet !== undefined || use.pools.some(({ Base, Size }) => partsOf(Base, Size).some(isFree))
 }
 
-/** The length of the prefix of a subnet. */
+/** Returns the length of the prefix of a subnet. */
 export function bitsOf(subnet: string): number {
   return Number(subnet.split('/')[1])
 }

@@ -5,9 +5,9 @@ import type { VersionPlan } from '../plan/plan.ts'
 import type { UpdateProgress } from '../update/replacement.ts'
 
 /**
- * Removes the project's networks whose definition has changed, with the containers in them, since the engine cannot change a
- * network. Compose makes them again. One that plain Compose has made is taken as it is. Answers when it has stopped containers, on
- * the clock of the timers; null if it has not.
+ * Removes the project's networks whose definition has changed, together with their containers, because the engine cannot modify a
+ * network. The update then recreates them. A network that plain Compose created is adopted unchanged. Returns the monotonic time at
+ * which containers were stopped; null if none were.
  * @throws ProjectError if containers of others are in such a network; DockerError
  */
 export async function renewNetworks(
@@ -43,7 +43,7 @@ export async function renewNetworks(
   return stoppedMs
 }
 
-/** Removes the networks of the project that none of these versions and no container of the project has, unless others use them. */
+/** Removes the project's networks that neither these versions nor the project's containers use, unless other containers are attached. */
 export async function removeNetworks(
   context: CopyContext,
   plans: readonly VersionPlan[],

@@ -21,7 +21,7 @@ import {
 
 /** The label of a network that names the block of the engine from which its subnet was taken. */
 const BLOCK_LABEL = 'constellation.project.block'
-/** The fields of a network that the agent can pass to the engine. One with any other is left to Compose. */
+/** The fields of a network that the agent can pass to the engine. A network with any other field is created by Compose. */
 const KNOWN_FIELDS = new Set([
   'name',
   'driver',
@@ -32,7 +32,7 @@ const KNOWN_FIELDS = new Set([
   'enable_ipv6',
   'labels',
 ])
-/** Somebody else may take a subnet between the look at the engine and the request. */
+/** Another client of the engine may take a subnet between the listing of networks and the creation. */
 const ATTEMPTS_MAX = 3
 /** The engine writes rules of the firewall for each network, which takes longer the more it has. */
 const CREATION_MS = 120_000
@@ -44,7 +44,7 @@ const CREATION_MS = 120_000
  */
 export class Subnets {
   readonly #engine: Pick<DockerEngine, 'use'>
-  /** Projects that start together would each take a block. */
+  /** Serialises creations. Otherwise projects that start together would each take a whole block. */
   readonly #queue = new SerialQueue()
 
   constructor(engine: Pick<DockerEngine, 'use'>) {
@@ -52,7 +52,8 @@ export class Subnets {
   }
 
   /**
-   * Creates those of some networks of a plan that the engine lacks, unless the files choose their addresses or they need more.
+   * Creates the given networks of a plan if they do not exist. It leaves a network to Compose if the network has its own addresses or
+   * other special settings, or needs more than a /24.
    * @param keys as in the Compose file
    * @throws ProjectError if the engine has no addresses left; DockerError
    */
@@ -69,7 +70,7 @@ export class Subnets {
     }
   }
 
-  /** Whether one more network would get addresses. @throws DockerError */
+  /** Tells whether one more network would get addresses. @throws DockerError */
   hasRoom(signal: AbortSignal): Promise<boolean> {
     return this.#queue.run(async () => hasRoom(await this.#useOf(await this.#list(signal), signal)))
   }
@@ -90,7 +91,7 @@ export class Subnets {
       await this.#request(request, signal)
   }
 
-  /** Answers false if no block has a subnet that the engine takes. */
+  /** Creates a network in one of the projects' blocks. Returns false if the engine accepts none of the subnets tried. */
   async #createInBlock(
     request: Docker.NetworkCreateOptions,
     use: AddressUse,
@@ -102,7 +103,7 @@ export class Subnets {
         await this.#request({ ...request, Labels, IPAM: { Driver: 'default', Config: [{ Subnet }] } }, signal)
         return true
       } catch (error) {
-        // A refusal for another reason than the subnet comes again when the engine chooses one, and is reported then.
+        // If the subnet was not the cause, the refusal recurs when the engine chooses the subnet, and is reported then.
         if (refusalIn(error) === null) throw error
       }
     }
@@ -122,7 +123,7 @@ export class Subnets {
   }
 
   async #useOf(networks: readonly Docker.NetworkInspectInfo[], signal: AbortSignal): Promise<AddressUse> {
-    // A proxy of the socket may not allow the question.
+    // A socket proxy may forbid the `info` request.
     const info = await this.#engine.use(signal, (client, abortSignal) =>
       (client as unknown as InfoClient).info({ abortSignal }).catch(unlessStatus(403)),
     )
@@ -144,12 +145,12 @@ interface InfoClient {
   }): Promise<{ readonly DefaultAddressPools?: readonly AddressPool[] | null }>
 }
 
-/** Whether the engine says that its address pools are used up, in the words of Docker before or since release 27. */
+/** Tells whether the engine says that its address pools are used up, in the words of Docker before or since release 27. */
 export function isOutOfAddresses(said: string): boolean {
   return /non-overlapping IPv4 address pool|address pools have been fully subnetted/.test(said)
 }
 
-/** The error for that, with its remedy. @param failure what could not be done */
+/** Creates the error for exhausted address pools, with its remedy. @param failure what could not be done */
 export function outOfAddresses(failure: string): ProjectError {
   return new ProjectError('PRJ_FAILED', `${failure}: Docker's address pools are used up; ${MORE_ADDRESSES}`)
 }
@@ -160,13 +161,13 @@ function isOrdinary(network: ModelNetwork): boolean {
   return !network.external && driver === 'bridge' && Object.keys(ipam).length === 0 && isKnown
 }
 
-/** During an update the containers of two versions run side by side. */
+/** Tells whether a network's containers fit into one subnet. They count twice, because two versions run side by side during an update. */
 function fitsSubnet({ services }: VersionPlan, key: string): boolean {
   const members = services.filter(({ definition }) => key in (definition.networks ?? {}))
   return 2 * members.reduce((sum, { replicas }) => sum + replicas, 0) <= SUBNET_ADDRESSES
 }
 
-/** With the labels of Compose, so that `docker compose down` removes it. */
+/** Builds the request that creates a network. It sets the labels of Compose, so that `docker compose down` removes the network. */
 function requestFor(project: string, key: string, network: ModelNetwork): Docker.NetworkCreateOptions {
   return {
     Name: network.name ?? `${project}_${key}`,

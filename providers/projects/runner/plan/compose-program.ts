@@ -9,7 +9,7 @@ import { NotYet } from '../errors.ts'
 export interface ComposeProgram {
   /** An absolute path. */
   readonly program: string
-  /** What comes before the flags of Compose. */
+  /** The arguments before the flags of Compose, such as `compose` for the program `docker`. */
   readonly args: readonly string[]
   /** Such as `2.29.7`, or `dev` for some builds. */
   readonly version: string
@@ -19,7 +19,7 @@ export interface ComposeProgram {
 export interface ComposeCall {
   readonly args: readonly string[]
   readonly cwd: string
-  /** Its environment, besides what leads to the engine. Nothing of the agent's is passed on. */
+  /** The environment of Compose, in addition to `PATH`, `DOCKER_HOST` and `DOCKER_CONFIG`. No other variable of the agent is inherited. */
   readonly variables?: Readonly<Record<string, string>>
   readonly input?: string
 }
@@ -31,17 +31,20 @@ export interface ComposeResult {
   readonly err: string
 }
 
-/** Runs Compose against the engine of this host. An abort ends it. @throws ProjectError if it does not end, or says too much; NotYet if a signal has ended it */
+/**
+ * Runs Compose against the engine of this host, and kills it when the signal aborts.
+ * @throws ProjectError after a timeout or too much output; NotYet if Compose was interrupted from outside
+ */
 export type Compose = (call: ComposeCall, signal: AbortSignal) => Promise<ComposeResult>
 
 const RUN_MS_MAX = 300_000
 const OUTPUT_BYTES_MAX = 16 * 1024 * 1024
 /** The exit codes that stand for SIGINT, SIGKILL and SIGTERM. */
 const SIGNALLED = [130, 137, 143]
-/** A folder that is empty everywhere, so that nobody's contexts, proxies or plugins apply. */
+/** A `DOCKER_CONFIG` that does not exist, so that no user's contexts, proxies or plugins apply. */
 const NO_CONFIG = '/nonexistent'
 
-/** `docker compose`, or else a `docker-compose` on the PATH; null if neither is Compose 2 or later. */
+/** Finds `docker compose`, or else `docker-compose`, on the PATH. Returns null if neither is Compose 2 or later. */
 export async function findCompose(signal: AbortSignal): Promise<ComposeProgram | null> {
   for (const [name, ...args] of [['docker', 'compose'], ['docker-compose']] as const) {
     const program = await onPath(name)

@@ -10,18 +10,21 @@ import type { DataMount } from './plan-mounts.ts'
 export interface HostBindings {
   readonly project: string
   readonly places: Readonly<Record<string, DataPlace>>
-  /** Those of the fence; none if the copy is not guarded. */
+  /** The labels by which the guard finds the container; empty if the copy is not guarded. */
   readonly labels: Readonly<Record<string, string>>
-  /** The id of a container of each service that it joins. */
+  /** For each service whose namespaces or mounts the container shares, the id of a container of that service. */
   readonly joined: ReadonlyMap<string, string>
 }
 
-/** The value of the label that tells whether a container is the one that this service needs here. */
+/**
+ * Returns the value of `LABELS.inputs`: a digest of everything that a service's container is created from. A container with the same
+ * digest can be reused.
+ */
 export function inputsOf(service: ServicePlan, { places, labels, joined }: HostBindings): string {
   const data = [...service.data, ...imageVolumes(service, places)]
   return digestOf(
     service.inputs,
-    // A volume that Compose has created gets its place afterwards, and is still the same.
+    // The location of a volume that Compose creates is recorded only afterwards, which must not change the digest.
     data.map(({ key, volume }) => places[key] ?? { volume: volume?.name }),
     labels,
     service.joins.map((name) => joined.get(name)),
@@ -29,10 +32,10 @@ export function inputsOf(service: ServicePlan, { places, labels, joined }: HostB
 }
 
 /**
- * A Compose project of this one service, from which Compose can only add containers: the other services, the networks that exist
- * and the data are not its own, so it never replaces them.
- * @param scale the containers that the service has, of any version, and those to add
- * @param networks the names of those that the engine has
+ * Returns a Compose model with only this service, from which Compose can only add containers. Existing networks and volumes are
+ * declared external and other services are left out, so Compose never replaces them.
+ * @param scale the number of the service's existing containers, of any version, plus the number to add
+ * @param networks the names of the networks that exist in the engine
  */
 export function creationOf(
   plan: VersionPlan,
@@ -87,7 +90,10 @@ export function creationOf(
   return { services: { [service.name]: whole }, networks: Object.fromEntries(used), volumes }
 }
 
-/** Compose calls a container PROJECT-SERVICE-1, and others may use that name. Here the numbers grow with each update, so aliases keep it. */
+/**
+ * Adds network aliases such as PROJECT-SERVICE-1. Other containers may use that name, but the number in the real name grows with each
+ * update.
+ */
 function withUsualNames(project: string, { name, replicas, definition }: ServicePlan): Partial<ModelService> {
   if (definition.networks === undefined) return {}
   const usual = Array.from({ length: replicas }, (_, at) => `${project}-${name}-${at + 1}`)
@@ -98,7 +104,7 @@ function withUsualNames(project: string, { name, replicas, definition }: Service
   return { networks: Object.fromEntries(entries) }
 }
 
-/** The `VOLUME`s of its image that have a place, and that the file does not mount. */
+/** Returns mounts for the `VOLUME`s of a service's image that have a known location and that the Compose file does not mount. */
 function imageVolumes({ name, data, definition }: ServicePlan, places: HostBindings['places']): DataMount[] {
   const prefix = `anonymous:${name}:`
   const mounts = [...data.map(({ mount }) => mount), ...(definition.volumes ?? [])]
@@ -113,7 +119,7 @@ function imageVolumes({ name, data, definition }: ServicePlan, places: HostBindi
     }))
 }
 
-/** Compose would take any container of a service that is joined, which may be the old one. */
+/** Replaces references to other services with container ids. Compose would choose any container of the service, possibly an old one. */
 function withContainers(definition: ModelService, joined: HostBindings['joined']): ModelService {
   const { links, external_links = [], volumes_from, ...rest } = definition
   const spaces = (['network_mode', 'pid', 'ipc'] as const).flatMap((field) => {

@@ -86,7 +86,7 @@ export function parseModel(text: string): Model {
   return { services: {}, ...JSON.parse(text.replaceAll('$$', '$')) }
 }
 
-/** A file that Compose reads as exactly this model. */
+/** Serialises a model so that Compose reads it back unchanged, without interpolating variables. */
 export function modelText(model: Model): string {
   const escaped = JSON.stringify(model, (_key, value: unknown) =>
     typeof value === 'string' ? value.replaceAll('$', () => '$$') : value,

@@ -9,7 +9,7 @@ import type { Model, ModelGrant, ModelMount, ModelResource } from './model.ts'
 export interface DataMount {
   readonly key: string
   readonly subpath: string
-  /** As the file has it. */
+  /** The mount as the Compose file declares it. */
   readonly mount: ModelMount
   /** For a named volume: its entry in the file. */
   readonly volume?: ModelResource
@@ -70,7 +70,8 @@ export function mountsOf(service: string, model: Model, version: Version, source
     const target = posix.resolve(kind === 'secrets' ? '/run/secrets' : '/', given.target ?? given.source)
     const mount = { type: 'bind', target, read_only: true }
     const owner = setsOwners ? ownerOf(given, user) : null
-    // The engine does not sync a file that it writes for another owner, so that one is written anew after each boot.
+    // The engine does not sync a file that it writes for another owner, so such a file goes to the volatile folder and is rewritten
+    // after each boot.
     const folder =
       kind === 'secrets' || file === undefined || owner !== null ? folders.secrets : folders.shipped
     const give = (placed: PlacedFiles): void =>
@@ -86,7 +87,7 @@ export function mountsOf(service: string, model: Model, version: Version, source
     if (value === undefined)
       throw new ProjectError('PRJ_REFUSED', `${kind}.${given.source} has no value; give it one, or remove it`)
     const files = [{ path: '', base64: Buffer.from(value).toString('base64'), ...modeOf(given) }]
-    // Paths show in `docker inspect`, so that of a secret of the cluster is no hash of its value.
+    // `docker inspect` shows paths, so the path of a cluster secret is derived from its revision, not from its value.
     if (external) give({ path: join(folder, digestOf(version.secrets[name], modeOf(given))), files })
     else give(placedIn(folder, given.source, files))
   }
@@ -104,7 +105,10 @@ function placedIn(
   return { path: join(folder, digestOf(name, files, folders)), files, folders }
 }
 
-/** The engine cannot make the places of other mounts within a read-only one, and data are not shipped. */
+/**
+ * Returns the folders to create inside a shipped folder as mount points for other mounts. The engine cannot create them in a read-only
+ * mount, and data folders are not shipped.
+ */
 function mountPointsIn(
   { target }: ModelMount,
   files: readonly ProjectFile[],
@@ -125,7 +129,10 @@ function modeOf({ mode = 0 }: ModelGrant): Pick<ProjectFile, 'isExecutable'> {
   return bitsOf(mode) & 0o111 ? { isExecutable: true } : {}
 }
 
-/** Null if an entry asks for nothing. What it leaves out is taken from the numbers in the `user` of its service, or else is root's. */
+/**
+ * Returns the owner and mode that a secret or config asks for; null if it sets none. A missing id defaults to the numeric `user` of
+ * the service, and then to root.
+ */
 function ownerOf({ uid, gid, mode }: ModelGrant, user = ''): FileOwner | null {
   if ((uid ?? gid ?? mode) === undefined) return null
   const [userId, groupId] = user.split(':')
@@ -136,7 +143,7 @@ function ownerOf({ uid, gid, mode }: ModelGrant, user = ''): FileOwner | null {
   }
 }
 
-/** A folder stays as it is. */
+/** Applies an owner to a single file. A folder is returned unchanged. */
 function withOwner(placed: PlacedFiles, owner: FileOwner | null): PlacedFiles {
   if (owner === null || placed.files[0]?.path !== '') return placed
   return { ...placed, path: `${placed.path}-${digestOf(owner).slice(0, 8)}`, owner }

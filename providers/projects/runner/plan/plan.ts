@@ -6,7 +6,7 @@ import { digestOf, type PlacedFiles } from '../folders.ts'
 import type { Model, ModelNetwork, ModelService } from './model.ts'
 import { type DataMount, type MountSources, mountsOf } from './plan-mounts.ts'
 
-/** What follows the end of a container. `unset`: the file does not say. */
+/** When an exited container is restarted. `unset`: the Compose file has no policy. */
 export interface RestartPolicy {
   readonly when: 'always' | 'on-failure' | 'no' | 'unset'
   /** Restarts in a row; null without a limit. */
@@ -16,24 +16,27 @@ export interface RestartPolicy {
 /** An entry of `depends_on`. */
 export interface Dependency {
   readonly service: string
-  /** False if it only has to be started. */
+  /** False if the dependency only has to be started, not healthy or completed. */
   readonly mustBeReady: boolean
 }
 
 /** One service of a version, as this host runs it. */
 export interface ServicePlan {
   readonly name: string
-  /** For Compose. It lacks the data, and still names the services whose containers it joins. It holds secrets. */
+  /**
+   * The definition for Compose, before `creationOf` adds the data mounts and resolves references to other services. It contains
+   * secrets.
+   */
   readonly definition: ModelService
   readonly data: readonly DataMount[]
   readonly placed: readonly PlacedFiles[]
-  /** The same in two versions if a container of one serves for the other. */
+  /** A digest of the service's configuration. Two versions with the same digest can use the same container. */
   readonly inputs: string
   readonly replicas: number
   readonly containerName: string | null
   readonly restart: RestartPolicy
   readonly after: readonly Dependency[]
-  /** The services whose addresses it may keep, so that it is replaced when one of them has another. */
+  /** The services whose addresses this service may cache. It is replaced when one of those addresses changes. */
   readonly reliesOn: readonly string[]
   /** The length of its longest chain of dependencies. */
   readonly rank: number
@@ -41,7 +44,7 @@ export interface ServicePlan {
   readonly joins: readonly string[]
   readonly isJob: boolean
   readonly isRouted: boolean
-  /** By the files alone, two containers of it cannot run at once. */
+  /** The Compose files show that two containers of the service cannot run at once. */
   readonly stopsFirst: boolean
   /** Such as `8080/tcp`. */
   readonly ports: readonly string[]
@@ -50,12 +53,12 @@ export interface ServicePlan {
 /** A version as this host runs it. */
 export interface VersionPlan {
   readonly version: Version
-  /** Each comes after those that it depends on. */
+  /** Ordered so that each service follows its dependencies. */
   readonly services: readonly ServicePlan[]
   readonly networks: Readonly<Record<string, ModelNetwork>>
 }
 
-/** The runner does what these ask for, or Compose has done it already. */
+/** The fields that are not passed through to Compose, because the runner implements them or `compose config` has resolved them. */
 const CONSUMED = new Set([
   ...['build', 'develop', 'profiles', 'env_file', 'label_file', 'depends_on', 'container_name'],
   ...['scale', 'deploy', 'secrets', 'configs', 'links'],
@@ -96,7 +99,7 @@ function servicePlan(name: string, service: ModelService, context: PlanContext):
   if (unsupported !== undefined) throw refusal(name, `has ${unsupported}, which is not supported; remove it`)
   const { mounts, data, placed } = mountsOf(name, model, version, sources)
   const { replicas, restart_policy: _, ...others } = service.deploy ?? {}
-  // Compose adds empty sections, which would replace the containers of a service that only gets more of them.
+  // Compose adds empty sections. They would change the digest, and replace the containers of a service that is only scaled.
   const deploy = Object.fromEntries(
     Object.entries(others).filter(([, value]) => !isDeepStrictEqual(value, {})),
   )
@@ -138,7 +141,7 @@ function servicePlan(name: string, service: ModelService, context: PlanContext):
       service: plan.name,
       mustBeReady: condition !== 'service_started',
     })),
-    // One that it joins takes it along anyway, and may not get healthy without it.
+    // A service is replaced anyway together with a service that it joins, and that service may not become healthy without it.
     reliesOn: relied.filter((other) => !joins.includes(other)),
     rank: Math.max(0, ...needed.map(({ plan }) => plan.rank + 1)),
     joins,
@@ -162,7 +165,7 @@ function joinsOf({
   return [...new Set([...spaces, ...named.map((entry) => entry.split(':')[0] ?? '')])]
 }
 
-/** A link of the engine names one container, and breaks when that is replaced. An alias on the network does not. */
+/** Turns `links` into network aliases where possible. An engine link names one container, and breaks when that container is replaced. */
 function linked(name: string, { networks, links }: ModelService, model: Model): Partial<ModelService> {
   if (networks === undefined) return links === undefined ? {} : { links }
   const aliases = Object.values(model.services)

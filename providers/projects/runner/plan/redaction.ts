@@ -16,7 +16,7 @@ import type { VersionPlan } from './plan.ts'
 
 const TEXT_CHARS_MAX = 400
 
-/** The values of a bundle that must be hidden: those of its variables, env files and logins, and the passwords in its other files. */
+/** Returns the values to mask from a bundle: its variables, env files and logins, and the passwords in its other files. */
 export async function secretsInBundle(bundle: Bundle, project: string): Promise<string[]> {
   const { composeFiles, files, variables, logins } = bundle
   const assigned = Object.entries(variables)
@@ -38,20 +38,20 @@ export async function secretsInBundle(bundle: Bundle, project: string): Promise<
   ]
 }
 
-/** The values that must be hidden of the variables that Compose gives to the services. */
+/** Returns the values to mask from the environment that Compose gives to the services. */
 export function secretsInModel({ services }: Model): string[] {
   return Object.values(services)
     .flatMap(({ environment = {} }) => Object.entries(environment))
     .flatMap(([name, value]) => secretsInEnvironment(name, value ?? ''))
 }
 
-/** The values that must be hidden of the secrets that the services mount, whether of the cluster, of a file or of a variable. */
+/** Returns the values to mask from the secrets that the services mount, whether they come from the cluster, a file or a variable. */
 export function secretsInPlan({ services }: VersionPlan): string[] {
   const secrets = services.flatMap(({ placed }) => placed).filter(({ isSecret }) => isSecret)
   return [...new Set(secrets.flatMap(({ files }) => files.map(contentOf)))].flatMap(secretsInSecret)
 }
 
-/** Makes one short line for a report out of what a program has said, without what `mask` hides. */
+/** Turns a program's output into one short line for a report, with secrets masked. */
 export function redact(text: string, mask: Mask): string {
   return shorten(
     mask(text)
@@ -61,7 +61,7 @@ export function redact(text: string, mask: Mask): string {
   )
 }
 
-/** The reason in the error output of Compose, without its warnings and its progress. */
+/** Returns the reason in the error output of Compose, without its warnings and its progress. */
 export function reasonIn(output: string): string {
   const isNoise = (line: string): boolean =>
     /level=warn|^WARN|^ *(Container|Network|Volume) \S+ +(Creat|Runn|Error)|^\s*$/.test(line)

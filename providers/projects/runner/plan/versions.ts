@@ -29,17 +29,17 @@ interface VersionsCollaborators extends Pick<RunnerCollaborators, 'onSecretsKnow
   readonly saved: SavedState
   readonly mounts: Pick<Mounts, 'folderOf'>
   readonly store: Pick<ProjectStore, 'bundle' | 'secretValue'>
-  /** Null while this host has none. */
+  /** Returns null until Compose has been found on this host. */
   readonly compose: () => Compose | null
 }
 
-/** Has Compose read the versions of one project, and writes the files that their containers mount. */
+/** Turns the versions of one project into plans with the help of Compose, and writes the files that their containers mount. */
 export class Versions {
   readonly #project: string
   readonly #with: VersionsCollaborators
   readonly #plans = new Map<string, VersionPlan>()
   readonly #secrets: KnownSecrets
-  /** All versions use one folder, and two runs of Compose would both create the network. */
+  /** Serialises the work, because all versions use one folder and two concurrent runs of Compose would both create the network. */
   readonly #queue = new SerialQueue()
 
   constructor(project: string, collaborators: VersionsCollaborators) {
@@ -48,7 +48,10 @@ export class Versions {
     this.#secrets = new KnownSecrets(collaborators.folders.secrets)
   }
 
-  /** The plan of a version, with all its files in place. @throws NotYet, ProjectError, errors of the file system */
+  /**
+   * Returns the plan of a version, after writing all files that its containers mount.
+   * @throws NotYet, ProjectError, errors of the file system
+   */
   open(version: Version, signal: AbortSignal): Promise<VersionPlan> {
     return this.#queue.run(async () => {
       const { folders, data } = this.#with
@@ -61,7 +64,7 @@ export class Versions {
     })
   }
 
-  /** @throws NotYet while this host cannot read it */
+  /** Returns the decrypted files of a version. @throws NotYet while this host cannot read them */
   bundleOf({ bundle, number }: Version): Bundle {
     return this.#with.store.bundle(bundle) ?? unreadable(`the files of version ${number}`)
   }
@@ -80,12 +83,12 @@ export class Versions {
     })
   }
 
-  /** One line for a report, without the values of any version that is open. */
+  /** Turns a text into one line for a report, and masks the secrets of all opened versions. */
   redact(text: string): string {
     return redact(text, maskOf(this.#secrets.all))
   }
 
-  /** The secrets that a container may have from this project; null unless its version is open. */
+  /** Returns the secrets that a container may have from this project; null unless its version is open. */
   secretsOf(container: Recipient): readonly string[] | null {
     return this.#secrets.of(container, this.#with.saved.now.containers[container.id]?.version ?? null)
   }
@@ -131,7 +134,10 @@ export class Versions {
     }
   }
 
-  /** The model leaves out the values of secrets that come from variables, so Compose is asked to fill them into an extension. */
+  /**
+   * Returns the values of the variables that secrets and configs refer to. The model omits them, so Compose is asked to interpolate
+   * them into an extension field.
+   */
   async #variablesOf(model: Model, version: Version, bundle: Bundle, signal: AbortSignal) {
     const files = [...Object.values(model.secrets ?? {}), ...Object.values(model.configs ?? {})]
     const names = files.flatMap(({ environment = '' }) => (/^\w+$/.test(environment) ? [environment] : []))
@@ -182,7 +188,7 @@ export class Versions {
   }
 }
 
-/** A project that was removed and deployed again counts from 1 again. */
+/** Returns a unique id of a version. The number alone is not unique: it restarts at 1 when a project is removed and deployed again. */
 export function idOf({ number, bundle, at }: Version): string {
   return digestOf(number, bundle, at)
 }

@@ -7,9 +7,10 @@ import { isTransient } from '../errors.ts'
 import { removeNetworks } from '../networks/networks.ts'
 
 /**
- * After an update has failed: removes the containers that never got healthy, and brings back those that were stopped for them.
- * Services that are updated stay so until the cluster rolls back, unless the copy has replaced one of plain Compose: no version
- * leads back to that, so it returns at once. @throws DockerError
+ * Cleans up after a failed update: removes the containers that never became healthy, and restores the containers that were stopped for
+ * them. Services that were already updated stay so until the scheduler rolls back. If a first deploy has replaced containers of plain
+ * Compose, there is no version to roll back to, so those are all restored at once.
+ * @throws DockerError
  */
 export async function restorePrevious(
   context: CopyContext,
@@ -30,7 +31,10 @@ export async function restorePrevious(
   await giveBack(context, plainOf(context, back), signal)
 }
 
-/** Drains and removes the containers of the copy. Those of plain Compose that a first version has stopped run again. */
+/**
+ * Drains and removes the containers of the copy. Containers of plain Compose that an unfinished first deploy has stopped are started
+ * again.
+ */
 export async function removeCopy(context: CopyContext, signal: AbortSignal): Promise<void> {
   await context.oneOffs.endAll(`"${context.name}" stops on this host`)
   const all = await context.containers.list(signal)
@@ -60,7 +64,10 @@ function plainOf(context: CopyContext, containers: readonly ProjectContainer[]):
   return containers.filter((each) => context.tracked(each)?.plainPolicy !== undefined)
 }
 
-/** Compose has created them in the order of their dependencies, and that is the order of the list. */
+/**
+ * Restores the names and restart policies of containers of plain Compose, and starts those that ran before. The list is in order of
+ * creation, which is also the order of their dependencies.
+ */
 async function giveBack(
   context: CopyContext,
   containers: readonly ProjectContainer[],

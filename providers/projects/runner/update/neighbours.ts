@@ -3,15 +3,21 @@ import type { CopyContext } from '../copy-context.ts'
 import type { VersionPlan } from '../plan/plan.ts'
 import { awaitKept } from './trial.ts'
 
-/* Programs such as nginx look up a name once. An update that gives a service another address therefore replaces those that rely on it. */
+/*
+ * Programs such as nginx resolve a name only once. When an update changes the address of a service, it therefore also replaces the
+ * services that rely on it.
+ */
 
-/** Before an update stops anything: notes which addresses each running container may know. An earlier attempt's note stays. */
+/**
+ * Records which addresses each running container may have cached. Call it before an update stops anything. Addresses recorded by an
+ * earlier attempt are kept.
+ */
 export async function noteAddresses(
   context: CopyContext,
   plan: VersionPlan,
   all: readonly ProjectContainer[],
 ): Promise<void> {
-  // A canary that was never promoted came after its neighbours had started.
+  // A canary that was never promoted started after the other services, so they have not cached its address.
   const hasServed = (container: ProjectContainer): boolean => {
     const { share = null, turn = 0 } = context.tracked(container) ?? {}
     return share === null || turn > 0
@@ -26,8 +32,9 @@ export async function noteAddresses(
 }
 
 /**
- * The ids of the containers of a service that may know an address which is gone. Call it when the services that it relies on have
- * their new containers. @throws ProjectError, DockerError, NotYet
+ * Returns the ids of a service's containers that may have cached an address which no longer exists. Call it after the services that it
+ * relies on have been updated.
+ * @throws ProjectError, DockerError, NotYet
  */
 export async function outdatedOf(
   context: CopyContext,
@@ -39,7 +46,7 @@ export async function outdatedOf(
     Object.entries(context.tracked(container)?.knownAddresses ?? {})
   const own = all.filter((each) => each.service === service)
   const others = new Set(own.flatMap(knownTo).map(([other]) => other))
-  // One that comes back after a failed update has no address until it runs.
+  // A container that is being restored after a failed update has no address until it runs.
   const returning = all.filter(
     (each) => others.has(each.service) && !each.isUp && context.tracked(each)?.isKept,
   )
@@ -56,7 +63,7 @@ export async function outdatedOf(
   return new Set(own.filter(isOutdated).map(({ id }) => id))
 }
 
-/** After an update. The notes would be wrong after the next reboot. */
+/** Deletes the recorded addresses after an update, because they would be wrong after the next reboot. */
 export async function forgetAddresses(context: CopyContext): Promise<void> {
   const noted = Object.entries(context.saved.now.containers).flatMap(([id, each]) =>
     each.knownAddresses ? { id } : [],
@@ -66,6 +73,6 @@ export async function forgetAddresses(context: CopyContext): Promise<void> {
 
 function addressesOf(service: string, all: readonly ProjectContainer[]): string[] {
   const running = all.filter((each) => each.service === service && each.isUp)
-  // One that lives in the network namespace of another has the addresses of that one, and none of its own.
+  // A container that shares the network namespace of another has no addresses of its own.
   return running.flatMap(({ networks }) => networks.flatMap(({ ipv4, ipv6 }) => [ipv4, ipv6])).filter(Boolean)
 }

@@ -19,23 +19,26 @@ export interface ServiceGoal {
 
 /** What the replacements of one update have in common. */
 export interface UpdateProgress {
-  /** The labels `inputs` that are wanted, as far as they are known yet. */
+  /** The values of `LABELS.inputs` that the target needs, as far as they have been computed. */
   readonly wanted: Set<string>
   /** The ids of the containers that must be replaced although their inputs are the wanted ones. */
   readonly outdated: ReadonlySet<string>
-  /** The services whose containers it has started. */
+  /** The services whose containers this update has started. */
   readonly started: Set<string>
-  /** It only adds what is missing from a copy that was ready. */
+  /** The update only recreates what is missing from a copy that was ready before. */
   readonly isRepair: boolean
   readonly tell: (text: string) => void
-  /** Takes the requests from the whole copy if another one can have them. */
+  /** Stops routing requests to the whole copy, if a copy on another host can take them. */
   readonly drainCopy: (signal: AbortSignal) => Promise<void>
   readonly wasDown: (ms: number) => void
 }
 
-/** Brings one service to its goal in three steps. Each looks at what is there, so it can be repeated after a crash. */
+/**
+ * Replaces the containers of one service in three steps: `start`, `prove` and `serve`. The steps work from the existing containers, so
+ * they can be repeated after a crash.
+ */
 export class Replacement {
-  /** Those of the goal; known after `start`. */
+  /** The containers that match the goal; set by `start`. */
   containers: readonly ProjectContainer[] = []
   readonly inputs: string
   readonly #context: CopyContext
@@ -53,7 +56,7 @@ export class Replacement {
     progress.wanted.add(this.inputs)
   }
 
-  /** Creates and starts what is missing. @throws ProjectError, DockerError, NotYet */
+  /** Creates and starts the missing containers. @throws ProjectError, DockerError, NotYet */
   async start(signal: AbortSignal): Promise<void> {
     const context = this.#context
     const { service, plan, stopsFirst } = this.#goal
@@ -77,14 +80,14 @@ export class Replacement {
     const running = old.filter(({ isUp }) => isUp)
     this.#replaces = old.some((each) => context.tracked(each)?.isProven && !context.tracked(each)?.isFinished)
     await context.saved.track(this.#onTrial, { ...this.#description, isKept: false, isFinished: false })
-    // Requests wait for the verdict, unless nothing else could answer them.
+    // New containers receive no requests until they are healthy, unless no other container could answer.
     const isHeld = this.#goal.share !== null || (running.length > 0 && !stopsFirst)
     await context.steer(this.#onTrial, isHeld ? 'none' : null)
     if (stopsFirst) await this.#makeRoom(old, all, signal)
     tell(`starting "${service.name}" of version ${plan.version.number}`)
     started.add(service.name)
     for (const container of this.#onTrial) {
-      // Only one that never runs beside another can keep its name from version to version.
+      // A container can keep its name across versions only if it never runs beside its predecessor.
       const usual = stopsFirst && service.replicas === 1 ? `${context.name}-${service.name}-1` : null
       const name = service.containerName ?? usual
       if (name !== null) await context.giveName(container, name, signal)
@@ -92,7 +95,7 @@ export class Replacement {
     }
   }
 
-  /** Waits until what was started is healthy. @throws ProjectError if it is not; DockerError, NotYet */
+  /** Waits until the containers that `start` has started are healthy. @throws ProjectError if a container fails; DockerError, NotYet */
   async prove(signal: AbortSignal): Promise<void> {
     const { saved } = this.#context
     const { service, plan } = this.#goal
@@ -104,7 +107,7 @@ export class Replacement {
       await saved.track([container], { isFinished })
       upMs = Math.min(upMs, sinceMs)
     }
-    // Dependents count on those too that were there before, which may be starting after a reboot.
+    // Dependent services also need the reused containers to be healthy, and those may still be starting after a reboot.
     const isNeeded = plan.services.some(({ after }) =>
       after.some((each) => each.service === service.name && each.mustBeReady),
     )
@@ -115,7 +118,7 @@ export class Replacement {
       await saved.change({ done: [...new Set([...saved.now.done, this.inputs])] })
   }
 
-  /** Gives the containers their requests, and resolves when every Traefik follows. */
+  /** Routes requests to the containers, and resolves when every Traefik has applied the change. */
   async serve(signal: AbortSignal): Promise<void> {
     const context = this.#context
     const { share } = this.#goal
@@ -141,7 +144,7 @@ export class Replacement {
     return { restart, after, rank, version: this.#goal.plan.version.number }
   }
 
-  /** Of too many, those that run stay. */
+  /** Selects the containers that match the goal. If there are too many, it prefers running containers. */
   #among(all: readonly ProjectContainer[]): ProjectContainer[] {
     const { name, replicas } = this.#goal.service
     const matching = all.filter(({ service, inputs }) => service === name && inputs === this.inputs)

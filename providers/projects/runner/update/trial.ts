@@ -16,9 +16,12 @@ export interface Trial {
   readonly service: ServicePlan
   /** A container of its service was running, and waits to be replaced or to come back. */
   readonly replaces: boolean
-  /** Other services start as well. It may need one of them without saying so, and count on its restart policy for that. */
+  /**
+   * Tells whether other services are starting too. The container may have an undeclared dependency on them, and rely on being
+   * restarted until they are up.
+   */
   readonly hasCompany: () => boolean
-  /** Hears what a long wait is for, in words. */
+  /** Receives a line for the report that explains a long wait. */
   readonly tell: (text: string) => void
 }
 
@@ -28,14 +31,14 @@ interface Proof {
 }
 
 const LOOK_MS = 200
-/** Most containers are healthy by then, and each report is a write to the replicated state. */
+/** How long a wait lasts before it is reported. Most containers are healthy sooner, and each report is a write to the replicated state. */
 const QUIET_MS = 5_000
-/** With their pauses they span 15 s. */
+/** How often a starting container is restarted. The pauses between these restarts add up to about 15 s. */
 const RESTARTS_MAX = 5
 
 /**
- * Waits until a container that has been started is healthy, or has done its work. Answers which, and since when on the clock of the
- * timers. @throws ProjectError if it ends, is unhealthy or is too late; DockerError
+ * Waits until a started container is healthy or has completed successfully. Returns which of the two happened, and the monotonic time.
+ * @throws ProjectError if the container exits, is unhealthy or exceeds its time limit; DockerError
  */
 export async function prove(
   context: CopyContext,
@@ -92,7 +95,7 @@ async function awaitVerdict(
       await context.start(container, signal)
       startedMs = timers.now()
     } else if (verdict.kind === 'unhealthy') {
-      // With nothing to go back to, a slow first start has all its time.
+      // If there is no previous container to restore, an unhealthy container may use its whole time limit.
       if (replaces || isLate) throw await failure(context, container, verdict.text, signal)
     } else if (verdict.kind === 'starting' && isLate) {
       const text = `is not ready within ${formatGoDuration(limitMs)} (--healthy-within): ${verdict.text}`
@@ -102,9 +105,9 @@ async function awaitVerdict(
 }
 
 /**
- * Waits until containers that the agent keeps running are healthy, or have done their work. One that ends gets its restarts.
- * @param crashesOf lets the wait end early for one that keeps ending
- * @throws ProjectError if one is not in time; DockerError
+ * Waits until supervised containers are healthy or have completed successfully. The supervisor restarts them meanwhile if they exit.
+ * @param crashesOf ends the wait early for a container that keeps crashing
+ * @throws ProjectError if a container is not healthy in time; DockerError
  */
 export async function awaitKept(
   context: CopyContext,
@@ -127,7 +130,7 @@ export async function awaitKept(
   }
 }
 
-/** The container is about to be removed, so what it has printed is kept for the user. */
+/** Returns the error for a failed container, and saves the end of its log for the user, because the container is about to be removed. */
 async function failure(
   context: CopyContext,
   container: ProjectContainer,

@@ -31,11 +31,11 @@ interface Milestones {
   readonly serving: PromiseWithResolvers<void>
 }
 
-/** Makes the containers of a copy those of its target. Services go side by side, each as soon as its dependencies allow. */
+/** Updates the containers of a copy to match a target. Services are updated concurrently, each as soon as its dependencies allow. */
 export class Update {
   /** The longest time for which a service had no container, in milliseconds. */
   downMs: number | null = null
-  /** Whether a service has got new containers for good. */
+  /** Whether any service has switched to new, healthy containers. */
   hasSwitched = false
   readonly #context: CopyContext
   readonly #target: UpdateTarget
@@ -43,7 +43,7 @@ export class Update {
   readonly #milestones: ReadonlyMap<string, Milestones>
   /** The ids of the containers of the target. */
   readonly #needed = new Set<string>()
-  /** The ids of the containers that may know an address which is gone. */
+  /** The ids of the containers that may have cached an address which no longer exists. */
   readonly #outdated = new Set<string>()
   #draining: Promise<void> | null = null
 
@@ -68,7 +68,7 @@ export class Update {
     }
   }
 
-  /** After an error the containers are as it has left them: see `restorePrevious`. @throws ProjectError, DockerError, NotYet */
+  /** Runs the update. It does not clean up after an error; `restorePrevious` does that. @throws ProjectError, DockerError, NotYet */
   async run(signal: AbortSignal): Promise<void> {
     const context = this.#context
     const { main, beside, isRepair, tell } = this.#target
@@ -101,7 +101,10 @@ export class Update {
     })
   }
 
-  /** Gets to know the containers that others have made, or that were made before this host lost its memory. */
+  /**
+   * Matches the saved state to the engine's containers. It adopts unknown containers, which come from plain Compose or from before the
+   * saved state was lost.
+   */
   async #takeStock(signal: AbortSignal): Promise<void> {
     const { containers, saved } = this.#context
     const all = await containers.list(signal)
@@ -119,7 +122,10 @@ export class Update {
     }
   }
 
-  /** @param trials also ends when another service fails; what is healthy by then still replaces its predecessor */
+  /**
+   * Updates one service, starts its second version if one is assigned, and removes its old containers.
+   * @param trials also aborts when another service fails; a container that is healthy by then still replaces its predecessor
+   */
   async #service(
     name: string,
     before: readonly ProjectContainer[],
@@ -164,7 +170,8 @@ export class Update {
       const [first] = await abortable(started.promise, trials)
       const isJoined = service.joins.includes(other)
       if (isJoined && first !== undefined) joined.set(other, first.id)
-      // What runs already can wait. Without this one the other may never get healthy, as when it answers on the other's port.
+      // A running service can afford to wait for its dependency. It must not wait for a service that it joins, which may need it to
+      // become healthy, as when it answers on that service's port.
       if (mustBeReady || (isRunning && !isJoined)) await abortable(serving.promise, trials)
     }
     if (isRunning) await this.#awaitAddresses(service, trials)
@@ -178,7 +185,10 @@ export class Update {
     return replacement
   }
 
-  /** Waits until the services that one relies on have their final addresses, and notes which of its containers know others. */
+  /**
+   * Waits until the services that this service relies on have their final addresses, and marks its containers that may have cached old
+   * addresses.
+   */
   async #awaitAddresses({ name, reliesOn }: ServicePlan, trials: AbortSignal): Promise<void> {
     for (const other of reliesOn)
       await abortable(this.#milestones.get(other)?.serving.promise ?? Promise.resolve(), trials)
@@ -215,7 +225,10 @@ export class Update {
     return stopsFirst(service, data, isGuarded || project.placement.isOnce || saved.now.isFenced)
   }
 
-  /** Those of plain Compose only stop: they come back if the first version fails, on this host or another. */
+  /**
+   * Drains, stops and removes old containers. Containers of plain Compose are only stopped, so that they can be restored if the first
+   * deploy fails on any host.
+   */
   async #retire(containers: readonly ProjectContainer[], signal: AbortSignal): Promise<void> {
     if (containers.length === 0) return
     await this.#context.drain(containers, signal)
