@@ -36,7 +36,7 @@ import type { Project } from '../project.ts'
 import type { ProjectStore } from '../store.ts'
 import { eventsBetween } from './changes.ts'
 import { type Cluster, statusOf } from './cluster.ts'
-import { reconcile } from './step.ts'
+import { reconcile } from './reconcile.ts'
 import { Stopwatch } from './stopwatch.ts'
 
 interface SchedulerCollaborators {

@@ -8,7 +8,7 @@ import { type Cluster, currentReport, hasDone, isLost, nodeOf, serves } from './
 import { candidates, isAmong, whyDown } from './eligibility.ts'
 import { whyNoHost } from './placement-change.ts'
 import { place } from './placing.ts'
-import { awaitedByRemoval } from './step.ts'
+import { awaitedByRemoval } from './reconcile.ts'
 import { whyUnreadable } from './unreadable.ts'
 
 /** The status of a project on one host, as shown to users. */

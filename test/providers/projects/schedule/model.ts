@@ -4,7 +4,7 @@ import type { CopyReport, MoveReport } from '../../../../providers/projects/repo
 import type { Cluster } from '../../../../providers/projects/schedule/cluster.ts'
 import { type Deploy, deployed } from '../../../../providers/projects/schedule/deploy.ts'
 import { Presence } from '../../../../providers/projects/schedule/presence.ts'
-import { reconcile } from '../../../../providers/projects/schedule/step.ts'
+import { reconcile } from '../../../../providers/projects/schedule/reconcile.ts'
 import { Stopwatch } from '../../../../providers/projects/schedule/stopwatch.ts'
 import { type ProjectStatus, summaryOf } from '../../../../providers/projects/schedule/summary.ts'
 import type { VersionContent } from '../../../../providers/projects/schedule/versions.ts'

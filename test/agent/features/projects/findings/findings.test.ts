@@ -15,7 +15,7 @@ import type { Node, SchedulerView } from '../../../../../providers/projects/sche
 import { promoted, removed, stopped } from '../../../../../providers/projects/schedule/commands.ts'
 import { type Deploy, deployed, rolledBack } from '../../../../../providers/projects/schedule/deploy.ts'
 import { moved } from '../../../../../providers/projects/schedule/move-command.ts'
-import { reconcile } from '../../../../../providers/projects/schedule/step.ts'
+import { reconcile } from '../../../../../providers/projects/schedule/reconcile.ts'
 import { summaryOf } from '../../../../../providers/projects/schedule/summary.ts'
 import type { DataItem } from '../../../../../providers/projects/version.ts'
 import { systemClock } from '../../../../../runtime/clock.ts'
