@@ -2,7 +2,7 @@ import type { Logger } from 'pino'
 import type { Marks } from './marks.ts'
 import type { Storage } from './storage.ts'
 
-/** A host that runs projects, as the keeper of their data. */
+/** What the code that manages projects' data needs of this host. */
 export interface DataHost {
   readonly node: string
   /** `projects.data_dir`. */

@@ -43,8 +43,8 @@ export function isMisplaced(project: Project, copy: Assignment, cluster: Cluster
 function isReplaceable(project: Project, copy: Assignment, cluster: Cluster): boolean {
   if (!modeOf(project).isSingle) return isLost(cluster, copy.node)
   if (copy.mayRunUnguarded) return statusOf(cluster, copy.node) === 'gone'
-  // A guarded copy needs no further delay. Its host keeps the lease `project/NAME` through a restart of the agent, and the lease
-  // expires only after the guard's deadline for stopping the copy.
+  // A guarded copy needs no further delay. Its host keeps the lease `project/NAME` through a restart of the agent, and no other
+  // host can acquire an expired lease before the guard's deadline for killing the copy.
   return cluster.isSettled && cluster.holderOf(project.name) !== copy.node
 }
 
@@ -142,7 +142,7 @@ function withSpares(project: Project, cluster: Cluster): Project {
 }
 
 /**
- * Tells `drain` whether a host still serves a copy that is about to leave it. A copy that is pinned, or has no other host, does not
+ * Tells whether a host still serves a copy that is about to leave it. A copy that is pinned, or has no other host, does not
  * leave.
  */
 export function isLeaving(project: Project, name: string, cluster: Cluster): boolean {

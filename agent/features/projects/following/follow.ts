@@ -12,7 +12,7 @@ const RETRY_MS = 1_000
 /** After an error that nobody has foreseen. */
 const FAILED_MS = 60_000
 
-/** Deploys the new revisions of the sources that projects follow, until the tenure of the lease ends with `signal`. */
+/** Deploys the new revisions of the sources that projects follow, until `signal` reports the loss of the lease. */
 export function followLoop(
   { log, views, clock: timers }: Pick<Host, 'log' | 'views' | 'clock'>,
   context: ProjectsContext,
