@@ -28,6 +28,11 @@ export function unsuccessfulText(version: number, reason: string | null, rest: s
   return `version ${version} ${isGivenUp(reason) ? 'was' : 'failed:'} ${reason}; ${rest}`
 }
 
+/** Tells whether a text is the `unsuccessfulText` of a rollout that has failed. */
+export function isFailureText(text: string): boolean {
+  return /^version \d+ failed/.test(text)
+}
+
 /** Returns what follows "version 3 failed: " in an `unsuccessfulText`; null for any other text. */
 export function failureIn(text: string): string | null {
   return /^version \d+ failed: (.*)$/s.exec(text)?.[1] ?? null

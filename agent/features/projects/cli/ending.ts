@@ -1,4 +1,4 @@
-import { failureIn } from '../../../../providers/projects/wording.ts'
+import { isFailureText } from '../../../../providers/projects/wording.ts'
 import { lasting } from '../../../../runtime/words.ts'
 import type { ApiClient } from '../../../cli/api-client.ts'
 import type { ProjectDetail } from '../api/answers.ts'
@@ -35,7 +35,7 @@ export function endLines(watched: WatchResult, first: ProjectDetail, tookMs: num
   return [
     ...lastLines.slice(0, 1).map(({ service, node }) => `The last lines of "${service}" on ${node}:`),
     ...lastLines.map((line) => `  ${plainText(line.text)}`),
-    failureIn(text) !== null ? text.replace('v', 'V') : `Failed: ${text}`,
+    isFailureText(text) ? text.replace('v', 'V') : `Failed: ${text}`,
   ]
 }
 
