@@ -7,10 +7,18 @@ export async function pause(ms: number, signal: AbortSignal): Promise<void> {
 }
 
 /** As `pause`, by these timers. */
-export async function pauseBy(timers: Timers, ms: number, signal: AbortSignal): Promise<void> {
+export function pauseBy(timers: Timers, ms: number, signal: AbortSignal): Promise<void> {
+  return wait({ clock: timers, signal }, ms).catch(() => {})
+}
+
+/** Waits for `ms` by the given clock. Unlike `pause`, it rejects when the signal aborts. @throws the reason of the signal */
+export async function wait(
+  { clock, signal }: { readonly clock: Timers; readonly signal: AbortSignal },
+  ms: number,
+): Promise<void> {
   const over = Promise.withResolvers<void>()
-  const timer = timers.after(ms, over.resolve)
-  await abortable(over.promise, signal).catch(() => timer.cancel())
+  const timer = clock.after(ms, over.resolve)
+  await abortable(over.promise, signal).finally(() => timer.cancel())
 }
 
 /** The result of `work`, or that of `late` if the work takes longer than `ms`. Late work is not stopped. */

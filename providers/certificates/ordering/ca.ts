@@ -1,4 +1,5 @@
 import { SerialQueue } from '../../../runtime/serial-queue.ts'
+import { wait } from '../../../runtime/wait.ts'
 import { AcmeClient } from '../acme/client.ts'
 import { AcmeError } from '../acme/errors.ts'
 import type { AcmeCollaborators } from '../acme/exchange.ts'
@@ -7,7 +8,7 @@ import type { AcmeAccount } from '../acme/types.ts'
 import type { Account } from '../store.ts'
 import { failureOf, OrderFailure } from './failure.ts'
 import type { OrderSettings } from './settings.ts'
-import { commit, Interrupted, interrupt, passInterruption, type Tenure, wait } from './tenure.ts'
+import { commit, Interrupted, interrupt, passInterruption, type Tenure } from './tenure.ts'
 
 /** One request to the CA. */
 export type Request<T> = (client: AcmeClient, signal: AbortSignal) => Promise<T>

@@ -1,4 +1,5 @@
 import { randomBytes } from 'node:crypto'
+import { wait } from '../../../runtime/wait.ts'
 import { AcmeError } from '../acme/errors.ts'
 import { keyAuthorization } from '../acme/keys.ts'
 import { problemText } from '../acme/problem.ts'
@@ -8,7 +9,7 @@ import { failureOf, OrderFailure } from './failure.ts'
 import { baseOf } from './names.ts'
 import type { Challenge, Solver } from './solver.ts'
 import type { Problem } from './status.ts'
-import { commit, passInterruption, type Tenure, wait } from './tenure.ts'
+import { commit, passInterruption, type Tenure } from './tenure.ts'
 import { MINUTE_MS } from './timing.ts'
 
 const POLL_MS_FIRST = 250

@@ -1,7 +1,6 @@
 import type { Logger } from 'pino'
 import type { HeldLease, KvOperation } from '../../../consensus/client.ts'
 import { messageOf } from '../../../runtime/errors.ts'
-import { abortable } from '../../../runtime/wait.ts'
 import type { OrderingCollaborators } from './survey.ts'
 
 /** The work stops without a result, because the lease has passed on or a write is in doubt. The records say how to go on. */
@@ -32,11 +31,4 @@ export function interrupt(cause: unknown): never {
 /** Throws an error on if it is no result of the work, but its end. */
 export function passInterruption({ signal }: Tenure, error: unknown): void {
   if (error instanceof Interrupted || signal.aborted) throw error
-}
-
-/** @throws the reason of the signal */
-export async function wait({ clock, signal }: Tenure, ms: number): Promise<void> {
-  const { promise, resolve } = Promise.withResolvers<void>()
-  const timer = clock.after(ms, resolve)
-  await abortable(promise, signal).finally(() => timer.cancel())
 }
