@@ -17,6 +17,7 @@ export interface Secrets {
   readonly locked: ReadonlySet<string>
   /** False until this node has read them from a leader, in this run or an earlier one. */
   readonly isKnown: boolean
+  readonly canStore: boolean
   onChange(listener: (names: ReadonlySet<string>) => void): () => void
   refresh(call: CallOptions): Promise<void>
   storing(name: string, secret: Secret): KvOperation
@@ -67,6 +68,11 @@ export class CertificateStore {
   /** False while this node cannot tell which certificates there are. */
   get isKnown(): boolean {
     return this.#secrets.isKnown
+  }
+
+  /** Whether this node has a cluster key, which it needs to encrypt private keys. */
+  get canStore(): boolean {
+    return this.#secrets.canStore
   }
 
   /** The ids of the certificates that this node cannot decrypt. */

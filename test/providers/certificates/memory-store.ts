@@ -11,6 +11,7 @@ export function memoryStore() {
     values,
     locked: new Set<string>(),
     isKnown: true as boolean,
+    canStore: true as boolean,
     onChange(listener) {
       listeners.add(listener)
       return () => listeners.delete(listener)

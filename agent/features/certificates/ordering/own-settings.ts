@@ -12,7 +12,7 @@ const LETS_ENCRYPT_STAGING = 'https://acme-staging-v02.api.letsencrypt.org/direc
 /** How this node would order, with its files as they are now; null while ordering is off. Never rejects. */
 export async function readOrderSettings(
   options: CertificatesOptions,
-  { node, store }: { readonly node: string; readonly store: Pick<CertificateStore, 'storingPendingKey'> },
+  { node, store }: { readonly node: string; readonly store: Pick<CertificateStore, 'canStore'> },
 ): Promise<OrderSettings | null> {
   const { email, directory, caFile, eabKeyId, eabKeyFile, profile, keyType, challenge } = options
   if (email === null) return null
@@ -34,7 +34,7 @@ export async function readOrderSettings(
       return unusable(setting, `"${path}" cannot be read (${Object(error).code ?? messageOf(error)})`)
     }
   }
-  if (!canSeal(store))
+  if (!store.canStore)
     problems.push({ code: 'order-needs-cluster-key', message: `${node} has no cluster key` })
   const roots = await read('ca_file', caFile, (text) =>
     isCertificate(text) ? null : 'has no certificate in PEM',
@@ -54,15 +54,6 @@ export async function readOrderSettings(
     problem: problems[0] ?? null,
     stagingDirectory: options.stagingDirectory ?? (directory === LETS_ENCRYPT ? LETS_ENCRYPT_STAGING : null),
     externalAccount: eabKeyId !== null && hmacKey !== null ? { keyId: eabKeyId, hmacKey } : null,
-  }
-}
-
-function canSeal(store: Pick<CertificateStore, 'storingPendingKey'>): boolean {
-  try {
-    store.storingPendingKey('', '')
-    return true
-  } catch {
-    return false
   }
 }
 

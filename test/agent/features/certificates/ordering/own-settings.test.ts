@@ -55,11 +55,8 @@ t.test('what keeps a node from ordering is named, without the content of a file'
   ]
   for (const [options, message] of faults)
     t.match(await read(options), { problem: { code: 'order-file-unusable', message } })
-  const keyless = {
-    storingPendingKey() {
-      throw new Error('it needs a cluster key')
-    },
-  }
+  const { store: keyless, secrets } = memoryStore()
+  secrets.canStore = false
   t.match(await read({}, keyless), { problem: { code: 'order-needs-cluster-key' } })
 })
 
