@@ -1,4 +1,5 @@
 import type { KeyObject, X509Certificate } from 'node:crypto'
+import { HOST_NAME_CHARS_MAX } from '../../../runtime/host-name.ts'
 import { describeCertificate, namesOf, timeText } from '../certificate.ts'
 import type { KeyedCertificate } from '../store.ts'
 import { buildChain, type ChainContext } from './chain.ts'
@@ -10,7 +11,6 @@ import { isSelfSigned, lapse, quotedName } from './x509.ts'
 const FOR_SERVERS = ['1.3.6.1.5.5.7.3.1', '2.5.29.37.0']
 const STAGING = /\(STAGING\)|^CN=Fake LE /m
 const WEAK_SIGNATURE = /md[245]|sha-?1(?!\d)/i
-const NAME_CHARS_MAX = 253
 
 /** A certificate that may be served, in PEM that was written anew. */
 export interface Vetted extends KeyedCertificate {
@@ -95,8 +95,8 @@ export function vetLeaf(leaf: X509Certificate, nowMs: number): void {
     throw unusable('it is not for servers: its extended key usage lacks serverAuth')
   if (leaf.serialNumber.startsWith('-'))
     throw unusable('its serial number is negative, which programs in Go refuse')
-  if (names.some(({ length }) => length > NAME_CHARS_MAX))
-    throw unusable(`one of its names has more than ${NAME_CHARS_MAX} characters`)
+  if (names.some(({ length }) => length > HOST_NAME_CHARS_MAX))
+    throw unusable(`one of its names has more than ${HOST_NAME_CHARS_MAX} characters`)
 }
 
 function unusable(reason: string): Refusal {

@@ -1,8 +1,7 @@
 import { isIP } from 'node:net'
+import { HOST_NAME_CHARS_MAX, isHostLabel } from '../../../runtime/host-name.ts'
 import { isWithin as isInDomain } from '../../public-dns/writing/records.ts'
 
-const NAME_CHARS_MAX = 253
-const LABEL = /^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$/
 /** Reserved for tests and private networks, or common there and in no public root zone. */
 const PRIVATE = /\.(arpa|corp|example|home|internal|invalid|lan|local|localdomain|localhost|test)$/
 const PUBLIC_CA = /(^|\.)(letsencrypt\.org|pki\.goog|zerossl\.com)$/
@@ -21,8 +20,8 @@ export function isWithin(name: string, domains: readonly string[]): boolean {
 export function whyUnorderable(name: string, directory: string): string | null {
   const labels = baseOf(name).split('.')
   if (isIP(name) !== 0) return 'it is an IP address'
-  if (name.length > NAME_CHARS_MAX) return `it has more than ${NAME_CHARS_MAX} characters`
-  if (!labels.every((label) => LABEL.test(label)))
+  if (name.length > HOST_NAME_CHARS_MAX) return `it has more than ${HOST_NAME_CHARS_MAX} characters`
+  if (!labels.every(isHostLabel))
     return 'a host name has only letters, digits and inner dashes between its dots, and perhaps `*.` in front'
   if (labels.length < 2) return 'it has no domain'
   if (/^\d+$/.test(labels.at(-1) ?? '')) return 'it ends in a number'

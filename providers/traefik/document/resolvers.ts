@@ -1,5 +1,6 @@
 import { isIP } from 'node:net'
 import { domainToASCII } from 'node:url'
+import { HOST_NAME_CHARS_MAX, isHostLabel } from '../../../runtime/host-name.ts'
 import { suggest } from '../../../runtime/suggest.ts'
 import { RuleError } from '../errors.ts'
 import type { Contribution } from '../instance/contribution.ts'
@@ -36,10 +37,6 @@ interface Taken {
   /** What is wrong with its names; null if nothing is. */
   readonly fault: string | null
 }
-
-const LABEL = '[a-z0-9](?:[a-z0-9-]{0,61}[a-z0-9])?'
-const NAME = new RegExp(`^(?:\\*\\.)?(?:${LABEL}\\.)+${LABEL}$`)
-const NAME_CHARS_MAX = 253
 
 /**
  * Takes the cluster's resolvers out of routers, and finds the names that these ask for. Traefik would log an error for a resolver
@@ -120,5 +117,7 @@ function usable(written: string): string | null {
   // `domainToASCII` reads a URL, so it would cut a name at a slash and decode a percent sign.
   if (/[^\P{ASCII}\w.*-]/u.test(bare)) return null
   const name = domainToASCII(bare)
-  return NAME.test(name) && name.length <= NAME_CHARS_MAX && isIP(name) === 0 ? name : null
+  const labels = name.replace(/^\*\./, '').split('.')
+  const isHostName = labels.length > 1 && labels.every(isHostLabel)
+  return isHostName && name.length <= HOST_NAME_CHARS_MAX && isIP(name) === 0 ? name : null
 }

@@ -4,6 +4,7 @@ import { domainToASCII } from 'node:url'
 import type { FastifyRequest } from 'fastify'
 import { certificateBlocks } from '../../../../providers/certificates/certificate.ts'
 import type { Ordering } from '../../../../providers/certificates/ordering/status.ts'
+import { HOST_NAME_CHARS_MAX } from '../../../../runtime/host-name.ts'
 import { bodyBytes } from '../../../http/base/body.ts'
 import { badRequest } from '../../../http/base/errors.ts'
 import { allParams } from '../../../http/base/query.ts'
@@ -71,7 +72,7 @@ function namesIn(request: FastifyRequest): readonly string[] {
   const names = allParams(request.query, 'name').map((text) => {
     // It would read `a/b` as the host `a`.
     const name = /[\s/?#\\]/.test(text) ? '' : domainToASCII(text.replace(/\.$/, ''))
-    if (HOST_NAME.test(name) && name.length <= 253 && isIP(name) === 0) return name
+    if (HOST_NAME.test(name) && name.length <= HOST_NAME_CHARS_MAX && isIP(name) === 0) return name
     throw badRequest(
       `${JSON.stringify(text)} is no host name; write one such as app.example.com or *.example.com`,
     )

@@ -1,6 +1,7 @@
 import { type Certificate, coveringNames } from '../../../../providers/certificates/certificate.ts'
 import { servedOf } from '../../../../providers/certificates/served.ts'
 import type { CertificateStore } from '../../../../providers/certificates/store.ts'
+import { HOST_NAME_CHARS_MAX } from '../../../../runtime/host-name.ts'
 import { suggest } from '../../../../runtime/suggest.ts'
 import { abridged, shorten } from '../../../../runtime/text.ts'
 import { HttpError, notFound } from '../../../http/base/errors.ts'
@@ -38,9 +39,9 @@ export function coverageOf(store: CertificateStore, nowMs: number): (name: strin
 export function noSuchCertificate(store: CertificateStore, name: string): HttpError {
   const names = new Set([...store.certificates.values()].flatMap((each) => each.names))
   const wildcard = coveringNames(name).find((each) => names.has(each))
-  const meant = name.length > 253 ? null : suggest(name, [...names])
+  const meant = name.length > HOST_NAME_CHARS_MAX ? null : suggest(name, [...names])
   let advice = '`constellation certificates list` shows all'
   if (meant !== null) advice = `did you mean "${meant}"?`
   if (wildcard !== undefined) advice = `the one for "${wildcard}" covers it`
-  return notFound(`no certificate has the name or id "${shorten(name, 253)}"; ${advice}`)
+  return notFound(`no certificate has the name or id "${shorten(name, HOST_NAME_CHARS_MAX)}"; ${advice}`)
 }
