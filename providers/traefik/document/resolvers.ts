@@ -44,6 +44,8 @@ interface Taken {
  */
 export class Resolvers {
   readonly #taken = new WeakMap<JsonObject, Taken>()
+  /** Whether the resolver of a router looks like a misspelling of `OWN_RESOLVER`. */
+  readonly #misspelt = new WeakMap<JsonObject, boolean>()
 
   /**
    * The router as it goes into the document. Adds to the lists of `found`.
@@ -60,7 +62,8 @@ export class Resolvers {
     if (typeof certResolver !== 'string') return router
     const label = `traefik.${section}.routers.${name}.tls.certresolver`
     if (!own.includes(certResolver)) {
-      if (!isNodeHost && suggest(certResolver, [OWN_RESOLVER]) !== null) {
+      const isMisspelt = () => suggest(certResolver, [OWN_RESOLVER]) !== null
+      if (!isNodeHost && this.#misspelt.getOrInsertComputed(router, isMisspelt)) {
         const what = `names a resolver that the cluster does not order for; did you mean "${OWN_RESOLVER}"?`
         found.problems.push(problem('doubt', from.instance, label, what))
       }
