@@ -2,6 +2,7 @@ import { hash as digest } from 'node:crypto'
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { crc32 } from 'node:zlib'
 import { parseJson } from '../../runtime/json.ts'
+import type { Blob, Blobs } from './blobs.ts'
 import { checkLink, checkPath, type Entry, HASH, isSame, quoted, refuse } from './entry.ts'
 import { SourceError } from './errors.ts'
 
@@ -103,6 +104,25 @@ export function rootBlob({ pages }: Pick<Manifest, 'pages'>): Buffer {
 /** The blob whose hash is that of the page. */
 export function pageBlob({ entries }: Pick<Page, 'entries'>): Buffer {
   return Buffer.from(JSON.stringify(entries.map(rowOf)))
+}
+
+/**
+ * Lists the pages and the root of a manifest that `blobs` lacks, for a caller that stores them. The root comes last. Each item encodes
+ * its blob when it is called, so that a large manifest is not held in memory twice.
+ */
+export async function missingManifestBlobs(
+  manifest: Manifest,
+  blobs: Pick<Blobs, 'missing'>,
+): Promise<readonly (() => Blob)[]> {
+  const encoders = new Map(manifest.pages.map((page) => [page.hash, () => pageBlob(page)]))
+  encoders.set(manifest.id, () => rootBlob(manifest))
+  const missing = new Set(await blobs.missing([...encoders.keys()]))
+  return [...encoders]
+    .filter(([hash]) => missing.has(hash))
+    .map(([hash, encode]) => () => {
+      const encoded = encode()
+      return { hash, bytes: encoded.length, content: [encoded] }
+    })
 }
 
 /** The entries in their order. Those of one folder follow each other. */

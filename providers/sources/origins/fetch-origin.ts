@@ -1,8 +1,7 @@
 import { mkdir } from 'node:fs/promises'
-import type { Blobs, BlobWriter } from '../blobs.ts'
 import type { Copies } from '../copies.ts'
 import { SourceError } from '../errors.ts'
-import { type Manifest, pageBlob, rootBlob } from '../manifest.ts'
+import { type Manifest, missingManifestBlobs } from '../manifest.ts'
 import type { Origin } from '../source.ts'
 import type { Fetched, Fetcher, FetchJob } from './fetcher.ts'
 import { FetchedTree, type KnownFiles } from './tree.ts'
@@ -53,7 +52,11 @@ export async function fetchOrigin(
     if (fetched === null) return null
     try {
       const manifest = await tree.manifest()
-      await storeManifest(manifest, blobs, writer)
+      for (const encode of await missingManifestBlobs(manifest, blobs)) {
+        const { content, hash } = encode()
+        await writer.add(content, hash)
+      }
+      await writer.flush()
       await copies.obtain(name, manifest.id, job.signal)
       return { ...fetched, manifest }
     } catch (error) {
@@ -64,11 +67,4 @@ export async function fetchOrigin(
   } finally {
     await writer.close()
   }
-}
-
-async function storeManifest(manifest: Manifest, blobs: Blobs, writer: BlobWriter): Promise<void> {
-  const missing = new Set(await blobs.missing(manifest.pages.map(({ hash }) => hash)))
-  for (const page of manifest.pages) if (missing.has(page.hash)) await writer.add([pageBlob(page)], page.hash)
-  await writer.add([rootBlob(manifest)], manifest.id)
-  await writer.flush()
 }

@@ -126,7 +126,7 @@ export class Obtainer {
           `${short(id)} has ${sizeText(manifest.bytes)}, more than the ${bytesMax() / 2 ** 20} MiB that the setting files.size_max_mb allows`,
         )
       const pages = this.#pagesToCheck(manifest)
-      await storeManifest(manifest, pages, store, writer)
+      await verifyAndStoreManifest(manifest, pages, store, writer)
       const lacking = await lackingOf(pages, store)
       if (lacking.size > 0) {
         const transfer = this.#transfers.run(() => this.#transfer(lacking, download, writer, options))
@@ -261,8 +261,11 @@ async function manifestBlob({ hash, bytes, content }: Blob): Promise<Buffer> {
   throw new SourceError('SRC_FAILED', `the content of the blob ${short(hash)} has changed on its way`)
 }
 
-/** Every host writes the pages from their entries, so the first refuses one that the others could not write. */
-async function storeManifest(
+/**
+ * Stores a manifest, and checks that each page encodes back to its hash, even if the page is stored already. Every host encodes the
+ * pages from their entries, so the first host must refuse a page that the others could not reproduce.
+ */
+async function verifyAndStoreManifest(
   manifest: Manifest,
   pages: readonly Page[],
   store: BlobStore,

@@ -9,9 +9,8 @@ import {
   entriesOf,
   MANIFEST_BLOB_BYTES_MAX,
   type Manifest,
-  pageBlob,
+  missingManifestBlobs,
   readManifest,
-  rootBlob,
 } from '../../../../providers/sources/manifest.ts'
 import { type Source, short } from '../../../../providers/sources/source.ts'
 import { decodeBlobs } from '../../../../providers/sources/transfer/frames.ts'
@@ -119,16 +118,10 @@ export class Receiver {
 
   /** It encodes the pages anew, so nothing that a client has hidden in them is stored. */
   async #store(name: string, manifest: Manifest): Promise<void> {
-    const parts = new Map(manifest.pages.map((page) => [page.hash, () => pageBlob(page)]))
-    parts.set(manifest.id, () => rootBlob(manifest))
-    const missing = new Set(await this.#copies.blobs(name).missing([...parts.keys()]))
-    if (missing.size === 0) return
+    const missing = await missingManifestBlobs(manifest, this.#copies.blobs(name))
+    if (missing.length === 0) return
     await this.#writing(name, async (writer) => {
-      for (const [hash, encode] of parts) {
-        if (!missing.has(hash)) continue
-        const blob = encode()
-        await this.#add(name, writer, { hash, bytes: blob.length, content: [blob] })
-      }
+      for (const encode of missing) await this.#add(name, writer, encode())
     })
   }
 
