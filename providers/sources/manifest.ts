@@ -196,8 +196,8 @@ function checkOrder(entry: Entry, previous: Entry | undefined): void {
   if (byPath(entry, previous) < 0) garbled()
 }
 
-/** Sorts `/` before every other character. */
-function byPath({ path: a }: Pick<Entry, 'path'>, { path: b }: Pick<Entry, 'path'>): number {
+/** Compares two entries in the order of a manifest, in which `/` sorts before every other character. */
+export function byPath({ path: a }: Pick<Entry, 'path'>, { path: b }: Pick<Entry, 'path'>): number {
   const length = Math.min(a.length, b.length)
   for (let i = 0; i < length; i++) {
     const x = a.charCodeAt(i)

@@ -1,5 +1,5 @@
 import type { Entry, FileEntry } from '../../sources/entry.ts'
-import type { Manifest } from '../../sources/manifest.ts'
+import { byPath, type Manifest } from '../../sources/manifest.ts'
 import { type Disk, refusal } from './disk.ts'
 import { pathBelow } from './mounts.ts'
 
@@ -17,18 +17,18 @@ export function revisionDisk(
 ): Disk {
   const top = `/${name}`
   const all = manifest.pages.flatMap(({ entries }) => entries)
-  /** The index of the first entry that does not come before a key. */
-  const from = (key: string): number => {
+  /** The index of the first entry that does not come before a path. */
+  const from = (path: string): number => {
     let [low, high] = [0, all.length]
     while (low < high) {
       const middle = (low + high) >>> 1
-      if (keyOf(all[middle]?.path ?? '') < key) low = middle + 1
+      if (byPath(all[middle] as Entry, { path }) < 0) low = middle + 1
       else high = middle
     }
     return low
   }
   const at = (path: string): Entry | null => {
-    const entry = all[from(keyOf(path))]
+    const entry = all[from(path)]
     if (entry?.path === path) return entry
     return path === '' || entry?.path.startsWith(`${path}/`) ? { kind: 'folder', path } : null
   }
@@ -58,10 +58,10 @@ export function revisionDisk(
       const path = find(folder, where)?.path
       if (path === undefined) return
       const prefix = path === '' ? '' : `${path}/`
-      for (let entry = all[from(keyOf(prefix))]; entry?.path.startsWith(prefix); ) {
+      for (let entry = all[from(prefix)]; entry?.path.startsWith(prefix); ) {
         const [first = '', ...below] = entry.path.slice(prefix.length).split('/')
         yield { name: first, isFolder: below.length > 0 || entry.kind === 'folder' }
-        entry = all[from(`${keyOf(prefix + first)}\x01`)]
+        entry = all[from(`${prefix + first}\x01`)]
       }
     },
     linkTarget(file) {
@@ -75,9 +75,4 @@ export function revisionDisk(
       return read(entry)
     },
   }
-}
-
-/** The order of a manifest: `/` comes before every other character. */
-function keyOf(path: string): string {
-  return path.replaceAll('/', '\0')
 }
