@@ -1,12 +1,13 @@
 import { lstat, mkdtemp, readdir, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { decodeAscii, decodeText } from '../../../../runtime/encoding.ts'
+import { decodeAscii } from '../../../../runtime/encoding.ts'
 import { FETCH_HEADER } from '../../../../runtime/http-request.ts'
 import { shellQuote } from '../../../../runtime/shell-quote.ts'
 import { SourceError } from '../../errors.ts'
 import type { GitOrigin } from '../../source.ts'
 import type { FetchJob } from '../fetcher.ts'
+import { secretLine } from '../http/secret.ts'
 import type { GitAddress } from './address.ts'
 import { parseHostKeys } from './host-keys.ts'
 
@@ -107,7 +108,7 @@ function overSsh({ origin, secret }: Job, { user }: GitAddress): Settings {
 }
 
 function passwordOf(secret: Buffer, name: string | null): string {
-  const password = decoded(decodeText, secret).replace(/[\r\n]+$/, '')
+  const password = decoded((bytes) => secretLine(bytes, name), secret)
   if (/^$|\p{Cc}/u.test(password))
     refuse(name, 'is not one line of text; store a token or a password in it, or use an ssh URL for a key')
   return password
@@ -131,8 +132,8 @@ function privateKeyOf(secret: Buffer, name: string | null): string {
   return `${key}\n`
 }
 
-/** Empty if it is no text. */
-function decoded(decode: (bytes: Uint8Array) => string, secret: Buffer): string {
+/** Decodes a secret. Returns an empty text if `decode` throws, so that the caller can give advice that fits git. */
+function decoded(decode: (bytes: Buffer) => string, secret: Buffer): string {
   try {
     return decode(secret)
   } catch {
