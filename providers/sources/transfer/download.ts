@@ -4,7 +4,7 @@ import type { PeerId } from '../../../discovery/mesh/types.ts'
 import { messageOf } from '../../../runtime/errors.ts'
 import { FRAMES, type FramedSocket } from '../../../runtime/framed-socket.ts'
 import type { Blob } from '../blobs.ts'
-import { SourceError } from '../errors.ts'
+import { noHostHas, SourceError } from '../errors.ts'
 import { type Revision, short } from '../source.ts'
 import { DiskError } from '../store/disk.ts'
 import { decodeBlobs, encodeHashes, jsonFrame } from './frames.ts'
@@ -81,10 +81,7 @@ export class Download {
     if (isBusy)
       throw new SourceError('SRC_BUSY', `the hosts that have ${short(id)} are busy with others; try again`)
     if (failure !== null) throw new SourceError('SRC_FAILED', failure)
-    throw new SourceError(
-      'SRC_NOT_FOUND',
-      `no host that answers has ${short(id)}${revision ? `; ${revision.node} had it` : ''}`,
-    )
+    throw noHostHas(`${short(id)}${revision ? `; ${revision.node} had it` : ''}`)
   }
 
   close(): void {

@@ -1,5 +1,5 @@
 import type { FastifyReply, FastifyRequest } from 'fastify'
-import { SourceError } from '../../../../providers/sources/errors.ts'
+import { noHostHas, SourceError } from '../../../../providers/sources/errors.ts'
 import { changesBetween } from '../../../../providers/sources/manifest.ts'
 import { type Source, short } from '../../../../providers/sources/source.ts'
 import { onFirstUse } from '../../../../runtime/on-first-use.ts'
@@ -139,7 +139,7 @@ async function diff(context: Context, request: FastifyRequest, reply: FastifyRep
   const read = (id: string) =>
     context.copies.manifest(source.name, id, signal).catch((error: unknown) => {
       if (!(error instanceof SourceError) || error.code !== 'SRC_NOT_FOUND') throw error
-      throw new SourceError('SRC_NOT_FOUND', `no host that answers has the list of the files of ${short(id)}`)
+      throw noHostHas(`the list of the files of ${short(id)}`)
     })
   const all = from === to.id ? [] : changesBetween(from === null ? null : await read(from), await read(to.id))
   await admitted(request)

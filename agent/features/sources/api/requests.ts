@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import type { FastifyReply, FastifyRequest } from 'fastify'
 import type { KvOperation } from '../../../../consensus/client.ts'
-import { SourceError } from '../../../../providers/sources/errors.ts'
+import { SourceError, unknownWithoutLeader } from '../../../../providers/sources/errors.ts'
 import type { SourceRecords } from '../../../../providers/sources/records.ts'
 import { SOURCE_NAME, type Source } from '../../../../providers/sources/source.ts'
 import { suggest } from '../../../../runtime/suggest.ts'
@@ -66,6 +66,7 @@ export function noSource(
   name: string,
   mayBeStale = false,
 ): SourceError {
+  if (mayBeStale) return unknownWithoutLeader(name)
   const caller = callerOf(request)
   const meant = suggest(
     name,
@@ -73,9 +74,7 @@ export function noSource(
   )
   return new SourceError(
     'SRC_NOT_FOUND',
-    mayBeStale
-      ? `this node knows no source "${name}", but it has no leader and may have missed it`
-      : `there is no source "${name}"; ${meant ? `did you mean "${meant}"?` : '`constellation files` lists them'}`,
+    `there is no source "${name}"; ${meant ? `did you mean "${meant}"?` : '`constellation files` lists them'}`,
   )
 }
 

@@ -1,3 +1,4 @@
+import { saysNoHostHas } from '../../../../providers/sources/errors.ts'
 import {
   type FetchReport,
   type HostReport,
@@ -104,7 +105,7 @@ function judged(
   const on = (id: string | null): string => (id === null ? 'has no files' : `is on ${short(id)}`)
   if (revision !== wanted) {
     // A host keeps the error of its last try while it copies. That the files are nowhere is then no longer true.
-    const isOutdated = Boolean(progress?.bytes) && error?.startsWith('no host that answers has')
+    const isOutdated = Boolean(progress?.bytes) && saysNoHostHas(error)
     if (error !== null && !isOutdated) return ['failed', `${on(revision)}: ${error}`]
     const copied = progress && `, has copied ${sizeText(progress.bytes)} of ${sizeText(progress.bytesInAll)}`
     return ['behind', `${on(revision)}${copied ?? ''}`]

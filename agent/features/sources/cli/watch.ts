@@ -1,3 +1,4 @@
+import { saysUnknownWithoutLeader } from '../../../../providers/sources/errors.ts'
 import { pause } from '../../../../runtime/wait.ts'
 import { lasting } from '../../../../runtime/words.ts'
 import type { ApiClient } from '../../../cli/api-client.ts'
@@ -120,7 +121,7 @@ async function look(api: ApiClient, name: string, signal: AbortSignal): Promise<
     throw error
   })
   if (response === null || response.status >= 500 || response.status === 429) return away
-  if (response.status === 404 && response.body.includes('has no leader')) return noLeader
+  if (response.status === 404 && saysUnknownWithoutLeader(response.body)) return noLeader
   if (response.status !== 200) throw refusalOf(api, response)
   const source = api.parse(response.body) as SourceDetail
   return source.mayBeStale ? noLeader : source

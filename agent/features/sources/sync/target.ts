@@ -7,6 +7,7 @@ import { runUserCommand, type UserCommand } from '../../../../runtime/user-comma
 import { counted } from '../../../../runtime/words.ts'
 import type { CopyState } from '../api/sync-answers.ts'
 import type { AgentLink } from './agent-link.ts'
+import { commandFailureText } from './causes.ts'
 
 /** A folder that follows a source. */
 export interface Target {
@@ -29,7 +30,7 @@ export class CommandFailed extends CodedError<'SYNC_COMMAND_FAILED'> {
   readonly revision: string
 
   constructor(release: string, failure: string, outcome: string) {
-    super('SYNC_COMMAND_FAILED', `for ${short(release)} the command ${failure}; ${outcome}`)
+    super('SYNC_COMMAND_FAILED', commandFailureText(release, failure, outcome))
     this.revision = revisionOf(release)
   }
 }
