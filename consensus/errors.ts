@@ -33,15 +33,18 @@ export class ConsensusError extends CodedError<ConsensusErrorCode> {
   }
 }
 
+/** Consul's words for a missing leader. Clients recognise them in a response, so they must not change. */
+export const NO_LEADER_TEXT = 'No cluster leader'
+
 /** No leader is known, or it could not confirm its leadership in time. Nothing was written. */
 export function noLeader(): ConsensusError {
-  return new ConsensusError('CST_NO_LEADER', 'No cluster leader', { retryable: true })
+  return new ConsensusError('CST_NO_LEADER', NO_LEADER_TEXT, { retryable: true })
 }
 
 /** The log has ended, because the cluster moves to another engine. Nothing was written. */
 export class LogSealed extends ConsensusError {
   constructor() {
-    super('CST_NO_LEADER', 'No cluster leader', { retryable: true })
+    super('CST_NO_LEADER', NO_LEADER_TEXT, { retryable: true })
   }
 }
 

@@ -1,4 +1,5 @@
 import type { Interface } from 'node:readline'
+import { CliError } from '../errors.ts'
 import type { CliIo } from '../io.ts'
 
 /** Questions to the person at the terminal. One reader serves them all, so that no line that was typed ahead is lost. */
@@ -30,4 +31,17 @@ export class Dialogue {
   [Symbol.dispose](): void {
     this.#input?.reader.close()
   }
+}
+
+/**
+ * Shows a warning before a destructive command, and asks the user to type `name`. Returns whether the user has typed it.
+ * @throws CliError `CLI_USAGE` without a terminal
+ */
+export async function confirmsByName(io: CliIo, name: string, warning: readonly string[]): Promise<boolean> {
+  using dialogue = Dialogue.on(io)
+  if (dialogue === null) {
+    io.note(warning)
+    throw new CliError('CLI_USAGE', 'nothing has changed; add --yes to go ahead without a terminal')
+  }
+  return (await dialogue.ask([...warning, `Type "${name}" to go ahead.`])) === name
 }

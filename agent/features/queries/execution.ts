@@ -1,5 +1,5 @@
 import type { FastifyReply, FastifyRequest } from 'fastify'
-import { isConsensusError } from '../../../consensus/errors.ts'
+import { isConsensusError, NO_LEADER_TEXT } from '../../../consensus/errors.ts'
 import { ACL_NOT_FOUND } from '../../../runtime/consul-texts.ts'
 import { badRequest, HttpError, notFound, refused } from '../../http/base/errors.ts'
 import { leaderCall } from '../../http/base/leader-call.ts'
@@ -76,7 +76,7 @@ async function resolve(
   if (query === 'template')
     throw refused('prepared query templates can only be resolved up by name, not by ID')
   if (query !== undefined) return { query, isCurrent }
-  throw queries.isKnown ? notFound(NOT_FOUND) : new HttpError('HTTP_UNAVAILABLE', 500, 'No cluster leader')
+  throw queries.isKnown ? notFound(NOT_FOUND) : new HttpError('HTTP_UNAVAILABLE', 500, NO_LEADER_TEXT)
 }
 
 /**

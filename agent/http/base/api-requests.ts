@@ -1,8 +1,9 @@
-import type { FastifyRequest } from 'fastify'
+import type { FastifyReply, FastifyRequest } from 'fastify'
 import type { Static, TSchema } from 'typebox'
+import type { CodedError } from '../../../runtime/errors.ts'
 import { shorten } from '../../../runtime/text.ts'
 import { bodyBytes, bodyObject } from './body.ts'
-import { badRequest } from './errors.ts'
+import { badRequest, HttpError } from './errors.ts'
 import { callerOf } from './permissions.ts'
 
 /** The part of the path that `:name` stands for. */
@@ -36,4 +37,20 @@ export async function bodyOf<Schema extends TSchema>(
   throw badRequest(
     `${field} ${union === undefined ? problem : 'has none of the allowed forms'}; see /openapi.json`,
   )
+}
+
+/** Wraps a handler so that a feature's errors of the class `kind` reach the client with the HTTP status of their code. */
+export function withErrorStatus<Code extends string>(
+  kind: abstract new (...args: never[]) => CodedError<Code>,
+  statuses: Readonly<Record<Code, number>>,
+  handler: (request: FastifyRequest, reply: FastifyReply) => unknown,
+): typeof handler {
+  return async (request, reply) => {
+    try {
+      return await handler(request, reply)
+    } catch (error) {
+      if (!(error instanceof kind)) throw error
+      throw new HttpError<Code>(error.code, statuses[error.code], error.message)
+    }
+  }
 }

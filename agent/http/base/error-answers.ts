@@ -1,4 +1,4 @@
-import { ConsensusError, type ConsensusErrorCode } from '../../../consensus/errors.ts'
+import { ConsensusError, type ConsensusErrorCode, NO_LEADER_TEXT } from '../../../consensus/errors.ts'
 import { CatalogError, type CatalogErrorCode } from '../../../discovery/catalog/errors.ts'
 import { KeyringError, type KeyringErrorCode } from '../../../discovery/keyring/errors.ts'
 import { SettingsError } from '../../cluster/settings/errors.ts'
@@ -20,10 +20,10 @@ export interface ErrorAnswer {
  * may precede it.
  */
 const CONSENSUS_ANSWERS: Readonly<Record<ConsensusErrorCode, string | null>> = {
-  CST_NO_LEADER: 'No cluster leader',
-  CST_NOT_LEADER: 'No cluster leader',
-  CST_NOT_INITIALISED: 'No cluster leader',
-  CST_STOPPED: 'No cluster leader',
+  CST_NO_LEADER: NO_LEADER_TEXT,
+  CST_NOT_LEADER: NO_LEADER_TEXT,
+  CST_NOT_INITIALISED: NO_LEADER_TEXT,
+  CST_STOPPED: NO_LEADER_TEXT,
   CST_OUTCOME_UNKNOWN: null,
   CST_PROPOSAL_DROPPED: null,
   CST_STALE_RULES: null,
@@ -33,7 +33,7 @@ const CONSENSUS_ANSWERS: Readonly<Record<ConsensusErrorCode, string | null>> = {
   CST_STORAGE_FAILED: null,
   CST_DISK_FULL: null,
   CST_LOG_DAMAGED: null,
-  CST_SUPERSEDED: 'No cluster leader',
+  CST_SUPERSEDED: NO_LEADER_TEXT,
   CST_RECOVERY_REFUSED: null,
 }
 

@@ -1,4 +1,5 @@
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify'
+import { NO_LEADER_TEXT } from '../../../consensus/errors.ts'
 import {
   ACL_NOT_FOUND,
   ANONYMOUS_TOKEN,
@@ -196,6 +197,6 @@ export function withoutRules({ status }: AccessControl): HttpError {
   const text =
     status === 'foreign'
       ? 'This node belongs to another cluster than its peers, which have access control: run `constellation invite` on one of them, and here the `constellation join` that it prints, with `--replace`'
-      : 'No cluster leader has told this node yet who may do what'
+      : `${NO_LEADER_TEXT} has told this node yet who may do what`
   return new HttpError('HTTP_UNAVAILABLE', 500, text)
 }

@@ -1,5 +1,5 @@
 import { ProjectError } from '../../../../providers/projects/errors.ts'
-import { HttpError } from '../../../http/base/errors.ts'
+import { withErrorStatus } from '../../../http/base/api-requests.ts'
 import type { Handler } from '../../../http/route-table.ts'
 import type { Refusal } from './answers.ts'
 
@@ -13,14 +13,7 @@ const STATUS: Readonly<Record<ProjectError['code'], number>> = {
 
 /** Gives a `ProjectError` of the handler its status. */
 export function answering(handler: Handler): Handler {
-  return async (request, reply) => {
-    try {
-      return await handler(request, reply)
-    } catch (error) {
-      if (!(error instanceof ProjectError)) throw error
-      throw new HttpError<ProjectError['code']>(error.code, STATUS[error.code], error.message)
-    }
-  }
+  return withErrorStatus(ProjectError, STATUS, handler)
 }
 
 /** A refusal in one line. */

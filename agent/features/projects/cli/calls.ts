@@ -1,12 +1,11 @@
 import { fieldsOf, parseJson } from '../../../../runtime/json.ts'
 import type { ApiClient, ApiRequest, ApiResponse } from '../../../cli/api-client.ts'
 import { CliError } from '../../../cli/errors.ts'
+import { noLeaderForChange, saysNoLeader } from '../../../cli/no-leader.ts'
 
 export const PROJECTS_PATH = '/api/v1/projects'
 /** A change may ask registries and all hosts first. */
 export const CHANGE_TIMEOUT_MS = 120_000
-const NO_LEADER =
-  'the cluster has no leader, so it takes no changes; "constellation status" says which hosts it lacks. Then see with "constellation projects" whether this one was still made'
 
 export function pathOf(project: string, verb?: string): string {
   return `${PROJECTS_PATH}/${encodeURIComponent(project)}${verb === undefined ? '' : `/${verb}`}`
@@ -23,8 +22,7 @@ export async function call<Answer>(api: ApiClient, path: string, request: ApiReq
 /** What the agent says about a project is a whole sentence, and needs no status in front. `CLI_BUSY` if it may work later. */
 export function refusalOf(api: ApiClient, response: Pick<ApiResponse, 'status' | 'body'>): CliError {
   const { code, message } = fieldsOf(fieldsOf(parseJson(response.body.toString())).error)
-  if (response.status === 500 && response.body.includes('No cluster leader'))
-    return new CliError('CLI_FAILED', NO_LEADER)
+  if (response.status === 500 && saysNoLeader(response)) return noLeaderForChange('projects')
   if (typeof message !== 'string' || ![400, 404, 409, 422].includes(response.status))
     return api.refusal(response)
   return new CliError(code === 'PRJ_BUSY' ? 'CLI_BUSY' : 'CLI_FAILED', message)
@@ -39,7 +37,7 @@ export function hostRefusalOf(api: ApiClient, response: Pick<ApiResponse, 'statu
       'CLI_FAILED',
       `the agent at ${api.address} is too old for this command; upgrade and restart it`,
     )
-  if (response.body.includes('No cluster leader'))
+  if (saysNoLeader(response))
     return new CliError(
       'CLI_BUSY',
       'the cluster has no leader to confirm your token, so nothing was done; use sudo without a token on a host of the cluster',

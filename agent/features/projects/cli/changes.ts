@@ -3,7 +3,7 @@ import type { ApiClient } from '../../../cli/api-client.ts'
 import { type ClientOptions, connect } from '../../../cli/client-command.ts'
 import { CliError } from '../../../cli/errors.ts'
 import type { CliIo } from '../../../cli/io.ts'
-import { Dialogue } from '../../../cli/setup/dialogue.ts'
+import { confirmsByName } from '../../../cli/setup/dialogue.ts'
 import { section } from '../../../cli/table.ts'
 import type { MoveRequest, ProjectDetail, RollbackRequest, ScaleRequest } from '../api/answers.ts'
 import { call, pathOf } from './calls.ts'
@@ -118,11 +118,5 @@ async function dataLines(api: ApiClient, name: string, label: string): Promise<r
 
 /** @throws CliError unless the person at the terminal types the name */
 async function confirm(io: CliIo, name: string, lines: readonly string[]): Promise<void> {
-  using dialogue = Dialogue.on(io)
-  if (dialogue === null) {
-    io.note(lines)
-    throw new CliError('CLI_USAGE', 'nothing has changed; add --yes to go ahead without a terminal')
-  }
-  if ((await dialogue.ask([...lines, `Type "${name}" to go ahead.`])) !== name)
-    throw new CliError('CLI_ABORTED', 'nothing has changed')
+  if (!(await confirmsByName(io, name, lines))) throw new CliError('CLI_ABORTED', 'nothing has changed')
 }

@@ -2,7 +2,8 @@ import { dataName } from '../../../../providers/projects/version.ts'
 import { withoutVersion } from '../../../../providers/projects/wording.ts'
 import { type ClientOptions, connect } from '../../../cli/client-command.ts'
 import type { CliIo } from '../../../cli/io.ts'
-import { cell, localTime, renderTable, STALE_NOTE, section } from '../../../cli/table.ts'
+import { printPossiblyStale } from '../../../cli/no-leader.ts'
+import { cell, localTime, renderTable, section } from '../../../cli/table.ts'
 import type { ProjectDetail, ProjectList, ProjectSummary } from '../api/answers.ts'
 import { call, PROJECTS_PATH, pathOf } from './calls.ts'
 import { placementText, shortDigests } from './words.ts'
@@ -26,12 +27,10 @@ export async function show<Answer extends { readonly mayBeStale: boolean }>(
   options: ClientOptions,
   path: string,
   render: (answer: Answer) => readonly string[],
-  part: (answer: Answer) => unknown = (answer) => answer,
+  part?: (answer: Answer) => unknown,
 ): Promise<void> {
   const answer = await call<Answer>(await connect(options, io), path)
-  if (answer.mayBeStale) io.note(STALE_NOTE)
-  if (options.json === true) io.writeJson(part(answer))
-  else io.print(render(answer))
+  printPossiblyStale(io, options, answer, render, part)
 }
 
 function listLines({ projects, hosts }: ProjectList): readonly string[] {

@@ -9,7 +9,7 @@ import { counted, listed } from '../../../../runtime/words.ts'
 import { LEVEL } from '../../../cluster/levels/table.ts'
 import type { Host } from '../../../contract/host.ts'
 import type { FeatureViews } from '../../../contract/views.ts'
-import { nameIn } from '../../../http/base/api-requests.ts'
+import { nameIn, withErrorStatus } from '../../../http/base/api-requests.ts'
 import { badRequest, HttpError } from '../../../http/base/errors.ts'
 import { operationCall } from '../../../http/base/leader-call.ts'
 import { admitted, callerOf, demand } from '../../../http/base/permissions.ts'
@@ -40,14 +40,7 @@ export function writesOf({ views, levels }: Pick<Host, 'views' | 'levels'>, reco
 
 /** Gives a `SourceError` of the handler its status. */
 export function answering(handler: Handler): Handler {
-  return async (request, reply) => {
-    try {
-      return await handler(request, reply)
-    } catch (error) {
-      if (!(error instanceof SourceError)) throw error
-      throw new HttpError<SourceError['code']>(error.code, STATUS[error.code], error.message)
-    }
-  }
+  return withErrorStatus(SourceError, STATUS, handler)
 }
 
 /** What `:name` stands for. A route gives `nameIn` as its `resource`. @throws HttpError 400 if no source can have that name */

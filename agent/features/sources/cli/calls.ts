@@ -1,10 +1,9 @@
 import { fieldsOf, parseJson } from '../../../../runtime/json.ts'
 import type { ApiClient, ApiRequest, ApiResponse } from '../../../cli/api-client.ts'
 import { CliError } from '../../../cli/errors.ts'
+import { noLeaderForChange, saysNoLeader } from '../../../cli/no-leader.ts'
 
 export const FILES_PATH = '/api/v1/files'
-const NO_LEADER =
-  'the cluster has no leader, so it takes no changes; "constellation status" says which hosts it lacks. Then see with "constellation files" whether this one was still made'
 
 export function pathOf(source: string, verb?: string): string {
   return `${FILES_PATH}/${encodeURIComponent(source)}${verb === undefined ? '' : `/${verb}`}`
@@ -20,8 +19,7 @@ export async function call<Answer>(api: ApiClient, path: string, request: ApiReq
 /** What the agent says about a source is a whole sentence, and needs no status in front. `CLI_BUSY` if it may work later. */
 export function refusalOf(api: ApiClient, response: Pick<ApiResponse, 'status' | 'body'>): CliError {
   const { code, message } = fieldsOf(fieldsOf(parseJson(response.body.toString())).error)
-  if (response.status === 500 && response.body.includes('No cluster leader'))
-    return new CliError('CLI_FAILED', NO_LEADER)
+  if (response.status === 500 && saysNoLeader(response)) return noLeaderForChange('files')
   if (typeof message !== 'string' || !(response.status === 400 || String(code).startsWith('SRC_')))
     return api.refusal(response)
   return new CliError(code === 'SRC_BUSY' ? 'CLI_BUSY' : 'CLI_FAILED', message)

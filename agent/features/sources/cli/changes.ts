@@ -4,7 +4,7 @@ import type { ApiClient } from '../../../cli/api-client.ts'
 import { type ClientOptions, connect } from '../../../cli/client-command.ts'
 import { CliError } from '../../../cli/errors.ts'
 import type { CliIo } from '../../../cli/io.ts'
-import { Dialogue } from '../../../cli/setup/dialogue.ts'
+import { confirmsByName } from '../../../cli/setup/dialogue.ts'
 import type { RollbackAnswer, SourceDetail } from '../api/answers.ts'
 import { call, pathOf, refusalOf } from './calls.ts'
 import { fetchedToAllHosts, type Goal, onAllHosts } from './goals.ts'
@@ -94,11 +94,6 @@ export async function finish(
 
 /** @throws CliError unless the person at the terminal types the name */
 async function confirm(io: CliIo, name: string, warning: string): Promise<void> {
-  using dialogue = Dialogue.on(io)
-  if (dialogue === null) {
-    io.note(warning)
-    throw new CliError('CLI_USAGE', 'nothing has changed; add --yes to go ahead without a terminal')
-  }
-  if ((await dialogue.ask([warning, `Type "${name}" to go ahead.`])) !== name)
+  if (!(await confirmsByName(io, name, [warning])))
     throw new CliError('CLI_ABORTED', 'that is not its name, so nothing has changed')
 }

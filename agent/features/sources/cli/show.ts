@@ -6,7 +6,8 @@ import type { ApiRequest } from '../../../cli/api-client.ts'
 import { type ClientOptions, connect } from '../../../cli/client-command.ts'
 import { CliError } from '../../../cli/errors.ts'
 import type { CliIo } from '../../../cli/io.ts'
-import { cell, localTime, paragraphs, renderTable, STALE_NOTE, section } from '../../../cli/table.ts'
+import { printPossiblyStale } from '../../../cli/no-leader.ts'
+import { cell, localTime, paragraphs, renderTable, section } from '../../../cli/table.ts'
 import type { SourceDetail, SourceDiff, SourceList, SourceSummary } from '../api/answers.ts'
 import { commandLogText, hasCommandFailed } from '../sync/causes.ts'
 import { call, FILES_PATH, pathOf } from './calls.ts'
@@ -54,12 +55,10 @@ async function show<Answer extends { readonly mayBeStale: boolean }>(
   path: string,
   render: (answer: Answer) => readonly string[],
   request: ApiRequest = {},
-  part: (answer: Answer) => unknown = (answer) => answer,
+  part?: (answer: Answer) => unknown,
 ): Promise<void> {
   const answer = await call<Answer>(await connect(options, io), path, request)
-  if (answer.mayBeStale) io.note(STALE_NOTE)
-  if (options.json === true) io.writeJson(part(answer))
-  else io.print(render(answer))
+  printPossiblyStale(io, options, answer, render, part)
 }
 
 function listLines({ sources, mayBeStale }: SourceList): readonly string[] {

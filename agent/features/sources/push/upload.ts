@@ -5,6 +5,7 @@ import { messageOf } from '../../../../runtime/errors.ts'
 import { Garbage } from '../../../../runtime/garbage.ts'
 import type { ApiClient, ApiRequest } from '../../../cli/api-client.ts'
 import { CliError } from '../../../cli/errors.ts'
+import { saysNoLeader } from '../../../cli/no-leader.ts'
 import { pathOf, refusalOf } from '../cli/calls.ts'
 import type { PushAnswer, PushPlan, PushTerms } from './answers.ts'
 import { contentOf } from './content.ts'
@@ -141,7 +142,7 @@ async function ask<Answer>(api: ApiClient, path: string, request: ApiRequest): P
   const response = await api.send(path, request)
   if (response.status === 200) return (response.body.length === 0 ? null : api.parse(response.body)) as Answer
   // Only the commit can leave a doubt.
-  if (request.method !== 'POST' && response.status === 500 && response.body.includes('No cluster leader'))
+  if (request.method !== 'POST' && response.status === 500 && saysNoLeader(response))
     throw new CliError('CLI_FAILED', NO_LEADER)
   const refusal = refusalOf(api, response)
   throw response.status === 404 && request.method ? new Incomplete('CLI_FAILED', refusal.message) : refusal
