@@ -1,4 +1,12 @@
-import type { ByteKey, CallOptions, ConsensusClient, Consistency, KvEntry, StateView } from '../client.ts'
+import type {
+  ByteKey,
+  CallOptions,
+  ConsensusClient,
+  Consistency,
+  KvEntry,
+  KvOperation,
+  StateView,
+} from '../client.ts'
 
 interface RecordOptions<T> {
   readonly key: ByteKey
@@ -14,6 +22,12 @@ export interface Versioned<T> {
   readonly value: T | null
   /** ModifyIndex; 0 if the key is missing. */
   readonly index: number
+}
+
+/** The new value of a record, or null to delete it, and the operations that must commit together with that. */
+interface RecordChange<T> {
+  readonly value: T | null
+  readonly operations: readonly KvOperation[]
 }
 
 /** How often an update starts again because another write came between its read and its write. */
@@ -45,8 +59,8 @@ export class ReplicatedRecord<T> {
 
   /** With `cas` it writes only if that is the index of the record, and answers false otherwise. @throws ConsensusError as `propose` */
   async write(value: T, call: CallOptions, cas?: number): Promise<boolean> {
-    const { key, encode } = this.#options
-    const bytes = encode?.(value) ?? Buffer.from(JSON.stringify(value))
+    const { key } = this.#options
+    const bytes = this.#encode(value)
     const condition = cas === undefined ? {} : { cas }
     return (await this.#client.propose({ type: 'kv.set', key, value: bytes, flags: 0n, ...condition }, call))
       .ok
@@ -67,5 +81,33 @@ export class ReplicatedRecord<T> {
       if (value === undefined || (await this.write(value, call, old.index))) return true
     }
     return false
+  }
+
+  /**
+   * Like `update`, but in a transaction, so that `change` can delete the record and add other operations. A failed condition among
+   * those counts as a lost race. Returns the value that the record has afterwards, or undefined after ten lost races.
+   * @throws as `update`
+   */
+  async transact(
+    change: (old: T | null) => RecordChange<T> | undefined | Promise<RecordChange<T> | undefined>,
+    call: CallOptions,
+  ): Promise<T | null | undefined> {
+    const { key } = this.#options
+    for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
+      const { value: old, index } = await this.read('consistent', call)
+      const next = await change(old)
+      if (next === undefined) return old
+      const write: KvOperation =
+        next.value === null
+          ? { verb: 'delete-cas', key, index }
+          : { verb: 'cas', key, index, value: this.#encode(next.value), flags: 0n }
+      const operations = [write, ...next.operations]
+      if ((await this.#client.propose({ type: 'kv.txn', operations }, call)).ok) return next.value
+    }
+    return undefined
+  }
+
+  #encode(value: T): Uint8Array {
+    return this.#options.encode?.(value) ?? Buffer.from(JSON.stringify(value))
   }
 }

@@ -53,7 +53,6 @@ export const SEALED = {
   secret: 'project-secret/',
   given: 'project-given/',
 } as const
-const ATTEMPTS_MAX = 10
 
 /** The fields that a stored value must have, with their types, to count as the record of a project. */
 export const PROJECT_EXAMPLE: object = {
@@ -216,18 +215,11 @@ export class ProjectStore {
     change: (old: Project | null) => RecordChange | undefined,
     call: CallOptions,
   ): Promise<Project | null> {
-    const key = this.prefixes.projects + name
-    for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
-      const { value: old, index } = await this.projects.at(name).read('consistent', call)
+    const project = await this.projects.at(name).transact((old) => {
       const next = change(old)
-      if (next === undefined) return old
-      const write: KvOperation =
-        next.project === null
-          ? { verb: 'delete-cas', key, index }
-          : { verb: 'cas', key, index, value: Buffer.from(JSON.stringify(next.project)), flags: 0n }
-      const operations = [write, ...(next.operations ?? [])]
-      if ((await this.#with.client.propose({ type: 'kv.txn', operations }, call)).ok) return next.project
-    }
+      return next && { value: next.project, operations: next.operations ?? [] }
+    }, call)
+    if (project !== undefined) return project
     throw new ProjectError('PRJ_BUSY', `others keep changing the project "${name}"; try again`)
   }
 

@@ -18,7 +18,6 @@ export interface SourceChange {
   readonly operations?: readonly KvOperation[]
 }
 
-const ATTEMPTS_MAX = 10
 export const REMOVALS_MAX = 100
 
 /** The sources and the reports of their fetches in the replicated state, as this node has them. */
@@ -81,25 +80,18 @@ export class SourceRecords {
     change: (old: Source | null) => SourceChange | undefined | Promise<SourceChange | undefined>,
     call: CallOptions,
   ): Promise<Source | null> {
-    const key = this.prefixes.sources + name
-    for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
-      const { value: old, index } = await this.sources.at(name).read('consistent', call)
+    const source = await this.sources.at(name).transact(async (old) => {
       const next = await change(old)
-      if (next === undefined) return old
-      const writes: readonly KvOperation[] =
-        next.source === null
-          ? [
-              { verb: 'delete-cas', key, index },
-              { verb: 'delete', key: this.prefixes.fetches + name },
-            ]
-          : [{ verb: 'cas', key, index, value: Buffer.from(JSON.stringify(next.source)), flags: 0n }]
-      const operations = [
-        ...writes,
+      if (next === undefined) return undefined
+      const isRemoved = next.source === null
+      const operations: readonly KvOperation[] = [
+        ...(isRemoved ? [{ verb: 'delete', key: this.prefixes.fetches + name } as const] : []),
         ...(next.operations ?? []),
-        ...this.#noteRemoval(name, next.source === null),
+        ...this.#noteRemoval(name, isRemoved),
       ]
-      if ((await this.#client.propose({ type: 'kv.txn', operations }, call)).ok) return next.source
-    }
+      return { value: next.source, operations }
+    }, call)
+    if (source !== undefined) return source
     throw new SourceError('SRC_BUSY', `others keep changing the source "${name}"; try again`)
   }
 
