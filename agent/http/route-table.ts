@@ -95,6 +95,7 @@ export class RouteTable implements Routes {
         orPermission: spec.orPermission,
         andPermissions: spec.andPermissions,
         localAdmin: spec.localAdmin,
+        exportsKeys: spec.exportsKeys,
         rules: spec.rules,
         streamsBody: spec.streamsBody === true,
         filters:

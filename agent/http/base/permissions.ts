@@ -50,6 +50,8 @@ export interface RouteAccess {
    * need `project:write`, `files:write`, `secret:read`, `acl:write` or `keyring:write` need not say so (`local-admin.ts`).
    */
   readonly localAdmin?: 'always' | 'with-projects' | undefined
+  /** The route returns private keys and checks a secret of its own, so its reads are audited even while access control is off. */
+  readonly exportsKeys?: boolean | undefined
   /**
    * How a route that needs a right to write makes sure that its rules are the newest. Without it, the node asks the leader first.
    * - `with-proposal`: the leader checks each proposal, which saves a round trip. The handler passes `leaderCall` to all of them,

@@ -22,13 +22,10 @@ const RIGHTS = /^\/(v1\/(acl|agent\/token|operator\/keyring)|api\/v1\/(access|ke
 /** A renewal changes nothing that is stored. A transaction tells by itself whether it writes. */
 const NO_WRITE = /^\/v1\/(session\/renew\/|txn$)/
 const ACCESS = /^\/(v1\/acl|api\/v1\/access)\//
-/** It has a secret of its own, so it is guarded, and worth a line, also while access control is off. */
-const KEY_EXPORT = '/api/v1/certificates/export'
 const HANDS_OUT_SECRETS: readonly string[] = [
   '/v1/snapshot',
   '/v1/operator/keyring',
   '/api/v1/secret-values/:name',
-  KEY_EXPORT,
 ]
 
 /** Collects what the audit log says about one request, and adds the line when it is answered. */
@@ -56,7 +53,8 @@ export class Trail {
     this.#auditLog = auditLog
     this.#from = clientAddress(request.raw.socket)
     this.#isWrite = isWrite(request)
-    this.#showsSecret = HANDS_OUT_SECRETS.includes(request.routeOptions.url ?? '')
+    const { url = '', config } = request.routeOptions
+    this.#showsSecret = config.exportsKeys === true || HANDS_OUT_SECRETS.includes(url)
   }
 
   /** The handler is about to act. @throws HttpError 503 for a write that could not be recorded */
@@ -146,5 +144,5 @@ function isWrite({ method, routeOptions: { url, config, schema } }: FastifyReque
 
 function isAlwaysCovered({ method, routeOptions: { url = '', config } }: FastifyRequest): boolean {
   const isAboutRoot = isForRoot(config.permission ?? '') || config.localAdmin === 'always'
-  return isAboutRoot || url === KEY_EXPORT || (method !== 'GET' && ACCESS.test(url))
+  return isAboutRoot || config.exportsKeys === true || (method !== 'GET' && ACCESS.test(url))
 }

@@ -104,6 +104,7 @@ export function addManageRoutes(routes: Routes, managed: Managed): void {
     method: 'GET',
     url: '/api/v1/certificates/export',
     permission: 'operator:read',
+    exportsKeys: true,
     summary: `A certificate with its private key. It needs the header ${SECRET_HEADER}, and no leader.`,
     query: query({ name: 'A host name, for the certificate that is served for it; or an id' }),
     responses: {
