@@ -114,3 +114,23 @@ t.test('updates that race lose nothing, and give up after ten attempts', async (
   t.notOk(await record.update(overtaken, {}))
   t.same((await record.read('stale', {})).value, { count: 10 })
 })
+
+t.test('a transaction changes or deletes a record together with other keys, or not at all', async (t) => {
+  const { records, put, shown } = counters(t)
+  const record = records.at('a')
+  await put('c/b', '{"count":0}')
+  const needsNoB = [{ verb: 'check-not-exists', key: 'c/b' }] as const
+  t.equal(await record.transact(() => ({ value: { count: 9 }, operations: needsNoB }), {}), undefined)
+  t.equal(await record.transact(() => undefined, {}), null)
+  const raced = await record.transact(async (old) => {
+    if (old === null) await put('c/a', '{"count":5}')
+    return { value: { count: (old?.count ?? 0) + 1 }, operations: [] }
+  }, {})
+  t.same(raced, { count: 6 }, 'it starts again after a lost race')
+  t.equal(
+    await record.transact(() => ({ value: null, operations: [{ verb: 'delete', key: 'c/b' }] }), {}),
+    null,
+  )
+  await records.refresh('stale')
+  t.same(shown(), {})
+})

@@ -1,9 +1,11 @@
 import { Registry } from 'prom-client'
 import t, { type Test } from 'tap'
 import type { AuditConfig } from '../../../../agent/config/types.ts'
+import { SECRET_HEADER } from '../../../../agent/features/certificates/secret-file.ts'
 import { RequestLimits } from '../../../../agent/security/limits/request-limits.ts'
 import { ConsensusError } from '../../../../consensus/errors.ts'
 import { until } from '../../../until.ts'
+import { SECRET } from '../../features/certificates/managed.ts'
 import { dial, harness, listen } from '../../http/harness.ts'
 import { recording } from './recording.ts'
 
@@ -132,4 +134,12 @@ t.test('a search with a bad parameter says what is allowed', async (t) => {
   for (const query of ['since=5', 'until=2026-13-45', 'limit=0', 'kind=x', 'outcome='])
     t.match(await send(`GET /api/v1/audit?${query}`), /^400.*must be/s)
   t.match(await send('GET /api/v1/audit?node=nobody'), /^404/)
+})
+
+t.test('a request for a private key is recorded even where other requests are not', async (t) => {
+  const { send, found } = await serve(t, { to: 'auto' })
+  await send('PUT /v1/kv/a', VALUE)
+  await send('GET /api/v1/certificates')
+  await send('GET /api/v1/certificates/export?name=a.test', '', `${SECRET_HEADER}: ${SECRET}\r\n`)
+  t.match(await found(), [{ kind: 'read', path: '/api/v1/certificates/export', status: 404 }])
 })
